@@ -22,9 +22,7 @@ from logproof.checkers.history.check_history import CheckOptions, CheckResult
 from logproof.checkers.history.check_recordings import check_recordings
 from logproof.checkers.history.consistency.hierarchy import LEVELS
 from logproof.checkers.history.formats.json_lines import read_json_lines
-from logproof.checkers.history.formats.method_calls import (
-    reading_calls,
-)
+from logproof.checkers.history.formats.method_calls import reading_calls
 from logproof.checkers.history.history import History, Json
 from logproof.checkers.history.linearizability.models.own_model import resolve_model
 from logproof.checkers.history.recordings import ReadOptions, Recordings

@@ -82,10 +82,10 @@ def explain(simulation: Simulation, shrink_budget: int = 200_000) -> str:
     result = simulation.result
     if result.violation is None or result.plan is None:
         return "\n".join((result.verdict, *_describe_losses(simulation), *result.scope.lines()))
-    small = shrink(result.plan, result.violation, shrink_budget, checks=simulation.scenario.checks)
-    if small is None:
+    shrunk = shrink(result.plan, result.violation, shrink_budget, checks=simulation.scenario.checks)
+    if shrunk is None:
         return "\n".join(describe_violation(result.violation))
-    story = build_story(small)
+    story = build_story(shrunk)
     return "\n".join((*describe_violation(story.violation), "", *story_lines(story)))
 
 

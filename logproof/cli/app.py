@@ -9,7 +9,7 @@ from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from shlex import join
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from logproof.checkers.host.files.atomic_write import refuse_unwritable, write_atomically
 from logproof.checkers.results.printable import printable
@@ -38,6 +38,16 @@ REPEATED_OPTIONS = {
     "patience": 15.0,
 }
 """The options that a saved scenario does not have, with their defaults."""
+SAVED_OPTIONS = ("input", "output", "promise", "expect", "records", "id", "output_id", "schema", "key", "topic", "deep")
+"""The options for which a saved scenario stands."""
+
+
+class Requested(NamedTuple):
+    """The task and, with --scenario, the faults and the simulated run of that file."""
+
+    task: Task
+    script: Script | None = None
+    saved_run: SavedRun | None = None
 
 
 def add(parser: ArgumentParser) -> None:
@@ -85,28 +95,16 @@ def add(parser: ArgumentParser) -> None:
     add("--pdb", action="store_true", help="repeat the run of --scenario in the debugger")
 
 
-def task_of(arguments: Namespace) -> tuple[Task, Script | None, SavedRun | None]:
-    """The task and, with --scenario, the faults and the simulated run of that file. Raises UserError."""
+def parse_request(arguments: Namespace) -> Requested:
+    """What is to be run, from the options or from a saved scenario. Raises UserError."""
     from logproof.systems.applications.simulated.saved_run import load_run  # noqa: PLC0415 - --help starts without
 
     if arguments.scenario is not None:
-        for name in (
-            "input",
-            "output",
-            "promise",
-            "expect",
-            "records",
-            "id",
-            "output_id",
-            "schema",
-            "key",
-            "topic",
-            "deep",
-        ):
+        for name in SAVED_OPTIONS:
             if getattr(arguments, name):
                 option = name.replace("_", "-")
                 raise UserError(f"--{option} does not go with --scenario, whose file has all but the command")
-        return load_run(arguments.scenario)
+        return Requested(*load_run(arguments.scenario))
     inputs, outputs, promises = (
         tuple(dict.fromkeys(names or ())) for names in (arguments.input, arguments.output, arguments.promise)
     )
@@ -115,13 +113,13 @@ def task_of(arguments: Namespace) -> tuple[Task, Script | None, SavedRun | None]
     task = Task(inputs, outputs, promises or ("at-least-once",), id_field=arguments.id, expect=expect, topics=topics)
     task = replace(task, output_id_field=arguments.output_id, schemas=read_schemas(arguments.schema or (), inputs))
     lines = None if arguments.records is None else read_lines(arguments.records)
-    return with_input(task, lines, arguments.key, arguments.decode), None, None
+    return Requested(with_input(task, lines, arguments.key, arguments.decode))
 
 
 def application_of(arguments: Namespace) -> Application:
     return Application(
         tuple(arguments.program),
-        None if arguments.effects is None else partial(printed_effects, arguments.effects),
+        effects=None if arguments.effects is None else partial(printed_effects, arguments.effects),
         patience=arguments.patience,
         port=arguments.port,
         feed=arguments.feed,
@@ -137,7 +135,9 @@ def search_of(arguments: Namespace, saved: SavedRun | None) -> Callable[[Applica
     from logproof.systems.applications.simulated.search import replay_application, simulate_application  # noqa: PLC0415
 
     has_seeds = arguments.seeds is not None or arguments.seed is not None
-    if (arguments.simulate or saved is not None) and (arguments.feed is not None or arguments.registry_port):
+    is_simulated = arguments.simulate or saved is not None
+    needs_real_sockets = arguments.feed is not None or arguments.registry_port
+    if is_simulated and needs_real_sockets:
         raise UserError("--feed and --registry-port do not go with --simulate, whose process has no real sockets")
     if saved is not None:
         if has_seeds:
@@ -152,7 +152,7 @@ def search_of(arguments: Namespace, saved: SavedRun | None) -> Callable[[Applica
     return search_application
 
 
-class Result:
+class SearchReporter:
     """Saves a violation as soon as it is seen, and reports how far the search has come whenever it ends."""
 
     def __init__(self, arguments: Namespace) -> None:
@@ -225,20 +225,20 @@ def run(arguments: Namespace) -> int:
     from logproof.reports.progress import text_progress  # noqa: PLC0415
     from logproof.systems.applications.search import SearchOptions  # noqa: PLC0415
 
-    task, script, saved = task_of(arguments)
+    task, script, saved = parse_request(arguments)
     run_search = search_of(arguments, saved)
-    result = Result(arguments)
-    for path in (result.path, arguments.html):
+    reporter = SearchReporter(arguments)
+    for path in (reporter.path, arguments.html):
         refuse_unwritable(path)
     application = application_of(arguments)
     with text_progress() as (show, latest):
 
         def progress(search: Search, text: str) -> None:
-            result.update(search)
+            reporter.update(search)
             if not arguments.pdb:
                 show(text)
 
-        on_interrupt(lambda: result.interrupted(latest()))
+        on_interrupt(lambda: reporter.interrupted(latest()))
         options = SearchOptions(
             jobs=arguments.jobs,
             is_thorough=arguments.deep,
@@ -249,13 +249,13 @@ def run(arguments: Namespace) -> int:
             progress=progress,
         )
         search = run_search(application, task, options)
-    result.update(search)
+    reporter.update(search)
     try:
-        emit(result.report(search), arguments)
+        emit(reporter.report(search), arguments)
     except UserError as error:
         if not search.findings:  # a violation keeps its exit code, even if the report can't be written
             raise
-        result.write_error = result.write_error or str(error)
-    if result.write_error:
-        print(f"logproof: {printable(result.write_error)}", file=sys.stderr)
+        reporter.write_error = reporter.write_error or str(error)
+    if reporter.write_error:
+        print(f"logproof: {printable(reporter.write_error)}", file=sys.stderr)
     return EXIT_CODES[search.verdict]

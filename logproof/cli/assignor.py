@@ -56,7 +56,7 @@ def add(parser: ArgumentParser) -> None:
     text = f"balanced, sticky, cooperative, order-independent, co-partitioned, rack-aware, {', '.join(BALANCES)}"
     add_list(parser, "--promise", "NAMES", f"what must hold besides ends and valid: {text}")
     add_flag(parser, "--deep", "try larger sizes and more samples")
-    add_number(parser, "--seed", 0, "the seed of samples and histories", least=0)
+    add_number(parser, "--seed", default=0, text="the seed of samples and histories", least=0)
     text = "the time for one small group (1 of CPU time; 5 for a consumer)"
     parser.add_argument("--patience", type=float, metavar="SECONDS", help=text)
     text = "the time for the search (no limit; 35 for a consumer)"
@@ -67,7 +67,7 @@ def add(parser: ArgumentParser) -> None:
     consumers = parser.add_argument_group("consumers, which find the brokers in KAFKA_BOOTSTRAP_SERVERS or {bootstrap}")
     add_list(consumers, "--env", "NAME=VALUE", "a variable of its environment")
     add_list(consumers, "--topic", "NAME", "a topic to create, if it subscribes to a pattern")
-    add_number(consumers, "--port", None, "the port of the first broker, if it knows only one address")
+    add_number(consumers, "--port", default=None, text="the port of the first broker, if it knows only one address")
 
 
 def run(arguments: Namespace) -> int:
@@ -93,7 +93,7 @@ def target_of(arguments: Namespace) -> str | Consumer:
         raise UserError("name an assignor, as in mine.py:assign, or a consumer, as in: -- python consumer.py")
     if len(words) > 1 or (words[0] not in CATALOGUE and shutil.which(words[0])):
         environment = parse_settings("--env", arguments.env)
-        return Consumer(tuple(words), environment, arguments.port or 0, tuple(arguments.topic))
+        return Consumer(tuple(words), environment, port=arguments.port or 0, topics=tuple(arguments.topic))
     if arguments.env or arguments.topic or arguments.port:
         raise UserError(f"--env, --topic and --port are for a consumer, and {words[0]!r} is not a program")
     return words[0]

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import replace
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from logproof.checkers.audit.repository.paths import is_repository
 from logproof.checkers.audit.settings.risks import HARMS
@@ -33,6 +33,14 @@ FAIL_ON = {
     "int_nonmonotonic_send": ("reordered",), "lost-by-settings": ("lost-by-settings",),
 }  # fmt: skip
 """The harms that each name of `check --fail-on` means. Only the last name is the audit's own."""
+
+
+class AuditInput(NamedTuple):
+    """A cluster, the clients that were found beside it, and what could and could not be read."""
+
+    cluster: ClusterFacts
+    clients: list[Client]
+    scope: Scope
 
 
 def add(parser: ArgumentParser) -> None:
@@ -93,33 +101,12 @@ def run(arguments: Namespace) -> int:
 
 def audit_cluster(arguments: Namespace, repositories: list[Path]) -> int:
     from logproof.checkers.audit.settings.audit import audit_settings  # noqa: PLC0415 - --help starts without
-    from logproof.checkers.audit.settings.client_files import read_clients  # noqa: PLC0415
-    from logproof.checkers.audit.settings.clients import client_of  # noqa: PLC0415
     from logproof.reports import settings_audit, settings_fixes  # noqa: PLC0415
     from logproof.reports.paragraphs import text_width  # noqa: PLC0415
 
-    # No file of a repository says whether its cluster has eligible leader replicas.
-    default = "lost-by-settings,duplicate,nonmonotonic_send" if repositories else "order"
-    names = ",".join(arguments.fail_on or [default]).split(",")
-    for name in names:
-        refuse_unknown("--fail-on", name, FAIL_ON)
-    harms = list(dict.fromkeys(harm for name in names for harm in FAIL_ON[name]))
-    files = [read_clients(argument, arguments.prefix) for argument in arguments.client]
-    clients = [client for file_clients, _ in files for client in file_clients]
-    if repositories:
-        cluster, repository_clients, cluster_scope = read_repositories(arguments, repositories, clients)
-        clients += repository_clients
-    else:
-        cluster = cluster_of(arguments, clients)
-        undescribed = NotExamined(
-            "topics that no file describes",
-            "the tool prints only those that it may see",
-            "the audit is of the topics that were given",
-        )
-        cluster_scope = Scope() if arguments.bootstrap else Scope((), (undescribed,))
-    if not any(client.producer for client in clients):
-        clients.append(client_of("the defaults of java", None, {}))
-    result = audit_settings(cluster, clients, harms, sum((scope for _, scope in files), cluster_scope))
+    harms = failing_harms(arguments.fail_on, has_repositories=bool(repositories))
+    cluster, clients, scope = read_input(arguments, repositories)
+    result = audit_settings(cluster, clients, harms, scope)
     report = Report(
         verdict=result.verdict,
         lines=lambda: settings_audit.lines_of(result, text_width()),
@@ -133,9 +120,40 @@ def audit_cluster(arguments: Namespace, repositories: list[Path]) -> int:
     return code
 
 
-def read_repositories(
-    arguments: Namespace, paths: list[Path], given: list[Client]
-) -> tuple[ClusterFacts, list[Client], Scope]:
+def failing_harms(fail_on: list[str] | None, *, has_repositories: bool) -> list[str]:
+    """The harms that --fail-on names. Raises UserError."""
+    # No file of a repository says whether its cluster has eligible leader replicas.
+    default = "lost-by-settings,duplicate,nonmonotonic_send" if has_repositories else "order"
+    names = ",".join(fail_on or [default]).split(",")
+    for name in names:
+        refuse_unknown("--fail-on", name, FAIL_ON)
+    return list(dict.fromkeys(harm for name in names for harm in FAIL_ON[name]))
+
+
+def read_input(arguments: Namespace, repositories: list[Path]) -> AuditInput:
+    """Read the cluster and all clients. If none of these is a producer, Java's defaults stand in."""
+    from logproof.checkers.audit.settings.client_files import read_clients  # noqa: PLC0415 - --help starts without
+    from logproof.checkers.audit.settings.clients import client_of  # noqa: PLC0415
+
+    files = [read_clients(argument, arguments.prefix) for argument in arguments.client]
+    clients = [client for file_clients, _ in files for client in file_clients]
+    if repositories:
+        cluster, repository_clients, cluster_scope = read_repositories(arguments, repositories, clients)
+        clients += repository_clients
+    else:
+        cluster = cluster_of(arguments, clients)
+        undescribed = NotExamined(
+            "topics that no file describes",
+            "the tool prints only those that it may see",
+            "the audit is of the topics that were given",
+        )
+        cluster_scope = Scope() if arguments.bootstrap else Scope(not_examined=(undescribed,))
+    if not any(client.producer for client in clients):
+        clients.append(client_of("the defaults of java", library=None, properties={}))
+    return AuditInput(cluster, clients, sum((scope for _, scope in files), start=cluster_scope))
+
+
+def read_repositories(arguments: Namespace, paths: list[Path], given: list[Client]) -> AuditInput:
     """The topics and further clients of repositories, together with what tools have printed."""
     from logproof.checkers.audit.repository.join import join, with_any_topic, with_only  # noqa: PLC0415 - --help starts without
     from logproof.checkers.audit.repository.search import Repository  # noqa: PLC0415
@@ -144,7 +162,9 @@ def read_repositories(
     declared, scope = join(repository.declarations)
     printed = [path for path in arguments.directories if path not in paths]
     if printed or arguments.command_config:
-        described = cluster_of(Namespace(**vars(arguments) | {"directories": printed, "topic": []}), given)
+        # All topics are read here. --topic selects some at the end.
+        only_printed = Namespace(**vars(arguments) | {"directories": printed, "topic": []})
+        described = cluster_of(only_printed, given)
         declared = replace(
             described,
             topics=[*described.topics, *declared.topics],
@@ -153,7 +173,7 @@ def read_repositories(
         )
     if not declared.topics and (repository.clients or given):
         declared = with_any_topic(declared)
-    return with_only(declared, arguments.topic), repository.clients, scope + repository.scope
+    return AuditInput(with_only(declared, arguments.topic), repository.clients, scope + repository.scope)
 
 
 def cluster_of(arguments: Namespace, clients: list[Client]) -> ClusterFacts:

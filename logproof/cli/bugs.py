@@ -48,8 +48,9 @@ def report_of(wanted: str | None) -> Report:
 
 
 def summary(bug: KnownBug) -> str:
-    ways = {"explore": bug.demonstrated_by, "simulate": bug.simulated_by}
-    shown_by = ", ".join(f"{way} {subject} --bug {name}" for way in ways for subject, name in ways[way])
+    explored = [f"explore {spec} --bug {name}" for spec, name in bug.demonstrated_by]
+    simulated = [f"simulate {system} --bug {name}" for system, name in bug.simulated_by]
+    shown_by = ", ".join(explored + simulated)
     return f"{bug.id}  {bug.title}\n     shown by: {shown_by or 'no command yet'}"
 
 

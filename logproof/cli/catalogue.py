@@ -113,35 +113,55 @@ findings returning-leader --reproduce""".splitlines()
 """Each follows `logproof`. The help of a command shows those that begin with its name."""
 
 
+class ExitCodes(NamedTuple):
+    """What the exit codes 0, 1 and 2 mean. None stands for a code that is never given."""
+
+    success: str | None
+    failure: str | None
+    no_verdict: str
+
+
 class Role(NamedTuple):
     """What some commands do, and what their exit codes 0, 1 and 2 mean.
 
     An entry with an option, such as "record --recipe", takes precedence over that of the bare command.
     """
 
-    meanings: tuple[str | None, str | None, str]
+    meanings: ExitCodes
     commands: tuple[str, ...]
 
 
 ROLES: Final[Mapping[str, Role]] = {
     "checks": Role(
-        ("everything holds", "something is violated", "no verdict: a limit was reached, or too little was seen"),
+        ExitCodes(
+            success="everything holds",
+            failure="something is violated",
+            no_verdict="no verdict: a limit was reached, or too little was seen",
+        ),
         ("app", "check", "audit", "groups", "explore", "prove", "verify", "model failure", "simulate cluster",
          "simulate controllers", "simulate groups", "simulate cover", "simulate fuzzer", "record --bootstrap",
          "replay --start", "replay --bootstrap", "assignor"),
     ),
     "refutes": Role(
-        (None, "something is violated", "no verdict: no violation was seen, which does not show that there is none"),
+        ExitCodes(
+            success=None,
+            failure="something is violated",
+            no_verdict="no verdict: no violation was seen, which does not show that there is none",
+        ),
         ("simulate spec", "replay"),
     ),
     "demonstrates": Role(
-        ("the outcome is as expected, also if that is a loss", "it is not as expected", "the run was inconclusive"),
+        ExitCodes(
+            success="the outcome is as expected, also if that is a loss",
+            failure="it is not as expected",
+            no_verdict="the run was inconclusive",
+        ),
         ("record --recipe", "findings --reproduce", "simulate counterexamples", "simulate bugs"),
     ),
     "informs": Role(
-        ("done", None, "not done, or not completely"),
+        ExitCodes(success="done", failure=None, no_verdict="not done, or not completely"),
         ("init", "record", "systems", "list", "gallery", "recipes", "model", "bugs", "findings", "simulate rebalance"),
     ),
-    "serves": Role((None, None, "the cluster has failed"), ("serve",)),
+    "serves": Role(ExitCodes(success=None, failure=None, no_verdict="the cluster has failed"), ("serve",)),
 }  # fmt: skip
 OTHER_CODES: Final = "Bad input and errors always give 2, and Ctrl-C gives 130."

@@ -14,7 +14,7 @@ from logproof.checkers.history.anomalies.catalogue import SEVERITY_OF
 from logproof.checkers.history.check_history import CheckOptions, CheckResult
 from logproof.checkers.history.check_recordings import check_recordings
 from logproof.checkers.history.consistency.hierarchy import LEVELS
-from logproof.checkers.history.detect import AUTO, FORMATS
+from logproof.checkers.history.detect import AUTO, FORMATS, Progress
 from logproof.checkers.history.findings.failure_rule import (
     OTHER_FINDINGS,
     Assessment,
@@ -149,30 +149,34 @@ def run(arguments: Namespace) -> int:
         cores_max=CORES_MAX if arguments.verbose or arguments.html else 1,
     )
     log = cast("LogOptions", {name: getattr(arguments, name) for name in LogOptions.__annotations__})
+
     with read_progress() as progress:
-        reading = ReadOptions(
-            arguments.format,
-            int(arguments.max_size),
-            topics=by_file(arguments.topic, "--topic"),
-            partitions={
-                file: parse_partition(text) for file, text in by_file(arguments.partition, "--partition").items()
-            },
-            groups=by_file(arguments.group, "--group"),
-            sent=[*map(Path, arguments.sent)],
-            progress=progress,
-        )
-        history, outcome = check_recordings(
-            Recordings(arguments.file, reading), replace(request_of(options, log), rule=rule)
-        )
-    assessment = apply_failure_rule(outcome, rule)
-    losses = losses_in(outcome)
-    result = Report(
+        recordings = Recordings(arguments.file, read_options(arguments, progress))
+        request = replace(request_of(options, log), rule=rule)
+        history, result = check_recordings(recordings, request)
+
+    assessment = apply_failure_rule(result, rule)
+    losses = losses_in(result)
+    output = Report(
         verdict=assessment.verdict,
-        lines=lambda: report(history, outcome, assessment, everything=arguments.verbose),
-        json=lambda: as_json(history, outcome, assessment, losses, arguments),
-        page=lambda: page_of(history, outcome, assessment, losses, everything=arguments.verbose),
+        lines=lambda: report(history, result, assessment, everything=arguments.verbose),
+        json=lambda: as_json(history, result, assessment, losses, arguments),
+        page=lambda: page_of(history, result, assessment, losses, everything=arguments.verbose),
     )
-    return emit(result, arguments)
+    return emit(output, arguments)
+
+
+def read_options(arguments: Namespace, progress: Progress) -> ReadOptions:
+    """How the files are to be read. Raises UserError."""
+    return ReadOptions(
+        arguments.format,
+        int(arguments.max_size),
+        topics=by_file(arguments.topic, "--topic"),
+        partitions={file: parse_partition(text) for file, text in by_file(arguments.partition, "--partition").items()},
+        groups=by_file(arguments.group, "--group"),
+        sent=[*map(Path, arguments.sent)],
+        progress=progress,
+    )
 
 
 def requested_model(arguments: Namespace) -> str | OwnModel | None:
@@ -197,6 +201,9 @@ def page_of(
     from logproof.reports.pages.history_page import Verdict, history_page  # noqa: PLC0415 - loading templates takes time
 
     verdict = Verdict(
-        assessment, page_headline(result, assessment, losses), tuple(remarks(history, result)), everything
+        assessment,
+        page_headline(result, assessment, losses),
+        tuple(remarks(history, result)),
+        with_all_evidence=everything,
     )
     return history_page(history, result, verdict, losses)

@@ -32,6 +32,8 @@ from logproof.specs.catalogue import all_specs
 from logproof.specs.language.instance import Instance
 
 INTERRUPTED = Unknown("interrupted (Ctrl-C)")
+ALL_LIVENESS = "*"
+"""What --liveness stores if it has no name."""
 BYTES_PER_UNIT = {"K": 1 << 10, "M": 1 << 20, "G": 1 << 30}
 MEMORY_BYTES_MAX = 1 << 45
 """The largest number of bytes that a process can reserve for states. No machine has more memory."""
@@ -40,11 +42,18 @@ MEMORY_BYTES_MAX = 1 << 45
 def add(parser: ArgumentParser) -> None:
     add_subject(parser)
     add = parser.add_argument
-    add("--liveness", action="append", nargs="?", const="*", metavar="NAME", help="check liveness: all, or those named")
+    add(
+        "--liveness",
+        action="append",
+        nargs="?",
+        const=ALL_LIVENESS,
+        metavar="NAME",
+        help="check liveness: all, or those named",
+    )
     add_flag(parser, "--deadlock", "report a state without any enabled action as a violation")
     add("--symmetry", action=BooleanOptionalAction, default=None, help="treat ids as interchangeable")
-    add_number(parser, "--jobs", None, "how many threads search (default: one for each processor)")
-    add_number(parser, "--max-states", None, "stop with the verdict unknown after N states")
+    add_number(parser, "--jobs", default=None, text="how many threads search (default: one for each processor)")
+    add_number(parser, "--max-states", default=None, text="stop with the verdict unknown after N states")
     add(
         "--max-memory",
         metavar="SIZE",
@@ -90,7 +99,7 @@ def run(arguments: Namespace) -> int:
         result = run_search(arguments, instance, options)
     finally:
         stop()
-    for option, declared in ("liveness", instance.spec.liveness), ("refine", instance.spec.refines):
+    for option, declared in {"liveness": instance.spec.liveness, "refine": instance.spec.refines}.items():
         if getattr(arguments, option) and not declared:
             result = replace(result, notes=(*result.notes, f"--{option} checks nothing: the spec declares none"))
     if isinstance(result.verdict, Violated) and arguments.save is not None:
@@ -169,7 +178,7 @@ def run_search(arguments: Namespace, instance: Instance, options: SearchOptions)
         return explore(instance, options)
     from logproof.checkers.explore.liveness.liveness import check_liveness  # noqa: PLC0415 - for a quick start
 
-    named = tuple(name for name in arguments.liveness if name != "*")
+    named = tuple(name for name in arguments.liveness if name != ALL_LIVENESS)
     result = check_liveness(instance, named or None, options)
     return replace(
         result.exploration,
@@ -188,7 +197,8 @@ def parse_size(text: str) -> int:
     """Parse a number of bytes, such as 512M or 4G. Raises UserError."""
     unit = text[-1:].upper()
     digits = text[:-1] if unit in BYTES_PER_UNIT else text
-    if not digits.isdecimal() or not digits.isascii() or not digits.strip("0"):
+    is_zero = not digits.strip("0")
+    if not digits.isdecimal() or not digits.isascii() or is_zero:
         raise UserError(f"--max-memory {text}: write a number of bytes, or one with K, M or G, as in 4G")
     return min(int(digits) * BYTES_PER_UNIT.get(unit, 1), MEMORY_BYTES_MAX)
 
@@ -268,10 +278,10 @@ def lines(arguments: Namespace, instance: Instance, result: Exploration) -> Iter
         yield f"compact: a state was missed with a probability of at most {result.miss_probability:.2g}"
     yield "actions: " + ", ".join(f"{name} {count:,}" for name, count in result.fired.items())
     if result.reached:
-        met = (
+        depths = (
             f"{name} never" if depth is None else f"{name} at depth {depth}" for name, depth in result.reached.items()
         )
-        yield "reachable: " + ", ".join(met)
+        yield "reachable: " + ", ".join(depths)
     if result.unreached is not None:
         so_far = "" if result.verdict.verdict == "holds" else " so far"
         yield f"never run{so_far}:" if result.unreached else "coverage: every line has run"

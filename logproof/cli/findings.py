@@ -31,6 +31,8 @@ WIDTH_MAX = 100
 VERSION = "4.4.0"
 """The version of Apache Kafka with which all its findings were seen."""
 ROUNDS = 3
+REPRODUCE_OPTIONS = {"control": False, "remedy": False, "out": None, "kafka": VERSION, "rounds": ROUNDS}
+"""The options that need --reproduce, with their defaults."""
 
 
 def add(parser: ArgumentParser) -> None:
@@ -48,7 +50,7 @@ def add(parser: ArgumentParser) -> None:
 
 def run(arguments: Namespace) -> int:
     """List the findings, describe one, or reproduce it. See the module for the exit codes."""
-    for option, default in {"control": False, "remedy": False, "out": None, "kafka": VERSION, "rounds": ROUNDS}.items():
+    for option, default in REPRODUCE_OPTIONS.items():
         if getattr(arguments, option) != default and not arguments.reproduce:
             raise UserError(f"--{option} needs --reproduce and the name of a finding")
     if arguments.name is None:

@@ -9,9 +9,7 @@ from logproof.checkers.counterexample.file_format import load
 from logproof.checkers.counterexample.replay import Replayed, replay
 from logproof.checkers.host.files.atomic_write import refuse_unwritable, write_atomically
 from logproof.checkers.results.quantity import quantity
-from logproof.cli.options import (
-    add_verbose,
-)
+from logproof.cli.options import add_verbose
 from logproof.cli.report import Report, emit, text_aside
 from logproof.reports.gallery import FOLDER
 from logproof.specs.catalogue import find_spec
@@ -25,7 +23,8 @@ def add(parser: ArgumentParser) -> None:
 
 def describe(name: str) -> dict[str, object]:
     counterexample = load(FOLDER / f"{name}.json")
-    bug = " ".join(variants(find_spec(counterexample.subject))[counterexample.variant].doc.split())
+    variant = variants(find_spec(counterexample.subject))[counterexample.variant]
+    bug = " ".join(variant.doc.split())
     length = f"{quantity(counterexample.depth, 'step')}{'' if counterexample.loop is None else ', and a loop'}"
     return {
         "name": name,

@@ -95,6 +95,6 @@ def with_defaults(protocol: Protocol, given: Mapping[str, str]) -> Settings:
 
 def possible_settings() -> dict[str, str]:
     """What each setting can be: the alternatives, or the default of a number."""
-    usual = with_defaults(Protocol.EAGER, {})
-    numbers = {name: str(getattr(usual, setting.field)) for name, setting in NUMBERS.items()}
+    defaults = with_defaults(Protocol.EAGER, {})
+    numbers = {name: str(getattr(defaults, setting.field)) for name, setting in NUMBERS.items()}
     return {PROTOCOL_SETTING: "|".join(PROTOCOLS), STRATEGY_SETTING: "|".join(STRATEGIES), **numbers}

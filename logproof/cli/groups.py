@@ -14,9 +14,7 @@ from pathlib import Path
 from logproof.checkers.host.clock import now
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.verdict import UserError
-from logproof.cli.options import (
-    add_number,
-)
+from logproof.cli.options import add_number
 from logproof.cli.report import Report, emit
 from logproof.reports.progress import status_line
 from logproof.specs.known_bugs import KNOWN_BUGS
@@ -43,7 +41,7 @@ EXAMPLES = 3
 def add(parser: ArgumentParser) -> None:
     text = "the directory of a partition of __consumer_offsets, or a copy"
     parser.add_argument("folder", nargs="?", type=Path, metavar="DIRECTORY", help=text)
-    add_number(parser, "--seed", 0, "the same seed gives the same run", least=0)
+    add_number(parser, "--seed", default=0, text="the same seed gives the same run", least=0)
     add_number(parser, "--seeds", SEEDS, "run N seeds, from --seed on")
 
 
@@ -78,8 +76,9 @@ def contents_as_json(contents: Contents) -> dict[str, object]:
 
 def contents_lines(folder: Path, contents: Contents) -> Iterator[str]:
     yield f"{folder}: {quantity(contents.records, 'record')} up to offset {contents.end_offset}"
-    if (cut := contents.incomplete) is not None:
-        yield f"{cut.file} ends within the batch at offset {cut.offset}: {quantity(cut.bytes, 'byte')} not checked"
+    if (incomplete := contents.incomplete) is not None:
+        unchecked = quantity(incomplete.bytes, "byte")
+        yield f"{incomplete.file} ends within the batch at offset {incomplete.offset}: {unchecked} not checked"
     if contents.unreadable:
         yield f"violated: Apache Kafka {VERSION} can't load it, so no group of this partition has a coordinator"
         for record in contents.unreadable:
@@ -87,7 +86,7 @@ def contents_lines(folder: Path, contents: Contents) -> Iterator[str]:
             if (finding := finding_of(record.error)) is not None:
                 yield f"    see: logproof findings {finding}"
         yield f"without {quantity(len(contents.unreadable), 'group')}, it can be loaded:"
-    elif cut is not None:
+    elif incomplete is not None:
         yield "no verdict: if a broker was still writing that batch, copy the directory again"
         yield f"Apache Kafka {VERSION} can load the records before it:"
     else:

@@ -57,7 +57,8 @@ class CommandParser(ArgumentParser):
         super()._check_value(action, value)
 
     def format_help(self) -> str:
-        self.epilog = "\n\n".join((*describe(self.name), OTHER_CODES) if self.name else describe_program())
+        paragraphs = (*describe(self.name), OTHER_CODES) if self.name else describe_program()
+        self.epilog = "\n\n".join(paragraphs)
         return super().format_help()
 
 
@@ -74,9 +75,8 @@ def describe(name: str) -> Iterator[str]:
     if examples := [f"  logproof {line}" for line in EXAMPLES if f"{line} ".startswith(f"{name} ")]:
         yield "\n".join(["examples:", *examples])
     for option, lists in values_of(name).items():
-        yield "\n  ".join(
-            [f"values of {option}:", *(f"{key}: {values}" if key else values for key, values in lists.items())]
-        )
+        lines = [f"{argument}: {values}" if argument else values for argument, values in lists.items()]
+        yield "\n  ".join([f"values of {option}:", *lines])
     for option, role in sorted(roles_of(name).items()):
         codes = (f"  {code}  {meaning}" for code, meaning in enumerate(ROLES[role].meanings) if meaning)
         with_option = f" with {option}" if option else ""

@@ -82,9 +82,9 @@ def run(arguments: Namespace) -> int:
         files = {folder / name: (APPLICATION / name).read_text(encoding="utf-8") for name in APPLICATION_FILES}
     if arguments.assignor:
         files = {folder / name: (ASSIGNOR / name).read_text(encoding="utf-8") for name in ASSIGNOR_FILES}
-    needs = "kio confluent-kafka" if arguments.app else "hypothesis"
+    test_packages = "kio confluent-kafka" if arguments.app else "hypothesis"
     files[WORKFLOW] = Template(WORKFLOW_TEXT).safe_substitute(
-        needs=needs, packages=join([source, *own_dependencies()]), folder=quote(folder.as_posix())
+        needs=test_packages, packages=join([source, *own_dependencies()]), folder=quote(folder.as_posix())
     )
     existing = [path.as_posix() for path in files if path.exists()]
     if existing:
@@ -95,19 +95,18 @@ def run(arguments: Namespace) -> int:
         path.parent.mkdir(parents=True, exist_ok=True)
         write_atomically(path, text.encode())
     written = [path.as_posix() for path in files]
-    lines = [*(f"wrote {path}" for path in written), next_steps(arguments, needs)]
+    lines = [*(f"wrote {path}" for path in written), next_steps(arguments, test_packages)]
     if remark:
         lines.append(remark)
     return emit(Report(lines=lambda: lines, json=lambda: {"wrote": written, "remark": remark or None}), arguments)
 
 
-def next_steps(arguments: Namespace, needs: str) -> str:
+def next_steps(arguments: Namespace, test_packages: str) -> str:
     """The command that runs the example, and what it will find."""
     finds = "finds one bug in five ways. With BATCH = 1 in replicated_log.py"
     if arguments.app:
-        finds = (
-            f"needs {needs.replace(' ', ' and ')}, and finds a lost message. With CHECKS_DELIVERY = True in worker.py"
-        )
+        packages = test_packages.replace(" ", " and ")
+        finds = f"needs {packages}, and finds a lost message. With CHECKS_DELIVERY = True in worker.py"
     if arguments.assignor:
         finds = "finds a partition without an owner. With SHARES_THE_REST = True in assignor.py"
     command = f"pytest {quote(arguments.folder.as_posix())}"

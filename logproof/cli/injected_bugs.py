@@ -28,13 +28,13 @@ def injected_bugs() -> Iterator[KnownBug]:
         fallback = spec_docs.get(name, name.replace("_", " "))
         text = " ".join(descriptions(part).get(name, fallback).split())
         system = PROFILES[name] if PROFILES[name] in ("groups", "controllers") else "cluster"
-        yield KnownBug(name, first_sentence(text), text, (), simulated_by=((system, name),))
+        yield KnownBug(name, first_sentence(text), text, sources=(), simulated_by=((system, name),))
     for name, description in descriptions("log").items():
         text = " ".join(description.split())
         saved = KNOWN_RUNS / f"{name}.json"
         if saved.is_file():  # the others need an exhaustive trial of `verify LOG`
             fuzzer = read_choices(read_json(saved)).fuzzer.text()
-            yield KnownBug(name, first_sentence(text), text, (), simulated_by=((f"fuzzer {fuzzer}", name),))
+            yield KnownBug(name, first_sentence(text), text, sources=(), simulated_by=((f"fuzzer {fuzzer}", name),))
 
 
 @cache

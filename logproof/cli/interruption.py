@@ -22,6 +22,7 @@ SIGNAL_CHECK_SECONDS = 0.2
 """How often the main thread wakes up, in case a signal was delivered to another thread."""
 REPORT_SECONDS_MAX = 0.7
 """The time limit for the report of an interrupted command, and again for cleaning up."""
+STDERR_FILENO = 2
 STACK_BYTES = 64 << 20
 """LLVM is recursive, and on some systems a thread has a much smaller stack than the main program."""
 
@@ -37,11 +38,11 @@ def on_interrupt(report: Callable[[], str]) -> None:
 @contextmanager
 def on_sigterm(handle: Callable[[int], None]) -> Iterator[None]:
     """Within this context, SIGTERM calls a function with its number."""
-    before = signal.signal(signal.SIGTERM, lambda number, _: handle(number))
+    previous_handler = signal.signal(signal.SIGTERM, lambda number, _: handle(number))
     try:
         yield
     finally:
-        signal.signal(signal.SIGTERM, before)
+        signal.signal(signal.SIGTERM, previous_handler)
 
 
 def interrupt_on_sigterm() -> AbstractContextManager[None]:
@@ -91,7 +92,7 @@ def end_program(signal_number: int) -> None:
     try:
         call_briefly(print_report)
         # Silence standard error, where the command would report that its child processes have died.
-        os.dup2(os.open(os.devnull, os.O_WRONLY), 2)
+        os.dup2(os.open(os.devnull, os.O_WRONLY), STDERR_FILENO)
         if processes := sys.modules.get("multiprocessing.process"):  # most commands never import it
             for child in processes.active_children():
                 child.kill()

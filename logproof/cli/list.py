@@ -26,9 +26,9 @@ def run(arguments: Namespace) -> int:
 def lines() -> Iterator[str]:
     width = text_width()
     for spec in all_specs():
-        yield from indented(f"{spec.name}: {spec.doc}", 0, width)
+        yield from indented(f"{spec.name}: {spec.doc}", indent=0, width=width)
         for line in describe(spec):
-            yield from indented(line, 2, width)
+            yield from indented(line, indent=2, width=width)
         yield ""
 
 
@@ -52,8 +52,8 @@ def format_bound(bound: Bound) -> str:
 
 def as_json(spec: Spec) -> dict[str, Any]:
     bounds = spec.bounds
-    known = dict(properties(spec))
-    former = {old: known[PROPERTIES[old]] for old in STILL_LISTED if PROPERTIES[old] in known}
+    by_name = dict(properties(spec))
+    by_old_name = {old: by_name[PROPERTIES[old]] for old in STILL_LISTED if PROPERTIES[old] in by_name}
     return {
         "name": spec.name,
         "doc": spec.doc,
@@ -62,7 +62,8 @@ def as_json(spec: Spec) -> dict[str, Any]:
             for bound in bounds
         },
         "properties": {
-            name: {"kind": checked.kind, "doc": checked.first_sentence} for name, checked in (known | former).items()
+            name: {"kind": checked.kind, "doc": checked.first_sentence}
+            for name, checked in (by_name | by_old_name).items()
         },
         "variants": {
             name: {

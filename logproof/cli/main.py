@@ -17,7 +17,7 @@ from logproof.checkers.results.verdict import UserError
 from logproof.cli.catalogue import COMMANDS
 from logproof.cli.help_text import CommandParser, values_of
 from logproof.cli.terminal import guarded_output
-from logproof.old_names import command_line as old
+from logproof.old_names import command_line as old_spellings
 from logproof.specs.language import SpecError
 
 TRACEBACK = "LOGPROOF_TRACEBACK"
@@ -40,8 +40,8 @@ class ShowCompletion(Action):
     def __call__(self, parser: ArgumentParser, _namespace: Namespace, shell: Any, *_: object) -> None:
         import shtab  # noqa: PLC0415 - only for this
 
-        whole = make_parser(*COMMANDS)
-        for name, command in parsers_below(whole):
+        complete_parser = make_parser(*COMMANDS)
+        for name, command in parsers_below(complete_parser):
             # Only the values under "" are valid whatever the other arguments are.
             values = {
                 option: lists[""] for option, lists in values_of(name).items() if option != "--set" and "" in lists
@@ -51,7 +51,7 @@ class ShowCompletion(Action):
                     vars(action)["complete"] = shtab.FILE
                 listed = values.get("".join(action.option_strings) or str(action.metavar))
                 action.choices = action.choices or (listed and listed.split())
-        print(shtab.complete(whole, shell))
+        print(shtab.complete(complete_parser, shell))
         parser.exit()
 
 
@@ -82,17 +82,17 @@ def make_parser(*named: str) -> ArgumentParser:
         has_subcommands = any(parsers_below(command))
         if name.partition(" ")[0] in named and not has_subcommands:
             command.add_argument("--json", action="store_true", help="print JSON")
-            old.add_aliases(name, command)
+            old_spellings.add_aliases(name, command)
     return parser
 
 
 def parse(arguments: Sequence[str]) -> Namespace:
     """Parse a command line of this release or of an earlier one. Raises UserError or SystemExit."""
     parser = make_parser(*arguments[:1])
-    if old.is_old_simulate(arguments):
+    if old_spellings.is_old_simulate(arguments):
         # Parse it with the old options, and translate it. That changes the parser, so a new one follows.
-        old.take_old_simulate(dict(parsers_below(parser))["simulate"])
-        arguments = old.current_simulate(parser.parse_args(arguments), dict(parsers_below(parser)))
+        old_spellings.take_old_simulate(dict(parsers_below(parser))["simulate"])
+        arguments = old_spellings.current_simulate(parser.parse_args(arguments), dict(parsers_below(parser)))
         parser = make_parser("simulate")
     parsed, unknown = parser.parse_known_args(arguments)
     if unknown:
@@ -100,7 +100,7 @@ def parse(arguments: Sequence[str]) -> Namespace:
         with_subcommand = " ".join(arguments[:2])
         command = commands.get(with_subcommand, commands[parsed.command])
         command.error(f"unrecognized arguments: {' '.join(unknown)}")
-    return old.with_current_values(parsed)
+    return old_spellings.with_current_values(parsed)
 
 
 def main(arguments: Sequence[str]) -> int:

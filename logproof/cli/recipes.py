@@ -65,20 +65,20 @@ def as_json(name: str) -> dict[str, Any]:
         commands = [f"record {system}" for system in systems]
         question = recipe.question
         answer = recipe.explanation
-        more = {key: getattr(recipe, key) for key in ("outcome", "exception", "control", "operations")}
-        more |= {"shows": sorted(recipe.shows), "settings": dict(recipe.settings)}
+        details = {key: getattr(recipe, key) for key in ("outcome", "exception", "control", "operations")}
+        details |= {"shows": sorted(recipe.shows), "settings": dict(recipe.settings)}
     elif name in QUESTIONS:
         commands = ["simulate rebalance"]
         question, answer = QUESTIONS[name]
-        more = {"settings": possible_settings()}
+        details = {"settings": possible_settings()}
     else:
         fault = next(text for known, text in FAULT_RECIPES.items() if known == name)
         commands = ["simulate cluster --seeds 20"]
-        more = {"settings": {}}
+        details = {"settings": {}}
         question = f"Do the guarantees hold if {fault}?"
         answer = "Yes. The specs check every step of random runs."
     lines = [f"logproof {command} --recipe {name}" for command in commands]
-    return {"name": name, "question": question, "answer": answer, "commands": lines, **more}
+    return {"name": name, "question": question, "answer": answer, "commands": lines, **details}
 
 
 def describe(recipe: Mapping[str, Any]) -> Iterator[str]:
@@ -87,6 +87,7 @@ def describe(recipe: Mapping[str, Any]) -> Iterator[str]:
     if recipe.get("exception"):
         yield f"  A rare bug of Apache Kafka can break this: `logproof findings {recipe['exception']}`"
     for line in recipe["commands"]:
-        yield (
-            f"    {line:<52}# Apache Kafka on this machine, in a minute or two" if " kafka " in line else f"    {line}"
-        )
+        if " kafka " in line:
+            yield f"    {line:<52}# Apache Kafka on this machine, in a minute or two"
+        else:
+            yield f"    {line}"

@@ -15,6 +15,7 @@ from functools import partial
 from pathlib import Path
 from shlex import quote
 from types import FrameType
+from typing import NamedTuple
 
 from logproof.checkers.history.formats.json_lines_writer import Recorder
 from logproof.checkers.results.printable import printable
@@ -56,6 +57,14 @@ PAUSE_MS_MAX = 200
 """With --duration, the longest pause of a client before an operation."""
 
 
+class RequestedSystem(NamedTuple):
+    """A system, its default settings, and the user's file that defines it, if any."""
+
+    system: System
+    settings: Mapping[str, object]
+    file: Path | None = None
+
+
 def add(parser: ArgumentParser) -> None:
     add = parser.add_argument
     add("system", nargs="?", metavar="SYSTEM", help=f"`{SIMULATION}` is the simulated one; your own is {EXAMPLE}")
@@ -75,7 +84,9 @@ def add(parser: ArgumentParser) -> None:
 
 
 def values(_subcommand: str) -> Values:
-    sound = draw_workload(0, 1, SOUND_WORKLOAD, ("kill",)).as_json() | {"fault_kinds": "all"}
+    sound = draw_workload(seed=0, operations=1, given=SOUND_WORKLOAD, kinds=("kill",)).as_json() | {
+        "fault_kinds": "all"
+    }
     workload = " ".join(f"{name}={str(sound[name]).lower()}" for name in DRAWS)
     group = " ".join(f"{name}={value}" for name, value in possible_settings().items())
     return {
@@ -140,10 +151,15 @@ def _recipe_report(result: Recording, recipe: Recipe, arguments: Namespace) -> R
     return Report(verdict=outcome.verdict, lines=lines, json=lambda: as_json(result, arguments.seed) | more)
 
 
+def _is_simulated(arguments: Namespace) -> bool:
+    return arguments.system == SIMULATION and not arguments.bootstrap
+
+
 def _refuse_misplaced_options(arguments: Namespace) -> None:
     if arguments.bootstrap is None and (arguments.duration or arguments.command_config):
         raise UserError("--duration and --command-config can be used only with --bootstrap")
-    if arguments.bug is not None and (arguments.system != SIMULATION or arguments.bootstrap or arguments.recipe):
+    can_have_bug = _is_simulated(arguments) and not arguments.recipe
+    if arguments.bug is not None and not can_have_bug:
         raise UserError(f"--bug {arguments.bug}: is for `logproof record {SIMULATION}` without a recipe")
     if arguments.duration and arguments.operations is not None:
         raise UserError(f"--operations {arguments.operations}: give either this or --duration")
@@ -151,7 +167,7 @@ def _refuse_misplaced_options(arguments: Namespace) -> None:
 
 def _refuse_real_system(arguments: Namespace, recipe: Recipe | None) -> None:
     """Raise UserError if a recipe needs a known bug, and the system can't be given one."""
-    if recipe is not None and recipe.bug is not None and (arguments.system != SIMULATION or arguments.bootstrap):
+    if recipe is not None and recipe.bug is not None and not _is_simulated(arguments):
         raise UserError(f"--recipe {arguments.recipe}: needs a known bug, so it is for `logproof record {SIMULATION}`")
 
 
@@ -193,9 +209,8 @@ def _record_requested(arguments: Namespace, recipe: Recipe | None) -> Recording 
         raise UserError("--out FILE is missing: it names the file to which the history is written")
     if file is None:
         check_acks(workload)
-    print_text(
-        arguments, f"{system.name}, with\n{format_workload(workload)}" if recipe is None else f"starting {system.name}"
-    )
+    heading = f"{system.name}, with\n{format_workload(workload)}" if recipe is None else f"starting {system.name}"
+    print_text(arguments, heading)
     with interrupt_on_sigterm(), report_errors_in(file) if file else nullcontext():
         return _record(system, plan, arguments)
 
@@ -205,7 +220,7 @@ def _workload_of(arguments: Namespace, requested: Mapping[str, object], system: 
     if not arguments.duration:
         return draw_workload(arguments.seed, arguments.operations, requested, system.faults)
     requested = {"pause_milliseconds_max": PAUSE_MS_MAX, **requested}
-    drawn = draw_workload(arguments.seed, 1, requested, system.faults)
+    drawn = draw_workload(arguments.seed, operations=1, given=requested, kinds=system.faults)
     _, most = LIMITS["operations"]
     # The mean pause is half the longest one, hence 2000 ms. A quarter more is planned, so that no client runs out.
     per_second = 1.25 * drawn.clients * 2000 / max(drawn.pause_milliseconds_max, 1)
@@ -257,22 +272,22 @@ def _record(system: System, plan: Plan, arguments: Namespace) -> Recording:
             print(printable(f"logproof: could not remove {', '.join(system.left)}"), file=sys.stderr)
 
 
-def _requested_system(arguments: Namespace) -> tuple[System, Mapping[str, object], Path | None]:
-    """The requested system, its default settings, and the user's file that defines it, if any."""
+def _requested_system(arguments: Namespace) -> RequestedSystem:
+    """The system that the arguments name. Raises UserError."""
     if (arguments.system is None) == (arguments.bootstrap is None):
         raise UserError(f"name either a system ({', '.join(SYSTEMS)}, {EXAMPLE}) or --bootstrap HOST:PORT")
     if arguments.bootstrap is not None:
         settings = connection_settings(arguments.command_config) | parse_settings("--client", arguments.client)
-        return Cluster(arguments.bootstrap, settings), {}, None
+        return RequestedSystem(Cluster(arguments.bootstrap, settings), settings={})
     if arguments.client:
         raise UserError("--client can be used only with --bootstrap")
     if names_a_file(arguments.system):
         file, system = load_system(arguments.system)
-        return system, SIMPLE, file
+        return RequestedSystem(system, SIMPLE, file)
     entry = find_system(arguments.system)
     if not arguments.plan:
         entry.check_ready()
-    return entry.make(), entry.settings, None
+    return RequestedSystem(entry.make(), entry.settings)
 
 
 @contextmanager
@@ -284,8 +299,8 @@ def end_on_ctrl_c(duration: Duration) -> Iterator[None]:
             raise KeyboardInterrupt
         duration.enough.set()
 
-    before = signal.signal(signal.SIGINT, end)
+    previous_handler = signal.signal(signal.SIGINT, end)
     try:
         yield
     finally:
-        signal.signal(signal.SIGINT, before)
+        signal.signal(signal.SIGINT, previous_handler)

@@ -47,11 +47,11 @@ def repeat(saved: SavedRun, arguments: Namespace) -> int:
     if (failure := saved.replay()) is None:
         return report_unknown(saved, arguments, f"no longer applies: the run does not violate {saved.broken}")
     story = build_story(failure)
-    shown = None if arguments.verbose else SHOWN_MAX
+    shown_max = None if arguments.verbose else SHOWN_MAX
     fields = {"verdict": "violated", "property": saved.broken, "violation": story.violation.as_json()}
     report = Report(
         verdict="violated",
-        lines=lambda: [*describe_violation(story.violation), "", *story_lines(story, shown)],
+        lines=lambda: [*describe_violation(story.violation), "", *story_lines(story, shown_max)],
         json=lambda: {**fields, "story": story_as_json(story)},
     )
     code = emit(report, arguments)

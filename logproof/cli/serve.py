@@ -56,10 +56,10 @@ def add(parser: ArgumentParser) -> None:
 
 def topic_in(text: str) -> tuple[str, int]:
     """The name and the number of partitions, which is -1 for the default."""
-    match = re.fullmatch(r"([^:]*)(?::(\d{1,9}))?", text, re.ASCII)
+    match = re.fullmatch(r"(?P<name>[^:]*)(?::(?P<partitions>\d{1,9}))?", text, re.ASCII)
     if match is None:
         raise UserError(f"--topic {text}: must be a name, or a name and a number of partitions, as in orders:3")
-    return match[1], int(match[2] or -1)
+    return match["name"], int(match["partitions"] or -1)
 
 
 def run(arguments: Namespace) -> int:
@@ -89,7 +89,7 @@ def run(arguments: Namespace) -> int:
 
 def first_messages(arguments: Namespace, registry: SchemaRegistry) -> list[Message]:
     """Register the schemas of --schema, and encode the records of --records. Raises UserError."""
-    encoder = Encoder(read_schemas(arguments.schema or (), ()), registry)
+    encoder = Encoder(read_schemas(arguments.schema or (), topics=()), registry)
     messages: list[Message] = []
     for option in arguments.records or ():
         topic, _, path = option.partition("=")
@@ -109,7 +109,8 @@ async def write_messages(control: Control, messages: Iterable[Message], recordin
             await control.create_topic(topic)
         ids = control.partitions(topic)
         index = number % len(ids) if key is None else partition_of(key, len(ids))
-        batch = encode(Batch(0, [Record(0, control.cluster.now, key, value, headers)]))
+        record = Record(offset=0, timestamp=control.cluster.now, key=key, value=value, headers=headers)
+        batch = encode(Batch(base_offset=0, records=[record]))
         offset = await control.write(topic, index, batch)
         if recording is not None:
             sends = recording.send(recording.key_of(topic, ids[0], index), batch)
@@ -170,23 +171,26 @@ async def serve(
     listeners = Listeners(control.new_endpoints(), warn=report)
     cluster.warn = lambda text: report(f"warning: {text}")
     listeners.require_login(parse_settings("--user", arguments.user))
-    authority = arguments.tls and listeners.require_tls(arguments.advertise or arguments.host)
+    ca_certificate = arguments.tls and listeners.require_tls(arguments.advertise or arguments.host)
+
     await control.start()
     for name, partitions in topics:
         await control.create_topic(name, partitions)
     await listeners.open(arguments.host, arguments.port, arguments.advertise)
-    if authority:
-        write_atomically(arguments.tls, authority)
+    if ca_certificate:
+        write_atomically(arguments.tls, ca_certificate)
     recorder = None if arguments.out is None else Recorder(arguments.out)
     recording = None if recorder is None else Recording(recorder.record)
     listeners.intercept = pass_through if recording is None else recording.intercept
     await write_messages(control, messages, recording)
+
     gc.freeze()  # the modules stay anyway
     gc.set_threshold(10_000)  # far below what `program.main` has set for the imports
     stop = next_signal()
     emit(describe_addresses(listeners.bootstrap_servers, registry_url), arguments)
     while not (stop.done() or cluster.checkers.wrong or isinstance(cluster.failure, UserError)):
         await asyncio.wait((stop,), timeout=FAILURE_CHECK_SECONDS)
+
     await listeners.close()
     if recorder is not None and cluster.failure is not None:
         recorder.close()

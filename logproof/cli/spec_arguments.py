@@ -49,10 +49,10 @@ def unchecked_instance_of(arguments: Namespace) -> Instance:
     variant = arguments.variant
     bugs = list(dict.fromkeys(arguments.bug))
     ablations = [ablation.name for ablation in spec.ablations]
-    named = [version.name for version in spec.variants]
+    variants = [version.name for version in spec.variants]
     for bug in bugs:
-        refuse_unknown("--bug", bug, dict.fromkeys((*named, *ablations)))
-    requested_variants = [bug for bug in bugs if bug in named]
+        refuse_unknown("--bug", bug, dict.fromkeys((*variants, *ablations)))
+    requested_variants = [bug for bug in bugs if bug in variants]
     # A variant that is also an ablation comes last, since it can be added to another variant.
     for bug in sorted(requested_variants, key=lambda name: name in ablations):
         if variant == FIXED:

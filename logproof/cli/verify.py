@@ -66,7 +66,7 @@ def add(parser: ArgumentParser) -> None:
     parser.add_argument(
         "--max-seconds", type=float, metavar="N", help="stop after this time; checks that are not done are unknown"
     )
-    add_number(parser, "--jobs", None, "how many processes run checks (default: one for each processor)")
+    add_number(parser, "--jobs", default=None, text="how many processes run checks (default: one for each processor)")
     add_executor(parser, "checks")
     add_output(parser, "--html", "also write an HTML report with everything that was checked")
     add_output(parser, "--junit", "also write a JUnit report")
@@ -89,21 +89,25 @@ def run(arguments: Namespace) -> int:
         from logproof.cli.verify_broker import verify_broker  # noqa: PLC0415 - it needs the extra `wire`
 
         return verify_broker(arguments, ids)
+    return verify_reference(arguments, ids)
+
+
+def verify_reference(arguments: Namespace, ids: frozenset[str]) -> int:
+    """Run the checks of logproof's own specs and reference cluster, and publish the results."""
     kept = KeptResults(results_folder(), reuse=not arguments.fresh)
     if arguments.executor is None and (arguments.fresh or not kept.folder.exists()):
         prepare_processes()
     checks, left_out = select_checks(ids, arguments.effort)
+
+    # Guarantees that are named get all their evidence at the end. On a terminal, the others get a line once decided.
     detailed = ids if arguments.verbose else {name.upper() for name in arguments.ids}
     cover = partial(coverage_of, left_out=left_out_evidence(left_out) if arguments.effort == "quick" else ())
     is_live = arguments.format == "text" and shows_text(arguments) and sys.stdout.isatty()
     live = LiveLines(checks, ids - detailed if is_live else (), cover)
-    resources = Resources(arguments.jobs, arguments.executor, arguments.max_seconds)
-    deadline = now() + (arguments.max_seconds or inf)
-    simulation_checks = frozenset(check.name for check in checks if check.may_examine)
-    goals = FollowUp(simulation_checks, partial(goal_checks, effort=arguments.effort))
-    results = collect_results(checks, run_checks(checks, resources, kept, goals), live.add, arguments)
-    results = list(with_stories(results, deadline))
+
+    results = results_of(checks, kept, live.add, arguments)
     warn_of_cache(kept)
+
     covered = [coverage for coverage in cover(results) if coverage.guarantee.id in ids]
     all_hold = all(verdict_of(coverage, results) == "holds" for coverage in covered)
     result = Report(
@@ -112,6 +116,18 @@ def run(arguments: Namespace) -> int:
         json=lambda: {"guarantees": [as_json(coverage, results) for coverage in covered]},
     )
     return publish(arguments, result, covered, results)
+
+
+def results_of(
+    checks: Sequence[GuaranteeCheck], kept: KeptResults, show: Callable[[Result], None], arguments: Namespace
+) -> list[Result]:
+    """Run the checks and then that of their goals, and add the stories of failing runs."""
+    resources = Resources(arguments.jobs, arguments.executor, arguments.max_seconds)
+    deadline = now() + (arguments.max_seconds or inf)
+    simulation_checks = frozenset(check.name for check in checks if check.may_examine)
+    goals = FollowUp(simulation_checks, partial(goal_checks, effort=arguments.effort))
+    results = collect_results(checks, run_checks(checks, resources, kept, goals), show, arguments)
+    return list(with_stories(results, deadline))
 
 
 def list_guarantees(ids: Collection[str]) -> Report:
@@ -153,9 +169,8 @@ def with_stories(results: Sequence[Result], deadline: float) -> Iterator[Result]
             from logproof.reports.fuzzer_failure import explain_seed  # noqa: PLC0415 - --help starts without
 
             causes.add(cause_of(result))
-            story, command = explain_seed(
-                seed, results_folder().with_name(FAILURES) / f"{seed.fuzzer}-{seed.seed}.json"
-            )
+            path = results_folder().with_name(FAILURES) / f"{seed.fuzzer}-{seed.seed}.json"
+            story, command = explain_seed(seed, path)
         yield Result(
             replace(result.check, command=command), replace(result.outcome, story=tuple(story)), result.seconds
         )
@@ -220,6 +235,7 @@ def collect_results(
             if result.check.name in places:
                 progress.add(result)
                 show(result)
+    # The check of the goals has no place among them, and comes last.
     return sorted(results, key=lambda result: places.get(result.check.name, len(places)))
 
 

@@ -6,7 +6,7 @@ import math
 import shlex
 import sys
 from argparse import Namespace
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from typing import NamedTuple
 
@@ -26,9 +26,10 @@ from logproof.reports.evidence.machine_readable import as_json
 from logproof.specs.guarantees import GUARANTEES
 from logproof.systems.blackbox.expected import Expected, read_expected
 from logproof.systems.blackbox.oracle import VISIBLE
+from logproof.systems.blackbox.played import Played
 from logproof.systems.blackbox.protocol import Comparison, compare_protocol
 from logproof.systems.blackbox.runner import Runner
-from logproof.systems.blackbox.steps import SavedScript, read_script
+from logproof.systems.blackbox.steps import SavedScript, Script, read_script
 from logproof.systems.blackbox.suite import REPEATS, Failure, Verdict, obstacle, verify
 from logproof.systems.blackbox.targets import TargetOptions
 
@@ -99,27 +100,33 @@ def check_broker(arguments: Namespace, ids: Collection[str]) -> Checked:
     if not (wanted := [name for name in VISIBLE if name in ids]):
         raise UserError(f"clients can't see {', '.join(sorted(ids))}; they can see {', '.join(VISIBLE)}")
     expected = read_expected(arguments.expected_failures) if arguments.expected_failures else ()
+    seed = arguments.seed or 0
     comparison = None
+
     with running(arguments) as runner:
-        verdicts, random = verify(runner, wanted, arguments.effort, arguments.seed or 0, report, expected=expected)
-        if random:
-            verdicts.append(reported.random_verdict(random))
+        verdicts, random_runs = verify(runner, wanted, arguments.effort, seed, report, expected=expected)
+        if random_runs:
+            verdicts.append(reported.random_verdict(random_runs))
         if arguments.strict or (arguments.effort != "quick" and len(wanted) == len(VISIBLE)):
             report("comparing its responses with those of Apache Kafka")
             comparison = compare_protocol(runner, is_strict=arguments.strict)
             verdicts.append(reported.protocol_verdict(comparison, is_strict=arguments.strict))
+
     for line in reported.warning_lines(verdicts, expected):
         report(line)
     replays = {
         failure.violation.property: save(failure, arguments) for verdict in verdicts for failure in verdict.failures
     }
-    results = []
-    for verdict in verdicts:
-        only = [verdict.guarantee] if verdict.guarantee in VISIBLE else []
-        again = ["logproof", "verify", *only, *target_words(arguments)]
-        command = replays[verdict.failures[0].violation.property] if verdict.failures else shlex.join(again)
-        results.append(reported.result_of(verdict, expected, command))
+    results = [reported.result_of(verdict, expected, command_for(verdict, replays, arguments)) for verdict in verdicts]
     return Checked(verdicts, comparison, expected, replays, results)
+
+
+def command_for(verdict: Verdict, replays: Mapping[str, str], arguments: Namespace) -> str:
+    """The command that repeats the first failure of a verdict, or else its check."""
+    if verdict.failures:
+        return replays[verdict.failures[0].violation.property]
+    only = [verdict.guarantee] if verdict.guarantee in VISIBLE else []
+    return shlex.join(["logproof", "verify", *only, *target_words(arguments)])
 
 
 def verify_broker(arguments: Namespace, ids: Collection[str]) -> int:
@@ -187,7 +194,11 @@ def replay_script(node: Node, arguments: Namespace) -> int:
             _, reason = refusal
             raise UserError(f"{node.file}: can't be played: {reason}")
         runs = runner.play([saved.script] * REPEATS)
-    # Show a run with a violation, or else one that is stuck or skipped.
+    return emit(report_of_replay(saved.script, runs), arguments)
+
+
+def report_of_replay(script: Script, runs: Sequence[Played]) -> Report:
+    """The story of a run with a violation, or else of one that is stuck or skipped, or else of any."""
     played = min(runs, key=lambda run: (run.violation is None, not (run.stuck or run.skipped)))
     failed = sum(run.violation is not None for run in runs)
     problem = played.stuck or played.skipped
@@ -196,13 +207,13 @@ def replay_script(node: Node, arguments: Namespace) -> int:
         verdict = "violated"
     elif problem:
         verdict = "unknown"
+
     found_text = f"{played.violation}, in {failed} of {REPEATS} runs" if played.violation else problem
     head = {"verdict": verdict, "property": played.violation and played.violation.property, "found": found_text}
     conclusion = found_text or f"every response is right, in {REPEATS} runs"
-    last = f"{verdict}: {conclusion}"
-    result = Report(
+    verdict_lines = f"{verdict}: {conclusion}".splitlines()
+    return Report(
         verdict=verdict,
-        lines=lambda: map(printable, (*reported.story_lines(saved.script, played.story), *last.splitlines())),
-        json=lambda: head | {"steps": list(map(str, saved.script)), "story": played.story},
+        lines=lambda: map(printable, (*reported.story_lines(script, played.story), *verdict_lines)),
+        json=lambda: head | {"steps": list(map(str, script)), "story": played.story},
     )
-    return emit(result, arguments)

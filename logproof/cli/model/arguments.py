@@ -3,20 +3,29 @@
 from __future__ import annotations
 
 from argparse import ArgumentParser
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from pathlib import Path
 from typing import NamedTuple
 
 from logproof.checkers.audit.settings.risks import FAILURES
 from logproof.cli.model.units import count, positive_seconds, rate, seconds, size
 
+
+class Amount(NamedTuple):
+    """An option whose value has a unit."""
+
+    name: str
+    default: str
+    help: str
+
+
 RATES = (
-    ("network", "125MB/s", "what a node can send per second, and also receive"),
-    ("disk", "200MB/s", "what a broker can write per second"),
+    Amount("network", "125MB/s", "what a node can send per second, and also receive"),
+    Amount("disk", "200MB/s", "what a broker can write per second"),
 )
 DELAYS = (
-    ("rtt", "1ms", "round trip between any two nodes"),
-    ("jitter", "100us", "mean random delay that is added to each message"),
+    Amount("rtt", "1ms", "round trip between any two nodes"),
+    Amount("jitter", "100us", "mean random delay that is added to each message"),
 )
 
 
@@ -51,9 +60,12 @@ def add_durability(parser: ArgumentParser) -> None:
     ):
         parser.add_argument(name, type=positive_seconds, default=default, metavar="TIME", help=f"{text} ({default})")
     parser.add_argument(
-        "--lost", type=float, default=0.05, metavar="SHARE",
+        "--lost",
+        type=float,
+        default=0.05,
+        metavar="SHARE",
         help="share of failures that lose records: broken disks, crashes of a machine before a flush (0.05)",
-    )  # fmt: skip
+    )
     parser.add_argument("--racks", type=count, default=3, metavar="N", help="the replicas are spread over N racks (3)")
 
 
@@ -67,9 +79,11 @@ def add_throughput(parser: ArgumentParser) -> None:
         ("in-flight", 5, "max.in.flight.requests.per.connection"),
     ):
         parser.add_argument(f"--{name}", type=count, default=number, metavar="N", help=f"{text} ({number})")
-    sizes = ("batch", "16KiB", "batch.size; the batches are full"), ("fetch", "1MiB", "max.partition.fetch.bytes")
-    add_amounts(parser, size, "SIZE", *sizes, *RATES)
-    add_amounts(parser, seconds, "TIME", *DELAYS, ("linger", "5ms", "linger.ms, for the latency at low load"))
+    batch = Amount("batch", "16KiB", "batch.size; the batches are full")
+    fetch = Amount("fetch", "1MiB", "max.partition.fetch.bytes")
+    add_amounts(parser, size, "SIZE", [batch, fetch, *RATES])
+    linger = Amount("linger", "5ms", "linger.ms, for the latency at low load")
+    add_amounts(parser, seconds, "TIME", [*DELAYS, linger])
     parser.add_argument("--plot", type=Path, metavar="FILE", help="plot the limits by batch size, as .svg or .png")
 
 
@@ -128,12 +142,12 @@ def add_latency(parser: ArgumentParser) -> None:
         "--acks", choices=("1", "all"), default="all", help="with all, the producer is idempotent (all)"
     )
     parser.add_argument("--in-flight", type=count, default=5, metavar="N", help="requests in flight (5)")
-    add_amounts(
-        parser, size, "SIZE", ("record", "100B", "key and value of a record"), ("batch", "16KiB", "batch.size"), *RATES
-    )
-    add_amounts(
-        parser, seconds, "TIME", ("linger", "5ms", "linger.ms"), ("backoff", "100ms", "retry.backoff.ms"), *DELAYS
-    )
+    record = Amount("record", "100B", "key and value of a record")
+    batch = Amount("batch", "16KiB", "batch.size")
+    add_amounts(parser, size, "SIZE", [record, batch, *RATES])
+    linger = Amount("linger", "5ms", "linger.ms")
+    backoff = Amount("backoff", "100ms", "retry.backoff.ms")
+    add_amounts(parser, seconds, "TIME", [linger, backoff, *DELAYS])
     parser.add_argument(
         "--refused", type=float, metavar="SHARE", help="share of requests that must be retried (0.001, 0.01 and 0.05)"
     )
@@ -141,10 +155,9 @@ def add_latency(parser: ArgumentParser) -> None:
     parser.add_argument("--plot", type=Path, metavar="FILE", help="plot the parts by linger.ms, as .svg or .png")
 
 
-def add_amounts(parser: ArgumentParser, kind: Callable[[str], float], metavar: str, *options: tuple[str, ...]) -> None:
-    """Options with units, each with its name, its default and its help."""
+def add_amounts(parser: ArgumentParser, parse: Callable[[str], float], metavar: str, options: Iterable[Amount]) -> None:
     for name, default, text in options:
-        parser.add_argument(f"--{name}", type=kind, default=default, metavar=metavar, help=f"{text} ({default})")
+        parser.add_argument(f"--{name}", type=parse, default=default, metavar=metavar, help=f"{text} ({default})")
 
 
 TOPICS: Mapping[str, Topic] = {

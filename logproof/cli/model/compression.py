@@ -56,10 +56,12 @@ def measure_speed(payload: str, codec: Compression) -> Iterator[float]:
     data = PAYLOADS[payload](np.random.default_rng(SEED), max(BATCH_SIZES) * VALUE_BYTES)
     values = [data[start : start + VALUE_BYTES] for start in range(0, len(data), VALUE_BYTES)]
     for size in BATCH_SIZES:
-        batch = Batch(
-            0, [Record(number, number, None, value) for number, value in enumerate(values[:size])], compression=codec
-        )
-        yield size * VALUE_BYTES / min(seconds_to_encode(batch) for _ in range(REPETITIONS)) / MB
+        records = [
+            Record(offset, timestamp=offset, key=None, value=value) for offset, value in enumerate(values[:size])
+        ]
+        batch = Batch(base_offset=0, records=records, compression=codec)
+        fastest = min(seconds_to_encode(batch) for _ in range(REPETITIONS))
+        yield size * VALUE_BYTES / fastest / MB
 
 
 def seconds_to_encode(batch: Batch) -> float:

@@ -10,6 +10,13 @@ from logproof.cli.model.tables import Column, Table, print_tables
 from logproof.cli.model.units import SECONDS, format_seconds
 from logproof.model.theory.durability import HOURS_PER_YEAR, Failures, Scheme, forecast, majority
 
+
+def format_years(years: float) -> str:
+    """Two significant digits, such as "1,200 years"."""
+    rounded = float(f"{years:.2g}")
+    return f"{rounded:,g} years"
+
+
 SCHEMES = (
     *(
         Scheme(replicas, needed)
@@ -23,8 +30,8 @@ COLUMNS = (
     Column("replicas"),
     Column("needed for a write"),
     Column("record lost within a year", ".2g"),
-    Column("that is once in", lambda years: f"{float(f'{years:.2g}'):,g} years", "years"),
-    Column("writes refused per year", format_seconds, "seconds"),
+    Column("that is once in", format_years, unit="years"),
+    Column("writes refused per year", format_seconds, unit="seconds"),
 )
 NOTE = (
     "For one partition, and acks=all. ISR: the controller elects only replicas that have all acknowledged records. "
@@ -37,7 +44,11 @@ def run(arguments: Namespace) -> None:
     hour = SECONDS["h"]
     try:
         failures = Failures(
-            arguments.mtbf / hour, arguments.mttr / hour, arguments.lost, arguments.racks, arguments.rack_mtbf / hour
+            hours_between_failures=arguments.mtbf / hour,
+            hours_to_repair=arguments.mttr / hour,
+            lost_share=arguments.lost,
+            racks=arguments.racks,
+            hours_between_rack_failures=arguments.rack_mtbf / hour,
         )
     except ValueError as error:
         raise UserError(str(error)) from error

@@ -43,8 +43,19 @@ def setup_of(arguments: Namespace) -> Setup:
     if arguments.min_isr < 1:
         raise UserError(f"--min-isr {arguments.min_isr}: must be 1 or more")
     is_idempotent = arguments.acks == "all" and not (arguments.no_idempotence or arguments.no_retries)
-    producer = Producer(arguments.acks, is_idempotent, not arguments.no_retries, not arguments.one_in_flight)
-    return Setup(arguments.replicas, arguments.min_isr, arguments.unclean, not arguments.no_elr, producer)
+    producer = Producer(
+        acks=arguments.acks,
+        is_idempotent=is_idempotent,
+        does_retry=not arguments.no_retries,
+        is_pipelined=not arguments.one_in_flight,
+    )
+    return Setup(
+        replicas=arguments.replicas,
+        min_insync_replicas=arguments.min_isr,
+        is_unclean=arguments.unclean,
+        has_elr=not arguments.no_elr,
+        producer=producer,
+    )
 
 
 def describe_setup(setup: Setup) -> str:

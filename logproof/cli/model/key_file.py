@@ -94,30 +94,44 @@ def keys_in(
     texts = [text for _, text in start if text.strip()]
     if not texts:
         return "", ()
+
     if (name := field_in(texts, wanted)) is not None:
         return f"the field {name}", fields_of(lines, name)
+
+    # Look for the header of a table. A title may stand above it.
     for number, text in start:
-        rows = [
-            (delimiter, next(csv.reader([text[:HEADER_LENGTH_MAX]], delimiter=delimiter), []))
-            for delimiter in DELIMITERS
-        ]
-        # The delimiter that gives the most columns is tried first.
-        for delimiter, names in sorted(rows, key=lambda row: -len(row[1])):
+        for delimiter, names in ways_to_split(text):
             places = [place for place, name in enumerate(names) if plain_name(name) == wanted]
             if len(places) > 1:
                 raise BadLine(number, f"two columns are called {shorten_value(names[places[0]])}")
             can_be_header = len(names) > 1 or column or text == texts[0] or is_table  # else a key that reads "key"
             if places and can_be_header:
-                cells = cells_of(islice(lines, number, None), number, names, delimiter, places[0])
+                below_header = islice(lines, number, None)
+                cells = cells_of(below_header, lines_above=number, names=names, delimiter=delimiter, place=places[0])
                 return f"the column {names[places[0]].strip()}", cells
+    return "one key on each line", keys_without_header(texts, lines, column, is_table=is_table)
+
+
+def ways_to_split(text: str) -> list[tuple[str, list[str]]]:
+    """Each delimiter with the cells that it makes of a line. The one that gives the most cells comes first."""
+    cells = {
+        delimiter: next(csv.reader([text[:HEADER_LENGTH_MAX]], delimiter=delimiter), []) for delimiter in DELIMITERS
+    }
+    return [(delimiter, cells[delimiter]) for delimiter in sorted(cells, key=lambda delimiter: -len(cells[delimiter]))]
+
+
+def keys_without_header(
+    texts: Sequence[str], lines: NumberedLines, column: str | None, *, is_table: bool
+) -> NumberedLines:
+    """Each line as a key. Raises BadLine if a column was named, or if the first lines, `texts`, have several."""
     last_texts = texts[-3:]  # the first ones may be a title
     has_columns = is_table and any(all(delimiter in text for text in last_texts) for delimiter in DELIMITERS)
     if column or has_columns:
         advice = f"name the one with the keys with --column; the file begins with {shorten_value(texts[0])}"
         raise BadLine(1, f"there is no column or field {column or 'key'}; {advice}")
     if is_table:
-        return "one key on each line", cells_of(lines, lines_above=0, names=[""], delimiter=",", place=0)
-    return "one key on each line", ((number, text) for number, text in lines if text.strip())
+        return cells_of(lines, lines_above=0, names=[""], delimiter=",", place=0)
+    return ((number, text) for number, text in lines if text.strip())
 
 
 def field_in(texts: Sequence[str], wanted: str) -> str | None:

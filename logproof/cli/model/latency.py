@@ -5,6 +5,7 @@ from __future__ import annotations
 from argparse import Namespace
 from collections.abc import Sequence
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import NamedTuple
 
@@ -23,7 +24,7 @@ LINGERS_MS = (0, 1, 2, 5, 10, 20, 50, 100)
 REFUSED_SHARES = (0.001, 0.01, 0.05)
 COLUMNS = (
     Column("records per batch", ".1f"),
-    *(Column(name, format_seconds, "seconds") for name in (*Parts._fields, "total", "simulated")),
+    *(Column(name, format_seconds, unit="seconds") for name in (*Parts._fields, "total", "simulated")),
 )
 NOTE = (
     "Mean times until a consumer has a record. Waiting is for one of the requests in flight to end. Simulated is the "
@@ -56,18 +57,13 @@ def run(arguments: Namespace) -> None:
     if arguments.plot is not None:
         require_plottable(arguments.plot)
     load, hardware = parse_load(arguments)
-
-    def line_of(load: Load) -> Line:
-        latency = latency_of(load, hardware)
-        records = 0 if arguments.no_simulation else records_to_measure(load, hardware)
-        return Line(load, latency, sum(measure_latency(load, hardware, records)) if records else None)
+    line_of = partial(compute_line, hardware=hardware, simulate=not arguments.no_simulation)
 
     lingers = sorted({load.linger, *(ms * US_PER_MS for ms in LINGERS_MS)})
     by_linger = [line_of(replace(load, linger=linger, refused=0)) for linger in lingers]
-    by_share = [
-        line_of(replace(load, refused=share))
-        for share in (REFUSED_SHARES if arguments.refused is None else [load.refused])
-    ]
+    shares = REFUSED_SHARES if arguments.refused is None else [load.refused]
+    by_share = [line_of(replace(load, refused=share)) for share in shares]
+
     tables = (
         Table(
             f"{arguments.rate:,g} records of {format_size(load.record_bytes)} per second, for one partition",
@@ -86,19 +82,39 @@ def run(arguments: Namespace) -> None:
     print_tables(arguments, tables, [NOTE, OVERLOAD_NOTE] if is_overloaded else [NOTE])
 
 
+def compute_line(load: Load, hardware: Hardware, *, simulate: bool) -> Line:
+    """Apply the formulas to a load, and measure it if a short run can do that."""
+    predicted = latency_of(load, hardware)
+    records = records_to_measure(load, hardware) if simulate else 0
+    simulated = sum(measure_latency(load, hardware, records)) if records else None
+    return Line(load, predicted, simulated)
+
+
 def parse_load(arguments: Namespace) -> tuple[Load, Hardware]:
     """What the arguments describe. Raises UserError."""
     if not arguments.network or not arguments.disk:
         raise UserError("--network and --disk must be above 0")
     try:
         load = Load(
-            arguments.rate / US, round(arguments.record), round(arguments.batch), round(arguments.linger * US),
-            arguments.replicas, arguments.acks == "all", arguments.in_flight, arguments.refused or 0,
-            arguments.backoff * US,
-        )  # fmt: skip
+            rate=arguments.rate / US,
+            record_bytes=round(arguments.record),
+            batch_bytes=round(arguments.batch),
+            linger=round(arguments.linger * US),
+            replicas=arguments.replicas,
+            acks_all=arguments.acks == "all",
+            in_flight=arguments.in_flight,
+            refused=arguments.refused or 0,
+            backoff=arguments.backoff * US,
+        )
     except ValueError as error:
         raise UserError(str(error)) from error
-    return load, Hardware(arguments.rtt * US / 2, arguments.jitter * US, arguments.network / US, arguments.disk / US)
+    hardware = Hardware(
+        latency=arguments.rtt * US / 2,
+        jitter=arguments.jitter * US,
+        network_rate=arguments.network / US,
+        disk_rate=arguments.disk / US,
+    )
+    return load, hardware
 
 
 def plot_parts(by_linger: Sequence[Line], by_share: Sequence[Line], file: Path) -> None:

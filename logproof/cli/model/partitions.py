@@ -18,6 +18,7 @@ from logproof.model.theory.key_spread import PARTITIONERS, Spread, by_consistent
 EXAMPLE_KEYS = 10_000
 HOT_KEYS = 5
 ROWS_MAX = 24
+KEY_LENGTH_MAX = 80
 UNLIKELY = 0.001
 """Below this p-value, keys count as unevenly spread."""
 KEYS_FOR_A_TEST = 5
@@ -37,31 +38,26 @@ NOTE = (
 
 def run(arguments: Namespace) -> None:
     """Print the partitions, the named and the most frequent keys, and what more partitions would change."""
-    size = arguments.partitions
+    partitions = arguments.partitions
     added = arguments.add
-    if min(size, added) < 1 or size + added > PARTITIONS_MAX:
+    if min(partitions, added) < 1 or partitions + added > PARTITIONS_MAX:
         raise UserError(
-            f"--partitions {size} --add {added}: both must be 1 or more, and {PARTITIONS_MAX:,} in all at most"
+            f"--partitions {partitions} --add {added}: both must be 1 or more, and {PARTITIONS_MAX:,} in all at most"
         )
     if arguments.column and arguments.keys is None:
         raise UserError(f"--column {arguments.column}: needs --keys FILE")
     if arguments.key and arguments.keys is None:
         print_tables(arguments, [table_of_keys(arguments, Counter())])
         return
+
     keys = (
         read_keys(arguments.keys, arguments.column, arguments.serializer) if arguments.keys else example_keys(arguments)
     )
-    data = [serialize(key, arguments.serializer) for key in keys.counts]
-    records = list(keys.counts.values())
-    spreads = {name: by_partitioner(name, data, size, added) for name in PARTITIONERS}
-    growth = Table(
-        f"From {size:,} to {size + added:,} partitions or nodes; even ones need {added / (size + added):.1%} to move",
-        GROWTH_COLUMNS,
-        [
-            (spread.scheme, peak_to_mean(spread.loads(records)), spread.moved, spread.moved_between_old)
-            for spread in (*spreads.values(), *by_consistent_hashing(data, size, added))
-        ],
-    )
+    key_bytes = [serialize(key, arguments.serializer) for key in keys.counts]
+    spreads = {name: by_partitioner(name, key_bytes, partitions, added) for name in PARTITIONERS}
+    all_schemes = [*spreads.values(), *by_consistent_hashing(key_bytes, partitions, added)]
+    growth = table_of_growth(all_schemes, keys, partitions, added)
+
     chosen = spreads[arguments.partitioner]
     named = table_of_keys(arguments, keys.counts)
     tables = [table_of_partitions(chosen, keys)]
@@ -91,17 +87,29 @@ def table_of_partitions(spread: Spread, keys: Keys) -> Table:
     loads = spread.loads(list(keys.counts.values()))
     total = keys.counts.total()
     rows = [
-        (number, key_count, records, records / total)
-        for number, (key_count, records) in enumerate(zip(spread.loads(), loads, strict=True))
+        (partition, key_count, records, records / total)
+        for partition, (key_count, records) in enumerate(zip(spread.loads(), loads, strict=True))
     ]
     title = f"{quantity(total, 'record')} with {quantity(len(keys.counts), 'key')} ({keys.form}), by {spread.scheme}"
     columns = Column("partition"), Column("keys", ","), Column("records", ","), Column("share", ".1%")
     if len(rows) <= ROWS_MAX:
         return Table(title, columns, rows)
-    by_load = [rows[number] for number in sorted(range(len(rows)), key=lambda number: -loads[number])]
+    by_load = [rows[partition] for partition in sorted(range(len(rows)), key=lambda partition: -loads[partition])]
     extremes = by_load[: ROWS_MAX // 2] + by_load[-ROWS_MAX // 2 :]
     excerpt = Table(f"{title}: the fullest and the emptiest partitions", columns, extremes)
     return Table(title, columns, rows, excerpt)
+
+
+def table_of_growth(spreads: Sequence[Spread], keys: Keys, partitions: int, added: int) -> Table:
+    """For each scheme, how uneven the partitions are, and how many keys move when some are added."""
+    records = list(keys.counts.values())
+    rows = [
+        (spread.scheme, peak_to_mean(spread.loads(records)), spread.moved, spread.moved_between_old)
+        for spread in spreads
+    ]
+    grown = partitions + added
+    title = f"From {partitions:,} to {grown:,} partitions or nodes; even ones need {added / grown:.1%} to move"
+    return Table(title, GROWTH_COLUMNS, rows)
 
 
 def table_of_keys(arguments: Namespace, counts: Counter[str]) -> Table:
@@ -109,16 +117,16 @@ def table_of_keys(arguments: Namespace, counts: Counter[str]) -> Table:
     frequent = [key for key, count in counts.most_common(HOT_KEYS) if count > 1]
     names = list(dict.fromkeys((*arguments.key, *frequent)))
     try:
-        data = [serialize(key, arguments.serializer) for key in names]
+        key_bytes = [serialize(key, arguments.serializer) for key in names]
     except ValueError as error:
         raise UserError(f"--key: {error}") from None
-    size = arguments.partitions
+    partitions = arguments.partitions
     added = arguments.add
-    spreads = [by_partitioner(name, data, size, added) for name in PARTITIONERS]
+    spreads = [by_partitioner(name, key_bytes, partitions, added) for name in PARTITIONERS]
     columns = {"key": names} | ({"records": [counts[key] for key in names]} if counts else {})
     for spread in spreads:
-        columns[f"{spread.scheme}, of {size}"] = spread.before.tolist()
-        columns[f"{spread.scheme}, of {size + added}"] = spread.after.tolist()
+        columns[f"{spread.scheme}, of {partitions}"] = spread.before.tolist()
+        columns[f"{spread.scheme}, of {partitions + added}"] = spread.after.tolist()
     title = "The partitions of frequent and named keys" if counts else "The partition of each key"
     return Table(title, [Column(name) for name in columns], list(zip(*columns.values(), strict=True)))
 
@@ -129,7 +137,8 @@ def notes_on(spread: Spread, keys: Keys) -> Iterator[str]:
     key, count = keys.counts.most_common(1)[0]
     text = f"The fullest partition has {peak_to_mean(loads):.2f} times the mean of the records."
     if count > 1 and count > sum(loads) / len(loads):
-        text += f" The key {printable(key[:80])} alone has more than the mean, so no partitioner can make them even."
+        shown_key = printable(key[:KEY_LENGTH_MAX])
+        text += f" The key {shown_key} alone has more than the mean, so no partitioner can make them even."
     if spread.nodes > 1 and len(keys.counts) >= KEYS_FOR_A_TEST * spread.nodes:
         p_value = chi_square_p_value(spread.loads())
         how = "more unevenly than" if p_value < UNLIKELY else "as evenly as"

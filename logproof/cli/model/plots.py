@@ -35,7 +35,6 @@ def plot_into(file: Path) -> Iterator[Any]:
         yield axes
         axes.grid(visible=True, alpha=0.3)
         axes.legend(fontsize=8)
-        figure.savefig(
-            image, format=file.suffix[1:], metadata={"Date": None} if file.suffix == ".svg" else None, dpi=120
-        )
+        without_date = {"Date": None} if file.suffix == ".svg" else None
+        figure.savefig(image, format=file.suffix.removeprefix("."), metadata=without_date, dpi=120)
     write_atomically(file, image.getvalue())

@@ -12,9 +12,9 @@ from logproof.model.theory.queueing import Queue, md1, mm1k, mmc, time_percentil
 COLUMNS = (
     Column("queue"),
     Column("busy", ".0%"),
-    Column("waiting", format_seconds, "seconds"),
-    Column("waiting and service", format_seconds, "seconds"),
-    Column("99th percentile", format_seconds, "seconds"),
+    Column("waiting", format_seconds, unit="seconds"),
+    Column("waiting and service", format_seconds, unit="seconds"),
+    Column("99th percentile", format_seconds, unit="seconds"),
     Column("requests there", ".3g"),
     Column("refused", ".2%"),
 )
@@ -44,6 +44,4 @@ def run(arguments: Namespace) -> None:
 def row_of(name: str, queue: Queue) -> tuple[str | float, ...]:
     """The row of a queue. Only for M/M/1 is the percentile this simple."""
     percentile = time_percentile(queue, share=0.99) if name == "M/M/1" else ""
-    return (
-        name, queue.utilisation, queue.waiting_time, queue.time, percentile, queue.customers, queue.refused
-    )  # fmt: skip
+    return (name, queue.utilisation, queue.waiting_time, queue.time, percentile, queue.customers, queue.refused)

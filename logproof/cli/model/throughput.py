@@ -11,7 +11,7 @@ from logproof.cli.model.units import format_seconds, format_size
 from logproof.model.theory.capacity import Topic, doublings, limits
 from logproof.model.theory.performance import Hardware, latency_percentile
 
-NAMES = {"in_flight": "in-flight", "round_trip": "rtt"}
+OPTION_NAMES = {"in_flight": "in-flight", "round_trip": "rtt"}
 """The options of the settings that are named differently."""
 NOTICEABLE = 0.01
 """A change of the throughput below this share is none."""
@@ -21,23 +21,32 @@ def run(arguments: Namespace) -> None:
     """Draw the limits if asked for, and print them with the changes and the latency."""
     try:
         topic = Topic(
-            arguments.partitions, arguments.brokers, arguments.replicas, arguments.producers, arguments.consumers,
-            arguments.in_flight, arguments.batch, arguments.fetch, arguments.rtt, arguments.network, arguments.disk,
-        )  # fmt: skip
+            partitions=arguments.partitions,
+            brokers=arguments.brokers,
+            replicas=arguments.replicas,
+            producers=arguments.producers,
+            consumers=arguments.consumers,
+            in_flight=arguments.in_flight,
+            batch=arguments.batch,
+            fetch=arguments.fetch,
+            round_trip=arguments.rtt,
+            network=arguments.network,
+            disk=arguments.disk,
+        )
         topic_limits = limits(topic)
     except ValueError as error:
         raise UserError(str(error)) from error
     lowest = min(topic_limits, key=lambda name: topic_limits[name])
     by_limit = sorted(topic_limits.items(), key=lambda item: item[1])
     changes = [
-        (f"--{NAMES.get(name, name)}", factor - 1)
+        (f"--{OPTION_NAMES.get(name, name)}", factor - 1)
         for name, factor in doublings(topic).items()
         if abs(factor - 1) > NOTICEABLE
     ]
     tables = [
         Table(
             f"{format_size(topic_limits[lowest])} per second; the limit is: {lowest}",
-            (Column("resource"), Column("allows per second", format_size, "bytes")),
+            (Column("resource"), Column("allows per second", format_size, unit="bytes")),
             by_limit,
         ),
         Table("What doubling one setting would change", (Column("setting"), Column("throughput", "+.0%")), changes),
@@ -49,7 +58,7 @@ def run(arguments: Namespace) -> None:
 
 def latency_note(arguments: Namespace, topic: Topic) -> str:
     """The latency at low load, in a sentence."""
-    hardware = Hardware(topic.round_trip / 2, arguments.jitter)
+    hardware = Hardware(latency=topic.round_trip / 2, jitter=arguments.jitter)
     median, p99 = (
         format_seconds(latency_percentile(share, hardware, topic.replicas - 1, arguments.linger))
         for share in (0.5, 0.99)

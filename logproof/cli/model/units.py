@@ -14,20 +14,21 @@ SECONDS: Mapping[str, float] = {
 BYTES: Mapping[str, float] = {
     "B": 1, "kB": 1e3, "KB": 1e3, "MB": 1e6, "GB": 1e9, "KiB": 1 << 10, "MiB": 1 << 20, "GiB": 1 << 30,
 }  # fmt: skip
-NUMBER = re.compile(r"([0-9]+(?:\.[0-9]+)?)\s*([A-Za-z]*)")
-SMALLEST, LARGEST = 1e-18, 1e18
+NUMBER = re.compile(r"(?P<number>[0-9]+(?:\.[0-9]+)?)\s*(?P<unit>[A-Za-z]*)")
+SMALLEST = 1e-18
+LARGEST = 1e18
 """The range of all counts, times, sizes and rates but 0. Within it, no formula leaves the range of floats."""
 
 
 def parse(text: str, units: Mapping[str, float], example: str) -> float:
     """A number with a unit. Only 0 needs none. Raises ArgumentTypeError."""
     match = NUMBER.fullmatch(text.strip())
-    base = next(f" {unit}" for unit, factor in units.items() if factor == 1)
+    base_unit = next(f" {unit}" for unit, factor in units.items() if factor == 1)
     if match:
-        number = float(match[1])
-        unit = match[2]
+        number = float(match["number"])
+        unit = match["unit"]
         if unit in units or (not unit and number == 0):
-            return within_range(number * units.get(unit, 1), text, base)
+            return within_range(number * units.get(unit, 1), text, base_unit)
     raise ArgumentTypeError(f"{text!r} needs a number and a unit, such as {example}; units are {', '.join(units)}")
 
 

@@ -38,17 +38,17 @@ def run_proofs(arguments: Namespace) -> int:
     proofs = find_proofs(arguments.names, deep=arguments.deep)
     on_interrupt(lambda: summary_at_interrupt(arguments, done, len(proofs)))
     for proof in proofs:
-        proved = carry_out(proof, deep=arguments.deep)
-        done.append((proof, proved))
-        details = (f"  {line}" for line in proved.detail.splitlines())
-        print_text(arguments, format_proof(proof, proved, deep=arguments.deep), *details)
+        result = carry_out(proof, deep=arguments.deep)
+        done.append((proof, result))
+        details = (f"  {line}" for line in result.detail.splitlines())
+        print_text(arguments, format_proof(proof, result, deep=arguments.deep), *details)
     return emit(report_of(done, deep=arguments.deep), arguments)
 
 
 def report_of(done: Sequence[tuple[Proof, ProofResult]], *, deep: bool) -> Report:
     return Report(
-        verdict=worst(verdict_of(proved) for _, proved in done),
-        json=lambda: [as_json(proof, proved, deep=deep) for proof, proved in done],
+        verdict=worst(verdict_of(result) for _, result in done),
+        json=lambda: [as_json(proof, result, deep=deep) for proof, result in done],
     )
 
 
@@ -58,43 +58,43 @@ def summary_at_interrupt(arguments: Namespace, done: Sequence[tuple[Proof, Proof
     return render(replace(report_of(done, deep=arguments.deep), lines=lambda: [line]), arguments)
 
 
-def verdict_of(proved: ProofResult) -> VerdictName:
+def verdict_of(result: ProofResult) -> VerdictName:
     """A proof whose negative control doesn't fail counts as violated."""
-    return "violated" if proved.verdict == "holds" and not proved.is_sound else proved.verdict
+    return "violated" if result.verdict == "holds" and not result.is_sound else result.verdict
 
 
-def format_proof(proof: Proof, proved: ProofResult, *, deep: bool) -> str:
+def format_proof(proof: Proof, result: ProofResult, *, deep: bool) -> str:
     """Format the result of a proof: the verdict, the statement, the bounds, the figures and the negative controls."""
     bounds = " ".join(f"{name}={value}" for name, value in proof.bounds_of(deep=deep).items())
-    figures = f"{quantity(proved.obligations, 'obligation')}, {quantity(proved.paths, 'path')}, {proved.seconds:.1f} s"
+    figures = f"{quantity(result.obligations, 'obligation')}, {quantity(result.paths, 'path')}, {result.seconds:.1f} s"
     statement = proof.statement.removesuffix(".")
     return (
-        f"{proved.verdict:8} {proof.name} ({', '.join(proof.guarantees)}): {statement}; {bounds}; {figures}; "
-        f"negative control: {format_controls(proved)}"
+        f"{result.verdict:8} {proof.name} ({', '.join(proof.guarantees)}): {statement}; {bounds}; {figures}; "
+        f"negative control: {format_controls(result)}"
     )
 
 
-def format_controls(proved: ProofResult) -> str:
+def format_controls(result: ProofResult) -> str:
     """What was broken on purpose, and whether the proof then failed."""
-    failed = ", ".join(control.broken for control in proved.controls if control.failed)
-    silent = ", ".join(control.broken for control in proved.controls if not control.failed)
-    phrases = (f"fails for {failed}" if failed else "", f"DOES NOT FAIL for {silent}" if silent else "")
+    failed = ", ".join(control.broken for control in result.controls if control.failed)
+    not_failed = ", ".join(control.broken for control in result.controls if not control.failed)
+    phrases = (f"fails for {failed}" if failed else "", f"DOES NOT FAIL for {not_failed}" if not_failed else "")
     return ", ".join(filter(None, phrases)) or "none"
 
 
-def as_json(proof: Proof, proved: ProofResult, *, deep: bool) -> dict[str, object]:
+def as_json(proof: Proof, result: ProofResult, *, deep: bool) -> dict[str, object]:
     return {
         "name": proof.name,
         "guarantee": list(proof.guarantees),
         "statement": proof.statement,
-        "verdict": proved.verdict,
+        "verdict": result.verdict,
         "bounds": dict(proof.bounds_of(deep=deep)),
-        "obligations": proved.obligations,
-        "paths": proved.paths,
-        "seconds": round(proved.seconds, 6),
+        "obligations": result.obligations,
+        "paths": result.paths,
+        "seconds": round(result.seconds, 6),
         "negative_control": [
             {"broken": control.broken, "failed": control.failed, "detail": control.detail}
-            for control in proved.controls
+            for control in result.controls
         ],
-        "detail": proved.detail,
+        "detail": result.detail,
     }

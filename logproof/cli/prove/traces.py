@@ -16,9 +16,7 @@ from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.verdict import Holds, UserError, Violated
 from logproof.cli.explore import INTERRUPTED, draw_violation, json_head, title
 from logproof.cli.interruption import on_interrupt
-from logproof.cli.options import (
-    add_number,
-)
+from logproof.cli.options import add_number
 from logproof.cli.report import Report, emit, render
 from logproof.cli.spec_arguments import add_spec_options, instance_of
 from logproof.specs.language.instance import FIXED, Instance
@@ -32,7 +30,7 @@ def add(parser: ArgumentParser) -> None:
         "k-induction proves the properties for traces of any length, and `unknown` if it does not, but no trace of up "
         "to N steps breaks them.",
     )
-    add_number(group, "--max-steps", None, "search all traces of up to N steps with Z3")
+    add_number(group, "--max-steps", default=None, text="search all traces of up to N steps with Z3")
     add_spec_options(group)
 
 

@@ -6,7 +6,6 @@ from logproof.systems.workload.recipes import COMMON
 
 SIMULATION: Final = "cluster"
 """The name of the simulated reference cluster."""
-SOUND_WORKLOAD: Final = {name: value for name, value in COMMON.items() if name != "idempotent"} | {
-    "fault_kinds": "kill"
-}
+_COMMON_SETTINGS: Final = {name: value for name, value in COMMON.items() if name != "idempotent"}
+SOUND_WORKLOAD: Final = _COMMON_SETTINGS | {"fault_kinds": "kill"}
 """What the simulated cluster has where --set gives some settings of a workload, and not the others."""

@@ -37,7 +37,8 @@ def record_requested_group(given: Mapping[str, str], operations: int, seed: int,
         texts.append(f"{STRATEGY_SETTING}=range")
     settings = replace(settings_of(texts)[0], switches=bugs_of(bug).group)
     faults = PlannedFault("kill", operations // 3, FAULT_MS), PlannedFault("pause", 2 * operations // 3, FAULT_MS)
-    return record_group(settings, seed, (operations, operations // POLLS_PER_CRASH), faults)
+    crashes = operations // POLLS_PER_CRASH
+    return record_group(settings, seed, (operations, crashes), faults)
 
 
 def describe_group(recorded: Recording) -> Iterator[str]:

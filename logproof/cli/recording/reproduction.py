@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from argparse import Namespace
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
+from typing import NamedTuple
 
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.verdict import UserError, VerdictName
@@ -14,13 +15,18 @@ from logproof.reproductions.rounds import Case, Request, RoundResult, reproduce
 from logproof.specs.findings import BugReport
 
 
+class RoundCounts(NamedTuple):
+    """The number of all rounds, and of those with each result. The names are keys of JSON."""
+
+    rounds: int
+    seen: int
+    clean: int
+    unknown: int
+
+
 def show_on_cluster(finding: BugReport, arguments: Namespace) -> int:
     """Reproduce a finding, and report in how many rounds it was seen. Returns the exit code."""
-    case: Case = "bug"
-    if arguments.control:
-        case = "control"
-    elif arguments.remedy:
-        case = "remedy"
+    case = requested_case(arguments)
     reproduction = reproduction_of(finding)
     if finding.scripts and arguments.out is not None:
         raise UserError(f"--out: {finding.name} is a script of requests, and has no history")
@@ -28,22 +34,42 @@ def show_on_cluster(finding: BugReport, arguments: Namespace) -> int:
         raise UserError(f"the remedy of {finding.name} can't be run; those of all findings that lose records can")
     request = Request(arguments.kafka, [case] * arguments.rounds, arguments.out)
     title = finding.name if case == "bug" else f"{finding.name}, {case}"
-    rounds = []
+
     with text_aside(arguments), interrupt_on_sigterm():
         print(f"{title}: {reproduction.describe(request.version)}")
-        for result in reproduce(reproduction, request, lambda text: print(f"  {text}")):
-            rounds.append(result)
-            lines = [f"no verdict: {result.problem}"] if result.problem else result.lines
-            print("\n    ".join([f"  round {len(rounds)}:", *lines]))
-        seen = sum(result.was_seen for result in rounds)
-        clean = sum(result.is_clean for result in rounds)
-        unknown = sum(result.problem is not None for result in rounds)
-        total = quantity(len(rounds), "round")
-        print(f"{title}: seen in {seen} of {total}; clean: {clean}; without a verdict: {unknown}")
+        rounds = print_rounds(reproduce(reproduction, request, lambda text: print(f"  {text}")))
+        counts = count_rounds(rounds)
+        seen = f"seen in {counts.seen} of {quantity(counts.rounds, 'round')}"
+        print(f"{title}: {seen}; clean: {counts.clean}; without a verdict: {counts.unknown}")
+
     verdict = verdict_of(rounds, expects_clean=case != "bug")
-    counts = {"rounds": len(rounds), "seen": seen, "clean": clean, "unknown": unknown}
-    fields = {"name": finding.name, "case": case, "as_expected": verdict == "holds", **counts}
+    fields = {"name": finding.name, "case": case, "as_expected": verdict == "holds", **counts._asdict()}
     return emit(Report(verdict=verdict, json=lambda: fields), arguments)
+
+
+def requested_case(arguments: Namespace) -> Case:
+    if arguments.control:
+        return "control"
+    return "remedy" if arguments.remedy else "bug"
+
+
+def print_rounds(results: Iterable[RoundResult]) -> list[RoundResult]:
+    """Print each round as soon as it has ended. Returns all."""
+    rounds = []
+    for result in results:
+        rounds.append(result)
+        lines = [f"no verdict: {result.problem}"] if result.problem else result.lines
+        print("\n    ".join([f"  round {len(rounds)}:", *lines]))
+    return rounds
+
+
+def count_rounds(rounds: Sequence[RoundResult]) -> RoundCounts:
+    return RoundCounts(
+        rounds=len(rounds),
+        seen=sum(result.was_seen for result in rounds),
+        clean=sum(result.is_clean for result in rounds),
+        unknown=sum(result.problem is not None for result in rounds),
+    )
 
 
 def verdict_of(rounds: Sequence[RoundResult], *, expects_clean: bool) -> VerdictName:

@@ -59,7 +59,7 @@ def record_simulation(arguments: Namespace, given: dict[str, str], recipe: Recip
     elif given.keys() - {"acks"}:
         if arguments.bug is not None:
             raise UserError(f"--bug {arguments.bug}: with a bug of clients, --set has only acks")
-        return record_settings(arguments, SOUND_WORKLOAD | given, None)
+        return record_settings(arguments, SOUND_WORKLOAD | given, bug=None)
     else:
         scenario = draw_recording(arguments.seed, bugs_of(arguments.bug), requested_acks(given))
         recorded = recording.record(
@@ -96,7 +96,7 @@ def requested_acks(given: dict[str, str]) -> int:
 def figures_of(recorded: recording.Recording, seconds: float) -> Recording:
     """The figures of a recording, as for other systems."""
     events = [event for _, event in recorded.recorder.events()]
-    noted = [event for event in events if event.process == FAULTS]
+    fault_notes = [event for event in events if event.process == FAULTS]
     return Recording(
         events=len(events),
         seconds=seconds,
@@ -106,8 +106,8 @@ def figures_of(recorded: recording.Recording, seconds: float) -> Recording:
             if event.type != "invoke" and event.process not in NOTE_PROCESSES
         ),
         errors=Counter(str(event.error) for event in events if event.error is not None),
-        faults=[str(event.value) for event in noted if event.function in ("fault", "heal")],
-        missing_faults="; ".join(str(event.value) for event in noted if event.function == MISSING_FAULTS),
+        faults=[str(event.value) for event in fault_notes if event.function in ("fault", "heal")],
+        missing_faults="; ".join(str(event.value) for event in fault_notes if event.function == MISSING_FAULTS),
         behind={},
         gave_up=() if recorded.is_complete else ("the clients",),
     )
@@ -122,8 +122,8 @@ def configuration_of(recorded: recording.Recording) -> list[str]:
         f"{len(clients.consumers)} x consumer": clients.consumers[0],
     }
     hidden = {"switches", "producer_switches", "one_step_per_event", "groups", "offsets_topic"}
-    return [
-        f"  {name}: "
-        + ", ".join(f"{field.name}={getattr(part, field.name)}" for field in fields(part) if field.name not in hidden)
-        for name, part in parts.items()
-    ]
+    lines = []
+    for name, part in parts.items():
+        settings = [f"{field.name}={getattr(part, field.name)}" for field in fields(part) if field.name not in hidden]
+        lines.append(f"  {name}: {', '.join(settings)}")
+    return lines

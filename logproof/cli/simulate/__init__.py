@@ -6,7 +6,7 @@ from argparse import ArgumentParser, Namespace
 from collections.abc import Callable, Mapping
 from functools import partial
 from importlib import import_module
-from typing import Final
+from typing import Final, NamedTuple
 
 from logproof.checkers.simulator.fault_recipes import FAULT_RECIPES
 from logproof.checkers.simulator.options import EVENTS, SHRINK_BUDGET
@@ -35,9 +35,9 @@ CLUSTER_ONLY_SIZES: Final = ("transactions", "share_groups")
 
 def add_seeds(parser: ArgumentParser) -> None:
     parser.add_argument("--seed", type=int, default=0, metavar="N", help="the same seed gives the same run (0)")
-    add_number(parser, "--seeds", 1, "run N seeds, from --seed on")
+    add_number(parser, "--seeds", default=1, text="run N seeds, from --seed on")
     add_number(parser, "--events", EVENTS, "the events of a run before its faults are healed")
-    add_number(parser, "--jobs", 1, "how many processes run seeds")
+    add_number(parser, "--jobs", default=1, text="how many processes run seeds")
     add_executor(parser, "seeds")
 
 
@@ -72,7 +72,7 @@ def add_runs(system: str, parser: ArgumentParser) -> None:
 def add_fuzzer(parser: ArgumentParser) -> None:
     parser.add_argument("name", nargs="?", metavar="NAME", help="the fuzzer; without a name, they are listed")
     parser.add_argument("--seed", type=int, default=0, metavar="N", help="the same seed gives the same run (0)")
-    add_number(parser, "--seeds", 1, "run N seeds, from --seed on")
+    add_number(parser, "--seeds", default=1, text="run N seeds, from --seed on")
     add_bug(parser)
     add_shrinking(parser)
     add_output(parser, "--save", "save the failing run, for `logproof replay`")
@@ -87,8 +87,8 @@ def add_rebalance(parser: ArgumentParser) -> None:
 def add_walks(parser: ArgumentParser) -> None:
     add_subject(parser)
     parser.add_argument("--seed", type=int, default=0, metavar="N", help="the same seed gives the same walks (0)")
-    add_number(parser, "--walks", 10_000, "how many walks")
-    add_number(parser, "--max-steps", 100, "end a walk after N steps")
+    add_number(parser, "--walks", default=10_000, text="how many walks")
+    add_number(parser, "--max-steps", default=100, text="end a walk after N steps")
 
 
 def add_bug_search(parser: ArgumentParser) -> None:
@@ -98,24 +98,38 @@ def add_bug_search(parser: ArgumentParser) -> None:
     add_shrinking(parser)
 
 
-SUBCOMMANDS: Final[Mapping[str, tuple[str, Callable[[ArgumentParser], None], str]]] = {
+class Subcommand(NamedTuple):
+    """The module that runs a subcommand, the function that adds its arguments, and its help."""
+
+    module: str
+    add_arguments: Callable[[ArgumentParser], None]
+    help: str
+
+
+SUBCOMMANDS: Final[Mapping[str, Subcommand]] = {
     **{
-        name: ("runs", partial(add_runs, name), f"run {system} under random faults") for name, system in SYSTEMS.items()
+        name: Subcommand("runs", partial(add_runs, name), f"run {system} under random faults")
+        for name, system in SYSTEMS.items()
     },
-    "fuzzer": ("fuzzer", add_fuzzer, "run one of the fuzzers of `logproof verify`"),
-    "rebalance": ("group_recipes", add_rebalance, "show what a rebalance costs a consumer group, with each protocol"),
-    "spec": ("random_walks", add_walks, "take random walks through a spec that is too large to explore"),
-    "counterexamples": ("schedules", add_bug, "let clusters with injected bugs follow the counterexamples of the spec"),
-    "cover": ("schedules", add_failing_run, "let the cluster take every step of a small state graph of the spec"),
-    "bugs": ("bugs", add_bug_search, "inject each bug in turn, and show which checker finds it"),
+    "fuzzer": Subcommand("fuzzer", add_fuzzer, "run one of the fuzzers of `logproof verify`"),
+    "rebalance": Subcommand(
+        "group_recipes", add_rebalance, "show what a rebalance costs a consumer group, with each protocol"
+    ),
+    "spec": Subcommand("random_walks", add_walks, "take random walks through a spec that is too large to explore"),
+    "counterexamples": Subcommand(
+        "schedules", add_bug, "let clusters with injected bugs follow the counterexamples of the spec"
+    ),
+    "cover": Subcommand(
+        "schedules", add_failing_run, "let the cluster take every step of a small state graph of the spec"
+    ),
+    "bugs": Subcommand("bugs", add_bug_search, "inject each bug in turn, and show which checker finds it"),
 }
-"""Each with the module that runs it, the function that adds its arguments, and its help."""
 
 
 def add(parser: ArgumentParser) -> None:
     subcommands = parser.add_subparsers(dest="subcommand", required=True, metavar="SUBCOMMAND")
-    for name, (_, add_arguments, text) in SUBCOMMANDS.items():
-        add_arguments(subcommands.add_parser(name, help=text, description=text))
+    for name, subcommand in SUBCOMMANDS.items():
+        subcommand.add_arguments(subcommands.add_parser(name, help=subcommand.help, description=subcommand.help))
 
 
 def values(subcommand: str) -> Values:
@@ -131,5 +145,5 @@ def values(subcommand: str) -> Values:
 
 
 def run(arguments: Namespace) -> int:
-    module, _, _ = SUBCOMMANDS[arguments.subcommand]
+    module = SUBCOMMANDS[arguments.subcommand].module
     return int(import_module(f"{__name__}.{module}").run(arguments))

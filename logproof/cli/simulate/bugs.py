@@ -58,6 +58,14 @@ class Found(NamedTuple):
     problem: str
 
 
+class CheckerFindings(NamedTuple):
+    """A bug, and what each checker finds of it, in words."""
+
+    bug: str
+    spec: str
+    clients: str
+
+
 def run(arguments: Namespace) -> int:
     """Print a row for each bug as soon as it is found. Returns 1 if some bug is not found."""
     seeds = range(arguments.seed, arguments.seed + arguments.seeds)
@@ -97,11 +105,15 @@ def find(bug: str, seeds: Sequence[int], events: int, budget: int) -> Found | No
     for number, seed in enumerate(seeds, 1):
         result = simulate(seed, RunOptions(PROFILES[bug], bugs_of(bug), events)).result
         if (violation := result.violation) is not None and result.plan is not None:
-            small = shrink(result.plan, violation, budget)
+            shrunk = shrink(result.plan, violation, budget)
             source = PUBLISHED.search(descriptions(PARTS[bug]).get(bug, ""))
-            count = len(result.plan if small is None else small.plan)
             return Found(
-                bug, source[1] if source else "", CHECKER_KINDS[violation.check], number, count, violation.property
+                bug=bug,
+                published_as=source[1] if source else "",
+                checker=CHECKER_KINDS[violation.check],
+                runs=number,
+                events=len(result.plan if shrunk is None else shrunk.plan),
+                problem=violation.property,
             )
     return None
 
@@ -117,8 +129,8 @@ def compare_checkers(arguments: Namespace, seeds: Sequence[int]) -> int:
     return emit(report, arguments)
 
 
-def check_bug(bug: str, seeds: Sequence[int]) -> tuple[str, str, str]:
-    """A bug, and what each checker finds of it."""
+def check_bug(bug: str, seeds: Sequence[int]) -> CheckerFindings:
+    """Look for a bug in random runs, then in the counterexamples of the spec, and then in its saved run."""
     findings = compare_spec_and_clients(Switches(**{bug: True}), seeds)
     spec, clients = (
         f"{problem} (seed {seed})" if problem else NOTHING for seed, problem in (findings.spec, findings.clients)
@@ -131,12 +143,12 @@ def check_bug(bug: str, seeds: Sequence[int]) -> tuple[str, str, str]:
         failure = saved.replay() if saved else None
         if failure:
             spec = f"{failure.violation.property} (saved run)"
-    return bug, spec, clients
+    return CheckerFindings(bug, spec, clients)
 
 
-def table(rows: Sequence[tuple[str, str, str]], seeds: int) -> Iterator[str]:
+def table(rows: Sequence[CheckerFindings], seeds: int) -> Iterator[str]:
     cells = [Row(("bug", "the spec refuses", "clients see")), *map(Row, rows)]
-    yield from lines_of(cells, widths_of(cells, WIDTH), [str] * 3)
+    yield from lines_of(cells, widths_of(cells, WIDTH), styles=[str] * len(CheckerFindings._fields))
     yield ""
     missed_by_spec = [bug for bug, spec, _ in rows if spec == NOTHING]
     missed_by_clients = [bug for bug, _, clients in rows if clients == NOTHING]

@@ -34,13 +34,14 @@ def draw(course: RebalanceResult, window: Window, look: Look) -> Iterator[str]:
     label_width = len(LABEL.format(""))
     figures_width = len(FIGURES.format("", ""))
     columns = max(min(look.width - label_width - figures_width, COLUMNS_MAX), TICK_ROOM)
-    moments = [window.start + (window.end - window.start) * k // columns for k in range(columns + 1)]
+    moments = [window.start + (window.end - window.start) * column // columns for column in range(columns + 1)]
     yield f"{LABEL.format('partition')}{'':{columns}}{FIGURES.format('not read', 'read twice')}"
-    for number in range(course.settings.partitions):
-        cost = cost_of(course, (number,))
-        still = f"{cost.still_ms / SECOND:.1f} s" if cost.still_ms else ""
-        line = "".join(paint(cells(course.stretches(number, window.start, window.end), moments), look))
-        yield f"{LABEL.format(number)}{line}{FIGURES.format(still, cost.repeated or '')}".rstrip()
+    for partition in range(course.settings.partitions):
+        cost = cost_of(course, (partition,))
+        not_read = f"{cost.still_ms / SECOND:.1f} s" if cost.still_ms else ""
+        stretches = course.stretches(partition, window.start, window.end)
+        line = "".join(paint(cells(stretches, moments), look))
+        yield f"{LABEL.format(partition)}{line}{FIGURES.format(not_read, cost.repeated or '')}".rstrip()
     yield from (f"{'':{label_width}}{line}" for line in axis(course, window, columns))
 
 
@@ -50,9 +51,9 @@ def cells(stretches: Sequence[Stretch], moments: Sequence[int]) -> Iterator[str]
     for start, end in pairwise(moments):
         while stretches[first].end <= start:
             first += 1
-        here = [stretch for stretch in stretches[first:] if stretch.start < end]
+        overlapping = [stretch for stretch in stretches[first:] if stretch.start < end]
         # A stretch without an owner is the worst, and then one that is not read. Of equal ones, the last is shown.
-        worst = min(here, key=lambda stretch: (stretch.client is not None, stretch.is_read, -stretch.end))
+        worst = min(overlapping, key=lambda stretch: (stretch.client is not None, stretch.is_read, -stretch.end))
         yield NOBODY if worst.client is None else letter(worst)
 
 

@@ -22,6 +22,7 @@ from logproof.checkers.simulator.scenarios.questions import (
     SCENARIOS,
     SECOND,
     GroupRecipe,
+    Settings,
 )
 from logproof.checkers.simulator.scenarios.rebalances import play
 from logproof.cli.group_settings import settings_of
@@ -104,10 +105,33 @@ def compare_protocols(arguments: Namespace) -> int:
     """Print what each recipe costs groups of several sizes. Returns 0."""
     if arguments.html is not None:
         raise UserError("--html: the recipe `protocols` has no page; choose another recipe")
-    if any(text.startswith("members=") for text in arguments.set):
-        groups = [settings_of(arguments.set)]
-    else:
-        groups = [settings_of((*arguments.set, f"members={size}")) for size in SIZES]
+    groups = groups_to_compare(arguments.set)
+    by_recipe = play_all_recipes(groups)
+
+    protocols = [PROTOCOLS[settings.protocol] for settings in groups[0]]
+    entries = [
+        {"recipe": recipe, "members": members, "protocol": protocol, **asdict(cost)}
+        for (recipe, members), costs in by_recipe.items()
+        for protocol, cost in zip(protocols, costs, strict=True)
+    ]
+    order_note = f"Each cell has the costs with {', '.join(protocols)}, in this order. Times are in seconds."
+    rows = [("recipe", "consumers", *HEADINGS), *map(row_of, by_recipe, by_recipe.values())]
+    report = Report(
+        lines=lambda: [*QUESTIONS[COMPARISON], order_note, TIMES_NOTE, "", *table(rows, width=200)],
+        json=lambda: entries,
+    )
+    return emit(report, arguments)
+
+
+def groups_to_compare(texts: Sequence[str]) -> list[list[Settings]]:
+    """A group of the size that --set gives, or else one of each of `SIZES`. Each has settings for each protocol."""
+    if any(text.startswith("members=") for text in texts):
+        return [settings_of(texts)]
+    return [settings_of((*texts, f"members={size}")) for size in SIZES]
+
+
+def play_all_recipes(groups: Sequence[Sequence[Settings]]) -> dict[tuple[str, int], list[Cost]]:
+    """The costs with each protocol, by recipe and number of consumers."""
     by_recipe = dict[tuple[str, int], list[Cost]]()
     with status_line() as show:
         for recipe, scenario in SCENARIOS.items():
@@ -115,18 +139,7 @@ def compare_protocols(arguments: Namespace) -> int:
                 members = per_protocol[0].members
                 show(f"{recipe} with {members} consumers")
                 by_recipe[recipe, members] = [cost_of(play(scenario, settings)) for settings in per_protocol]
-    protocols = [PROTOCOLS[settings.protocol] for settings in groups[0]]
-    entries = [
-        {"recipe": recipe, "members": members, "protocol": protocol, **asdict(cost)}
-        for (recipe, members), costs in by_recipe.items()
-        for protocol, cost in zip(protocols, costs, strict=True)
-    ]
-    order = f"Each cell has the costs with {', '.join(protocols)}, in this order. Times are in seconds."
-    rows = [("recipe", "consumers", *HEADINGS), *map(row_of, by_recipe, by_recipe.values())]
-    report = Report(
-        lines=lambda: [*QUESTIONS[COMPARISON], order, TIMES_NOTE, "", *table(rows, width=200)], json=lambda: entries
-    )
-    return emit(report, arguments)
+    return by_recipe
 
 
 def row_of(case: tuple[str, int], costs: Sequence[Cost]) -> tuple[str, ...]:

@@ -23,10 +23,10 @@ def run(arguments: Namespace) -> int:
     Returns 1 if a property is violated, and otherwise 2, since walks can't prove that it holds.
     """
     instance = instance_of(arguments)
-    nothing = WalkResult(
+    no_walks = WalkResult(
         INTERRUPTED, arguments.seed, walks=0, steps=0, fired={}, found=None, seconds=0.0, compile_seconds=0.0
     )
-    on_interrupt(lambda: render(report_of(arguments, instance, nothing), arguments))
+    on_interrupt(lambda: render(report_of(arguments, instance, no_walks), arguments))
     walker = Walker(instance, arguments.seed, arguments.max_steps, requested_properties(arguments, instance))
     on_interrupt(lambda: render(report_of(arguments, instance, walker.result_so_far(INTERRUPTED)), arguments))
     result = walker.result(arguments.walks)

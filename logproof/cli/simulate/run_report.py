@@ -40,23 +40,24 @@ def report_violation(plan: Plan, violation: Violation, arguments: Namespace, ori
     """Print a violation, shrink its run, and describe and save that. Returns the shrunk plan."""
     print_text(arguments, *describe_violation(violation), f"  after {quantity(violation.event, 'event')}")
     with text_progress() as (report, _):
-        small = shrink(
-            plan, violation, arguments.max_shrink_events,
-            lambda steps, used: report(f"shrinking: {quantity(steps, 'event')} left, at {used:.0%} of the limit"),
-        )  # fmt: skip
-    if small is None:
+
+        def show_progress(events: int, budget_used: float) -> None:
+            report(f"shrinking: {quantity(events, 'event')} left, at {budget_used:.0%} of the limit")
+
+        shrunk = shrink(plan, violation, arguments.max_shrink_events, show_progress)
+    if shrunk is None:
         print("replaying its events does not reproduce it, so it is neither shrunk nor saved", file=sys.stderr)
         return plan
-    story = build_story(small)
-    print_text(arguments, "", *story_lines(story, None if arguments.verbose else SHOWN_MAX))
+    story = build_story(shrunk)
+    print_text(arguments, "", *story_lines(story, last=None if arguments.verbose else SHOWN_MAX))
     print_text(arguments, *describe_violation(story.violation, is_brief=True))
     command = command_for_seed(arguments, origin.seed) if origin else "logproof replay FILE"
     if arguments.save is not None:
-        save(small, arguments.save, origin)
+        save(shrunk, arguments.save, origin)
         command = f"logproof replay {quote(str(arguments.save))}"
         print(f"saved; to replay it: {command}", file=sys.stderr)
-    write_drawings(small, story, arguments, command)
-    return small.plan
+    write_drawings(shrunk, story, arguments, command)
+    return shrunk.plan
 
 
 def write_drawings(failure: Failure, story: Story, arguments: Namespace, command: str) -> None:

@@ -13,7 +13,7 @@ from collections import Counter
 from collections.abc import Iterator
 from dataclasses import replace
 from functools import cache, partial
-from typing import Final
+from typing import Final, NamedTuple
 
 from logproof.checkers.host.clock import now
 from logproof.checkers.results.quantity import quantity
@@ -38,6 +38,14 @@ from logproof.cli.simulate.shared_seeds import share_out
 TRANSACTION_PARTITIONS_MAX: Final = 40
 
 
+class Bucket(NamedTuple):
+    """What some failing runs have in common: the guarantee and property that they violate, and the kind of check."""
+
+    guarantee: str
+    broken: str
+    check: str
+
+
 class Progress:
     """The runs so far. Of the failing ones, it keeps the first and counts the others."""
 
@@ -45,9 +53,9 @@ class Progress:
         self.arguments = arguments
         self.started = now()
         self.total = Result()
-        self.counts = Counter[tuple[str, str, str]]()
-        """The failing runs by guarantee, property and kind of check."""
-        self.first_seeds = dict[tuple[str, str, str], int]()
+        self.counts = Counter[Bucket]()
+        """The number of failing runs in each bucket."""
+        self.first_seeds = dict[Bucket, int]()
 
     @property
     def seed(self) -> int:
@@ -57,9 +65,9 @@ class Progress:
     def add(self, result: Result) -> None:
         self.total += result
         if (violation := result.violation) is not None:
-            key = violation.guarantee, violation.property, violation.check
-            self.counts[key] += 1
-            self.first_seeds.setdefault(key, self.seed)
+            bucket = Bucket(violation.guarantee, violation.property, violation.check)
+            self.counts[bucket] += 1
+            self.first_seeds.setdefault(bucket, self.seed)
 
     def so_far(self) -> str:
         """What is known when Ctrl-C ends the command."""
@@ -73,14 +81,25 @@ class Progress:
     def as_json(self) -> dict[str, object]:
         total = self.total
         violation = self.total.violation
-        keys = {"judge": "check", "step": "step", "problem": "found", "event": "event"}
         return {
-            "verdict": total.verdict, "runs": total.runs, "seeds": [self.arguments.seed, self.seed],
-            "events": total.events, "steps": total.steps, "batches": total.batches, "mutant": self.arguments.bug,
-            **{key: violation and getattr(violation, name) for key, name in keys.items()},
-            "violation": violation and violation.as_json(), "shrunk": None, "followed_share": total.followed_share,
-            "not_judged_to_the_end": total.stopped_runs, "not_converged": total.stalled_runs, **total.scope.as_json(),
-        }  # fmt: skip
+            "verdict": total.verdict,
+            "runs": total.runs,
+            "seeds": [self.arguments.seed, self.seed],
+            "events": total.events,
+            "steps": total.steps,
+            "batches": total.batches,
+            "mutant": self.arguments.bug,
+            "judge": violation and violation.check,
+            "step": violation and violation.step,
+            "problem": violation and violation.found,
+            "event": violation and violation.event,
+            "violation": violation and violation.as_json(),
+            "shrunk": None,
+            "followed_share": total.followed_share,
+            "not_judged_to_the_end": total.stopped_runs,
+            "not_converged": total.stalled_runs,
+            **total.scope.as_json(),
+        }
 
 
 def run(arguments: Namespace) -> int:
@@ -90,11 +109,9 @@ def run(arguments: Namespace) -> int:
     progress = Progress(arguments)
     options = options_of(arguments)
     on_interrupt(progress.so_far)
-    for result in share_out(
-        partial(run_seed, options=options, wanted=arguments.property),
-        range(arguments.seed, arguments.seed + arguments.seeds),
-        arguments,
-    ):
+    seeds = range(arguments.seed, arguments.seed + arguments.seeds)
+    run_one = partial(run_seed, options=options, wanted=arguments.property)
+    for result in share_out(run_one, seeds, arguments):
         progress.add(result)
         if result.violation and not arguments.keep_going:
             break
@@ -107,10 +124,15 @@ def run(arguments: Namespace) -> int:
     print_text(arguments, *describe_runs(progress, options))
     if total.violation and total.plan is not None:
         origin = Origin(
-            progress.seed, arguments.events, arguments.bug, arguments.recipe, arguments.subject, tuple(arguments.set)
+            seed=progress.seed,
+            events=arguments.events,
+            bug=arguments.bug,
+            recipe=arguments.recipe,
+            subject=arguments.subject,
+            set=tuple(arguments.set),
         )
-        small = report_violation(total.plan, total.violation, arguments, origin)
-        summary["shrunk"] = list(map(step_as_json, small.steps))
+        shrunk = report_violation(total.plan, total.violation, arguments, origin)
+        summary["shrunk"] = list(map(step_as_json, shrunk.steps))
     elif arguments.save or arguments.html:
         print("nothing saved: no violation", file=sys.stderr)
     return emit(Report(verdict=total.verdict, json=lambda: summary), arguments)
@@ -135,10 +157,11 @@ def options_of(arguments: Namespace) -> RunOptions:
     """The options of each run. Raises UserError for a wrong size."""
     sizes = requested_sizes(arguments)
     size = Size(**sizes)
+    has_cluster_only_sizes = size.transactions or size.share_groups
     profile = arguments.subject
     if profile == "cluster" and arguments.bug is not None:
         profile = PROFILES[arguments.bug].replace("controllers", "replication")
-        needs_whole_cluster = size.transactions or size.share_groups or (profile == "groups" and size.groups)
+        needs_whole_cluster = has_cluster_only_sizes or (profile == "groups" and size.groups)
         if profile in sizes and not sizes[profile]:
             raise UserError(f"--set {profile}=0: the bug {arguments.bug} needs them")
         if needs_whole_cluster and profile in ("replication", "groups"):
@@ -147,7 +170,7 @@ def options_of(arguments: Namespace) -> RunOptions:
             size = size._replace(groups=size.groups or 1)
     if arguments.subject == "groups" and size.groups == 0:
         raise UserError("--set groups=0: leaves no group to check; `logproof simulate cluster` can run without")
-    if profile == "groups" and (size.transactions or size.share_groups):
+    if profile == "groups" and has_cluster_only_sizes:
         raise UserError("transactions and share groups are for `simulate cluster`, which can have groups, too")
     if size.transactions and (size.partitions or 1) * ((size.topics or 1) + 1) > TRANSACTION_PARTITIONS_MAX:
         raise UserError(f"with transactions, all topics together may have {TRANSACTION_PARTITIONS_MAX} partitions")
@@ -162,15 +185,21 @@ def print_buckets(progress: Progress) -> int:
 
     def lines() -> Iterator[str]:
         yield f"violated in {counts.total():,} of {quantity(runs, 'run')} in {now() - progress.started:.0f} s"
-        for key, count in counts.most_common():
-            guarantee, broken, check = key
-            cause = f"{guarantee} ({broken}), found by {check}"
-            yield f"{quantity(count, 'run')}: {cause}; the first one has seed {seeds[key]}"
+        for bucket, count in counts.most_common():
+            cause = f"{bucket.guarantee} ({bucket.broken}), found by {bucket.check}"
+            yield f"{quantity(count, 'run')}: {cause}; the first one has seed {seeds[bucket]}"
         yield "to see a run: the same command with its --seed, without --seeds and --keep-going"
 
     buckets = [
-        dict(zip(("guarantee", "broken", "judge"), key, strict=True), event="", runs=count, seed=seeds[key])
-        for key, count in counts.most_common()
+        {
+            "guarantee": bucket.guarantee,
+            "broken": bucket.broken,
+            "judge": bucket.check,
+            "event": "",
+            "runs": count,
+            "seed": seeds[bucket],
+        }
+        for bucket, count in counts.most_common()
     ]
     fields = {"verdict": "violated", "runs": runs, "wrong": counts.total(), "buckets": buckets}
     return emit(Report(verdict="violated", lines=lines, json=lambda: fields), progress.arguments)

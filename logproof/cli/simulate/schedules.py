@@ -66,15 +66,16 @@ def run_counterexamples(arguments: Namespace) -> int:
 
 def check_counterexamples(bug: str | None) -> Iterator[CheckedSchedule]:
     """The counterexamples in the gallery of bugs that the cluster can have."""
-    known = {switch.name for switch in fields(Switches)}
+    cluster_bugs = {switch.name for switch in fields(Switches)}
     for path in sorted(FOLDER.glob(f"{protocol.SPEC.name}-*.json")):
         counterexample = load(path)
         name = counterexample.variant
-        if name not in known or bug not in (None, name):
+        if name not in cluster_bugs or bug not in (None, name):
             continue
         instance = instance_of(counterexample)
         trace = violation_of(counterexample, instance).trace
-        with_bug, without_bug = (follow(instance, trace, switches) for switches in (Switches(**{name: True}), NO_BUGS))
+        with_bug = follow(instance, trace, Switches(**{name: True}))
+        without_bug = follow(instance, trace, NO_BUGS)
         refused = trace.steps[with_bug.refused_step - 1].step.action
         problem = problem_after(with_bug.plan)
         yield CheckedSchedule(name, counterexample.broken, trace.depth, refused, with_bug, without_bug, problem)
