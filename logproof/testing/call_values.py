@@ -12,7 +12,7 @@ from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, is_dataclass
 from enum import Enum
-from typing import Any, Literal
+from typing import Any, Literal, NamedTuple
 
 from logproof.checkers.history.formats.method_calls import (
     encode,
@@ -80,17 +80,24 @@ def transact(arguments: Sequence[Any]) -> Invocation:
     return Invocation(arguments[0], return_result, result="required")
 
 
-LOGS: Mapping[str, tuple[str, int | None, Callable[[Sequence[Any]], Invocation]]] = {
-    "send": ("key, value", 2, send),
-    "poll": ("", 0, poll),
-    "assign": ("*keys", None, replace_position),
-    "subscribe": ("*keys", None, replace_position),
-    "fetch": ("*keys", None, request_offsets),
-    "end_offset": ("*keys", None, request_offsets),
-    "commit": ("{key: offset}", 1, commit),
-    "txn": ("micro_operations", 1, transact),
+class LogFunction(NamedTuple):
+    """A function of logs: its arguments in words, the number of these (None: any), and how they are converted."""
+
+    usage: str
+    arity: int | None
+    convert: Callable[[Sequence[Any]], Invocation]
+
+
+LOGS: Mapping[str, LogFunction] = {
+    "send": LogFunction("key, value", arity=2, convert=send),
+    "poll": LogFunction("", arity=0, convert=poll),
+    "assign": LogFunction("*keys", arity=None, convert=replace_position),
+    "subscribe": LogFunction("*keys", arity=None, convert=replace_position),
+    "fetch": LogFunction("*keys", arity=None, convert=request_offsets),
+    "end_offset": LogFunction("*keys", arity=None, convert=request_offsets),
+    "commit": LogFunction("{key: offset}", arity=1, convert=commit),
+    "txn": LogFunction("micro_operations", arity=1, convert=transact),
 }
-"""The functions of logs: their arguments in words, the number of these (None: any), and how they are converted."""
 
 # ------------------------------------------------------------------------------------------------------- other objects
 
@@ -131,9 +138,9 @@ def invocation_of(function: str, arguments: Sequence[Any]) -> Invocation:
     something; further arguments are fields of the event.
     """
     if function in LOGS:
-        words, count, convert = LOGS[function]
-        if count is not None and len(arguments) != count:
-            raise wrong_arguments(function, arguments, f"{function}({words})")
+        usage, arity, convert = LOGS[function]
+        if arity is not None and len(arguments) != arity:
+            raise wrong_arguments(function, arguments, f"{function}({usage})")
         return convert(arguments)
     if function in OBJECTS:
         names, result = OBJECTS[function]

@@ -22,6 +22,7 @@ def draw_crash(program: RecordedProgram, crash: Crash, broken: int | None = None
     where = f"during change {crash.change}" if crash.change <= len(program.changes) else "after the program"
     yield f"\nif power fails {where}:"
     skipped = max(min(crash.change, len(program.changes)) - CHANGES_SHOWN, 0)
+    # The acknowledgements that are still to be shown, each with the number of changes before it.
     acknowledged = [(changes, value) for changes, value in program.acknowledged if skipped <= changes < crash.change]
     if skipped:
         earlier = len(program.acknowledged_before(skipped))
@@ -85,13 +86,13 @@ def format_image(left: Image, written: Image) -> Iterator[str]:
         yield "    nothing"
     expected = dict(written)
     for path, content in left:
-        other = expected.pop(path, None)
+        written_content = expected.pop(path, None)
         if content is None:
             yield f"    {path}/"
             continue
         yield f"    {path}: {quantity(len(content), 'byte')}, {format_bytes(content)}"
-        if other is not None and other != content:
-            yield f"        {format_difference(content, other)}"
+        if written_content is not None and written_content != content:
+            yield f"        {format_difference(content, written_content)}"
     if expected:
         yield f"    lost: {', '.join(expected)}"
 

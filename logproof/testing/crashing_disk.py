@@ -46,7 +46,10 @@ class NothingAcknowledged(list[Any]):
             "the check asks what was acknowledged, but the program never calls crashing_disk.acknowledge(VALUE)"
         )
 
-    __iter__ = __len__ = __eq__ = __contains__ = _refuse
+    __iter__ = _refuse
+    __len__ = _refuse
+    __eq__ = _refuse
+    __contains__ = _refuse
     __hash__ = None
 
 
@@ -104,7 +107,8 @@ class CrashingDisk:
         media = JOURNALED if journaled else MEDIA
         watched = WatchedFolder(self.folder)
         with without_flushes(), watched.patched():
-            crashes = self._try_crashes(recorded, media, set(), partial(self._check_watched, watched, judge, recorded))
+            check = partial(self._check_watched, watched, judge, recorded)
+            crashes = self._try_crashes(recorded, media, checked=set(), check=check)
         if not watched.was_read and not self._needs_folder(judge, recorded):
             raise UserError(
                 f"no verdict: the check never looks at the files in {self.folder}, so it can't see a crash; let it "
@@ -135,7 +139,8 @@ class CrashingDisk:
                     write_folder(self.folder, crash.left)
                     check(crash)
 
-        check_new(simple_crashes(program, media[0]))
+        finest = media[0]
+        check_new(simple_crashes(program, finest))
         refusal = None
         try:
             candidates = find_crashes(program, media)
@@ -143,8 +148,8 @@ class CrashingDisk:
             refusal = error
         else:
             check_new(candidates.crashes)
-        if refusal is not None or candidates.medium != media[0]:
-            check_new(random_crashes(program, media[0]))
+        if refusal is not None or candidates.medium != finest:
+            check_new(random_crashes(program, finest))
         if refusal is not None:
             raise UserError(f"no verdict: the check accepts some simple and random crashes, but {refusal}")
         return candidates
@@ -179,10 +184,9 @@ class CrashingDisk:
             recovery = record_program(self.folder, partial(self._recover, check, (program, first)))
             # All that the program has acknowledged counts from before the first change of the recovery.
             recovery = replace(recovery, acknowledged=[(0, value) for value in first.acknowledged])
+            check_second = partial(self._check_second_crash, check, (program, first), recovery)
             with without_flushes():
-                self._try_crashes(
-                    recovery, media, checked, partial(self._check_second_crash, check, (program, first), recovery)
-                )
+                self._try_crashes(recovery, media, checked, check_second)
 
     def _check_second_crash(
         self, check: RecoveryCheck, first: tuple[RecordedProgram, Crash], recovery: RecordedProgram, second: Crash

@@ -12,6 +12,7 @@ import numpy as np
 from logproof.check_request import LogOptions, command_words
 from logproof.checkers.history.anomalies.catalogue import ACCOUNT_ANOMALIES, EXPLANATIONS
 from logproof.checkers.history.check_history import CheckResult
+from logproof.checkers.history.findings.losses import LostMessage
 from logproof.checkers.history.history import NONE, EventType, History, Json, Kind
 from logproof.checkers.results.printable import printable
 from logproof.checkers.results.verdict import UserError
@@ -85,7 +86,9 @@ def require_evidence(history: History, names: Sequence[str], options: LogOptions
             raise UserError(f'{name} is about a pipeline: name its topics with pipeline="in:out"')
         if name == "duplicate_output" and options.get("promise") != "exactly-once":
             raise UserError(f'{name} breaks only promise="exactly-once"')
-    missing = [(need, name) for name in names for need in NEEDS.get(name, (RECORDS,)) if not has(history, need)]
+    missing = [
+        (need, name) for name in names for need in NEEDS.get(name, (RECORDS,)) if not has_succeeded(history, need)
+    ]
     if not missing:
         return None
     needs = dict.fromkeys(need for need, _ in missing)
@@ -94,7 +97,7 @@ def require_evidence(history: History, names: Sequence[str], options: LogOptions
     return f"no verdict: the history has {lacks}, so it can't show {', '.join(undetectable)}"
 
 
-def has(history: History, need: str) -> bool:
+def has_succeeded(history: History, need: str) -> bool:
     """Whether a successful operation of a history has a kind of row or a function."""
     ok = history.type == EventType.OK
     if need in KINDS:
@@ -109,26 +112,36 @@ def describe_anomalies(history: History, result: CheckResult, names: Sequence[st
     if losses is not None:
         yield headline(losses)
         yield from describe_losses(history, losses, is_headline=False)
+
+    # The story of a lost message stands for the anomalies of losses.
     involved: set[int] = set()
-    reported = []
-    if losses is not None and (lost := losses.example) is not None:
-        reported = [name for name in anomalies if name in LOST]
-        yield "Found as " + ", ".join(f"{name} ({len(anomalies[name]):,})" for name in reported) + "."
-        poll = lost.later_polled if lost.successor_polled is None else lost.successor_polled
-        events = (lost.acknowledged, lost.polled, lost.successor_sent, poll)
-        involved = {operation_at(history, int(history.index[event])) for event in events if event is not None}
-    rest = {name: evidence for name, evidence in anomalies.items() if name not in reported}
-    if result.account is not None and not {*ACCOUNT_ANOMALIES, "lost_write"}.isdisjoint(rest):
+    in_story = []
+    if losses is not None and losses.example is not None:
+        in_story = [name for name in anomalies if name in LOST]
+        yield "Found as " + ", ".join(f"{name} ({len(anomalies[name]):,})" for name in in_story) + "."
+        involved = operations_on(history, losses.example)
+
+    # The other anomalies follow with their evidence, below the table of the account if they concern it.
+    others = {name: evidence for name, evidence in anomalies.items() if name not in in_story}
+    if result.account is not None and not {*ACCOUNT_ANOMALIES, "lost_write"}.isdisjoint(others):
         yield from map(printable, describe_account(result.account, everything=False))
     if anomalies:
         yield from map(printable, suggestions(result))
-    for name, evidence in rest.items():
+    for name, evidence in others.items():
         yield f"{name} ({len(evidence):,}): {EXPLANATIONS[name]}"
         yield from (f"  {format_evidence(piece)}" for piece in evidence[:SHOWN])
         involved |= {operation_at(history, index) for piece in evidence[:SHOWN] for index in references(piece)}
+
     operations = sorted(involved - {NONE})
     if operations:
         yield draw_timeline(Timeline(history, operations), message_look()).rstrip("\n")
+
+
+def operations_on(history: History, lost: LostMessage) -> set[int]:
+    """The operations that sent and polled a lost message, sent its successor, and found it gone."""
+    found_gone = lost.later_polled if lost.successor_polled is None else lost.successor_polled
+    events = (lost.acknowledged, lost.polled, lost.successor_sent, found_gone)
+    return {operation_at(history, int(history.index[event])) for event in events if event is not None}
 
 
 def unseen_warning(result: CheckResult) -> str:

@@ -8,7 +8,6 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass
-from functools import partial
 
 from logproof.api import instance_of
 from logproof.checkers.environment.choices import Choices, EveryPath
@@ -59,35 +58,45 @@ def assert_in_step(
     __tracebackhide__ = True
     schedule = Schedule(instance_of(spec, FIXED, ablations, bounds), actions)
     ProgramInStep(schedule, adapter).end()  # it is refused here if it lacks something
-    taken: Counter[str] = Counter()
 
-    def run(choices: Choices, steps: int) -> Exception | None:
+    # Short programs come first, so that a failure is shown by a shortest one.
+    tried = Programs(programs=0, steps={})
+    for steps in range(1, length + 1):
+        tried = _try_programs(schedule, adapter, steps)
+
+    impossible = schedule.instance.impossible
+    never_taken = [name for name in schedule.actions if name not in tried.steps and name not in impossible]
+    if never_taken:
+        advice = "ask for longer ones, or name the other actions with actions=(...)"
+        raise AssertionError(f"no verdict: no program of {length} steps takes {', '.join(never_taken)}; {advice}")
+    return tried
+
+
+def _try_programs(schedule: Schedule, adapter: Adapter, steps: int) -> Programs:
+    """Run every program of this many steps. Raises the error of the first that fails, or that there are too many."""
+    __tracebackhide__ = True
+    action_counts: Counter[str] = Counter()
+
+    def run_program(choices: Choices) -> Exception | None:
         __tracebackhide__ = True
         program = ProgramInStep(schedule, adapter)
         try:
             while len(program.steps) < steps and program.successors:
-                program.take(*choices.pick(program.successors, "step"))
+                step, state_after = choices.pick(program.successors, "step")
+                program.take(step, state_after)
         except Exception as error:  # noqa: BLE001 - raised again below
             return error
         finally:
             program.end()
-        taken.update(step.action for step in program.steps)
+        action_counts.update(step.action for step in program.steps)
         return None
 
-    for steps in range(1, length + 1):
-        taken.clear()
-        paths = EveryPath(partial(run, steps=steps), PROGRAMS_MAX)
-        with without_flushes():
-            failed = next((path.result for path in paths if path.result is not None), None)
-        if failed is not None:
-            raise failed
-        if not paths.complete:
-            advice = "ask for shorter ones, smaller bounds or fewer actions"
-            raise AssertionError(
-                f"no verdict: there are more than {PROGRAMS_MAX:,} programs of {steps} steps; {advice}"
-            )
-    idle = [name for name in schedule.actions if not taken[name] and name not in schedule.instance.impossible]
-    if idle:
-        advice = "ask for longer ones, or name the other actions with actions=(...)"
-        raise AssertionError(f"no verdict: no program of {length} steps takes {', '.join(idle)}; {advice}")
-    return Programs(paths.runs, dict(taken))
+    paths = EveryPath(run_program, PROGRAMS_MAX)
+    with without_flushes():
+        first_error = next((path.result for path in paths if path.result is not None), None)
+    if first_error is not None:
+        raise first_error
+    if not paths.complete:
+        advice = "ask for shorter ones, smaller bounds or fewer actions"
+        raise AssertionError(f"no verdict: there are more than {PROGRAMS_MAX:,} programs of {steps} steps; {advice}")
+    return Programs(paths.runs, dict(action_counts))

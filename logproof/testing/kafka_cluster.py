@@ -64,7 +64,7 @@ class KafkaCluster:
         self.history = RecordedHistory(history_path or folder / "history.jsonl")
         """What the brokers were sent and have served, with the assertions of the fixture `history`."""
         self._recording = Recording(self.history.record)
-        self._planned: dict[str, list[int]] = defaultdict(list)
+        self._planned_faults: dict[str, list[int]] = defaultdict(list)
         self._problems: list[str] = []
         self._driver = driver or BrokerThread(port)
         try:
@@ -197,7 +197,9 @@ class KafkaCluster:
             self._release(keep=keep)
         if keep:
             return
-        unused = [f"no {api} came for a fault that was planned" for api, faults in self._planned.items() if faults]
+        unused = [
+            f"no {api} came for a fault that was planned" for api, faults in self._planned_faults.items() if faults
+        ]
         for text in dict.fromkeys((*unused, *self._problems)):
             warnings.warn(f"kafka_cluster: {text}", stacklevel=2)
 
@@ -231,10 +233,10 @@ class KafkaCluster:
     def _plan(self, api: str, possible: Iterable[str], error: int) -> None:
         if api not in possible:
             raise UserError(f"kafka_cluster has no such fault for {api!r}, but for {', '.join(possible)}")
-        self._run(lambda: self._planned[api].append(error))
+        self._run(lambda: self._planned_faults[api].append(error))
 
     async def _intercept(self, call: Call, serve: Serve) -> Fields | None:
-        planned = self._planned.get(call.api)
+        planned = self._planned_faults.get(call.api)
         is_empty_fetch = False
         if planned and call.api == "Fetch":
             # Only a fetch with records gets a fault. While it waits for them, another one may take that fault.

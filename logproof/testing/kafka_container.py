@@ -67,7 +67,10 @@ class KafkaContainer:
     def _ignore(self, *_arguments: object, **_options: object) -> Self:
         return self
 
-    with_cluster_id = with_name = with_exposed_ports = with_kwargs = _ignore
+    with_cluster_id = _ignore
+    with_name = _ignore
+    with_exposed_ports = _ignore
+    with_kwargs = _ignore
 
     def start(self, timeout: float = 30) -> Self:  # noqa: ARG002 - as in testcontainers
         """Start the brokers, unless they run. `with` does so, too."""
@@ -106,7 +109,8 @@ class KafkaContainer:
         """The port of the bootstrap server."""
         if int(port) != self.port:
             raise UserError(f"the KafkaContainer exposes the port {self.port}, not {port}")
-        return int(self.get_bootstrap_server().rpartition(":")[2])
+        _, _, bootstrap_port = self.get_bootstrap_server().rpartition(":")
+        return int(bootstrap_port)
 
 
 def settings_in(variables: Mapping[str, object]) -> dict[str, object]:

@@ -81,10 +81,10 @@ def pytest_runtest_call(item: pytest.Item) -> Generator[None, None, None]:
 def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, pytest.TestReport, pytest.TestReport]:
     """Remember that a test has failed, and say in its report what it keeps."""
     report = yield
-    kept = item.stash.get(REPORT_SECTIONS, None)
-    if kept and report.failed:
+    sections = item.stash.get(REPORT_SECTIONS, None)
+    if sections and report.failed:
         item.stash[FAILED] = True
-        report.sections += [(title, words) for title, text in kept.items() if (words := text())]
+        report.sections += [(title, text) for title, make_text in sections.items() if (text := make_text())]
     shared = item.session.stash.get(SHARED_CLUSTER, None)
     if shared is not None and report.failed and (warnings := shared.describe_warnings()):
         report.sections.append(("warnings of shared_kafka_cluster", warnings))

@@ -76,25 +76,25 @@ class Call:
     def ok(self, result: Any = NO_RESULT, **fields: Json) -> None:
         """The call has succeeded and returned `result`. `fields` are further fields of the event, such as `version`."""
         if result is NO_RESULT and self._invocation.result != "required":
-            self._end("ok", self._invocation.completed(None), None, fields)
+            self._end("ok", self._invocation.completed(None), error=None, fields=fields)
+            return
+        if result is NO_RESULT:
+            result = None
+        if self._invocation.result == "none":
+            value = self._invocation.value
+            exact = encode_if_possible(result)
         else:
-            if result is NO_RESULT:
-                result = None
-            if self._invocation.result == "none":
-                value = self._invocation.value
-                exact = encode_if_possible(result)
-            else:
-                value = self._invocation.completed(plain_value(result))
-                exact = encode(result)
-            self._end("ok", value, None, {**fields, CALL: {"result": exact}})
+            value = self._invocation.completed(plain_value(result))
+            exact = encode(result)
+        self._end("ok", value, error=None, fields={**fields, CALL: {"result": exact}})
 
     def fail(self, error: object = None) -> None:
         """The call has certainly not taken effect, and never will."""
-        self._end("fail", self._invocation.value, error, {})
+        self._end("fail", self._invocation.value, error, fields={})
 
     def unknown(self, error: object = None) -> None:
         """The call may or may not have taken effect, or may still do so."""
-        self._end("info", self._invocation.value, error, {})
+        self._end("info", self._invocation.value, error, fields={})
 
     def _end(self, outcome: Completion, value: Json, error: object, fields: Mapping[str, Json]) -> None:
         if self._process is None:
@@ -114,7 +114,7 @@ class Call:
     def __enter__(self) -> Self:
         self._process = self._history.processes.take(self._client)
         self._history.record(
-            Event("invoke", self._process, self._function, self._invocation.value, None, self._invocation.fields)
+            Event("invoke", self._process, self._function, self._invocation.value, fields=self._invocation.fields)
         )
         return self
 
@@ -211,7 +211,7 @@ class RecordedHistory:
 
     def observe(self, function: str, value: Json, *, client: str = "observer", **fields: Json) -> None:
         """Record something that is no call, such as `high_watermark` with `{key: offset}`."""
-        self.record(Event("ok", client, function, value, None, fields))
+        self.record(Event("ok", client, function, value, fields=fields))
 
     def record(self, event: Event) -> None:
         """Record an event. Raises UserError if it has something that JSON can't express."""
@@ -265,11 +265,9 @@ class RecordedHistory:
         self._fail_if("\n".join(describe_anomalies(history, outcome, anomalies or outcome.forbidden)), options=options)
         if outcome.shortened_logs and not anomalies:
             self._fail_if(OTHER_FINDINGS[SHORTENED_LOG], options=options)
-        if (
-            outcome.uncovered.counts
-            or (outcome.silent_models and not anomalies)
-            or (outcome.account and outcome.account.doubts)
-        ):
+        has_checked_nothing = outcome.silent_models and not anomalies
+        has_doubts = outcome.account and outcome.account.doubts
+        if outcome.uncovered.counts or has_checked_nothing or has_doubts:
             self._fail_if(f"no verdict: {printable(' '.join(doubts(outcome)))}", options=options)
         if "lost_write" in anomalies and "unseen" in outcome.forbidden:
             warnings.warn(unseen_warning(outcome), stacklevel=2)
@@ -291,7 +289,9 @@ class RecordedHistory:
 
     def describe(self) -> str:
         """Where the history of a failed test is, unless the message of an assertion has said so."""
-        return "" if self._has_reported or not len(self._recorder) else check_command(self.path, None, None)
+        if self._has_reported or not len(self._recorder):
+            return ""
+        return check_command(self.path, model=None, initial=None)
 
     def close(self, *, keep: bool) -> None:
         """End the recording. The file stays only if it is kept."""

@@ -61,7 +61,8 @@ def assert_holds(
         raise AssertionError(f"{result.verdict.broken} fails\n{drawing}\n{command_for(instance, spec)}")
     if isinstance(result.verdict, Unknown):
         raise AssertionError(f"{instance.spec.name}: no verdict: {result.verdict.reason}")
-    if not (result.properties or result.reached or (options and options.deadlock) or has_assertion(instance)):
+    checks_deadlock = options is not None and options.deadlock
+    if not (result.properties or result.reached or checks_deadlock or has_assertion(instance)):
         problem = (
             "the spec has no property" if options is None or options.properties is None else "no property is selected"
         )

@@ -76,19 +76,20 @@ def settings_of(item: pytest.Function) -> tuple[range, float]:
     given = dict(zip(("seeds", "delay", "more"), mark.args, strict=False)) | dict(mark.kwargs)
     count = given.pop("seeds", SEEDS)
     delay = given.pop("delay", DELAY_SECONDS)
-    first = item.config.getoption("interleave_seed")
+    first_seed = item.config.getoption("interleave_seed")
     if (requested := item.config.getoption("interleave_seeds")) is not None:
         count = requested
-    elif first is not None:
+    elif first_seed is not None:
         count = 1
-    first = first or 0
+    first_seed = first_seed or 0
     if given:
         raise UserError(f"@pytest.mark.interleave takes `seeds` and `delay`, not {', '.join(given)}")
-    if type(count) is not int or count < 1 or first < 0:
-        raise UserError(f"interleave with {count!r} seeds from {first} on: must be 1 or more seeds, from 0 or more on")
+    if type(count) is not int or count < 1 or first_seed < 0:
+        advice = "must be 1 or more seeds, from 0 or more on"
+        raise UserError(f"interleave with {count!r} seeds from {first_seed} on: {advice}")
     if type(delay) not in (int, float) or not 0 <= delay < inf:
         raise UserError(f"@pytest.mark.interleave(delay={delay!r}): must be 0 or more seconds")
-    return range(first, first + count), delay
+    return range(first_seed, first_seed + count), delay
 
 
 def story_of(run: Run) -> list[str]:
@@ -110,7 +111,8 @@ class Search:
         self.schedules = set[int]()
 
     def run(self, choices: Choices) -> Outcome:
-        run = self.latest = Run(self.subject, choices)
+        run = Run(self.subject, choices)
+        self.latest = run
         run.play()
         self.schedules.add(hash(tuple(run.steps)))
         violation = None
@@ -189,7 +191,8 @@ class Search:
         if len(story) > STEPS_SHOWN:
             half = STEPS_SHOWN // 2
             story[half:-half] = [f"             ({len(story) - STEPS_SHOWN} more steps are in the saved file)"]
-        test = f"{shorten_path(self.item.path)}::{self.item.nodeid.partition('::')[2]}"
+        _, _, name_in_file = self.item.nodeid.partition("::")
+        test = f"{shorten_path(self.item.path)}::{name_in_file}"
         words = ["pytest", test, f"--interleave-replay={shorten_path(path)}"]
         if (hash_seed := os.environ.get("PYTHONHASHSEED", "")).isdigit():
             words.insert(0, f"PYTHONHASHSEED={hash_seed}")
