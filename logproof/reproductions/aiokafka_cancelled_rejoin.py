@@ -23,8 +23,8 @@ ROUND_SECONDS = 120.0
 
 def play(trial: Trial) -> None:
     """Play one round. In the control, the listener does not wait. In the remedy, it yields at a revocation."""
-    trial.create_topic(trial.directory.name, 1)
-    trial.create_topic(f"{trial.directory.name}-more", 1)
+    trial.create_topic(trial.directory.name, partitions=1)
+    trial.create_topic(f"{trial.directory.name}-more", partitions=1)
     try:
         asyncio.run(asyncio.wait_for(join_twice(trial), ROUND_SECONDS))
     except (import_module("aiokafka.errors").KafkaError, TimeoutError) as error:

@@ -28,7 +28,7 @@ READ_SECONDS = 60.0
 
 def play(trial: Trial) -> None:
     """Play one round. In the control, no record is too large. The remedy awaits every delivery before the commit."""
-    trial.create_topic(trial.directory.name, 2, {"max.message.bytes": str(BYTES_MAX)})
+    trial.create_topic(trial.directory.name, partitions=2, settings={"max.message.bytes": str(BYTES_MAX)})
     try:
         asyncio.run(write_and_read(trial))
     except import_module("aiokafka.errors").KafkaError as error:

@@ -37,23 +37,23 @@ async def copy_across_a_rebalance(trial: Trial) -> None:
         for partition in PARTITIONS:
             with trial.history.call("enqueue", "pipeline", partition, client="producer"):
                 await producer.send_and_wait(topic(trial, "in"), b"%d" % partition, partition=partition)
-        first = await start_worker(trial, stack, 0)
+        first = await start_worker(trial, stack, partition=0)
         in_hand = [await first.getone()]
         if trial.case != "remedy":
             in_hand.append(await first.getone())
         if trial.case != "control":
-            second = await start_worker(trial, stack, 1)
+            second = await start_worker(trial, stack, partition=1)
             await copy(trial, "second", [await second.getone()])
         await copy(trial, "first", in_hand)
         await producer.send_and_wait(topic(trial, "out"), b"end")
         await read_output(trial)
 
 
-async def start_worker(trial: Trial, stack: AsyncExitStack, number: int) -> Any:
-    """The consumer of a worker."""
+async def start_worker(trial: Trial, stack: AsyncExitStack, partition: int) -> Any:
+    """The consumer of a worker. It subscribes, or with the remedy assigns itself this partition."""
     consumer = await stack.enter_async_context(new_consumer(trial, group=trial.directory.name))
     if trial.case == "remedy":
-        consumer.assign([import_module("aiokafka").TopicPartition(topic(trial, "in"), number)])
+        consumer.assign([import_module("aiokafka").TopicPartition(topic(trial, "in"), partition)])
     else:
         consumer.subscribe([topic(trial, "in")])
     return consumer

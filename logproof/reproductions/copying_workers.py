@@ -22,20 +22,18 @@ def exit_on_error(error: object, _message: object = None) -> None:
 
 def copy_with_bytewax(case: str, directory: Path, servers: list[str]) -> None:
     """A dataflow with recovery, and a snapshot every second."""
-    kafka, operators, recovery = (
-        import_module(f"bytewax.{name}") for name in ("connectors.kafka", "operators", "recovery")
-    )
+    kafka = import_module("bytewax.connectors.kafka")
+    operators = import_module("bytewax.operators")
+    recovery = import_module("bytewax.recovery")
     if not (state := directory / "recovery").exists():
         state.mkdir()
         recovery.init_db_dir(state, 1)
     flow = import_module("bytewax.dataflow").Dataflow("copy")
     read = operators.input("in", flow, kafka.KafkaSource(servers, [f"{directory.name}-in"]))
-    sink = kafka.KafkaSink(
-        servers, f"{directory.name}-out", {"on_delivery": exit_on_error} if case == "remedy" else None
-    )
-    operators.output(
-        "out", operators.map("copy", read, lambda message: kafka.KafkaSinkMessage(message.key, message.value)), sink
-    )
+    sink_settings = {"on_delivery": exit_on_error} if case == "remedy" else None
+    sink = kafka.KafkaSink(servers, f"{directory.name}-out", sink_settings)
+    copied = operators.map("copy", read, lambda message: kafka.KafkaSinkMessage(message.key, message.value))
+    operators.output("out", copied, sink)
     run = import_module("bytewax.run").cli_main
     run(flow, epoch_interval=timedelta(seconds=1), recovery_config=recovery.RecoveryConfig(state))
 

@@ -55,19 +55,20 @@ class Worker:
 
     def next_record(self, partition: int) -> Any:
         """The next record of a partition. Those of the other one are put back."""
-        end = now() + READ_SECONDS
-        while now() < end:
-            for key, (record,) in self.consumer.poll(1000, max_records=1).items():
-                if key.partition == partition:
+        deadline = now() + READ_SECONDS
+        while now() < deadline:
+            for topic_partition, (record,) in self.consumer.poll(1000, max_records=1).items():
+                if topic_partition.partition == partition:
                     return record
-                self.consumer.seek(key, record.offset)
-                self.consumer.pause(key)
+                self.consumer.seek(topic_partition, record.offset)
+                self.consumer.pause(topic_partition)
         raise NoVerdict(f"the {self._name} worker got no record of partition {partition}")
 
     def copy(self, record: Any, group_metadata: Any, *, abort: bool = False) -> None:
         """Write a record and its offset in a transaction. If that fails, abort it and go back to the record."""
-        key = self._kafka.TopicPartition(record.topic, record.partition)
-        offsets = {key: self._kafka.OffsetAndMetadata(record.offset + 1, "", -1)}  # no metadata, no leader epoch
+        topic_partition = self._kafka.TopicPartition(record.topic, record.partition)
+        position = self._kafka.OffsetAndMetadata(record.offset + 1, "", -1)  # no metadata, no leader epoch
+        offsets = {topic_partition: position}
         self._producer.begin_transaction()
         self._producer.send(topic(self._trial, "out"), record.value).get()
         try:
@@ -77,7 +78,7 @@ class Worker:
             abort = True
         if abort:
             self._producer.abort_transaction()
-            self.consumer.seek(key, record.offset)
+            self.consumer.seek(topic_partition, record.offset)
         else:
             self._producer.commit_transaction()
         self._trial.report(
@@ -94,7 +95,7 @@ def play_aborted_offsets(trial: Trial) -> None:
     """Play one round. In the control, the worker aborts of its own accord. The remedy is a new producer."""
     create_topics(trial)
     with closing(Worker(trial, "first")) as worker:
-        send(trial, 0, partition=0)
+        send(trial, value=0, partition=0)
         record = worker.next_record(partition=0)
         membership = worker.consumer.group_metadata()
         if trial.case != "control":
@@ -102,9 +103,9 @@ def play_aborted_offsets(trial: Trial) -> None:
         worker.copy(record, membership, abort=trial.case == "control")
         if trial.case == "remedy":
             worker.replace_producer()
-        send(trial, 1, partition=1)
+        send(trial, value=1, partition=1)
         worker.copy(worker.next_record(partition=1), worker.consumer.group_metadata())
-    send(trial, 2, partition=0)
+    send(trial, value=2, partition=0)
     with closing(Worker(trial, "next")) as worker:
         while int(record.value) != 2:
             record = worker.next_record(partition=0)
@@ -115,15 +116,15 @@ def play_aborted_offsets(trial: Trial) -> None:
 def play_unfenced_commit(trial: Trial) -> None:
     """Play one round. In the control, the first worker is in time. The remedy takes the metadata with the record."""
     create_topics(trial)
-    send(trial, 0, partition=0)
+    send(trial, value=0, partition=0)
     with closing(Worker(trial, "first")) as first:
         record = first.next_record(partition=0)
-        at_poll = first.consumer.group_metadata()
+        membership_at_poll = first.consumer.group_metadata()
         if trial.case != "control":
             be_slow(trial)
             with closing(Worker(trial, "second")) as second:
                 second.copy(second.next_record(partition=0), second.consumer.group_metadata())
-        membership = at_poll if trial.case == "remedy" else first.consumer.group_metadata()
+        membership = membership_at_poll if trial.case == "remedy" else first.consumer.group_metadata()
         trial.report(f"the first worker goes on, with generation {membership.generation_id}")
         first.copy(record, membership)
     read_output(trial)

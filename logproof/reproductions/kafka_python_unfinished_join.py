@@ -32,7 +32,7 @@ def play(trial: Trial) -> None:
     topic = trial.directory.name
     broker = trial.cluster.brokers[0]
     servers = {"bootstrap_servers": trial.servers}
-    requests.create_topic(broker.port, topic, [(0, 1, 2)])
+    requests.create_topic(broker.port, topic, replicas=[(0, 1, 2)])
     consumer = kafka.KafkaConsumer(
         topic,
         **servers,
@@ -43,7 +43,7 @@ def play(trial: Trial) -> None:
     )
     with closing(consumer), closing(kafka.KafkaAdminClient(**servers)) as admin:
         send(trial, partition=0, value=0)
-        if not read(trial, consumer, {0}, LONG_POLL_MS):
+        if not read(trial, consumer, wanted={0}, timeout_ms=LONG_POLL_MS):
             raise NoVerdict("the consumer has not joined its group")
         admin.create_partitions({topic: 2})
         for through in trial.cluster.brokers:
@@ -51,7 +51,7 @@ def play(trial: Trial) -> None:
         send(trial, partition=1, value=1)
         trial.report("a consumer reads the topic; a partition is added, and gets a record")
         timeout_ms = {"bug": 0, "control": LONG_POLL_MS, "remedy": None}[trial.case]
-        is_read = read(trial, consumer, {1}, timeout_ms)
+        is_read = read(trial, consumer, wanted={1}, timeout_ms=timeout_ms)
         with trial.history.call("drain", topic, client="consumer") as call:
             call.ok([])
         how = "iterating" if timeout_ms is None else f"with poll(timeout_ms={timeout_ms})"
@@ -70,8 +70,8 @@ def send(trial: Trial, partition: int, value: int) -> None:
 def read(trial: Trial, consumer: Any, wanted: Collection[int], timeout_ms: int | None) -> bool:
     """Poll, or iterate if there is no timeout. Returns whether the values came within `WATCH_SECONDS`."""
     missing = set(wanted)
-    end = now() + WATCH_SECONDS
-    while missing and now() < end:
+    deadline = now() + WATCH_SECONDS
+    while missing and now() < deadline:
         if timeout_ms is None:
             record = next(consumer, None)
             records = [] if record is None else [record]

@@ -13,7 +13,7 @@ from importlib import import_module
 from typing import Any
 
 from logproof.checkers.host.clock import sleep
-from logproof.reproductions.librdkafka_reused_sequence import PRODUCE, STEP_SECONDS, WAIT_SECONDS, drain
+from logproof.reproductions.librdkafka_reused_sequence import PRODUCE_API_KEY, STEP_SECONDS, WAIT_SECONDS, drain
 from logproof.reproductions.rounds import NoVerdict
 from logproof.reproductions.story import Story, Trial, installed_package
 from logproof.systems.brokers.kafka_cluster import KafkaCluster
@@ -34,12 +34,12 @@ def play(trial: Trial) -> None:
         producer.flush(WAIT_SECONDS)
         if trial.case == "remedy":
             with ExitStack() as deliveries:
-                send(trial, producer, 0, deliveries)
+                send(trial, producer, value=0, deliveries=deliveries)
         with ExitStack() as deliveries:
             send_across_election(trial, producer, deliveries)
         with closing(kafka.Consumer(settings | {"group.id": topic})) as consumer:
             consumer.assign([kafka.TopicPartition(topic, 0, 0)])
-            drain(trial, consumer, SECOND)
+            drain(trial, consumer, last=SECOND)
     except kafka.KafkaException as error:
         raise NoVerdict(repr(error)) from error
 
@@ -71,7 +71,7 @@ def send_across_election(trial: Trial, producer: Any, deliveries: ExitStack) -> 
         trial.report("broker 1 leads, and the producer still sends to broker 0")
     proxy.cut()
     send(trial, producer, FIRST, deliveries)
-    proxy.hold_next(PRODUCE)
+    proxy.hold_next(PRODUCE_API_KEY)
     send(trial, producer, SECOND, deliveries)
     proxy.heal()
     proxy.wait_until_held(WAIT_SECONDS)

@@ -17,8 +17,7 @@ from logproof.checkers.host.clock import now, sleep
 from logproof.reproductions.rounds import NoVerdict
 from logproof.reproductions.story import Story, Trial, installed_package
 
-PRODUCE = 0
-"""The API key of Produce."""
+PRODUCE_API_KEY = 0
 WAIT_SECONDS = 60.0
 STEP_SECONDS = 2.0
 
@@ -37,8 +36,8 @@ def play(trial: Trial) -> None:
 
     try:
         producer = new_producer()
-        commit(trial, producer, 1)
-        abort_while_cut_off(trial, producer, 2)
+        commit(trial, producer, value=1)
+        abort_while_cut_off(trial, producer, value=2)
         if trial.case == "remedy":
             producer = new_producer()
         for value in (3, 4):
@@ -69,7 +68,7 @@ def abort_while_cut_off(trial: Trial, producer: Any, value: int) -> None:
     topic = trial.directory.name
     leader = trial.cluster.proxies[0]
     with trial.history.call("enqueue", topic, value, client="producer") as call:
-        leader.lose_responses(None if trial.case == "control" else PRODUCE)
+        leader.lose_responses(None if trial.case == "control" else PRODUCE_API_KEY)
         producer.begin_transaction()
         producer.produce(topic, str(value))
         producer.flush(STEP_SECONDS)

@@ -33,7 +33,7 @@ def play(trial: Trial) -> None:
     """Play one round. The control leaves out the second `put`. The remedy is SQLiteAckQueue."""
     kind = "SQLiteAckQueue" if trial.case == "remedy" else "Queue"
     command = [sys.executable, "-c", WORKER, kind, str(trial.directory / "queue")]
-    worker = Service("the worker", command, (), trial.directory / "worker.log", takes_input=True)
+    worker = Service("the worker", command, ports=(), log=trial.directory / "worker.log", takes_input=True)
 
     def send_request(*call: Json) -> Json:
         since = worker.log.end()

@@ -38,9 +38,10 @@ class Pipeline:
         kafka = import_module("confluent_kafka")
         self.trial = trial
         self.stack = stack
-        self.input, self.output = (f"{trial.directory.name}-{end}" for end in ("in", "out"))
-        trial.create_topic(self.input, 1)
-        trial.create_topic(self.output, 1, {"max.message.bytes": str(BYTES_MAX)})
+        self.input = f"{trial.directory.name}-in"
+        self.output = f"{trial.directory.name}-out"
+        trial.create_topic(self.input, partitions=1)
+        trial.create_topic(self.output, partitions=1, settings={"max.message.bytes": str(BYTES_MAX)})
         self.settings = {"bootstrap.servers": ",".join(trial.servers)}
         self.producer = kafka.Producer(self.settings | {"enable.idempotence": True, "linger.ms": 100})
         self.consumer = stack.enter_context(closing(kafka.Consumer(self.settings | {"group.id": self.output})))
@@ -51,7 +52,7 @@ class Pipeline:
 
     def start(self) -> Process:
         """Start the process."""
-        process = Process(self.command, {}, self.trial.directory / "output.txt")
+        process = Process(self.command, environment={}, output=self.trial.directory / "output.txt")
         self.stack.callback(process.kill)
         return process
 

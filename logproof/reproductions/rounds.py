@@ -116,7 +116,7 @@ def describe_cluster(version: str, settings: Mapping[str, str]) -> str:
 
 def wait_until(is_reached: Callable[[], object], seconds: float) -> bool:
     """Wait until a condition holds. Returns whether it did within `seconds`."""
-    end = now() + seconds
-    while not (reached := is_reached()) and now() < end:
+    deadline = now() + seconds
+    while not (reached := is_reached()) and now() < deadline:
         sleep(POLL_SECONDS)
     return bool(reached)

@@ -119,7 +119,7 @@ def test_a_partition_with_two_owners_is_seen(tmp_path: Path, lines: tuple[str, .
 @pytest.mark.parametrize(("last", "was_seen"), [(9, True), (18, True), (19, False)])
 def test_a_partition_that_nobody_reads_is_seen(tmp_path: Path, last: int, was_seen: bool) -> None:  # noqa: FBT001 - a case
     with Recorder(tmp_path / "h") as recorder:
-        for value in abandoned_partition.NEW:
+        for value in abandoned_partition.LATER_OFFSETS:
             for kind in ("invoke", "ok"):
                 recorder.record(Event(kind, "producer", "enqueue", value, fields={"key": "t1-2"}))
         lines = [f"second reads 2 {offset}" for offset in range(last + 1)]

@@ -21,10 +21,14 @@ from logproof.systems.system import Refused
 
 T = TypeVar("T")
 PARTITIONS = 2
-SLOW, FAST = 0, 1
-"""The partition that is loaded first, and the one whose coordinator forgets its state."""
-HOME, AWAY = 1, 0
-"""The broker that is the coordinator between the rounds, and the one to which the partitions move."""
+SLOW = 0
+"""The partition that is loaded first."""
+FAST = 1
+"""The partition whose coordinator forgets its state."""
+HOME = 1
+"""The broker that is the coordinator between the rounds."""
+AWAY = 0
+"""The broker to which the partitions move."""
 THIRD_BROKER = 2
 RETRY_SECONDS = 0.2
 TRIES = 300
@@ -59,9 +63,9 @@ def move(cluster: KafkaCluster, topic: str, partition: int, to: int) -> None:
     """
     broker = cluster.brokers[to]
     followers = [other.number for other in cluster.brokers if other.number != to]
-    begin = broker.log.end()
-    cluster.move_leadership((topic, partition), (to, *followers), cluster.brokers[HOME])
-    broker.log.wait_for(rf"Scheduling loading of metadata from {topic}-{partition} ", begin)
+    log_position = broker.log.end()
+    cluster.move_leadership((topic, partition), replicas=(to, *followers), through=cluster.brokers[HOME])
+    broker.log.wait_for(rf"Scheduling loading of metadata from {topic}-{partition} ", log_position)
 
 
 def bring_home(cluster: KafkaCluster, topic: str) -> None:
@@ -70,9 +74,9 @@ def bring_home(cluster: KafkaCluster, topic: str) -> None:
     for partition in (SLOW, FAST):
         _, partitions = requests.describe_topic(home.port, topic)
         if partitions[partition].leader != HOME:
-            begin = home.log.end()
+            log_position = home.log.end()
             move(cluster, topic, partition, HOME)
-            wait_until_loaded(home, topic, partition, begin)
+            wait_until_loaded(home, topic, partition, log_position)
 
 
 def wait_until_loaded(broker: Broker, topic: str, partition: int, since: int) -> None:
@@ -87,7 +91,7 @@ def move_away(cluster: KafkaCluster, topic: str, *, twice: bool) -> None:
     move(cluster, topic, SLOW, AWAY)
     move(cluster, topic, FAST, AWAY)
     if twice:
-        begin = cluster.brokers[AWAY].log.end()
+        log_position = cluster.brokers[AWAY].log.end()
         move(cluster, topic, FAST, THIRD_BROKER)
-        cluster.brokers[AWAY].log.wait_for(rf"Scheduling unloading of metadata for {topic}-{FAST} ", begin)
+        cluster.brokers[AWAY].log.wait_for(rf"Scheduling unloading of metadata for {topic}-{FAST} ", log_position)
         move(cluster, topic, FAST, AWAY)

@@ -29,32 +29,32 @@ def play(stage: Stage) -> None:
     """Play one round. In the control, the last deleted topic has no committed offsets either."""
     broker_0, broker_1, broker_2 = stage.brokers
     register = f"leader of {stage.key}"
-    *ordinary_topics, last = prepare(stage)
-    ordinary = max(ORDINARY_SECONDS_MIN, *(measure_delay(stage, name) for name in ordinary_topics))
-    elect(stage, 0)
-    wait_for_leader(stage, 0, broker_0)
-    stage.write("controller", register, 0)
-    stage.report(f"after the deletion of a topic, broker 0 learns of an election within {ordinary:.2f} s")
+    *ordinary_topics, last_topic = prepare(stage)
+    ordinary_delay = max(ORDINARY_SECONDS_MIN, *(measure_delay(stage, name) for name in ordinary_topics))
+    elect(stage, leader=0)
+    wait_for_leader(stage, leader=0, broker=broker_0)
+    stage.write("controller", register, value=0)
+    stage.report(f"after the deletion of a topic, broker 0 learns of an election within {ordinary_delay:.2f} s")
 
     broker_1.kill()
-    stage.cluster.delete_topic(last, broker_0)
+    stage.cluster.delete_topic(last_topic, broker_0)
     article = "no" if stage.is_control else "a"
     stage.report(f"broker 1 crashes, and a topic is deleted for which a group has {article} committed offset")
-    begin = now()
+    started = now()
 
     def elect_and_wait() -> None:
-        elect(stage, 2)
-        wait_for_leader(stage, 2, broker_2)
-        wait_until(lambda: find_leader(stage, broker_0) == 2, PATIENCE_FACTOR * ordinary - (now() - begin))
+        elect(stage, leader=2)
+        wait_for_leader(stage, leader=2, broker=broker_2)
+        wait_until(lambda: find_leader(stage, broker_0) == 2, PATIENCE_FACTOR * ordinary_delay - (now() - started))
 
-    stage.write("controller", register, 2, elect_and_wait)
+    stage.write("controller", register, value=2, change=elect_and_wait)
     for broker in (broker_2, broker_0):
         stage.read(f"broker {broker.number}", register, lambda broker=broker: find_leader(stage, broker))  # type: ignore[misc]
-    wait_for_leader(stage, 2, broker_0)
-    delay = now() - begin
+    wait_for_leader(stage, leader=2, broker=broker_0)
+    delay = now() - started
     stage.read("broker 0", register, lambda: find_leader(stage, broker_0))
     stage.report(
-        f"broker 2 is elected; broker 0 learns of it after {delay:.2f} s, {delay / ordinary:.1f} times as much"
+        f"broker 2 is elected; broker 0 learns of it after {delay:.2f} s, {delay / ordinary_delay:.1f} times as much"
     )
 
 
@@ -67,13 +67,13 @@ def prepare(stage: Stage) -> list[str]:
     group = f"group-of-{stage.topic}"
     names = [f"{stage.topic}-old-{number}" for number in range(ORDINARY_DELETIONS + 1)]
     for name in (stage.topic, *names):
-        stage.create_topic((0, 2), name=name)
+        stage.create_topic(replicas=(0, 2), name=name)
     coordinators.retry(lambda: requests.find_coordinator(broker_2.port, group))
     stage.cluster.wait_for_isr((OFFSETS, 0), size=3, through=broker_2)
-    stage.cluster.move_leadership((OFFSETS, 0), (0, 1, 2), broker_2)
-    coordinators.retry(lambda: requests.commit_offsets(broker_0.port, group, stage.topic, [1]))
+    stage.cluster.move_leadership((OFFSETS, 0), replicas=(0, 1, 2), through=broker_2)
+    coordinators.retry(lambda: requests.commit_offsets(broker_0.port, group, stage.topic, offsets=[1]))
     if not stage.is_control:
-        requests.commit_offsets(broker_0.port, group, names[-1], [1])
+        requests.commit_offsets(broker_0.port, group, names[-1], offsets=[1])
     return names
 
 
@@ -81,11 +81,11 @@ def measure_delay(stage: Stage, topic: str) -> float:
     """Delete a topic, elect another leader, and return the number of seconds until broker 0 has learned of it."""
     broker_0 = stage.brokers[0]
     stage.cluster.delete_topic(topic, broker_0)
-    begin = now()
+    started = now()
     leader = other_replica(find_leader(stage, broker_0))
     elect(stage, leader)
     wait_for_leader(stage, leader, broker_0)
-    return now() - begin
+    return now() - started
 
 
 def other_replica(broker: int) -> int:
@@ -95,7 +95,8 @@ def other_replica(broker: int) -> int:
 
 def elect(stage: Stage, leader: int) -> None:
     """Make broker 0 or 2 the leader."""
-    stage.cluster.move_leadership((stage.topic, 0), (leader, other_replica(leader)), stage.brokers[2])
+    _, _, broker_2 = stage.brokers
+    stage.cluster.move_leadership((stage.topic, 0), replicas=(leader, other_replica(leader)), through=broker_2)
 
 
 def find_leader(stage: Stage, broker: Broker) -> int:

@@ -57,11 +57,11 @@ class JavaTransactions:
 def play(stage: Stage) -> None:
     """One round. In the control, the delayed request never arrives. The remedy is a client of version 2."""
     broker_0, broker_1, broker_2 = stage.brokers
-    stage.create_topic((0, 1, 2))
+    stage.create_topic(replicas=(0, 1, 2))
     producer = JavaTransactions(stage) if stage.has_remedy else stage.client(replace(CLIENT, transactional=True))
-    stage.cluster.move_leadership((TRANSACTIONS, 0), (1, 0, 2), broker_2)
+    stage.cluster.move_leadership((TRANSACTIONS, 0), replicas=(1, 0, 2), through=broker_2)
     broker_1.log.wait_for(rf"Leader {TRANSACTIONS}-0 .*starts at leader epoch")
-    begin = broker_0.log.end()
+    log_position = broker_0.log.end()
 
     proxy = stage.cluster.proxies[0]
     proxy.hold_next(WRITE_TXN_MARKERS_API_KEY)
@@ -78,7 +78,9 @@ def play(stage: Stage) -> None:
             sleep(MARKER_SECONDS)
         else:
             # The log then has four entries: the aborted record, its marker, the next record and the delayed marker.
-            broker_0.log.wait_for(rf"{stage.topic}-0 .*Recorded replica 1 log end offset \(LEO\) position 4\D", begin)
+            broker_0.log.wait_for(
+                rf"{stage.topic}-0 .*Recorded replica 1 log end offset \(LEO\) position 4\D", log_position
+            )
         stage.report("the delayed marker arrives, too")
 
     if producer.transact(stage.key, [COMMITTED], deliver_marker).type != "ok":
@@ -90,5 +92,9 @@ def play(stage: Stage) -> None:
 
 
 REPRODUCTION = KafkaReproduction(
-    play, ("lost_write",), settings={"transaction.state.log.num.partitions": "1"}, needs_proxies=True, remedy_leaves=()
+    play,
+    anomalies=("lost_write",),
+    settings={"transaction.state.log.num.partitions": "1"},
+    needs_proxies=True,
+    remedy_leaves=(),
 )

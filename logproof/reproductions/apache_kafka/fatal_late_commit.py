@@ -24,7 +24,7 @@ INVALID = "InvalidTxnStateException"
 
 def play(stage: Stage) -> None:
     """Play one round. In the control, a successor aborts the transaction before its timeout."""
-    stage.create_topic((0, 1, 2))
+    stage.create_topic(replicas=(0, 1, 2))
     stage.write("coordinator", "error", FENCED)
     error = stage.read("producer", "error", lambda: commit_late(stage))
     stage.report(f"the transaction is aborted, and then its commit fails with {error}")

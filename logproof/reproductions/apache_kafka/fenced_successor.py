@@ -35,10 +35,12 @@ HANDLE_SECONDS = 2.0
 
 def play(stage: Stage) -> None:
     """Play one round. In the control, the request arrives before the successor begins its transaction."""
-    stage.create_topic((LEADER, COORDINATOR, BYSTANDER))
+    stage.create_topic(replicas=(LEADER, COORDINATOR, BYSTANDER))
     settings = replace(PRODUCER, name=stage.topic)
     with closing(connect(stage.cluster.endpoint, settings)) as old:
-        stage.cluster.move_leadership((TRANSACTIONS, 0), (COORDINATOR, LEADER, BYSTANDER), stage.brokers[BYSTANDER])
+        stage.cluster.move_leadership(
+            (TRANSACTIONS, 0), replicas=(COORDINATOR, LEADER, BYSTANDER), through=stage.brokers[BYSTANDER]
+        )
         stage.cluster.proxies[LEADER].hold_next(PRODUCE_API_KEY)
         stage.cluster.proxies[COORDINATOR].hold_next(INIT_PRODUCER_ID_API_KEY)
         aborting = stage.in_background(lambda: give_up_record(stage, old))

@@ -27,7 +27,7 @@ COMMITS = 1_000_000
 def prepare(cluster: KafkaCluster) -> None:
     """Make one broker the coordinator of all groups, and let another group commit so often that loading is slow."""
     port = cluster.brokers[HOME].port
-    requests.create_topic(port, FILLER, [(0, 1, 2)])
+    requests.create_topic(port, FILLER, replicas=[(0, 1, 2)])
     coordinators.retry(lambda: requests.find_coordinator(port, FILLER))
     coordinators.bring_home(cluster, OFFSETS)
     offsets = range(COMMITS_AT_ONCE)
@@ -40,12 +40,12 @@ def prepare(cluster: KafkaCluster) -> None:
 
 def play(stage: Stage) -> None:
     """Play one round. In the control, the partition moves only once. The remedy is auto.offset.reset=earliest."""
-    stage.create_topic((0, 1, 2))
+    stage.create_topic(replicas=(0, 1, 2))
     producer = stage.client()
     group = name_in(FAST, f"group-{stage.topic}")
     consumer = stage.client(replace(CLIENT, group=group, offset_reset="earliest" if stage.has_remedy else "latest"))
     producer.send(stage.key, range(50))
-    consumer.assign(stage.key, 0)
+    consumer.assign(stage.key, offset=0)
     if not consumer.poll_until(stage.key, end=50, seconds=30) or consumer.commit().type != "ok":
         raise NoVerdict("offset 50 could not be committed")
     producer.send(stage.key, range(50, 100))
@@ -67,7 +67,7 @@ def play(stage: Stage) -> None:
 
 REPRODUCTION = KafkaReproduction(
     play,
-    ("poll_skip", "committed_offset_regression"),
+    anomalies=("poll_skip", "committed_offset_regression"),
     settings={"offsets.topic.num.partitions": str(coordinators.PARTITIONS)},
     prepare=prepare,
     remedy_leaves=("committed_offset_regression",),

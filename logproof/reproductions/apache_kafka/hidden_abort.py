@@ -23,8 +23,9 @@ COMMITTED = 2
 def play(stage: Stage) -> None:
     """One round. In the control, the follower stays up. With the remedy, it rebuilds its indexes before it leads."""
     broker_0, broker_1, _ = stage.brokers
-    stage.create_topic((0, 1, 2), {"index.interval.bytes": "1"})
-    first, second = (stage.client(replace(CLIENT, transactional=True), broker_1) for _ in range(2))
+    stage.create_topic(replicas=(0, 1, 2), settings={"index.interval.bytes": "1"})
+    first = stage.client(replace(CLIENT, transactional=True), broker_1)
+    second = stage.client(replace(CLIENT, transactional=True), broker_1)
 
     def bring_back() -> None:
         stage.cluster.wait_until_up()
@@ -46,7 +47,7 @@ def play(stage: Stage) -> None:
             index.unlink()
         bring_back()
         stage.report("remedy: broker 1 is restarted without the offset index of the segment")
-    stage.cluster.move_leadership((stage.topic, 0), (1, 0, 2), broker_0)
+    stage.cluster.move_leadership((stage.topic, 0), replicas=(1, 0, 2), through=broker_0)
     for through in stage.brokers:
         stage.cluster.wait_for_metadata(
             stage.topic, lambda partitions: partitions[0].leader == 1, through, "broker 1 as leader"
@@ -58,5 +59,5 @@ def play(stage: Stage) -> None:
 
 
 REPRODUCTION = KafkaReproduction(
-    play, ("aborted_read",), settings={"transaction.state.log.num.partitions": "1"}, remedy_leaves=()
+    play, anomalies=("aborted_read",), settings={"transaction.state.log.num.partitions": "1"}, remedy_leaves=()
 )

@@ -56,7 +56,7 @@ def play(stage: Stage) -> None:
         stage.report(f"all brokers are up; another topic is deleted, and loses its remote segments after {delay:.1f} s")
         wait_until(lambda: not segments(stage.topic), max(PATIENCE_FACTOR * delay, PATIENCE_SECONDS_MIN))
 
-    stage.write("operator", register, 0, delete)
+    stage.write("operator", register, value=0, change=delete)
     left = stage.read("operator", register, lambda: segments(stage.topic))
     stage.report(f"of the topic that was deleted first, {left} of {SEGMENTS} segments are left")
 

@@ -35,11 +35,11 @@ PARKED_SECONDS = 0.8
 def play(stage: Stage) -> None:
     """Play one round. In the control, the controller does not pause, and broker 0 learns of its successor in time."""
     broker_0, _, broker_2 = stage.brokers
-    stage.create_topic((0, 1, 2))
+    stage.create_topic(replicas=(0, 1, 2))
     producer = stage.client(PRODUCER)
-    requests.reassign(broker_2.port, TRANSACTIONS, 0, (0, 1, 2))
+    requests.reassign(broker_2.port, TRANSACTIONS, partition=0, replicas=(0, 1, 2))
     stage.cluster.wait_for_isr((TRANSACTIONS, 0), size=3, through=broker_2)
-    requests.elect_preferred_leader(broker_2.port, TRANSACTIONS, 0)
+    requests.elect_preferred_leader(broker_2.port, TRANSACTIONS, partition=0)
     if producer.transact(stage.key, [BEFORE]).type != "ok":
         raise NoVerdict("the first transaction was not committed")
 
@@ -47,16 +47,16 @@ def play(stage: Stage) -> None:
     aborting = stage.in_background(lambda: producer.transact(stage.key, [LATE], abort=True))
     stage.cluster.proxies[0].wait_until_held(HOLD_SECONDS)
     stage.report("the next transaction writes a record, which the network delays on its way to broker 0")
-    begin = broker_0.log.end()
+    log_position = broker_0.log.end()
     replace_coordinator(stage)
     if not stage.is_control:
         stage.cluster.controller.pause()
         stage.report("the controller pauses")
     broker_0.resume()
     stage.cluster.proxies[0].accept()
-    wait_for_end(stage, END_AFTER_ABORT, begin)
+    wait_for_end(stage, END_AFTER_ABORT, log_position)
     stage.report("broker 0 goes on, and writes the abort marker")
-    deliver_late_record(stage, begin)
+    deliver_late_record(stage, log_position)
     aborting.result()
     if producer.transact(stage.key, [NEXT]).type != "ok":
         raise NoVerdict("the last transaction was not committed")
@@ -66,14 +66,14 @@ def play(stage: Stage) -> None:
 def replace_coordinator(stage: Stage) -> None:
     """Pause broker 0, make broker 1 the coordinator, and wait until the client aborts its transaction there."""
     broker_0, broker_1, broker_2 = stage.brokers
-    begin = broker_1.log.end()
+    log_position = broker_1.log.end()
     # The client gives up the record, and only then aborts the transaction.
     stage.cluster.proxies[1].hold_next(END_TXN_API_KEY)
     broker_0.pause()
     stage.cluster.proxies[0].refuse()
     sleep(PARKED_SECONDS)
-    stage.cluster.move_leadership((TRANSACTIONS, 0), (1, 2), broker_2)
-    broker_1.log.wait_for(rf"Leader {TRANSACTIONS}-0 .*starts at leader epoch", begin)
+    stage.cluster.move_leadership((TRANSACTIONS, 0), replicas=(1, 2), through=broker_2)
+    broker_1.log.wait_for(rf"Leader {TRANSACTIONS}-0 .*starts at leader epoch", log_position)
     stage.report("broker 0 pauses; broker 1 becomes the coordinator")
     stage.cluster.proxies[1].wait_until_held(HOLD_SECONDS)
     stage.cluster.proxies[1].deliver()
@@ -110,7 +110,7 @@ def wait_for_successor(stage: Stage) -> None:
 
 REPRODUCTION = KafkaReproduction(
     play,
-    ("aborted_read",),
+    anomalies=("aborted_read",),
     settings={"transaction.state.log.num.partitions": "1", "broker.session.timeout.ms": "60000"},
     needs_proxies=True,
 )

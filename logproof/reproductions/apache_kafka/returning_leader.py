@@ -14,8 +14,7 @@ from logproof.reproductions.apache_kafka.stage import Stage
 from logproof.reproductions.rounds import NoVerdict
 
 PARKED_SECONDS = 0.8
-"""After this time, the fetches that a broker holds back are served: those of followers and of metadata wait for 0.5
-s."""
+"""After this time, the fetches that a broker holds back are served. Those of followers and of metadata wait 0.5 s."""
 PAUSE_SECONDS = 1.0
 """With the remedy, the pause of broker 0 lasts this much longer, whoever waits for it."""
 RESPONSE_SECONDS = 20.0
@@ -29,9 +28,9 @@ def play(stage: Stage) -> None:
     """
     broker_0, broker_1, broker_2 = stage.brokers
     partition = f"{stage.topic}-0"
-    begin = [broker.log.end() for broker in stage.brokers]
-    stage.create_topic((0, 1, 2))
-    stage.reassign((1, 0, 2), broker_2)
+    log_position_0, _, log_position_2 = (broker.log.end() for broker in stage.brokers)
+    stage.create_topic(replicas=(0, 1, 2))
+    stage.reassign(replicas=(1, 0, 2), through=broker_2)
     producer = stage.client()
     if producer.send(stage.key, [0]).type != "ok":
         raise NoVerdict("the first record was not acknowledged")
@@ -40,27 +39,27 @@ def play(stage: Stage) -> None:
     broker_1.pause()
     sleep(PARKED_SECONDS)
     sending = stage.in_background(lambda: producer.send(stage.key, [1]))
-    broker_0.log.wait_for(rf"{partition} .*Recorded replica 2 log end offset \(LEO\) position 2", begin[0])
+    broker_0.log.wait_for(rf"{partition} .*Recorded replica 2 log end offset \(LEO\) position 2", log_position_0)
     stage.report("broker 0 leads; it and broker 2 have record 1, broker 1 has not: it is not acknowledged")
 
     broker_0.pause()
     sleep(PARKED_SECONDS)
     broker_1.resume()
     stage.elect_preferred_leader(broker_2)
-    broker_2.log.wait_for(rf"{partition}.*Producer state recovery.*from offset 1", begin[2])
+    broker_2.log.wait_for(rf"{partition}.*Producer state recovery.*from offset 1", log_position_2)
     stage.report("broker 0 pauses; broker 1 is elected, and broker 2 truncates record 1")
     if stage.is_control or stage.has_remedy:
-        learn_of_election(stage, begin[0])
-    stage.reassign((0, 2), broker_2)
-    broker_2.log.wait_for(rf"{partition} .*starts at leader epoch 2", begin[2])
+        learn_of_election(stage, log_position_0)
+    stage.reassign(replicas=(0, 2), through=broker_2)
+    broker_2.log.wait_for(rf"{partition} .*starts at leader epoch 2", log_position_2)
     broker_0.resume()
     stage.report("broker 1 leaves the partition, broker 0 is elected again, and goes on")
 
-    broker_0.log.wait_for(rf"Leader {partition} .*starts at leader epoch 2", begin[0])
+    broker_0.log.wait_for(rf"Leader {partition} .*starts at leader epoch 2", log_position_0)
     wait((sending,), RESPONSE_SECONDS)
     broker_0.kill()
     stage.report("broker 0 crashes")
-    broker_2.log.wait_for(rf"Leader {partition} .*starts at leader epoch 3", begin[2])
+    broker_2.log.wait_for(rf"Leader {partition} .*starts at leader epoch 3", log_position_2)
     stage.cluster.wait_until_up()
     stage.cluster.wait_for_isr((stage.topic, 0), size=2, through=broker_2)
     if stage.client().send(stage.key, [2]).type != "ok":
@@ -87,4 +86,4 @@ def learn_of_election(stage: Stage, since: int) -> None:
     sleep(PARKED_SECONDS)
 
 
-REPRODUCTION = KafkaReproduction(play, ("lost_write",), remedy_leaves=())
+REPRODUCTION = KafkaReproduction(play, anomalies=("lost_write",), remedy_leaves=())

@@ -28,33 +28,33 @@ def play(stage: Stage) -> None:
     broker_0, broker_1, _ = stage.brokers
     partition = f"{stage.topic}-0"
     group = f"group-of-{stage.topic}"
-    stage.create_topic((0, 1, 2))
+    stage.create_topic(replicas=(0, 1, 2))
     first = stage.begin_share_group(group, broker_0)
     for topic in (STATE, OFFSETS):
-        stage.cluster.move_leadership((topic, 0), (1, 2), broker_1)
+        stage.cluster.move_leadership((topic, 0), replicas=(1, 2), through=broker_1)
     stage.enqueue(FIRST)
     if not first.accept(FIRST, WAIT_SECONDS):
         raise NoVerdict("the first records were not accepted")
     stage.enqueue(RECORDS)
     stage.report("broker 0 leads; the share group has accepted records 0 to 9, and 10 to 19 have come")
 
-    begin_1 = broker_1.log.end()
-    begin_0 = broker_0.log.end()
+    log_position_1 = broker_1.log.end()
+    log_position_0 = broker_0.log.end()
     sleep(PARKED_SECONDS)
     broker_0.pause()
     sleep(PARKED_SECONDS)
-    stage.cluster.move_leadership((stage.topic, 0), (1, 0, 2), broker_1)
-    broker_1.log.wait_for(rf"Leader {partition} .*starts at leader epoch", begin_1)
+    stage.cluster.move_leadership((stage.topic, 0), replicas=(1, 0, 2), through=broker_1)
+    broker_1.log.wait_for(rf"Leader {partition} .*starts at leader epoch", log_position_1)
     if stage.is_control:
         broker_0.resume()
-        broker_0.log.wait_for(rf"Follower {partition} .*starts at leader epoch", begin_0)
+        broker_0.log.wait_for(rf"Follower {partition} .*starts at leader epoch", log_position_0)
     if not stage.share_member(group, broker_0).accept(RECORDS, WAIT_SECONDS):
         raise NoVerdict("the records were not accepted while broker 1 led")
     stage.report("broker 0 pauses; broker 1 is elected, and confirms that records 10 to 19 are accepted")
 
-    stage.cluster.move_leadership((stage.topic, 0), (0, 1, 2), broker_1)
+    stage.cluster.move_leadership((stage.topic, 0), replicas=(0, 1, 2), through=broker_1)
     broker_0.resume()
-    broker_0.log.wait_for(rf"Leader {partition} .*starts at leader epoch", begin_0)
+    broker_0.log.wait_for(rf"Leader {partition} .*starts at leader epoch", log_position_0)
     stage.report("broker 0 is elected again, and goes on")
     stage.enqueue(LATER)
     received = stage.share_member(group).drain(LATER)

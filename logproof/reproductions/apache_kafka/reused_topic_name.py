@@ -28,10 +28,12 @@ def play(stage: Stage) -> None:
     The remedy deletes the offset. Brokers refuse that while the topic doesn't exist, which is shown, too.
     """
     settings = replace(CLIENT, group=f"group-of-{stage.topic}")
-    stage.create_topic((0, 1, 2))
+    stage.create_topic(replicas=(0, 1, 2))
     port = stage.brokers[0].port
     coordinator = stage.brokers[coordinators.retry(lambda: requests.find_coordinator(port, settings.group))]
-    coordinators.retry(lambda: requests.commit_offsets(coordinator.port, settings.group, stage.topic, [OLD_OFFSET]))
+    coordinators.retry(
+        lambda: requests.commit_offsets(coordinator.port, settings.group, stage.topic, offsets=[OLD_OFFSET])
+    )
     stage.report(f"the group has committed offset {OLD_OFFSET}; broker {coordinator.number} coordinates it")
 
     if stage.is_control:
@@ -45,7 +47,7 @@ def play(stage: Stage) -> None:
             delete_offset(stage, settings.group)
         except Refused as error:
             stage.report(f"without the topic, the offset can't be deleted: {error}")
-    coordinators.retry(lambda: stage.create_topic((0, 1, 2)))
+    coordinators.retry(lambda: stage.create_topic(replicas=(0, 1, 2)))
     coordinators.retry(lambda: requests.find_coordinator(port, settings.group))
     stage.report("all brokers are up, and the topic is made again under the same name")
     if stage.has_remedy:

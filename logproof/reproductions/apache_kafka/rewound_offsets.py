@@ -93,7 +93,8 @@ class Member:
             offsets = [kafka.TopicPartition(self._stage.topic, partition, offset)]
             self._consumer.commit(offsets=offsets, asynchronous=False)
         except kafka.KafkaException as problem:
-            outcome, error = "info", problem.args[0].name()
+            outcome = "info"
+            error = problem.args[0].name()
         self._stage.recorder.record(Event(outcome, self._name, "commit", dict(value), error, fields=dict(fields)))
 
 
@@ -101,14 +102,16 @@ def play(stage: Stage) -> None:
     """Play one round. In the control, the coordinator does not move."""
     _, broker_1, broker_2 = stage.brokers
     group = f"group-of-{stage.topic}"
-    requests.create_topic(broker_2.port, stage.topic, [(0, 1, 2), (0, 1, 2)])
+    requests.create_topic(broker_2.port, stage.topic, replicas=[(0, 1, 2), (0, 1, 2)])
     stage.cluster.wait_for_isr((stage.topic, 1), size=3, through=broker_2)
     coordinators.retry(lambda: requests.find_coordinator(broker_1.port, group))
-    stage.cluster.move_leadership((OFFSETS, 0), (1, 0, 2), broker_2)
+    stage.cluster.move_leadership((OFFSETS, 0), replicas=(1, 0, 2), through=broker_2)
     for partition in (0, 1):
         stage.fill(stage.topic, RECORDS, partition=partition)
-    coordinators.retry(lambda: requests.commit_offsets(broker_1.port, group, stage.topic, [COMMITTED]))
-    coordinators.retry(lambda: requests.commit_offsets(broker_1.port, group, stage.topic, [COMMITTED], partition=1))
+    coordinators.retry(lambda: requests.commit_offsets(broker_1.port, group, stage.topic, offsets=[COMMITTED]))
+    coordinators.retry(
+        lambda: requests.commit_offsets(broker_1.port, group, stage.topic, offsets=[COMMITTED], partition=1)
+    )
 
     first = Member("first", group, stage, is_slow=True)
     second: Member | None = None
@@ -116,13 +119,13 @@ def play(stage: Stage) -> None:
         if not first.has_begun.wait(WAIT_SECONDS):
             raise NoVerdict("the first member was given nothing")
         stage.report("the first member is given both partitions, and is slow to prepare for them")
-        begin = broker_1.log.end()
+        log_position = broker_1.log.end()
         second = Member("second", group, stage, is_slow=False)
         if stage.is_control:
             second.is_done.wait(CONTROL_SECONDS)
         else:
-            broker_1.log.wait_for(rf"{group}.* joins the consumer group", begin)
-            stage.cluster.move_leadership((OFFSETS, 0), (0, 1, 2), broker_2)
+            broker_1.log.wait_for(rf"{group}.* joins the consumer group", log_position)
+            stage.cluster.move_leadership((OFFSETS, 0), replicas=(0, 1, 2), through=broker_2)
             stage.report("a second member joins, and the coordinator moves")
             if not second.is_done.wait(WAIT_SECONDS):
                 raise NoVerdict("the second member was given nothing")
@@ -138,4 +141,6 @@ def play(stage: Stage) -> None:
                 member.close()
 
 
-REPRODUCTION = KafkaReproduction(play, ("committed_offset_regression",), settings={"offsets.topic.num.partitions": "1"})
+REPRODUCTION = KafkaReproduction(
+    play, anomalies=("committed_offset_regression",), settings={"offsets.topic.num.partitions": "1"}
+)

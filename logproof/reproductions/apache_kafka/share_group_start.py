@@ -23,8 +23,8 @@ def play(stage: Stage) -> None:
     """
     group = f"group-of-{stage.topic}"
     broker_0, _, broker_2 = stage.brokers
-    begin = broker_2.log.end()
-    stage.create_topic((0, 1, 2))
+    log_position = broker_2.log.end()
+    stage.create_topic(replicas=(0, 1, 2))
     if stage.has_remedy:
         stage.begin_at_earliest(group)
     member = stage.begin_share_group(group, broker_0)
@@ -35,9 +35,9 @@ def play(stage: Stage) -> None:
     stage.enqueue(RECORDS)
     stage.report(f"a share group has begun; then {len(RECORDS)} records came")
 
-    stage.reassign((2, 0, 1), broker_2)
+    stage.reassign(replicas=(2, 0, 1), through=broker_2)
     stage.elect_preferred_leader(broker_2)
-    broker_2.log.wait_for(rf"Leader {stage.topic}-0 .*starts at leader epoch", begin)
+    broker_2.log.wait_for(rf"Leader {stage.topic}-0 .*starts at leader epoch", log_position)
     stage.report("broker 2 is elected in place of broker 0")
     received = member.drain(RECORDS)
     stage.enqueue(LATER)

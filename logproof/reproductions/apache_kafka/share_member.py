@@ -39,23 +39,26 @@ class ShareMember:
 
     def join(self, is_done: Callable[[], bool], seconds: float) -> bool:
         """Poll until a condition holds, while the topic is empty. Returns whether it did within `seconds`."""
-        end = now() + seconds
-        while not (done := is_done()) and now() < end:
+        deadline = now() + seconds
+        while not (done := is_done()) and now() < deadline:
             self._poll()
         return done
 
     def accept(self, wanted: Collection[int], seconds: float) -> bool:
         """Accept these values, and release all others. Returns whether all of them arrived within `seconds`."""
         missing = set(wanted)
-        end = now() + seconds
-        while missing and now() < end:
+        deadline = now() + seconds
+        while missing and now() < deadline:
             messages = self._poll()
             taken = [int(message.value()) for message in messages if int(message.value()) in missing]
             for value in taken:
                 self._record("invoke", f"accepts {value}", "dequeue")
             confirmed = self._acknowledge(messages, missing)
             for value in taken:
-                self._record("ok" if confirmed else "info", f"accepts {value}", "dequeue", value if confirmed else None)
+                if confirmed:
+                    self._record("ok", f"accepts {value}", "dequeue", value)
+                else:
+                    self._record("info", f"accepts {value}", "dequeue")
             if confirmed:
                 missing -= set(taken)
         return not missing

@@ -59,5 +59,5 @@ def play(stage: Stage) -> None:
 
 
 REPRODUCTION = KafkaReproduction(
-    play, ("lost_write",), settings={"transaction.state.log.num.partitions": "1"}, remedy_leaves=()
+    play, anomalies=("lost_write",), settings={"transaction.state.log.num.partitions": "1"}, remedy_leaves=()
 )

@@ -79,16 +79,16 @@ class Stage:
         """Create the topic, or another one, with one partition on these brokers, the first of which leads."""
         topic = name or self.topic
         through = self.brokers[replicas[-1]]
-        requests.create_topic(through.port, topic, [replicas], settings)
+        requests.create_topic(through.port, topic, replicas=[replicas], settings=settings)
         self.cluster.wait_for_isr((topic, 0), len(replicas), through)
 
     def reassign(self, replicas: Sequence[int], through: Broker) -> None:
         """Assign these replicas to the partition. The leader changes only if it is not among them."""
-        requests.reassign(through.port, self.topic, 0, replicas)
+        requests.reassign(through.port, self.topic, partition=0, replicas=replicas)
 
     def elect_preferred_leader(self, through: Broker) -> None:
         """Make the first replica the leader."""
-        requests.elect_preferred_leader(through.port, self.topic, 0)
+        requests.elect_preferred_leader(through.port, self.topic, partition=0)
 
     def crash_and_delete_topic(self, broker: Broker) -> None:
         """Kill a broker, and delete the topic while nobody has been elected yet in the broker's place.
@@ -96,13 +96,13 @@ class Stage:
         The other brokers have applied the deletion when this returns.
         """
         others = [other for other in self.brokers if other != broker]
-        begin = [other.log.end() for other in others]
+        log_positions = [other.log.end() for other in others]
         broker.kill()
         self.report(f"broker {broker.number} crashes")
         self.cluster.delete_topic(self.topic, *others)
         if any(
             other.log.lines("Leader .*starts at leader epoch", position)
-            for other, position in zip(others, begin, strict=True)
+            for other, position in zip(others, log_positions, strict=True)
         ):
             raise NoVerdict("the topic was deleted only after an election")
         self.report("the topic is deleted")
@@ -198,10 +198,10 @@ class Stage:
 
     def begin_share_group(self, group: str, leader: Broker) -> ShareMember:
         """Create the first member of a new share group, and wait until the leader has initialized the group."""
-        begin = leader.log.end()
+        log_position = leader.log.end()
         member = self.share_member(group)
         completion_line = rf"Completing the delayed share fetch request for group {group},"
-        if not member.join(lambda: bool(leader.log.lines(completion_line, begin)), JOIN_SECONDS):
+        if not member.join(lambda: bool(leader.log.lines(completion_line, log_position)), JOIN_SECONDS):
             raise NoVerdict("the share group has not begun")
         return member
 

@@ -80,19 +80,22 @@ def play_absence(stage: Stage, protocol: GroupProtocol, meanwhile: Change) -> No
     """
     broker_0, _, broker_2 = stage.brokers
     group = f"group-of-{stage.topic}"
-    work = f"{stage.topic}-work"
-    requests.create_topic(broker_2.port, work, [(1, 2), (1, 2)])
-    stage.create_topic((1, 2))
+    work_topic = f"{stage.topic}-work"
+    requests.create_topic(broker_2.port, work_topic, replicas=[(1, 2), (1, 2)])
+    stage.create_topic(replicas=(1, 2))
     coordinators.retry(lambda: requests.find_coordinator(broker_2.port, group))
     copy_anew(stage)
 
+    # A bystander, whose group has the same coordinator, reads and commits.
     producer = stage.client()
     bystander = stage.client(replace(CLIENT, group=f"bystander-of-{stage.topic}"))
     producer.send(stage.key, BEFORE)
-    bystander.assign(stage.key, 0)
+    bystander.assign(stage.key, offset=0)
     if not bystander.poll_until(stage.key, BEFORE.stop, WAIT_SECONDS) or bystander.commit().type != "ok":
         raise NoVerdict("the other group could not commit")
-    first = Member(stage, group, work, protocol=protocol)
+
+    # The group changes and the log is compacted while broker 0 is down.
+    first = Member(stage, group, work_topic, protocol=protocol)
     members = [first]
     try:
         first.wait_for_partitions(2)
@@ -100,21 +103,14 @@ def play_absence(stage: Stage, protocol: GroupProtocol, meanwhile: Change) -> No
         broker_0.kill()
         stage.cluster.wait_for_isr((OFFSETS, 0), size=2, through=broker_2)
         stage.report("broker 0 crashes")
-        meanwhile(stage, members, group, work)
+        meanwhile(stage, members, group, work_topic)
         compact(stage)
     finally:
         for member in members:
             member.close()
-    stage.cluster.wait_until_up()
-    stage.cluster.wait_for_isr((OFFSETS, 0), size=3, through=broker_2)
-    begin = broker_0.log.end()
-    stage.cluster.move_leadership((OFFSETS, 0), (0, 1, 2), broker_2)
-    line = broker_0.log.wait_for(
-        rf"(Finished loading of|Failed to load) metadata from {OFFSETS}-0 ", begin, WAIT_SECONDS
-    )
-    is_loaded = "Finished" in line
-    stage.report(f"broker 0 is back, and is elected; it {'loads' if is_loaded else 'fails to load'} the offsets")
+    is_loaded = elect_broker_0(stage)
 
+    # The bystander can go on only if its committed offset was loaded.
     producer.send(stage.key, AFTER)
     bystander.reopen()
     bystander.assign(stage.key)
@@ -124,28 +120,43 @@ def play_absence(stage: Stage, protocol: GroupProtocol, meanwhile: Change) -> No
         raise NoVerdict("the consumer was slow, or the broker has loaded the offsets after all")
 
 
+def elect_broker_0(stage: Stage) -> bool:
+    """Bring broker 0 back, and make it the coordinator. Returns whether it can load the offsets."""
+    broker_0, _, broker_2 = stage.brokers
+    stage.cluster.wait_until_up()
+    stage.cluster.wait_for_isr((OFFSETS, 0), size=3, through=broker_2)
+    log_position = broker_0.log.end()
+    stage.cluster.move_leadership((OFFSETS, 0), replicas=(0, 1, 2), through=broker_2)
+    line = broker_0.log.wait_for(
+        rf"(Finished loading of|Failed to load) metadata from {OFFSETS}-0 ", log_position, WAIT_SECONDS
+    )
+    is_loaded = "Finished" in line
+    stage.report(f"broker 0 is back, and is elected; it {'loads' if is_loaded else 'fails to load'} the offsets")
+    return is_loaded
+
+
 def copy_anew(stage: Stage) -> None:
     """Give broker 0 a new copy of the offsets, since it may still have the log of the last round. Broker 1 leads."""
-    broker_2 = stage.brokers[2]
-    requests.reassign(broker_2.port, OFFSETS, 0, (1, 2))
+    _, _, broker_2 = stage.brokers
+    requests.reassign(broker_2.port, OFFSETS, partition=0, replicas=(1, 2))
     stage.cluster.wait_for_isr((OFFSETS, 0), size=2, through=broker_2)
-    stage.cluster.move_leadership((OFFSETS, 0), (1, 2, 0), broker_2)
+    stage.cluster.move_leadership((OFFSETS, 0), replicas=(1, 2, 0), through=broker_2)
     stage.cluster.wait_for_isr((OFFSETS, 0), size=3, through=broker_2)
 
 
 def change_members(stage: Stage, members: list[Member], group: str, topic: str) -> None:
     """Let a second member join and stop, and a third one join, so that the first one gives a partition up for good."""
     broker_1 = stage.brokers[1]
-    second = Member(stage, group, topic, None if stage.is_control else "instance")
+    second = Member(stage, group, topic, instance=None if stage.is_control else "instance")
     members.append(second)
     second.wait_for_partitions(1)
     members[0].wait_for_partitions(1)
     stage.report(f"a {'dynamic' if stage.is_control else 'static'} member joins, has one of the partitions, and stops")
     second.close()
     members.remove(second)
-    begin = broker_1.log.end()
+    log_position = broker_1.log.end()
     members.append(Member(stage, group, topic))
-    broker_1.log.wait_for(rf"{group}\] Member .* new assignment state: .* previousEpoch=[1-9]", begin)
+    broker_1.log.wait_for(rf"{group}\] Member .* new assignment state: .* previousEpoch=[1-9]", log_position)
 
 
 def compact(stage: Stage) -> None:
@@ -155,8 +166,8 @@ def compact(stage: Stage) -> None:
     """
     port = stage.brokers[1].port
     folder = stage.cluster.folder / "data-1" / f"{OFFSETS}-0"
-    last = segments(folder)[-1]
-    while segments(folder)[-1] == last:
+    active_segment = segments(folder)[-1]
+    while segments(folder)[-1] == active_segment:
         requests.commit_offsets(port, FILLER, stage.topic, range(COMMITS_AT_ONCE))
     if not wait_until(lambda: closed_bytes(folder) < SEGMENT_BYTES / 2, WAIT_SECONDS):
         raise NoVerdict("the log was not compacted")
@@ -186,4 +197,4 @@ SETTINGS: Mapping[str, str] = {
     "group.consumer.session.timeout.ms": "600000",
 }
 """Small segments that are compacted soon, and members that are not regarded as gone before this has happened."""
-REPRODUCTION = KafkaReproduction(play, ("unseen",), settings=SETTINGS)
+REPRODUCTION = KafkaReproduction(play, anomalies=("unseen",), settings=SETTINGS)

@@ -34,6 +34,7 @@ async def consume(servers: str, group: str, topics: list[str]) -> None:
 
 
 if __name__ == "__main__":
+    servers, group, *_ = sys.argv[1:]
     print("ready")
     _subscribe, *subscribed = input().split()
-    asyncio.run(consume(servers=sys.argv[1], group=sys.argv[2], topics=subscribed))
+    asyncio.run(consume(servers, group, topics=subscribed))

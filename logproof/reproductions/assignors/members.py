@@ -72,7 +72,8 @@ class Members:
         parts = []
         for name in self.processes:
             parts.append(f"{name} has {' '.join(sorted(self.owned(name))) or 'nothing'}")
-            parts += [f"{name} {line}" for line in self.lines(name) if line.startswith("fails")][-1:]
+            errors = [f"{name} {line}" for line in self.lines(name) if line.startswith("fails")]
+            parts += errors[-1:]
         return "; ".join(parts)
 
     def wait_until(self, condition: Callable[[], object]) -> None:

@@ -32,6 +32,8 @@ KAFKAJS_VERSION = "2.2.4"
 SETTINGS = {"group.initial.rebalance.delay.ms": "0", "auto.create.topics.enable": "false", "broker.rack": "r{node}"}
 WATCH_SECONDS = 20.0
 JOIN_SECONDS = 3.0
+PARTITIONS_OF_GROWING_GROUP = 12
+"""One to four members can share them evenly."""
 STALLS_MAX = 8
 """How often a stall is tried. A member returns with a random id, which decides where the coordinator lists it."""
 
@@ -48,7 +50,7 @@ def record(trial: Trial, members: Members, key: str, promised: int, seen: int) -
 def play_different_topics(trial: Trial) -> None:
     """Two members subscribe to different topics. In the control, both subscribe to both. The remedy is range."""
     with closing(Members(trial, KAFKA_PYTHON, "range" if trial.case == "remedy" else "roundrobin")) as members:
-        topics = members.create_topic("x", 2), members.create_topic("y", 2)
+        topics = members.create_topic("x", partitions=2), members.create_topic("y", partitions=2)
         members.start("ab")
         topics_of_a = topics if trial.case == "control" else topics[:1]
         members.send("a", "subscribe", *topics_of_a)
@@ -64,7 +66,8 @@ def play_static_and_dynamic(trial: Trial) -> None:
     names = "abcdef"
     with closing(Members(trial, KAFKA_PYTHON, "range")) as members:
         topic = members.create_topic("x", len(names))
-        members.start(names, static={"bug": names[::2], "control": "", "remedy": names}[trial.case])
+        static_by_case = {"bug": names[::2], "control": "", "remedy": names}
+        members.start(names, static=static_by_case[trial.case])
         for name in names:
             members.send(name, "subscribe", topic)
         wait_until(lambda: all(members.loads()), WATCH_SECONDS)
@@ -75,8 +78,8 @@ def play_static_and_dynamic(trial: Trial) -> None:
 def play_return_with_other_topic(program: Sequence[str], trial: Trial, *, shares_y: bool = True) -> None:
     """The member b leaves x, and returns for y while c joins. In the control, b never had x. The remedy is range."""
     with closing(Members(trial, program, "range" if trial.case == "remedy" else "sticky")) as members:
-        x = members.create_topic("x", 2)
-        y = members.create_topic("y", 1)
+        x = members.create_topic("x", partitions=2)
+        y = members.create_topic("y", partitions=1)
         members.start("abc")
         members.send("b", "subscribe", y if trial.case == "control" else x)
         members.wait_until(lambda: members.owned("b"))
@@ -103,12 +106,13 @@ def play_return_with_other_topic(program: Sequence[str], trial: Trial, *, shares
 def play_return_after_stall(trial: Trial) -> None:
     """The member b stalls, loses its partitions, and returns. In the control, it is new. The remedy is eager."""
     with closing(Members(trial, KAFKA_PYTHON, "sticky" if trial.case == "remedy" else "cooperative-sticky")) as members:
-        topic = members.create_topic("x", 4)
+        topic = members.create_topic("x", partitions=4)
         members.start("ab")
         members.send("a", "subscribe", topic)
         members.wait_until(lambda: members.loads() == [4, 0])
         shared = count_shared_after(members, partial(members.send, "b", "subscribe", topic))
-        for _ in range(0 if trial.case == "control" else STALLS_MAX):
+        stalls_max = 0 if trial.case == "control" else STALLS_MAX
+        for _ in range(stalls_max):
             if shared:
                 break
             members.wait_until(lambda: members.loads() == [2, 2])
@@ -153,8 +157,8 @@ def play_one_rack(trial: Trial) -> None:
 def play_missing_topic(trial: Trial) -> None:
     """One of two topics does not exist. In the control, it is not subscribed to. The remedy creates it."""
     with closing(Members(trial, build_go_member(trial, "kafka-go"), "range")) as members:
-        existing = members.create_topic("x", 2)
-        other = members.create_topic("y", 1) if trial.case == "remedy" else "missing"
+        existing = members.create_topic("x", partitions=2)
+        other = members.create_topic("y", partitions=1) if trial.case == "remedy" else "missing"
         members.start("a")
         if trial.case == "control":
             members.send("a", "subscribe", existing)
@@ -170,7 +174,7 @@ def play_growing_group(trial: Trial) -> None:
     """Four members join one by one. The control uses sarama's sticky assignor. The remedy is the cooperative one."""
     program = build_go_member(trial, "sarama" if trial.case == "control" else "franz-go")
     with closing(Members(trial, program, "cooperative-sticky" if trial.case == "remedy" else "sticky")) as members:
-        moves = count_needless_moves(members, [members.create_topic("x", 12)])
+        moves = count_needless_moves(members, [members.create_topic("x", PARTITIONS_OF_GROWING_GROUP)])
         record(trial, members, "moves between members that were already there", promised=0, seen=moves)
 
 
@@ -182,16 +186,16 @@ def play_order_of_topics(trial: Trial) -> None:
         client_trial = replace(trial, directory=trial.directory / f"{trial.directory.name}-{client}")
         client_trial.directory.mkdir()
         with closing(Members(client_trial, ("env", f"PYTHONHASHSEED={hash_seed}", *program), "sticky")) as members:
-            topics = [members.create_topic(name, 12 // len(names)) for name in names]
+            topics = [members.create_topic(name, PARTITIONS_OF_GROWING_GROUP // len(names)) for name in names]
             moves = count_needless_moves(members, topics)
             record(trial, members, f"moves between members of {client} that were already there", promised=0, seen=moves)
 
 
 def count_needless_moves(members: Members, topics: Sequence[str]) -> int:
-    """Let four members join one by one for 12 partitions, and count the moves that don't go to the newcomer."""
+    """Let four members join one by one, and count the moves that don't go to the newcomer."""
 
     def is_shared_by(count: int) -> bool:
-        return members.loads()[:count] == [12 // count] * count
+        return members.loads()[:count] == [PARTITIONS_OF_GROWING_GROUP // count] * count
 
     members.start("abcd")
     moves = 0
@@ -219,7 +223,7 @@ def play_return_with_java(trial: Trial) -> None:
 def play_topics_of_the_leader(trial: Trial) -> None:
     """Two members subscribe to different topics. In the control and as the remedy, both subscribe to both."""
     with closing(Members(trial, install_kafkajs_member(trial), "roundrobin")) as members:
-        topics = members.create_topic("x", 2), members.create_topic("y", 2)
+        topics = members.create_topic("x", partitions=2), members.create_topic("y", partitions=2)
         members.start("ab")
         topics_of_a = topics[:1] if trial.case == "bug" else topics
         members.send("a", "subscribe", *topics_of_a)

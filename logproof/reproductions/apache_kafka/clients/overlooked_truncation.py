@@ -28,7 +28,7 @@ def play(stage: Stage) -> None:
     The remedy starts the consumer again after the second election, from before the first one.
     """
     broker_0, broker_1, broker_2 = stage.brokers
-    stage.create_topic((0, 1), SETTINGS)
+    stage.create_topic(replicas=(0, 1), settings=SETTINGS)
     stage.enqueue(ON_BOTH)
     broker_1.stop(STOP_SECONDS)
     stage.cluster.wait_for_isr((stage.topic, 0), size=1, through=broker_2)
@@ -39,9 +39,9 @@ def play(stage: Stage) -> None:
     replace_leader(stage, broker_0, broker_1)
     stage.enqueue(ONLY_ON_1)
     consumer = stage.java_consumer()
-    first = consumer.read_until(ONLY_ON_1[-1])
-    record_reads(stage, first)
-    stage.report(f"broker 0 is down; broker 1 is elected, and a consumer reads {first}")
+    first_values = consumer.read_until(ONLY_ON_1[-1])
+    record_reads(stage, first_values)
+    stage.report(f"broker 0 is down; broker 1 is elected, and a consumer reads {first_values}")
 
     replace_leader(stage, broker_1, broker_0)
     stage.enqueue(LATER)
@@ -51,21 +51,22 @@ def play(stage: Stage) -> None:
         consumer.log.path.unlink()
         consumer.start()
         stage.report("remedy: the consumer starts again at the beginning of the log")
-    already_recorded = 0 if stage.has_remedy else len(first)
-    rest = consumer.read_until(LATER[-1])[already_recorded:]
-    record_reads(stage, rest)
+    already_recorded = 0 if stage.has_remedy else len(first_values)
+    later_values = consumer.read_until(LATER[-1])[already_recorded:]
+    record_reads(stage, later_values)
     record_end(stage)
-    stage.report(f"the consumer goes on with {rest}")
+    stage.report(f"the consumer goes on with {later_values}")
 
 
 def replace_leader(stage: Stage, old: Broker, new: Broker) -> None:
     """Shut the leader down, and start the other replica, which is then elected uncleanly."""
+    _, _, broker_2 = stage.brokers
     old.stop(STOP_SECONDS)
     new.start()
     stage.cluster.wait_for_metadata(
         stage.topic,
         lambda partitions: partitions[0].leader == new.number,
-        stage.brokers[2],
+        broker_2,
         f"the election of {new.number}",
     )
 

@@ -41,8 +41,8 @@ def play(stage: Stage) -> None:
     The remedy is one batch in flight.
     """
     _, broker_1, broker_2 = stage.brokers
-    stage.create_topic((0, 1, 2))
-    stage.reassign((1, 0, 2), broker_2)
+    stage.create_topic(replicas=(0, 1, 2))
+    stage.reassign(replicas=(1, 0, 2), through=broker_2)
     in_flight = REMEDY_IN_FLIGHT if stage.has_remedy else len(OLDEST) + len(IN_FLIGHT)
     producer = stage.java_producer({**SETTINGS, "max.in.flight.requests.per.connection": str(in_flight)})
     if stage.send(producer, FIRST).type != "ok":
@@ -51,9 +51,9 @@ def play(stage: Stage) -> None:
     oldest, others = send_without_responses(stage, producer, in_flight)
     stage.report(f"the records up to {in_flight} are written and replicated, but the responses of broker 0 are lost")
 
-    begin = broker_1.log.end()
+    log_position = broker_1.log.end()
     stage.elect_preferred_leader(broker_2)
-    broker_1.log.wait_for(rf"Leader {stage.topic}-0 .*starts at leader epoch 1", begin)
+    broker_1.log.wait_for(rf"Leader {stage.topic}-0 .*starts at leader epoch 1", log_position)
     if not stage.is_control:
         if stage.send(producer, LATER).type != "ok":
             raise NoVerdict("the later records were not acknowledged")
@@ -74,7 +74,7 @@ def send_without_responses(
     The producer has just asked for metadata before, so it does not ask on the connection whose responses are lost.
     """
     leader = stage.brokers[0]
-    begin = leader.log.end()
+    log_position = leader.log.end()
     producer.log.wait_for("^in flight 1$", producer.log.end())
     sleep(RESPONSE_SECONDS)
     stage.cluster.proxies[0].lose_responses(PRODUCE_API_KEY)
@@ -83,10 +83,10 @@ def send_without_responses(
         sleep(APART_SECONDS)
         others = stage.in_background(lambda: stage.send(producer, IN_FLIGHT, "in flight"))
         replicated = rf"{stage.topic}-0 .*High watermark updated .* to \(offset={OLDEST.start + in_flight},"
-        leader.log.wait_for(replicated, begin)
+        leader.log.wait_for(replicated, log_position)
     finally:
         stage.cluster.proxies[0].lose_responses(None)
     return oldest, others
 
 
-REPRODUCTION = KafkaReproduction(play, ("duplicate",), needs_proxies=True, remedy_leaves=())
+REPRODUCTION = KafkaReproduction(play, anomalies=("duplicate",), needs_proxies=True, remedy_leaves=())

@@ -25,21 +25,23 @@ def play(stage: Stage) -> None:
     """
     broker_0, broker_1, broker_2 = stage.brokers
     partition = f"{stage.topic}-0"
-    stage.create_topic((0, 1, 2))
+    stage.create_topic(replicas=(0, 1, 2))
     in_flight = 1 if stage.has_remedy else len(IN_FLIGHT)
     producer = stage.java_producer({"max.in.flight.requests.per.connection": str(in_flight)})
     if stage.send(producer, FIRST).type != "ok":
         raise NoVerdict("the first record was not acknowledged")
 
     broker_0.pause()
-    begin = broker_0.log.end()
-    producer_begin = producer.log.end()
+    log_position = broker_0.log.end()
+    producer_log_position = producer.log.end()
     sending = stage.in_background(lambda: stage.send(producer, IN_FLIGHT))
-    producer.log.wait_for(f"^in flight {in_flight}$", producer_begin)
+    producer.log.wait_for(f"^in flight {in_flight}$", producer_log_position)
     producer.pause()
     suspended = now()
     broker_0.resume()
-    broker_0.log.wait_for(rf"{partition} .*High watermark updated .* to \(offset={IN_FLIGHT.start + in_flight},", begin)
+    broker_0.log.wait_for(
+        rf"{partition} .*High watermark updated .* to \(offset={IN_FLIGHT.start + in_flight},", log_position
+    )
     stage.report(
         "all batches in flight are written and replicated; the producer is suspended before it reads the responses"
     )
@@ -49,10 +51,10 @@ def play(stage: Stage) -> None:
         stage.cluster.wait_until_up()
         stage.cluster.wait_for_isr((stage.topic, 0), size=3, through=broker_2)
         stage.report("broker 1 restarts cleanly and is back in sync")
-    begin = broker_1.log.end()
-    stage.reassign((1, 0, 2), broker_2)
+    log_position = broker_1.log.end()
+    stage.reassign(replicas=(1, 0, 2), through=broker_2)
     stage.elect_preferred_leader(broker_2)
-    broker_1.log.wait_for(rf"Leader {partition} .*starts at leader epoch", begin)
+    broker_1.log.wait_for(rf"Leader {partition} .*starts at leader epoch", log_position)
     sleep(max(0.0, SUSPENDED_SECONDS - (now() - suspended)))
     producer.resume()
     stage.report(f"broker 1 is elected; the producer goes on after {now() - suspended:.0f} s")
@@ -61,4 +63,4 @@ def play(stage: Stage) -> None:
     stage.read_everything()
 
 
-REPRODUCTION = KafkaReproduction(play, ("duplicate",), remedy_leaves=())
+REPRODUCTION = KafkaReproduction(play, anomalies=("duplicate",), remedy_leaves=())

@@ -16,7 +16,7 @@ from logproof.reproductions.rounds import NoVerdict, wait_until
 
 PARTITIONS = 2
 WAIT_SECONDS = 120.0
-ENDED = r"^Exception in thread "
+CONSUMER_CRASH = r"^Exception in thread "
 
 
 def play(stage: Stage) -> None:
@@ -29,17 +29,17 @@ def play(stage: Stage) -> None:
         if stage.is_control:
             members.log.wait_for(r"^first takes ", seconds=WAIT_SECONDS)
         else:
-            prepares = rf"Preparing to rebalance group {group_of(stage)} "
-            if not wait_until(lambda: any(broker.log.lines(prepares) for broker in stage.brokers), WAIT_SECONDS):
+            rebalance_line = rf"Preparing to rebalance group {group_of(stage)} "
+            if not wait_until(lambda: any(broker.log.lines(rebalance_line) for broker in stage.brokers), WAIT_SECONDS):
                 raise NoVerdict("the first consumer did not join")
         stage.report(
             "a classic consumer has joined a new group, "
             + ("and has its partitions" if stage.is_control else "whose first rebalance lasts for 3 s")
         )
-        stage.write("operator", register, 2, lambda: members.add("second", "consumer"))
-        members.log.wait_for(rf"^second takes |{ENDED}", seconds=WAIT_SECONDS)
-        left = stage.read("operator", register, lambda: 2 - len(members.log.lines(ENDED)))
-        thrown = re.findall(r"\w+Exception", " ".join(members.log.lines(ENDED)))
+        stage.write("operator", register, value=2, change=lambda: members.add("second", "consumer"))
+        members.log.wait_for(rf"^second takes |{CONSUMER_CRASH}", seconds=WAIT_SECONDS)
+        left = stage.read("operator", register, lambda: 2 - len(members.log.lines(CONSUMER_CRASH)))
+        thrown = re.findall(r"\w+Exception", " ".join(members.log.lines(CONSUMER_CRASH)))
         stage.report(
             f"a consumer with group.protocol=consumer joins; {left} of 2 consumers are left {thrown or ''}".rstrip()
         )

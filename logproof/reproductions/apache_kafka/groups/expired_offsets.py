@@ -25,14 +25,14 @@ READ_SECONDS = 60.0
 
 def play(stage: Stage) -> None:
     """Play one round. In the control, the consumer has group.protocol=classic. The remedy repeats the commit."""
-    stage.create_topic((0, 1, 2))
+    stage.create_topic(replicas=(0, 1, 2))
     producer = stage.client()
     protocol: GroupProtocol = "classic" if stage.is_control else "consumer"
     settings = replace(CLIENT, group=f"group-of-{stage.topic}", offset_reset="latest", group_protocol=protocol)
     consumer = stage.client(replace(settings, offset_reset="earliest"))
     producer.send(stage.key, range(10))
     consumer.subscribe(stage.key)
-    if not consumer.poll_until(stage.key, 10, READ_SECONDS) or consumer.commit().type != "ok":
+    if not consumer.poll_until(stage.key, end=10, seconds=READ_SECONDS) or consumer.commit().type != "ok":
         raise NoVerdict("offset 10 could not be committed")
     stage.report(f"a consumer with group.protocol={protocol} has read all records, and has committed offset 10")
 
@@ -55,14 +55,14 @@ def play(stage: Stage) -> None:
         f"the consumer restarts, which takes {DOWN_SECONDS:.0f} s; ten records come; now the offset is {offset}"
     )
     restarted.subscribe(stage.key)
-    if not restarted.poll_until(stage.key, 20, READ_SECONDS):
+    if not restarted.poll_until(stage.key, end=20, seconds=READ_SECONDS):
         raise NoVerdict("the consumer has not come to the end of the log")
     stage.read_everything()
 
 
 REPRODUCTION = KafkaReproduction(
     play,
-    ("poll_skip", "committed_offset_regression"),
+    anomalies=("poll_skip", "committed_offset_regression"),
     settings={
         "offsets.retention.minutes": str(RETENTION_MINUTES),
         "offsets.retention.check.interval.ms": "1000",

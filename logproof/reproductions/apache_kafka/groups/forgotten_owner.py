@@ -39,28 +39,26 @@ def play(stage: Stage) -> None:
 def share_partitions(stage: Stage, members: GroupMembers) -> None:
     """Let a member join while another one is still giving up a partition."""
     members.add_delayed("first")
-    for number in range(PARTITIONS):
-        members.log.wait_for(rf"^first reads {number} {RECORDS - 1}$", seconds=WAIT_SECONDS)
+    for partition in range(PARTITIONS):
+        members.log.wait_for(rf"^first reads {partition} {RECORDS - 1}$", seconds=WAIT_SECONDS)
     members.add("second", "classic")
-    partition = members.log.wait_for("^first must give up ", seconds=WAIT_SECONDS).split()[-1]
-    stage.report(
-        f"a second classic member joins; the first one must give up partition {partition}, which takes a while"
-    )
+    revoked = members.log.wait_for("^first must give up ", seconds=WAIT_SECONDS).split()[-1]
+    stage.report(f"a second classic member joins; the first one must give up partition {revoked}, which takes a while")
 
     protocol: GroupProtocol = "classic" if stage.is_control else "consumer"
     members.add("third", protocol)
-    taken = rf"^(second|third) takes {partition}$"
-    if wait_until(lambda: bool(members.log.lines(taken)), OVERLAP_SECONDS):
-        owner = members.log.lines(taken)[0].split()[0]
-        members.log.wait_for(rf"^{owner} reads {partition} {RECORDS - 1}$", seconds=WAIT_SECONDS)
+    takes_it = rf"^(second|third) takes {revoked}$"
+    if wait_until(lambda: bool(members.log.lines(takes_it)), OVERLAP_SECONDS):
+        owner = members.log.lines(takes_it)[0].split()[0]
+        members.log.wait_for(rf"^{owner} reads {revoked} {RECORDS - 1}$", seconds=WAIT_SECONDS)
         stage.report(
             f"a third member joins with group.protocol={protocol}; the {owner} one gets the partition and reads it"
         )
     else:
         stage.report(f"a third member joins with group.protocol={protocol}; nobody else gets the partition")
     members.proceed("first")
-    members.log.wait_for(f"^first gives up {partition}$", seconds=WAIT_SECONDS)
-    members.log.wait_for(taken, seconds=WAIT_SECONDS)
+    members.log.wait_for(f"^first gives up {revoked}$", seconds=WAIT_SECONDS)
+    members.log.wait_for(takes_it, seconds=WAIT_SECONDS)
     stage.report("the first member has given up the partition")
 
 

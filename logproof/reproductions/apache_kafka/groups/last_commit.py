@@ -32,17 +32,17 @@ def prepare_group(stage: Stage, *avoided: Broker) -> RecordedClient:
     """
     broker_0 = stage.brokers[0]
     group = f"group-of-{stage.topic}"
-    stage.create_topic((0, 1, 2))
+    stage.create_topic(replicas=(0, 1, 2))
     coordinators.retry(lambda: requests.find_coordinator(broker_0.port, group))
-    stage.cluster.move_leadership((OFFSETS, 0), (0, 1, 2), broker_0)
-    coordinators.retry(lambda: requests.commit_offsets(broker_0.port, "another-group", stage.topic, [0]))
-    requests.reassign(broker_0.port, OFFSETS, 0, (1, 0, 2))
+    stage.cluster.move_leadership((OFFSETS, 0), replicas=(0, 1, 2), through=broker_0)
+    coordinators.retry(lambda: requests.commit_offsets(broker_0.port, "another-group", stage.topic, offsets=[0]))
+    requests.reassign(broker_0.port, OFFSETS, partition=0, replicas=(1, 0, 2))
 
     producer = stage.client()
     settings = replace(CLIENT, group=group, offset_reset="latest", isolation="read_uncommitted")
     consumer = stage.client(settings, *avoided)
     producer.send(stage.key, range(COMMITTED))
-    consumer.assign(stage.key, 0)
+    consumer.assign(stage.key, offset=0)
     if not consumer.poll_until(stage.key, COMMITTED, READ_SECONDS):
         raise NoVerdict("the group could not read the first records")
     producer.send(stage.key, range(COMMITTED, END))

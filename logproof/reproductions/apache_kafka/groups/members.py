@@ -13,7 +13,7 @@ from logproof.systems.kafka_client.group_members import GroupMembers
 
 def prepare_topic(stage: Stage, partitions: int, records: int = 0) -> None:
     """Create the topic with this many partitions and so many records in each. Its group gets a coordinator."""
-    broker_2 = stage.brokers[2]
+    _, _, broker_2 = stage.brokers
     requests.create_topic(broker_2.port, stage.topic, [(0, 1, 2)] * partitions)
     stage.cluster.wait_for_isr((stage.topic, partitions - 1), size=3, through=broker_2)
     coordinators.retry(lambda: requests.find_coordinator(broker_2.port, group_of(stage)))

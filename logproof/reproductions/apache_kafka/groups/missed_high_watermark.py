@@ -26,8 +26,8 @@ from logproof.systems.brokers.kafka_cluster import Broker, KafkaCluster
 from logproof.systems.kafka_client import requests
 from logproof.systems.workload.schedule import Operation
 
-FETCH = 1
-"""The API key of the requests with which followers copy a log."""
+FETCH_API_KEY = 1
+"""The requests with which followers copy a log."""
 FILLER = "filler"
 # This many commits of another group take some hundred milliseconds to load.
 COMMITS = 20_000
@@ -44,9 +44,9 @@ RESPONSE_SECONDS = 20.0
 def prepare(cluster: KafkaCluster) -> None:
     """Let another group commit so often that loading takes a while."""
     port = cluster.brokers[0].port
-    requests.create_topic(port, FILLER, [(0, 1, 2)])
+    requests.create_topic(port, FILLER, replicas=[(0, 1, 2)])
     coordinators.retry(lambda: requests.find_coordinator(port, FILLER))
-    cluster.move_leadership((OFFSETS, 0), (0, 1, 2), cluster.brokers[0])
+    cluster.move_leadership((OFFSETS, 0), replicas=(0, 1, 2), through=cluster.brokers[0])
     offsets = range(COMMITS_AT_ONCE)
     for _ in range(COMMITS // COMMITS_AT_ONCE):
         coordinators.retry(lambda: requests.commit_offsets(port, FILLER, FILLER, offsets))
@@ -60,36 +60,37 @@ def play(stage: Stage) -> None:
     broker_0, broker_1, _ = stage.brokers
     proxy = stage.cluster.proxies[broker_1.number]
     consumer = last_commit.prepare_group(stage)
-    begin = broker_1.log.end()
-    begin_old = broker_0.log.end()
+    log_position_1 = broker_1.log.end()
+    log_position_0 = broker_0.log.end()
     last_commit.commit(stage, consumer)
-    end = broker_0.log.lines(rf"Updated last written offset of {OFFSETS}-0 to", begin_old)[-1].split()[-1]
-    proxy.hold_next(FETCH)
-    requests.elect_preferred_leader(broker_0.port, OFFSETS, 0)
-    broker_1.log.wait_for(f"Scheduling loading of metadata from {OFFSETS}-0 ", begin)
+    last_write = broker_0.log.lines(rf"Updated last written offset of {OFFSETS}-0 to", log_position_0)[-1]
+    end_offset = last_write.split()[-1]
+    proxy.hold_next(FETCH_API_KEY)
+    requests.elect_preferred_leader(broker_0.port, OFFSETS, partition=0)
+    broker_1.log.wait_for(f"Scheduling loading of metadata from {OFFSETS}-0 ", log_position_1)
     with monitors(broker_1):
         proxy.wait_until_held(HOLD_SECONDS)
-        broker_1.log.wait_for(rf"Updated last written offset of {OFFSETS}-0 to {end}", begin)
+        broker_1.log.wait_for(rf"Updated last written offset of {OFFSETS}-0 to {end_offset}", log_position_1)
         if stage.is_control:
-            coordinators.wait_until_loaded(broker_1, OFFSETS, 0, begin)
-        elif broker_1.log.lines(f"Finished loading of metadata from {OFFSETS}-0 ", begin):
+            coordinators.wait_until_loaded(broker_1, OFFSETS, partition=0, since=log_position_1)
+        elif broker_1.log.lines(f"Finished loading of metadata from {OFFSETS}-0 ", log_position_1):
             raise NoVerdict("the coordinator was active too early")
         proxy.deliver()
-        broker_1.log.wait_for(f"Partition {OFFSETS}-0 .*High watermark updated", begin)
-    coordinators.wait_until_loaded(broker_1, OFFSETS, 0, begin)
+        broker_1.log.wait_for(f"Partition {OFFSETS}-0 .*High watermark updated", log_position_1)
+    coordinators.wait_until_loaded(broker_1, OFFSETS, partition=0, since=log_position_1)
     stage.report(
         "another broker is elected, and loads the group's offsets; the high watermark moves "
         + ("afterwards" if stage.is_control else "just before the new coordinator is active")
     )
 
     sleep(QUIET_SECONDS)
-    default = stage.client(replace(CLIENT, group=f"group-of-{stage.topic}", timeout_seconds=RESPONSE_SECONDS))
-    outcome = default.run(Operation("fetch", keys=(stage.key,)))
+    default_consumer = stage.client(replace(CLIENT, group=f"group-of-{stage.topic}", timeout_seconds=RESPONSE_SECONDS))
+    outcome = default_consumer.run(Operation("fetch", keys=(stage.key,)))
     stage.report(f"a consumer with default settings asks for the committed offset: {outcome.error or outcome.value}")
     if stage.has_remedy:
         if outcome.type == "ok":
             raise NoVerdict("the coordinator has missed nothing, so the remedy had nothing to avert")
-        requests.commit_offsets(broker_1.port, FILLER, FILLER, [0])
+        requests.commit_offsets(broker_1.port, FILLER, FILLER, offsets=[0])
         stage.report("remedy: another group of the same partition commits")
     last_commit.restart(stage, consumer)
     last_commit.read_more(stage, consumer)
@@ -115,7 +116,7 @@ def monitors(broker: Broker) -> Iterator[None]:
 
 REPRODUCTION = KafkaReproduction(
     play,
-    ("poll_skip", "committed_offset_regression"),
+    anomalies=("poll_skip", "committed_offset_regression"),
     settings={"offsets.topic.num.partitions": "1"},
     needs_proxies=True,
     prepare=prepare,

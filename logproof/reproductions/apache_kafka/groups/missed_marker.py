@@ -30,7 +30,8 @@ from logproof.systems.group_coordinator.stored_log import NO_PRODUCER, StoredRec
 from logproof.systems.kafka_client import requests
 from logproof.systems.kafka_client.library import library
 
-PASSES_MIN, PASSES_MAX = 4, 12
+PASSES_MIN = 4
+PASSES_MAX = 12
 """How often the log is compacted. This removes first the offset, and then the marker of its transaction."""
 READS_MAX = 100
 
@@ -78,42 +79,42 @@ def play(stage: Stage) -> None:
     """Play one round. In the control, the transaction ends before the broker crashes."""
     broker_0, _, broker_2 = stage.brokers
     group = f"group-of-{stage.topic}"
-    stage.create_topic((1, 2))
+    stage.create_topic(replicas=(1, 2))
     coordinators.retry(lambda: requests.find_coordinator(broker_2.port, group))
     copy_anew(stage)
     producer = stage.client()
     bystander = stage.client(replace(CLIENT, group=f"bystander-of-{stage.topic}"))
     producer.send(stage.key, BEFORE)
-    bystander.assign(stage.key, 0)
+    bystander.assign(stage.key, offset=0)
     if not bystander.poll_until(stage.key, BEFORE.stop, WAIT_SECONDS):
         raise NoVerdict("the first records were not read")
 
-    first = Transaction(stage, "first", group, BEFORE.stop // 2)
+    first = Transaction(stage, "first", group, offset=BEFORE.stop // 2)
     stage.report("a producer has written the offset of a group in a transaction; broker 0 follows the coordinator")
     if stage.is_control:
         first.commit()
-        if not wait_until(lambda: not open_at(stage, 0), WAIT_SECONDS):
+        if not wait_until(lambda: not open_at(stage, broker=0), WAIT_SECONDS):
             raise NoVerdict("broker 0 did not get the end of the transaction")
     broker_0.kill()
     stage.cluster.wait_for_isr((OFFSETS, 0), size=2, through=broker_2)
     if not stage.is_control:
         first.commit()
     stage.report(f"broker 0 crashes, {'after' if stage.is_control else 'and then'} the transaction is committed")
-    Transaction(stage, "second", group, BEFORE.stop).commit()
+    Transaction(stage, "second", group, offset=BEFORE.stop).commit()
     stage.report("another producer commits a later offset")
     remove_marker(stage)
 
     stage.cluster.wait_until_up()
     stage.cluster.wait_for_isr((OFFSETS, 0), size=3, through=broker_2)
-    begin = broker_0.log.end()
-    stage.cluster.move_leadership((OFFSETS, 0), (0, 1, 2), broker_2)
-    if not broker_0.log.wait_for(rf"Finished loading of metadata from {OFFSETS}-0 ", begin, WAIT_SECONDS):
+    log_position = broker_0.log.end()
+    stage.cluster.move_leadership((OFFSETS, 0), replicas=(0, 1, 2), through=broker_2)
+    if not broker_0.log.wait_for(rf"Finished loading of metadata from {OFFSETS}-0 ", log_position, WAIT_SECONDS):
         raise NoVerdict("broker 0 did not load the offsets")
     producer.send(stage.key, AFTER)
     reader = stage.client(replace(CLIENT, group=group))
     reader.assign(stage.key)
     has_read_all = reader.poll_until(stage.key, AFTER.stop, RESPONSE_SECONDS)
-    if not has_read_all and not open_at(stage, 0):
+    if not has_read_all and not open_at(stage, broker=0):
         raise NoVerdict("the consumer was slow, since broker 0 knows of no open transaction")
     amount = "all" if has_read_all else "none"
     stage.report(f"broker 0 is elected; a consumer of the group starts, and gets {amount} of the records")
@@ -123,14 +124,14 @@ def remove_marker(stage: Stage) -> None:
     """Let the coordinator compact its log until it has no end of a transaction that is open at broker 0."""
     for number in range(1, PASSES_MAX + 1):
         compact(stage)
-        if number >= PASSES_MIN and not open_at(stage, 0) & ended_at(stage, 1):
+        if number >= PASSES_MIN and not open_at(stage, broker=0) & ended_at(stage, broker=1):
             return
     raise NoVerdict("the end of the transaction was not removed")
 
 
 REPRODUCTION = KafkaReproduction(
     play,
-    ("unseen",),
+    anomalies=("unseen",),
     settings={
         **SETTINGS,
         "log.cleaner.delete.retention.ms": "1000",

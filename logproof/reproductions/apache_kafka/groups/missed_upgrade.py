@@ -32,7 +32,7 @@ def restart_consumer(stage: Stage, members: list[Member], group: str, topic: str
 
 REPRODUCTION = KafkaReproduction(
     play,
-    ("unseen",),
+    anomalies=("unseen",),
     settings={
         **SETTINGS,
         "group.consumer.migration.policy": "bidirectional",

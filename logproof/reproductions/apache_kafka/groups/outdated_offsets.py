@@ -28,14 +28,14 @@ def play(stage: Stage) -> None:
     """
     broker_0, broker_1, broker_2 = stage.brokers
     consumer = last_commit.prepare_group(stage, broker_2)
-    begin = broker_1.log.end()
+    log_position = broker_1.log.end()
     last_commit.commit(stage, consumer)
     if not stage.is_control:
         broker_2.pause()
-    requests.elect_preferred_leader(broker_0.port, OFFSETS, 0)
-    coordinators.wait_until_loaded(broker_1, OFFSETS, 0, begin)
+    requests.elect_preferred_leader(broker_0.port, OFFSETS, partition=0)
+    coordinators.wait_until_loaded(broker_1, OFFSETS, partition=0, since=log_position)
     if stage.is_control:
-        broker_1.log.wait_for(rf"Partition {OFFSETS}-0 .*High watermark updated", begin, MOVE_SECONDS)
+        broker_1.log.wait_for(rf"Partition {OFFSETS}-0 .*High watermark updated", log_position, MOVE_SECONDS)
         stage.report("another broker is the coordinator now, and both followers have copied its log")
     else:
         stage.report("a follower pauses; another broker is elected, and is the coordinator now")
@@ -51,7 +51,7 @@ def play(stage: Stage) -> None:
 
 REPRODUCTION = KafkaReproduction(
     play,
-    ("poll_skip", "committed_offset_regression"),
+    anomalies=("poll_skip", "committed_offset_regression"),
     settings={"offsets.topic.num.partitions": "1", **UNNOTICED_CRASHES},
     remedy_leaves=("committed_offset_regression",),
 )

@@ -11,8 +11,8 @@ from contextlib import ExitStack
 
 from logproof.checkers.host.clock import sleep
 from logproof.reproductions.apache_kafka.groups.abandoned_partition import (
-    NEW,
-    OLD,
+    INITIAL_RECORDS,
+    LATER_OFFSETS,
     PARTITIONS,
     WAIT_SECONDS,
     record_reads,
@@ -32,7 +32,7 @@ WATCH_SECONDS = 60.0
 
 def play(stage: Stage) -> None:
     """Play one round. In the control, the first member is restarted with the classic protocol."""
-    prepare_topic(stage, PARTITIONS, OLD)
+    prepare_topic(stage, PARTITIONS, INITIAL_RECORDS)
     with ExitStack() as stack:
 
         def start(name: str) -> GroupMembers:
@@ -42,7 +42,7 @@ def play(stage: Stage) -> None:
 
         first = start("first")
         second = start("second")
-        again = start("first-again")
+        restarted = start("first-again")
         first.add("first", "classic", is_static=True)
         first.log.wait_for("^first takes ", seconds=WAIT_SECONDS)
         second.add("second", "classic", is_static=True)
@@ -57,16 +57,18 @@ def play(stage: Stage) -> None:
         stage.report("the second one crashes; its session times out while the first one is being restarted")
 
         protocol: GroupProtocol = "classic" if stage.is_control else "consumer"
-        again.add("first", protocol, is_static=True)
-        again.log.wait_for("^first takes ", seconds=WAIT_SECONDS)
+        restarted.add("first", protocol, is_static=True)
+        restarted.log.wait_for("^first takes ", seconds=WAIT_SECONDS)
         stage.report(f"the first one is back with group.protocol={protocol}")
-        stage.enqueue(NEW, partition=partition)
-        is_read = wait_until(lambda: bool(again.log.lines(rf" reads {partition} {NEW[-1]}$")), WATCH_SECONDS)
+        stage.enqueue(LATER_OFFSETS, partition=partition)
+        is_read = wait_until(
+            lambda: bool(restarted.log.lines(rf" reads {partition} {LATER_OFFSETS[-1]}$")), WATCH_SECONDS
+        )
         stage.report(
             f"ten records come to partition {partition}; "
             + ("it reads them" if is_read else f"nobody reads them for {WATCH_SECONDS:.0f} s")
         )
-        lines = again.log.lines(rf" reads {partition} \d+$")
+        lines = restarted.log.lines(rf" reads {partition} \d+$")
     record_reads(stage.recorder, format_key(stage.topic, partition), lines)
 
 

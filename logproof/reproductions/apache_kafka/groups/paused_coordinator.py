@@ -37,10 +37,10 @@ def play(stage: Stage) -> None:
     """
     broker_0, broker_1, broker_2 = stage.brokers
     group = f"group-of-{stage.topic}"
-    stage.create_topic((1, 2, 0))
+    stage.create_topic(replicas=(1, 2, 0))
     coordinators.retry(lambda: requests.find_coordinator(broker_1.port, group))
-    stage.cluster.move_leadership((OFFSETS, 0), (0, 1, 2), broker_1)
-    coordinators.retry(lambda: requests.commit_offsets(broker_0.port, "another-group", stage.topic, [0]))
+    stage.cluster.move_leadership((OFFSETS, 0), replicas=(0, 1, 2), through=broker_1)
+    coordinators.retry(lambda: requests.commit_offsets(broker_0.port, "another-group", stage.topic, offsets=[0]))
     settings = replace(CLIENT, group=group, offset_reset="latest")
     producer = stage.client(CLIENT, broker_0)
     asking = stage.client(settings)
@@ -50,9 +50,9 @@ def play(stage: Stage) -> None:
     for client in (asking, starting):
         client.fetch(stage.key)
 
-    begin = broker_1.log.end()
+    log_position = broker_1.log.end()
     broker_0.pause()
-    coordinators.wait_until_loaded(broker_1, OFFSETS, 0, begin)
+    coordinators.wait_until_loaded(broker_1, OFFSETS, partition=0, since=log_position)
     stage.report("the group's coordinator pauses; its session ends, and another broker takes its place")
     working = stage.client(settings, broker_0, broker_2)
     read_first(stage, working)
@@ -77,14 +77,14 @@ def play(stage: Stage) -> None:
 
 def read_first(stage: Stage, consumer: RecordedClient) -> None:
     """Let a consumer read the first records."""
-    consumer.assign(stage.key, 0)
+    consumer.assign(stage.key, offset=0)
     if not consumer.poll_until(stage.key, COMMITTED, READ_SECONDS):
         raise NoVerdict("the first records could not be read")
 
 
 REPRODUCTION = KafkaReproduction(
     play,
-    ("poll_skip", "committed_offset_regression"),
+    anomalies=("poll_skip", "committed_offset_regression"),
     settings={"offsets.topic.num.partitions": "1"},
     remedy_leaves=("committed_offset_regression",),
 )
