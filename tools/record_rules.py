@@ -18,7 +18,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any, Final
 
-from logproof.checkers.history.formats.json_lines_writer import Event, Recorder
+from logproof.checkers.history.formats.json_lines_writer import Completion, Event, Recorder
 from logproof.checkers.history.history import Json
 from logproof.reproductions.rounds import NoVerdict, wait_until
 from logproof.systems.brokers.kafka_cluster import STOP_SECONDS, Broker, KafkaCluster
@@ -34,11 +34,12 @@ SETTINGS: Final = {
     "offsets.topic.num.partitions": "1",
     "unclean.leader.election.interval.ms": "500",
 }
-SECONDS: Final = 60.0
+TIMEOUT_SECONDS: Final = 60.0
 FETCH = 1
 LIST_OFFSETS = 2
 OFFSET_FOR_LEADER_EPOCH = 23
 NO_EPOCH: Final = -1
+ALL_BROKERS: Final = (0, 1, 2)
 
 
 class Topic:
@@ -75,16 +76,18 @@ class Topic:
                 fields.get("record_key"),
                 on_delivery=lambda *report, reports=reports: reports.extend(report),
             )
+            # With several partitions, the invocation is recorded only when the client has chosen one.
             if "partitions" not in fields:
                 self.recorder.record(Event("invoke", "producer", "send", [["send", self.key, value]], fields=fields))
-            producer.flush(SECONDS)
+            producer.flush(TIMEOUT_SECONDS)
             error, message = reports
-            key = format_key(self.name, max(0, message.partition()))
+            key = format_key(self.name, max(0, message.partition()))  # it is -1 if none was chosen
             if "partitions" in fields:
                 self.recorder.record(Event("invoke", "producer", "send", [["send", key, value]], fields=fields))
-            done = [["send", key, value if error else [message.offset(), value]]]
+            outcome: Completion = "info" if error else "ok"
+            result = [["send", key, value if error else [message.offset(), value]]]
             self.recorder.record(
-                Event("info" if error else "ok", "producer", "send", done, error and error.name(), fields)
+                Event(outcome, "producer", "send", result, error=error and error.name(), fields=fields)
             )
 
     def consumer(self) -> Any:
@@ -96,7 +99,7 @@ class Topic:
 
     def records(self, consumer: Any) -> Iterator[list[Json]]:
         """The key, offset and value of each record up to the end of the partition."""
-        while (message := consumer.poll(SECONDS)) is not None and not message.error():
+        while (message := consumer.poll(TIMEOUT_SECONDS)) is not None and not message.error():
             yield [self.key, message.offset(), None if message.value() is None else int(message.value())]
         if message is None or message.error().code() != library().KafkaError._PARTITION_EOF:
             raise NoVerdict(f"{self.key} could not be read to its end")
@@ -117,7 +120,7 @@ def record_partitioning(open_topic: Open) -> None:
     """Keys go through librdkafka's copy of Kafka's partitioner; in the control through its own default, CRC-32."""
     for name, partitioner in (("keys", "murmur2_random"), ("keys_by_crc32", "consistent_random")):
         topic = open_topic(name)
-        topic.create((0, 1, 2), {}, partitions=7)
+        topic.create(ALL_BROKERS, {}, partitions=7)
         keys = [f"{'käufer' * (number % 4)}{number % 40}" for number in range(80)]
         topic.send([{"record_key": key, "partitions": 7} for key in keys], {"partitioner": partitioner})
 
@@ -131,7 +134,7 @@ def record_compaction(open_topic: Open) -> None:
     }
     for name, policy in policies.items():
         topic = open_topic(name)
-        topic.create((0, 1, 2), {"cleanup.policy": "compact", **common, **policy})
+        topic.create(ALL_BROKERS, {"cleanup.policy": "compact", **common, **policy})
         topic.send([{"record_key": f"k{number % 9}", "tombstone": number % 7 == 3} for number in range(40)])
 
         def is_cleaned(topic: Topic = topic) -> bool:
@@ -139,7 +142,7 @@ def record_compaction(open_topic: Open) -> None:
             records = topic.scan()
             return all(value is not None for _, _, value in records) and len(records) < 15
 
-        if not wait_until(is_cleaned, SECONDS):
+        if not wait_until(is_cleaned, TIMEOUT_SECONDS):
             raise NoVerdict(f"{name} was not cleaned")
 
 
@@ -152,17 +155,17 @@ def record_delivery(open_topic: Open) -> None:
         ("commit_after_as_at_most_once", False, "at-most-once"),
     ):
         topic = open_topic(name)
-        topic.create((0, 1, 2), {})
+        topic.create(ALL_BROKERS, {})
         topic.send([{}] * 12)
-        for life in range(3):
+        for incarnation in range(3):
             consumer = topic.consumer()
-            process = f"consumer-{life}"
+            process = f"consumer-{incarnation}"
             for count, record in enumerate(topic.records(consumer), 1):
                 work = partial(topic.note, process, "processed", [record], group=name, delivery=stated)
                 commit_offset = partial(commit, topic, consumer, process, record)
                 first_step, second_step = (commit_offset, work) if commits_first else (work, commit_offset)
                 first_step()
-                if count == 3 and life < 2:
+                if count == 3 and incarnation < 2:  # the last consumer reads to the end
                     topic.note(process, "crash")
                     break
                 second_step()
@@ -197,22 +200,26 @@ def record_fencing(open_topic: Open) -> None:
     """The leader changes twice, and every broker is asked in every epoch so far. The control's requests name none."""
     for name, names_epoch in (("leader_epochs", True), ("leader_epochs_not_sent", False)):
         topic = open_topic(name)
-        topic.create((0, 1, 2), {})
-        for last, replicas in enumerate(((0, 1, 2), (1, 0, 2), (0, 1, 2))):
+        topic.create(ALL_BROKERS, {})
+        for current_epoch, replicas in enumerate(((0, 1, 2), (1, 0, 2), (0, 1, 2))):
             leader = topic.cluster.brokers[replicas[0]]
             topic.cluster.move_leadership((name, 0), replicas, leader)
-            if not wait_until(partial(leads, leader, name, last), SECONDS):
-                raise NoVerdict(f"broker {leader.number} does not lead {name} in epoch {last}")
+            if not wait_until(partial(leads, leader, name, current_epoch), TIMEOUT_SECONDS):
+                raise NoVerdict(f"broker {leader.number} does not lead {name} in epoch {current_epoch}")
             topic.send([{}])
-            for epoch in reversed(range(last + 1)):
+            for epoch in reversed(range(current_epoch + 1)):
                 for broker in topic.cluster.brokers:
                     for request in (FETCH, LIST_OFFSETS, OFFSET_FOR_LEADER_EPOCH):
-                        fields: dict[str, Json] = {"key": topic.key, "broker": broker.number, "leader_epoch": epoch}
-                        topic.recorder.record(Event("invoke", "asker", "request", request, fields=fields))
-                        error = request_in_epoch(broker, name, request, epoch if names_epoch else NO_EPOCH)
-                        topic.recorder.record(
-                            Event("fail" if error else "ok", "asker", "request", request, error or None, fields)
-                        )
+                        record_request(topic, broker, request, epoch, names_epoch=names_epoch)
+
+
+def record_request(topic: Topic, broker: Broker, request: int, epoch: int, *, names_epoch: bool) -> None:
+    """Send a request and record it. The history states the epoch, even if the request does not name it."""
+    fields: dict[str, Json] = {"key": topic.key, "broker": broker.number, "leader_epoch": epoch}
+    topic.recorder.record(Event("invoke", "asker", "request", request, fields=fields))
+    error = request_in_epoch(broker, topic.name, request, epoch if names_epoch else NO_EPOCH)
+    outcome: Completion = "fail" if error else "ok"
+    topic.recorder.record(Event(outcome, "asker", "request", request, error=error or None, fields=fields))
 
 
 def record_outages(open_topic: Open) -> None:
@@ -220,9 +227,8 @@ def record_outages(open_topic: Open) -> None:
 
     One control has min.insync.replicas=1 and states 2. In the other, the follower's log is deleted while it is down.
     """
-    strict, lax, unclean, wiped = topics = [
-        open_topic(name) for name in ("min_isr", "min_isr_of_1", "unclean", "unclean_wiped")
-    ]
+    topics = [open_topic(name) for name in ("min_isr", "min_isr_of_1", "unclean", "unclean_wiped")]
+    strict, lax, unclean, wiped = topics
     leader, follower, _ = strict.cluster.brokers
     for topic in topics:
         is_unclean = topic in (unclean, wiped)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Sequence
+from itertools import chain
 
 from logproof.checkers.counterexample.file_format import from_violation, save
 from logproof.checkers.evidence.model_checking import expected_violations, search_violation
@@ -17,7 +18,7 @@ def main(names: Sequence[str] = ()) -> int:
     """Create the files of some specs, or of all. Returns 1 if some variant doesn't violate its property."""
     missing = 0
     specs = map(find_spec, names) if names else all_specs()
-    for expected in (expected for spec in specs for expected in expected_violations(spec)):
+    for expected in chain.from_iterable(map(expected_violations, specs)):
         instance = expected.instance
         breaks = expected.expect.breaks
         verdict = search_violation(expected).verdict

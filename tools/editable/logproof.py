@@ -7,7 +7,8 @@ import sys
 from importlib.util import module_from_spec, spec_from_file_location
 from pathlib import Path
 
-spec = spec_from_file_location(__name__, Path(__file__).parents[2] / "logproof" / "__init__.py")
+TOOLS = Path(__file__).parents[1]
+spec = spec_from_file_location(__name__, TOOLS.parent / "logproof" / "__init__.py")
 assert spec is not None
 assert spec.loader is not None
 sys.modules[__name__] = module_from_spec(spec)
