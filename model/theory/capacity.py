@@ -51,18 +51,25 @@ class Topic:
 
 def limits(topic: Topic) -> Mapping[str, float]:
     """The bytes per second that each resource allows. With acks=all, and batches that are always full."""
-    hardware = Hardware(topic.round_trip / 2, 0.0, topic.network, topic.disk)
+    hardware = Hardware(latency=topic.round_trip / 2, network_rate=topic.network, disk_rate=topic.disk)
     leaders = min(topic.brokers, topic.partitions)
-    request = min(REQUEST_BYTES_MAX, topic.batch * topic.partitions / leaders)
-    acknowledged = batch_rate(Pipeline(request, topic.in_flight, topic.replicas), hardware) * request
-    response = topic.fetch * topic.partitions / leaders
+
+    # A request of a producer has a batch for each partition that its broker leads.
+    request_bytes = min(REQUEST_BYTES_MAX, topic.batch * topic.partitions / leaders)
+    pipeline = Pipeline(request_bytes, topic.in_flight, topic.replicas)
+    rate_per_connection = batch_rate(pipeline, hardware) * request_bytes
+
+    # The consumers share the partitions of each leader, and each of them fetches from all leaders at once.
     readers = min(topic.consumers, topic.partitions)
+    response_bytes = topic.fetch * topic.partitions / leaders / readers
+    rate_per_reader = min(topic.network, leaders * fetch_rate(response_bytes, hardware))
+
     return {
-        "requests in flight": topic.producers * leaders * acknowledged,
+        "requests in flight": topic.producers * leaders * rate_per_connection,
         "network of the producers": topic.producers * topic.network,
         "network of the brokers": leaders * topic.network / topic.replicas,
         "disks of the brokers": topic.brokers * topic.disk / topic.replicas,
-        "fetches of the consumers": readers * min(topic.network, leaders * fetch_rate(response / readers, hardware)),
+        "fetches of the consumers": readers * rate_per_reader,
     }
 
 

@@ -145,9 +145,9 @@ def changes(scheme: Scheme, failures: Failures, state: State) -> Iterator[tuple[
         elif scheme.unclean_elections:
             yield 1 / failures.hours_to_repair, LOST
     for rack in range(min(failures.racks, len(state))):
-        together = range(rack, len(state), failures.racks)
-        running = [number for number in together if state[number] is Replica.RUNNING]
-        complete = [number for number in together if state[number] is not Replica.BEHIND]
+        in_rack = range(rack, len(state), failures.racks)
+        running = [number for number in in_rack if state[number] is Replica.RUNNING]
+        complete = [number for number in in_rack if state[number] is not Replica.BEHIND]
         rack_rate = 1 / failures.hours_between_rack_failures
         yield rack_rate * (1 - lost_share), settle(scheme, with_replicas(state, running, Replica.DOWN))
         yield rack_rate * lost_share, settle(scheme, with_replicas(state, complete, Replica.BEHIND))
@@ -166,22 +166,25 @@ def with_replicas(state: State, numbers: Sequence[int], replica: Replica) -> Sta
 
 def forecast(scheme: Scheme, failures: Failures) -> Forecast:
     """Solve the chain."""
+    # Number the states that can be reached, and collect the rates between them.
     numbers: dict[State, int] = {(Replica.RUNNING,) * scheme.replicas: 0, LOST: 1}
     states_max = len(Replica) ** scheme.replicas + 1  # with LOST
     rates = np.zeros((states_max, states_max))
-    waiting = list(numbers)
-    while waiting:
-        state = waiting.pop()
+    unexplored = list(numbers)
+    while unexplored:
+        state = unexplored.pop()
         for rate, after in changes(scheme, failures, state):
             if after not in numbers:
                 numbers[after] = len(numbers)
-                waiting.append(after)
+                unexplored.append(after)
             if after != state:
                 rates[numbers[state], numbers[after]] += rate
+
     shares = long_run_shares(rates[: len(numbers), : len(numbers)])
-    refused = sum(shares[number] for state, number in numbers.items() if state.count(Replica.RUNNING) < scheme.needed)
-    losses = float(shares @ rates[: len(numbers), numbers[LOST]])
-    return Forecast(losses * HOURS_PER_YEAR, float(refused))
+    unwritable = (number for state, number in numbers.items() if state.count(Replica.RUNNING) < scheme.needed)
+    unavailable_share = sum(shares[number] for number in unwritable)
+    losses_per_hour = float(shares @ rates[: len(numbers), numbers[LOST]])
+    return Forecast(losses_per_hour * HOURS_PER_YEAR, float(unavailable_share))
 
 
 def long_run_shares(rates: NDArray[np.float64]) -> NDArray[np.float64]:

@@ -22,7 +22,7 @@ Left out: the entropy rate of sources with memory, for which block entropies are
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from math import log2
 
@@ -107,17 +107,26 @@ def random_payload(chance: np.random.Generator, length: int) -> bytes:
 
 def text_payload(chance: np.random.Generator, length: int) -> bytes:
     """Words from a vocabulary of 2,000, with frequencies by Zipf's law, made of letters with different frequencies."""
-    letters = np.frombuffer(LETTERS.encode(), np.uint8)
-    weights = 1 / np.arange(1, len(letters) + 1)
-    vocabulary_chance = np.random.default_rng(0)
-    lengths = vocabulary_chance.integers(2, 10, 2_000)
-    drawn = vocabulary_chance.choice(letters, int(lengths.sum()), p=weights / weights.sum()).tobytes().decode()
-    ends = np.cumsum(lengths).tolist()
-    vocabulary = [drawn[end - size : end] for end, size in zip(ends, lengths.tolist(), strict=True)]
-    word_weights = 1 / np.arange(1, len(vocabulary) + 1)
+    vocabulary = make_vocabulary()
     # A word takes at least 3 bytes with its space, so these are enough.
-    words = chance.choice(len(vocabulary), length // 3 + 1, p=word_weights / word_weights.sum())
+    words = chance.choice(len(vocabulary), length // 3 + 1, p=zipf_probabilities(len(vocabulary)))
     return " ".join(vocabulary[word] for word in words.tolist()).encode()[:length]
+
+
+def make_vocabulary() -> list[str]:
+    """2,000 words of 2 to 9 letters, which are always the same."""
+    chance = np.random.default_rng(0)
+    letters = np.frombuffer(LETTERS.encode(), np.uint8)
+    lengths = chance.integers(2, 10, size=2_000)
+    text = chance.choice(letters, int(lengths.sum()), p=zipf_probabilities(len(letters))).tobytes().decode()
+    ends = np.cumsum(lengths).tolist()
+    return [text[end - length : end] for end, length in zip(ends, lengths.tolist(), strict=True)]
+
+
+def zipf_probabilities(count: int) -> NDArray[np.float64]:
+    """Zipf's law: the probability of the item of rank k is proportional to 1 / k."""
+    weights = 1 / np.arange(1, count + 1)
+    return np.asarray(weights / weights.sum())
 
 
 def json_payload(chance: np.random.Generator, length: int) -> bytes:
@@ -139,21 +148,34 @@ def compression_table(
     chance: np.random.Generator, batch_sizes: Sequence[int], value_bytes: int = 100
 ) -> list[CompressionRow]:
     """A row for each payload, codec and number of records per batch. All codecs get the same values."""
-    rows = []
+    rows = list[CompressionRow]()
     for name, payload in PAYLOADS.items():
         data = payload(chance, max(batch_sizes) * value_bytes)
-        values = [data[start : start + value_bytes] for start in range(0, len(data), value_bytes)]
-        byte_entropy = empirical_entropy(data)
-        pair_entropy = empirical_entropy(data, block=2)
-        for size in batch_sizes:
-            records = [Record(offset, offset, None, value) for offset, value in enumerate(values[:size])]
-            for codec in Compression:
-                length = len(encode(Batch(0, records, compression=codec)))
-                total = size * value_bytes
-                rows.append(
-                    CompressionRow(name, codec, size, total, length, total / length, byte_entropy, pair_entropy)
-                )
+        rows += payload_rows(name, data, batch_sizes, value_bytes)
     return rows
+
+
+def payload_rows(name: str, data: bytes, batch_sizes: Sequence[int], value_bytes: int) -> Iterator[CompressionRow]:
+    """The rows of one payload. Its data is cut into values, and each batch has the first of them."""
+    values = [data[start : start + value_bytes] for start in range(0, len(data), value_bytes)]
+    byte_entropy = empirical_entropy(data)
+    pair_entropy = empirical_entropy(data, block=2)
+    for count in batch_sizes:
+        records = [
+            Record(offset, timestamp=offset, key=None, value=value) for offset, value in enumerate(values[:count])
+        ]
+        for codec in Compression:
+            batch_bytes = len(encode(Batch(0, records, compression=codec)))
+            yield CompressionRow(
+                payload=name,
+                compression=codec,
+                records=count,
+                value_bytes=count * value_bytes,
+                batch_bytes=batch_bytes,
+                ratio=count * value_bytes / batch_bytes,
+                entropy=byte_entropy,
+                block_entropy=pair_entropy,
+            )
 
 
 def ideal_bits(symbols: Symbols, probabilities: Sequence[float]) -> float:
@@ -181,5 +203,6 @@ def refutations(symbols: Symbols, probabilities: Sequence[float], slack_bits: fl
         bits = 8 * len(compress(codec, data))
         assert bits < OUTPUT_BITS_MAX, "the odds are stated for shorter outputs"
         if bits < ideal - slack_bits:
-            problems.append(Refutation(codec, bits, ideal, 2.0 ** min(0.0, bits - ideal + log2(OUTPUT_BITS_MAX))))
+            odds = 2.0 ** min(0.0, bits - ideal + log2(OUTPUT_BITS_MAX))
+            problems.append(Refutation(codec, bits, ideal, odds))
     return problems

@@ -123,9 +123,10 @@ def balance_of(scheme: str, keys: int, nodes: int, owners: Owners | None = None)
     after = owners(hashes, nodes + 1)
     loads = Counter(before)
     counts = tuple(loads[node] for node in range(nodes))
-    moved = [new for old, new in zip(before, after, strict=True) if old != new]
-    to_new = moved.count(nodes)
-    return Balance(scheme, nodes, counts, chi_square_p_value(counts), to_new, len(moved) - to_new)
+    targets = [new for old, new in zip(before, after, strict=True) if old != new]
+    to_new = targets.count(nodes)  # Nodes count from 0, so the new one has this number.
+    p_value = chi_square_p_value(counts)
+    return Balance(scheme, nodes, counts, p_value, moved_to_new=to_new, moved_between_old=len(targets) - to_new)
 
 
 def balance_by_nodes(scheme: str, keys: int, nodes: Sequence[int]) -> list[Balance]:

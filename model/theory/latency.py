@@ -34,7 +34,11 @@ BACKOFF_GROWTH_MAX: Final = 10
 IN_STEP: Final = 6
 """Only if followers are away this often in a row does the consumer fall out of step with them. Fitted to runs."""
 ROOM_MAX: Final = 100_000
+"""The most records in a batch for which the formulas are computed."""
 REFUSED_MAX: Final = 0.2
+"""The largest share of refused requests for which the formulas are computed."""
+REFUSALS_IN_A_ROW_MAX: Final = 39
+"""More are too rare to count."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -93,6 +97,22 @@ class Latency(NamedTuple):
     """The load of the busiest resource, from 0 to 1. At 1, records queue up without end, and `parts` mean nothing."""
 
 
+class Trip(NamedTuple):
+    """The mean times on the way of one batch."""
+
+    transfer: float
+    """To send it over one link."""
+    write: float
+    """To write it to one disk."""
+    batches_per_fetch: float
+    fetch_cycle: float
+    """From a response to the followers until the next fetch of the slowest one arrives."""
+    replication: float
+    """From its append at the leader until all followers have confirmed it."""
+    response_time: float
+    """From sending it until the producer has the response."""
+
+
 def batching_time(load: Load) -> float:
     """The mean time until the batch of a record is due. Its k-th record is there once k - 1 more have arrived."""
     if load.record_bytes + size_of(None, None) + HEADER_BYTES >= load.batch_bytes:
@@ -128,42 +148,78 @@ def share_without_place(response_time: float, gap: float, load: Load) -> float:
     return weights[-1] / sum(weights)
 
 
-def latency_of(load: Load, hardware: Hardware) -> Latency:
-    """The parts of the latency. Batches that wait grow and so take longer, hence the iteration."""
+def spacing_of(load: Load, gap: float, response_time: float) -> float:
+    """The time that passes between two batches in any case. With one request in flight, each waits for the last."""
+    if load.in_flight > 1:
+        return gap
+    waits_for_followers = load.acks_all and load.replicas > 1
+    return max(gap, response_time if waits_for_followers else response_time / 2)
+
+
+def trip_of(load: Load, hardware: Hardware, records: float, spacing: float) -> Trip:
+    """The way of a batch with so many records."""
     followers = load.replicas - 1
-    rate = load.rate
-    round_trip = hardware.round_trip
-    due = records = records_per_batch(rate, load.linger, load.room)
-    gap = (due - 1) / rate  # how long a batch fills until it is due
-    batching = batching_time(load)
-    response_time = 0.0
-    for _ in range(ITERATIONS):
-        size = load.bytes_of(records)
-        transfer = size / hardware.network_rate
-        write = size / hardware.disk_rate
-        spacing = gap
-        if load.in_flight == 1:
-            spacing = max(gap, response_time if load.acks_all and followers else response_time / 2)
-        fetched = max(1.0, rate / records * round_trip)  # batches in each fetch
-        cycle = 2 * hardware.latency + hardware.jitter * slowest_jitter(followers, messages=2)
-        cycle += fetched * (followers * transfer + write)
-        replication = cycle + wait_for_fetch(cycle, spacing, rate) if followers else 0.0
-        response_time = round_trip + transfer + write + (replication if load.acks_all else 0.0)
-        blocked = share_without_place(response_time, gap, load)
-        waiting = blocked * max(response_time / (load.in_flight + 1) - batching, 0.0)
-        records = min(max(due + rate * waiting, rate * response_time / load.in_flight), load.room)
-    out_of_step_share = share_away(cycle, spacing, rate) ** IN_STEP if followers else 1.0
-    reading = out_of_step_share * wait_for_fetch(round_trip + transfer, spacing, rate)
-    network = round_trip + (1 + fetched) * transfer + write + reading
-    parts = Parts(batching, waiting, retries=0.0, network=network, replication=replication)
-    byte_rate = load.bytes_of(load.room) / load.room * rate
-    busy = max(
-        rate * response_time / load.in_flight / load.room,
+    size = load.bytes_of(records)
+    transfer = size / hardware.network_rate
+    write = size / hardware.disk_rate
+    batches_per_fetch = max(1.0, load.rate / records * hardware.round_trip)
+    fetch_cycle = 2 * hardware.latency + hardware.jitter * slowest_jitter(followers, messages=2)
+    fetch_cycle += batches_per_fetch * (followers * transfer + write)
+    replication = fetch_cycle + wait_for_fetch(fetch_cycle, spacing, load.rate) if followers else 0.0
+    response_time = hardware.round_trip + transfer + write + (replication if load.acks_all else 0.0)
+    return Trip(transfer, write, batches_per_fetch, fetch_cycle, replication, response_time)
+
+
+def network_time(load: Load, hardware: Hardware, trip: Trip, spacing: float) -> float:
+    """The way of a batch to the leader and onto its disk, and the way to the consumer, whose fetch may be away."""
+    out_of_step_share = share_away(trip.fetch_cycle, spacing, load.rate) ** IN_STEP if load.replicas > 1 else 1.0
+    wait_for_consumer = out_of_step_share * wait_for_fetch(hardware.round_trip + trip.transfer, spacing, load.rate)
+    return hardware.round_trip + (1 + trip.batches_per_fetch) * trip.transfer + trip.write + wait_for_consumer
+
+
+def utilisation(load: Load, hardware: Hardware, response_time: float) -> float:
+    """The load of the busiest resource with full batches: the places for requests, the leader's network, or a disk."""
+    byte_rate = load.bytes_of(load.room) / load.room * load.rate
+    return max(
+        load.rate * response_time / load.in_flight / load.room,
         byte_rate * load.replicas / hardware.network_rate,
         byte_rate / hardware.disk_rate,
     )
-    latency = Latency(parts, records, min(busy, 1.0))
-    return with_retries(latency, load, response_time, round_trip) if load.refused and busy < 1 else latency
+
+
+def latency_of(load: Load, hardware: Hardware) -> Latency:
+    """The parts of the latency."""
+    records_when_due = records_per_batch(load.rate, load.linger, load.room)
+    gap = (records_when_due - 1) / load.rate  # how long a batch fills until it is due
+    batching = batching_time(load)
+
+    # A batch that waits for a place grows, and so takes longer, which lets the next one wait. Hence the iteration.
+    records = records_when_due
+    response_time = 0.0
+    for _ in range(ITERATIONS):
+        spacing = spacing_of(load, gap, response_time)
+        trip = trip_of(load, hardware, records, spacing)
+        response_time = trip.response_time
+        wait_if_blocked = max(response_time / (load.in_flight + 1) - batching, 0.0)
+        waiting = share_without_place(response_time, gap, load) * wait_if_blocked
+        records = max(records_when_due + load.rate * waiting, load.rate * response_time / load.in_flight)
+        records = min(records, load.room)
+
+    network = network_time(load, hardware, trip, spacing)
+    parts = Parts(batching, waiting, retries=0.0, network=network, replication=trip.replication)
+    busy = utilisation(load, hardware, response_time)
+    if load.refused and busy < 1:
+        return with_retries(Latency(parts, records, busy), load, response_time, hardware.round_trip)
+    return Latency(parts, records, min(busy, 1.0))
+
+
+def stall_moments(load: Load, round_trip: float, repeating: float) -> tuple[float, float]:
+    """The mean length of a stall, and the mean of its square. `repeating` is the time for the batches behind it."""
+    refusals = np.arange(1, REFUSALS_IN_A_ROW_MAX + 1)
+    backoffs = load.backoff * np.minimum(2.0 ** (refusals - 1), BACKOFF_GROWTH_MAX)
+    lengths = np.cumsum(round_trip + backoffs) + repeating
+    probabilities = (1 - load.refused) * load.refused ** (refusals - 1)
+    return float(probabilities @ lengths), float(probabilities @ lengths**2)
 
 
 def with_retries(latency: Latency, load: Load, response_time: float, round_trip: float) -> Latency:
@@ -173,19 +229,20 @@ def with_retries(latency: Latency, load: Load, response_time: float, round_trip:
     repeat the batches that it has sent behind the refused one, and does so one by one.
     """
     parts, records, busy = latency
-    behind = min(load.in_flight - 1, load.rate / records * round_trip) if load.acks_all else 0.0
-    failures = np.arange(1, 40)  # refusals in a row; more are too rare to count
-    lengths = np.cumsum(round_trip + load.backoff * np.minimum(2.0 ** (failures - 1), BACKOFF_GROWTH_MAX))
-    lengths += behind * response_time
-    shares = (1 - load.refused) * load.refused ** (failures - 1)
-    stall = float(shares @ lengths)
-    mean_square = float(shares @ lengths**2)
-    stalls = load.refused / (1 - load.refused)  # for each batch
-    held = stalls * load.rate * stall / (1 - busy)  # for each batch, the records that arrive in a stall or its backlog
+    batches_behind = min(load.in_flight - 1, load.rate / records * round_trip) if load.acks_all else 0.0
+    stall, stall_square = stall_moments(load, round_trip, repeating=batches_behind * response_time)
+    stalls_per_batch = load.refused / (1 - load.refused)
+
+    # For each batch, so many records arrive in a stall, or while its backlog is sent. They make batches larger.
+    held = stalls_per_batch * load.rate * stall / (1 - busy)
     mean_records = max(records * (1 - held / load.room), 0.0) + held
-    retries = stalls * (records * (1 + behind) * stall + load.rate * mean_square / 2 / (1 - busy)) / mean_records
+
+    # The records of the repeated batches wait for the whole stall, and those that arrive meanwhile for the rest of it.
+    delay_per_stall = records * (1 + batches_behind) * stall + load.rate * stall_square / 2 / (1 - busy)
     unstalled_share = 1 - held / mean_records
     slowed = parts._replace(
-        batching=parts.batching * unstalled_share, waiting=parts.waiting * unstalled_share, retries=retries
+        batching=parts.batching * unstalled_share,
+        waiting=parts.waiting * unstalled_share,
+        retries=stalls_per_batch * delay_per_stall / mean_records,
     )
-    return Latency(slowed, mean_records, min(busy + stalls * load.rate * stall / load.room, 1.0))
+    return Latency(slowed, mean_records, min(busy + stalls_per_batch * load.rate * stall / load.room, 1.0))

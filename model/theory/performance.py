@@ -106,19 +106,24 @@ def acknowledgement_time(pipeline: Pipeline, hardware: Hardware, batch_rate: flo
     for _ in range(ITERATIONS):  # a longer cycle brings more batches, which make it longer
         batches = min(pipeline.in_flight, max(1.0, batch_rate * cycle))
         cycle = hardware.round_trip + batches * (transfer + write)
-    away = (pipeline.in_flight - 1) / (IN_FLIGHT_MAX - 1)
-    wait = away * cycle * followers / (followers + 1)
+    away_share = (pipeline.in_flight - 1) / (IN_FLIGHT_MAX - 1)  # how often the followers are busy with other batches
+    wait = away_share * cycle * followers / (followers + 1)
     replication = 2 * hardware.latency + hardware.jitter * slowest_jitter(followers, messages=2)
     return time + wait + replication + batches * (followers * transfer + write)
 
 
 def batch_rate(pipeline: Pipeline, hardware: Hardware) -> float:
     """The batches per unit of time that a producer gets acknowledged."""
-    busiest = max(1, pipeline.followers) * pipeline.batch_bytes / hardware.network_rate
-    low = 0.0
-    high = 1 / max(busiest, pipeline.batch_bytes / hardware.disk_rate, 1e-300)  # both are 0 at infinite rates
-    high = min(high, pipeline.in_flight / hardware.round_trip)
-    return solve(lambda rate: rate * acknowledgement_time(pipeline, hardware, rate) - pipeline.in_flight, low, high)
+    link_time = max(1, pipeline.followers) * pipeline.batch_bytes / hardware.network_rate  # on the busiest link
+    disk_time = pipeline.batch_bytes / hardware.disk_rate
+    hardware_limit = 1 / max(link_time, disk_time, 1e-300)  # both are 0 at infinite rates
+    rate_max = min(hardware_limit, pipeline.in_flight / hardware.round_trip)
+
+    def excess_in_flight(rate: float) -> float:
+        """By Little's law, how many more batches a rate needs in flight than the producer allows."""
+        return rate * acknowledgement_time(pipeline, hardware, rate) - pipeline.in_flight
+
+    return solve(excess_in_flight, low=0.0, high=rate_max)
 
 
 def solve(excess: Callable[[float], float], low: float, high: float) -> float:
@@ -146,7 +151,7 @@ def latency_percentile(share: float, hardware: Hardware, followers: int, linger:
     to_leader_and_back = np.diff(gammainc(2, times), prepend=0.0)
     no_jitter = np.eye(1, len(times))[0]  # all probability at the time 0
     replicated = np.diff(gammainc(2, times) ** followers, prepend=0.0) if followers else no_jitter
-    below = np.cumsum(np.convolve(to_leader_and_back, replicated))
-    jitter = float(np.searchsorted(below, share)) * step * hardware.jitter
+    cumulative = np.cumsum(np.convolve(to_leader_and_back, replicated))
+    jitter = float(np.searchsorted(cumulative, share)) * step * hardware.jitter
     messages = 4 if followers else 2
     return linger + messages * hardware.latency + jitter

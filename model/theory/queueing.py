@@ -142,7 +142,7 @@ def mg1(arrival_rate: float, service_time: float, service_deviation: float) -> Q
 
 def md1(arrival_rate: float, service_time: float) -> Queue:
     """M/D/1: every customer takes the same time. Raises UnstableQueue."""
-    return mg1(arrival_rate, service_time, 0.0)
+    return mg1(arrival_rate, service_time, service_deviation=0.0)
 
 
 def tandem(arrival_rate: float, service_rates: Sequence[float]) -> list[Queue]:
