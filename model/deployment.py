@@ -83,15 +83,14 @@ class Deployment:
         self.system = system
         self.cluster = Cluster(system.cluster, observer, storage)
         self.effects = self.cluster.effects
-        self.applications = shared = Applications(
-            system.cluster.brokers, self.effects, self.cluster.observer.truncate_position
-        )
+        shared = Applications(system.cluster.brokers, self.effects, on_check=self.cluster.observer.truncate_position)
+        self.applications = shared
         self.seen = shared.seen
         self.senders = [Sender(CLIENT + number, settings, shared) for number, settings in enumerate(system.producers)]
-        first = CLIENT + len(self.senders)
+        first_consumer = CLIENT + len(self.senders)
         self.consumers = [
-            Consumer(first + number, settings, shared, self.membership(number))
-            for number, settings in enumerate(system.consumers)
+            Consumer(first_consumer + index, settings, shared, self.membership(index))
+            for index, settings in enumerate(system.consumers)
         ]
         self.clients: dict[int, NetworkClient] = {client.number: client for client in (*self.senders, *self.consumers)}
         self.operator = CLIENT + len(self.clients)
@@ -99,6 +98,7 @@ class Deployment:
             self.clients[self.operator] = Operator(self.operator, shared)
         self.metadata_offset = 0
         self.broker_epochs = [0] * system.cluster.brokers
+        """The epochs as of `metadata_offset`. A broker that has another one by now has restarted."""
         self.supervisor: Supervisor | None = None
         self.processors: list[Processor] = []
         self.responses: list[OutgoingResponse] = []
@@ -132,9 +132,10 @@ class Deployment:
         observer = self.cluster.observer
         if any(group.group_id == group_id for group in self.system.cluster.groups):
             raise ValueError(f"group {group_id!r} is that of the processors; other groups need other ids")
-        supervisor = self.supervisor = Supervisor(
+        supervisor = Supervisor(
             settings, self.applications, observer.observe_transactions(), observer.observe_group(group_id)
         )
+        self.supervisor = supervisor
         names = self.system.processors
         first = self.operator + 1
         versions = self.system.processor_versions or (settings.version,) * len(names)
@@ -146,7 +147,8 @@ class Deployment:
             Processor(first + number, name, supervisor, range(number, MEMBER_IDS, len(names)), versions[number])
             for number, name in enumerate(names)
         ]
-        self.clients |= {client.number: client for client in (*self.processors, Reader(first + len(names), supervisor))}
+        reader = Reader(first + len(names), supervisor)
+        self.clients |= {client.number: client for client in (*self.processors, reader)}
 
     def membership(self, index: int) -> Membership | None:
         """The group of a consumer."""
@@ -173,7 +175,7 @@ class Deployment:
             is_possible = CLUSTER_HANDLERS[kind](cluster, event, now)
         else:
             is_possible = HANDLERS[kind](self, event, now)
-        if cluster.context.failed:
+        if cluster.context.failed_brokers:
             cluster.stop_failed_brokers()
         if len(cluster.log) != self.metadata_offset:
             self.break_connections()
@@ -183,13 +185,14 @@ class Deployment:
 
     def handle_request(self, client: NetworkClient, correlation_id: int, broker: int, now: int) -> bool:
         """Take a request to a broker, after the earlier ones of its connection."""
-        last = client.exchanges.get(correlation_id)
-        if last is None or last.has_arrived:
+        arriving = client.exchanges.get(correlation_id)
+        if arriving is None or arriving.has_arrived:
             return False
         transactions = self.system.cluster.transactions
-        if transactions is not None and last.done is None and not may_arrive_late(transactions, last.request):
+        is_abandoned = arriving.done is None
+        if transactions is not None and is_abandoned and not may_arrive_late(transactions, arriving.request):
             return False
-        if type(last.request) in MEMBER_REQUESTS and not self.announce(client, correlation_id, broker):
+        if type(arriving.request) in MEMBER_REQUESTS and not self.announce(client, correlation_id, broker):
             return False
         for number, exchange in client.in_order(correlation_id):
             if not exchange.has_arrived:
@@ -251,16 +254,18 @@ class Deployment:
             if epoch != self.broker_epochs[broker]:
                 self.broker_epochs[broker] = epoch
                 for client in self.clients.values():
-                    lost = [
-                        (number, exchange) for number, exchange in client.exchanges.items() if exchange.broker == broker
-                    ]
-                    for number, exchange in lost:
-                        exchange.has_arrived = True
-                        exchange.response = None
-                        if exchange.done is None:
-                            del client.exchanges[number]
-                    if lost:
-                        self.effects.append(Message(broker, client.number, events.Disconnect(client.number, broker)))
+                    self.break_connection(client, broker)
+
+    def break_connection(self, client: NetworkClient, broker: int) -> None:
+        """Lose the requests of a client to a broker and their responses. If there are any, the client hears of it."""
+        lost = [(number, exchange) for number, exchange in client.exchanges.items() if exchange.broker == broker]
+        for number, exchange in lost:
+            exchange.has_arrived = True  # so that it can't arrive any more
+            exchange.response = None
+            if exchange.done is None:
+                del client.exchanges[number]
+        if lost:
+            self.effects.append(Message(broker, client.number, events.Disconnect(client.number, broker)))
 
 
 def perform_at_client(system: Deployment, event: events.ClientEvent, now: int) -> bool:

@@ -56,11 +56,11 @@ class RecordAccumulator:
     def put_back(self, batch: ProducerBatch) -> None:
         """Queue a batch that must be sent again: before all that were never sent, in the order of sequence numbers."""
         queue = self.queues[batch.partition]
-        place = 0
+        index = 0
         if self.settings.enable_idempotence and not self.settings.switches.retries_go_first:
-            while place < len(queue) and queue[place].has_sequence and queue[place].order < batch.order:
-                place += 1
-        queue.insert(place, batch)
+            while index < len(queue) and queue[index].has_sequence and queue[index].order < batch.order:
+                index += 1
+        queue.insert(index, batch)
 
     def is_ready(self, batch: ProducerBatch, now: int, *, is_exhausted: bool) -> bool:
         """Whether the first batch of a queue is due: it is full, linger.ms has passed, or somebody waits for memory.

@@ -20,7 +20,7 @@ from msgspec import structs
 from logproof.model.client import events
 from logproof.model.client.backoff import DRAWS
 from logproof.model.client.classic_member import ClassicMember
-from logproof.model.client.consumer_protocol_member import ALL, ConsumerProtocolMember
+from logproof.model.client.consumer_protocol_member import ALL_PARTITIONS, ConsumerProtocolMember
 from logproof.model.client.fetcher import ConsumedRecord, ConsumerSettings, Fetcher, Position, ReadRequest
 from logproof.model.client.group_member import GroupMember, Identity, MemberObserver
 from logproof.model.client.network_client import LONG_AGO, Exchange, NetworkClient
@@ -61,7 +61,7 @@ DELETE_TIMEOUT_MS: Final = 200
 
 
 class Sent(NamedTuple):
-    """An application has sent records, which have these numbers."""
+    """An application has sent records. A ticket is the number of a record, and also its value."""
 
     now: int
     client: int
@@ -79,12 +79,14 @@ class Delivered(NamedTuple):
 
 
 class Polled(NamedTuple):
-    """An application without a group has received records. It asked at `since_ms`, when `seen` had `since` items."""
+    """An application without a group has received records."""
 
     now: int
     client: int
     since_ms: int
-    since: int
+    """When the consumer sent the request that brought them."""
+    seen_before: int
+    """How many items `Applications.seen` had at that time."""
     records: tuple[ConsumedRecord, ...]
     partition: PartitionId = 0
 
@@ -149,7 +151,7 @@ class Sender(NetworkClient):
                 self.metadata.is_needed = True
                 return
             elif not self.producer.send(partitions, ticket, Record(0, now, key, b"%d" % ticket), self.draw(now)):
-                return
+                return  # blocked until there is buffer memory
             self.unsent.popleft()
 
     def work(self, now: int) -> int:
@@ -237,7 +239,8 @@ class Consumer(NetworkClient):
             self.refresh_ms = NEVER
             return wake_ms
         for broker, request in self.fetcher.next_requests(now):
-            done = partial(self.take_records, broker, request, (now, len(self.shared.seen)))
+            sent_at = now, len(self.shared.seen)
+            done = partial(self.take_records, broker, request, sent_at)
             self.send_request(Exchange(broker, request, done), now, self.settings.fetch_max_wait_ms)
         return min(wake_ms, self.fetcher.wake_ms)
 
@@ -257,16 +260,16 @@ class Consumer(NetworkClient):
                 positions[partition].update_leader(leader)
 
     def take_records(
-        self, broker: int, request: ReadRequest, since: tuple[int, int], _id: int, response: Response | None, now: int
+        self, broker: int, request: ReadRequest, sent_at: tuple[int, int], _id: int, response: Response | None, now: int
     ) -> None:
-        """Take the response to a request about records. `since` has the time and `len(seen)` when it was sent."""
+        """Take the response to a request about records. `sent_at` has the time and `len(seen)` when it was sent."""
         self.fetcher.handle_response(broker, request, response, now)
         if isinstance(request, OffsetForLeaderEpochRequest):
             for query in request.partitions:
                 if query.partition in self.fetcher.positions:
                     self.shared.on_check(self.fetcher.positions[query.partition])
         if self.member is None:
-            since_ms, seen_before = since
+            since_ms, seen_before = sent_at
             for partition, records in self.fetcher.take_records(count=NEVER):  # no limit
                 self.shared.seen.append(Polled(now, self.number, since_ms, seen_before, records, partition))
 
@@ -287,12 +290,12 @@ class Consumer(NetworkClient):
         """Send to the broker that the member takes for the coordinator. Returns the time of its next lookup."""
         settings = member.settings
         for request in member.requests:
-            named = structs.replace(request, group_id=settings.group_id)
+            group_request = structs.replace(request, group_id=settings.group_id)
             extra_ms = settings.max_poll_interval_ms if isinstance(request, JoinGroupRequest) else 0
             broker = max(self.coordinator, 0)  # broker 0 while no coordinator is known
-            number = self.send_request(Exchange(broker, named, self.take_group_response), now, extra_ms)
-            member.awaited[number] = named
-            member.observer.send(member, number, named)
+            number = self.send_request(Exchange(broker, group_request, self.take_group_response), now, extra_ms)
+            member.awaited[number] = group_request
+            member.observer.send(member, number, group_request)
         member.requests.clear()
         if member.needs_coordinator and not self.awaits_coordinator and not member.is_closed:
             if now < self.next_lookup_ms:
@@ -402,12 +405,12 @@ class Operator(NetworkClient):
 
     def __init__(self, number: int, shared: Applications) -> None:
         """The operator needs no metadata."""
-        super().__init__(number, shared.brokers, shared.effects, NEVER, NEVER)
-        self.is_requesting = True  # so it never sends a request for metadata
+        super().__init__(number, shared.brokers, shared.effects, timeout_ms=NEVER, max_age_ms=NEVER)
+        self.is_requesting_metadata = True  # so it never sends a request for metadata
 
     def request(self, broker: int, request: Request, now: int) -> bool:
         """Send a request."""
-        return bool(self.send_request(Exchange(broker, request, lambda *_: None), now))
+        return bool(self.send_request(Exchange(broker, request, done=lambda *_: None), now))
 
     def create_topic(self, topic: Topic, now: int) -> bool:
         """Create a topic."""
@@ -421,7 +424,7 @@ class Operator(NetworkClient):
         return self.request(self.next_broker(), DeleteTopicsRequest((name,)), now)
 
     def delete_offsets(self, group_id: str, broker: int, now: int) -> bool:
-        return self.request(broker, OffsetDeleteRequest(ALL, group_id=group_id), now)
+        return self.request(broker, OffsetDeleteRequest(ALL_PARTITIONS, group_id=group_id), now)
 
     def alter_topic(self, topic: Topic, now: int) -> bool:
         """Give a topic another configuration."""

@@ -12,6 +12,7 @@ from typing import Final
 DRAWS: Final = 1024
 """A draw is one of this many equally likely numbers, from 0 on."""
 JITTER_TENTHS: Final = 2
+"""A wait differs from its interval by up to this many tenths, either way."""
 
 
 def backoff_ms(failures: int, first_ms: int, max_ms: int, draw: int) -> int:

@@ -85,7 +85,7 @@ class ClassicMember(GroupMember):
         self.assignment: PartitionSet = 0
         self.user_data = NO_USER_DATA
         """What the consumer remembers of its last assignment, as Kafka's StickyAssignor does."""
-        self.assigned: AssignedTopics | None = None
+        self.assigned_topics: AssignedTopics | None = None
         """None unless the consumer is the leader."""
         self.revocation_end = 0
         """Until when the consumer tries to commit the offsets of the partitions that it gives up."""
@@ -117,16 +117,16 @@ class ClassicMember(GroupMember):
             self.take_assignment()
         elif self.stage is Stage.JOINING:
             self.send_join()
-        elif self.must_rejoin or (self.stage is Stage.STABLE and self.has_other_topics()):
+        elif self.must_rejoin or (self.stage is Stage.STABLE and self.have_topics_changed()):
             self.join()
 
     def topics(self) -> Topics:
         """The topics of the group, as far as the consumer has heard of them."""
         return subscribed(self.fetcher.metadata.topics, self.settings.topics)
 
-    def has_other_topics(self) -> bool:
+    def have_topics_changed(self) -> bool:
         """Whether the consumer is the leader, and the topics have changed since it has assigned their partitions."""
-        return self.assigned is not None and self.assigned.topics != self.topics()
+        return self.assigned_topics is not None and self.assigned_topics.topics != self.topics()
 
     def lose_membership(self, refusal: Error) -> None:
         """Be in no generation any more. The partitions are lost: others may own them already."""
@@ -226,12 +226,12 @@ class ClassicMember(GroupMember):
             user_data = NO_USER_DATA if self.is_cooperative else self.user_data
             self.requests.append(
                 JoinGroupRequest(
-                    self.member_id,
-                    self.spare_ids[0],
-                    self.instance,
-                    self.generation,
-                    owned,
-                    user_data,
+                    member_id=self.member_id,
+                    spare=self.spare_ids[0],
+                    instance_id=self.instance,
+                    generation=self.generation,
+                    owned=owned,
+                    user_data=user_data,
                     topics=self.subscription,
                 )
             )
@@ -262,14 +262,15 @@ class ClassicMember(GroupMember):
             self.refusal = response.error
         elif response.error is Error.NONE:
             self.use_member_id(response.member_id)
-            has_missed = response.generation != self.generation + 1 and self.owned != 0
-            if has_missed and not self.settings.switches.missed_generation_ignored:
+            has_missed_generation = response.generation != self.generation + 1 and self.owned != 0
+            if has_missed_generation and not self.settings.switches.missed_generation_ignored:
                 self.lose_partitions()
-                self.must_rejoin = self.rejoin_needed = True
+                self.must_rejoin = True
+                self.rejoin_needed = True
             self.generation = response.generation
             self.stage = Stage.SYNCING
             if response.members is None:
-                self.assigned = None
+                self.assigned_topics = None
             assignments = None if response.members is None else self.assign(response.members)
             self.requests.append(SyncGroupRequest(self.member_id, self.instance, self.generation, assignments))
             self.observer.take_generation(self)
@@ -303,9 +304,9 @@ class ClassicMember(GroupMember):
         """Assign the partitions to all members."""
         switches = self.settings.switches
         assignor = self.settings.assignor
-        if self.assigned is None or self.assigned.generation != self.generation:
-            self.assigned = AssignedTopics(self.generation, self.topics())
-        topics = self.assigned.topics
+        if self.assigned_topics is None or self.assigned_topics.generation != self.generation:
+            self.assigned_topics = AssignedTopics(self.generation, self.topics())
+        topics = self.assigned_topics.topics
         if assignor == "sticky":
             members = tuple(
                 member._replace(generation=member.user_data.generation, owned=member.user_data.partitions)

@@ -27,9 +27,9 @@ from logproof.model.protocol import (
     Response,
 )
 
-ALL: Final[PartitionSet] = -1
+ALL_PARTITIONS: Final[PartitionSet] = -1
 """All partitions, however many there are."""
-FENCES = frozenset({Error.FENCED_MEMBER_EPOCH, Error.UNKNOWN_MEMBER_ID})
+FENCING_ERRORS = frozenset({Error.FENCED_MEMBER_EPOCH, Error.UNKNOWN_MEMBER_ID})
 """After these errors, the consumer has lost all partitions, and joins again."""
 REFUSALS = frozenset({Error.UNRELEASED_INSTANCE_ID, Error.GROUP_MAX_SIZE_REACHED})
 """After these errors, Kafka's consumer fails for good. Here, its application starts it again."""
@@ -45,9 +45,9 @@ class ConsumerProtocolMember(GroupMember):
         self.generation = JOINS
         self.assignment: PartitionSet = 0
         """What the consumer should have, as far as it has heard."""
-        self.named: PartitionSet = ALL if len(settings.topics) == 1 else 0
+        self.resolved: PartitionSet = ALL_PARTITIONS if len(settings.topics) == 1 else 0
         """The partitions of the topics whose names it knows. Assignments have only the ids of topics."""
-        self.unnamed: PartitionSet = 0
+        self.unresolved: PartitionSet = 0
         """The partitions that it could not take with the others, since it did not know the names of their topics."""
         self.has_left = False
         """Whether the consumer has left the group. It joins again with the next poll, unless it is closed."""
@@ -72,7 +72,7 @@ class ConsumerProtocolMember(GroupMember):
                 self.end_revocation()
         elif self.revoking and not self.is_awaiting(OffsetCommitRequest):
             self.end_revocation()  # its commit has failed, and the partitions are assigned to it again
-        elif not revoked and self.assignment & self.named & ~self.owned:
+        elif not revoked and self.assignment & self.resolved & ~self.owned:
             self.take_partitions()
         elif self.generation == JOINS and self.now >= self.retry_ms:
             self.send_heartbeat()
@@ -80,13 +80,12 @@ class ConsumerProtocolMember(GroupMember):
 
     def learn_name(self) -> None:
         """Learn the name of one assigned topic from the metadata, or request metadata if it has none of them."""
-        unknown = self.assignment & ~self.named
+        unknown = self.assignment & ~self.resolved
         metadata = self.fetcher.metadata
         if unknown:
-            topic_partitions = next(
-                (partitions for partitions in map(set_of, metadata.topics.values()) if partitions & unknown), 0
-            )
-            self.named |= topic_partitions
+            partitions_by_topic = map(set_of, metadata.topics.values())
+            topic_partitions = next((partitions for partitions in partitions_by_topic if partitions & unknown), 0)
+            self.resolved |= topic_partitions
             metadata.is_needed |= not topic_partitions
 
     def join_again(self) -> None:
@@ -121,12 +120,12 @@ class ConsumerProtocolMember(GroupMember):
     def take_partitions(self) -> None:
         """Own what was assigned, as far as the names of its topics are known, and tell the coordinator."""
         missing = self.assignment & ~self.owned
-        if self.unnamed and missing & self.named and self.settings.switches.named_partitions_taken_for_all:
+        if self.unresolved and missing & self.resolved and self.settings.switches.named_partitions_taken_for_all:
             self.revoke_partitions(self.owned)
             self.assignment = missing
-        if missing & self.named:
-            self.unnamed = missing & ~self.named
-            self.add_partitions(missing & self.named)
+        if missing & self.resolved:
+            self.unresolved = missing & ~self.resolved
+            self.add_partitions(missing & self.resolved)
         self.send_heartbeat()
 
     def leave(self) -> None:
@@ -156,7 +155,8 @@ class ConsumerProtocolMember(GroupMember):
             return
         if self.generation != JOINS and now - self.polled_ms > self.settings.max_poll_interval_ms:
             self.lose_partitions()
-            self.assignment = self.unnamed = 0
+            self.assignment = 0
+            self.unresolved = 0
             self.send_leave()
         else:
             self.send_heartbeat()
@@ -173,23 +173,24 @@ class ConsumerProtocolMember(GroupMember):
         """Learn of the assignment, or that the coordinator has given the partitions to others."""
         assert isinstance(request, ConsumerGroupHeartbeatRequest)
         assert isinstance(response, ConsumerGroupHeartbeatResponse)
+        # The epochs with which a member leaves are those below JOINS.
         responds_to_leave = request.member_epoch < JOINS and not self.settings.switches.any_answer_ends_leaving
         if self.has_left or responds_to_leave:
             return
         if response.error is Error.NONE:
             self.generation = response.member_epoch
             self.assignment = response.assignment
-            self.unnamed &= self.assignment
-        elif response.error in FENCES:
+            self.unresolved &= self.assignment
+        elif response.error in FENCING_ERRORS:
             self.lose_partitions()
             self.generation = JOINS
             if not self.settings.switches.old_assignment_applied:
                 self.assignment = 0
-            self.unnamed = 0
+            self.unresolved = 0
         elif response.error is Error.FENCED_INSTANCE_ID:
             self.lose_partitions()
             self.assignment = 0
-            self.unnamed = 0
+            self.unresolved = 0
             self.generation = JOINS
             self.is_closed = True
         elif response.error in REFUSALS:

@@ -152,8 +152,10 @@ class Position:
         self.settings = settings
         self.state = FetchState.FETCHING
         self.observer = PositionObserver()
-        self.offset, self.offset_epoch = offset, epoch
-        """The offset of the next record for the application, and the leader epoch of the record before it."""
+        self.offset = offset
+        """The offset of the next record for the application."""
+        self.offset_epoch = epoch
+        """The leader epoch of the record before that one."""
         self.buffer: list[ConsumedRecord] = []
         self.fetched: PartitionOffset | None = None
         """Where the records in the buffer end."""
@@ -236,7 +238,8 @@ class Position:
             self.preferred_read_replica = None
         replica = self.preferred_read_replica
         self.fetches_from_follower = replica is not None
-        return broker if replica is None else replica, FetchPartition(self.partition, self.offset, epoch)
+        source = broker if replica is None else replica
+        return source, FetchPartition(self.partition, self.offset, epoch)
 
     def handle_result(self, query: Query, result: Fetched | FoundOffset, now: int) -> None:
         """Take the response to the query that was in flight."""
@@ -314,7 +317,10 @@ class Position:
 
 
 def is_hidden(header: BatchHeader, aborted: list[tuple[int, int]]) -> bool:
-    """Whether a batch of a transaction is a marker, or is aborted. A marker takes its transaction off the list."""
+    """Whether a batch of a transaction is a marker, or is aborted.
+
+    `aborted` has the producer id and the first offset of each aborted transaction. A marker takes its own off the list.
+    """
     own_transactions = [
         (producer_id, first_offset)
         for producer_id, first_offset in aborted
@@ -333,14 +339,15 @@ class Fetcher:
         self.metadata = metadata
         self.observer = PositionObserver()
         self.positions: dict[PartitionId, Position] = {}
-        self.busy = set[tuple[int, type]]()
-        """The brokers that have a request, with the type of its queries."""
+        self.in_flight = set[tuple[int, type]]()
+        """For each request that is under way: its broker, and the type of its queries."""
         self.wake_ms = NEVER
         """When a backoff ends, according to the last `next_requests`."""
 
     def add(self, partition: PartitionId, offset: int = NO_OFFSET, epoch: int = NO_EPOCH) -> None:
         """Begin to read a partition. Without an offset, auto.offset.reset decides where."""
-        position = self.positions[partition] = Position(partition, self.settings, max(offset, 0), epoch)
+        position = Position(partition, self.settings, max(offset, 0), epoch)
+        self.positions[partition] = position
         if offset == NO_OFFSET and self.settings.auto_offset_reset != "earliest":
             position.reset()
         position.observer = self.observer
@@ -369,11 +376,11 @@ class Fetcher:
                 self.wake_ms = min(self.wake_ms, position.retry_ms)
             else:
                 broker, query = position.next_query(now)
-                if (broker, type(query)) not in self.busy:
+                if (broker, type(query)) not in self.in_flight:
                     position.query = query
                     self.observer.send_request(position, broker, query)
                     queries.setdefault((broker, type(query)), []).append(query)
-        self.busy.update(queries)
+        self.in_flight.update(queries)
         return [(broker, self.request_of(tuple(parts))) for (broker, _), parts in queries.items()]
 
     def request_of(self, queries: tuple[Any, ...]) -> ReadRequest:
@@ -389,7 +396,7 @@ class Fetcher:
     def handle_response(self, broker: int, request: ReadRequest, response: Response | None, now: int) -> None:
         """Take the response to a request, or give it up."""
         queries: Sequence[Query] = request.partitions
-        self.busy.discard((broker, type(queries[0])))
+        self.in_flight.discard((broker, type(queries[0])))
         results: Sequence[Fetched | FoundOffset] = [Fetched(Error.NETWORK_EXCEPTION)] * len(queries)
         if isinstance(response, FetchResponse | OffsetsResponse):
             results = response.partitions

@@ -116,8 +116,9 @@ class GroupMember(ABC):
         self.member_id = NO_MEMBER
         self.generation = NO_GENERATION
         """The generation or, in a group of KIP-848, the member epoch."""
-        self.is_closing = self.is_closed = False
-        """Whether the application has closed the consumer, and whether that is done."""
+        self.is_closing = False
+        """Whether the application has asked to close the consumer."""
+        self.is_closed = False
         self.owned: PartitionSet = 0
         self.revoking: PartitionSet = 0
         """The partitions whose offsets are being committed before they are given up. Nothing is read from them."""
@@ -130,6 +131,7 @@ class GroupMember(ABC):
         self.awaited: dict[int, Request] = {}
         """The requests in flight, by number."""
         self.requests: list[GroupRequest] = []
+        """The requests that the caller has yet to send."""
         self.needs_coordinator = True
         self.retry_ms = 0
         """Until when the consumer waits before it repeats a request."""
@@ -137,13 +139,16 @@ class GroupMember(ABC):
         """When positions are committed next."""
         self.offsets_check_ms = settings.offsets_check_interval_ms
         """When the application asks for all committed offsets next."""
-        self.now = self.polled_ms = 0
+        self.now = 0
+        """The time of the current event."""
+        self.polled_ms = 0
 
     # -- the application
 
     def poll(self, now: int) -> list[Records]:
         """Return new records. The application has processed those of the last poll."""
-        self.now = self.polled_ms = now
+        self.now = now
+        self.polled_ms = now
         self.processed.update(
             (partition, position.reached) for partition, position in self.positions.items() if position.is_known
         )

@@ -18,6 +18,7 @@ class ClientMetadata:
         """The partitions of all topics that any response had."""
         self.leaders: dict[PartitionId, Leader] = {}
         self.last: MetadataResponse | None = None
+        """The last response that the client has taken."""
         self.is_needed = True
         """Whether the client should ask a broker."""
 
@@ -32,7 +33,9 @@ class ClientMetadata:
         for topic in response.topics:
             ids = tuple(part.partition for part in topic.partitions)
             # Ids only grow, so a topic that has grown or was created again has the larger tuple.
-            self.topics[topic.name] = self.newest[topic.name] = max(ids, self.newest.get(topic.name, ()))
+            newest_ids = max(ids, self.newest.get(topic.name, ()))
+            self.topics[topic.name] = newest_ids
+            self.newest[topic.name] = newest_ids
             for part in topic.partitions:
                 if part.leader.epoch > self.leaders.get(part.partition, NO_HINT).epoch:
                     new_leaders.append((part.partition, part.leader))

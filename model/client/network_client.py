@@ -21,6 +21,7 @@ from logproof.model.events import NEVER, Effect, Message, Timer
 from logproof.model.protocol import Leader, MetadataRequest, MetadataResponse, PartitionId, Request, Response
 
 IDS_PER_MS: Final = 16
+"""How many requests a client can send in a millisecond before it uses up correlation ids of the next one."""
 METADATA_BACKOFF_MS = 10
 METADATA_BACKOFF_MAX_MS = 160
 LONG_AGO: Final = -NEVER
@@ -63,15 +64,14 @@ class NetworkClient:
     def forget(self) -> None:
         """Begin as a new process."""
         self.metadata = ClientMetadata()
-        self.is_requesting = False
-        """Whether a request for metadata is in flight."""
+        self.is_requesting_metadata = False
         self.wake_ms = LONG_AGO
         """When the timer ends."""
         self.refresh_ms = LONG_AGO
         """When the metadata is too old."""
-        self.request_ms = LONG_AGO
+        self.next_metadata_request_ms = LONG_AGO
         """When the client may request metadata again."""
-        self.backoff_ms = METADATA_BACKOFF_MS
+        self.metadata_backoff_ms = METADATA_BACKOFF_MS
         for number in tuple(self.exchanges):
             self.abandon(number)
 
@@ -92,7 +92,8 @@ class NetworkClient:
 
     def send_request(self, exchange: Exchange, now: int, extra_ms: int = 0) -> int:
         """Send a request. Returns its correlation id. One with a connection has a time limit of its own."""
-        self.last_id = number = max(now * IDS_PER_MS, self.last_id + 1)
+        number = max(now * IDS_PER_MS, self.last_id + 1)
+        self.last_id = number
         self.exchanges[number] = exchange
         give_up = events.GiveUp(self.number, number) if exchange.connection is None else None
         arrival = events.HandleRequest(self.number, number, exchange.broker)
@@ -162,10 +163,10 @@ class NetworkClient:
     def run(self, now: int) -> bool:
         """Send what is due, ask for metadata if that is needed, and set the timer."""
         wake_ms = self.work(now)
-        if not self.is_requesting:
-            due_ms = self.request_ms if self.metadata.is_needed else self.refresh_ms
+        if not self.is_requesting_metadata:
+            due_ms = self.next_metadata_request_ms if self.metadata.is_needed else self.refresh_ms
             if due_ms <= now:
-                self.is_requesting = True
+                self.is_requesting_metadata = True
                 self.send_request(Exchange(self.next_broker(), MetadataRequest(), self.take_metadata), now)
             else:
                 wake_ms = min(wake_ms, due_ms)
@@ -176,10 +177,13 @@ class NetworkClient:
 
     def take_metadata(self, _number: int, response: Response | None, now: int) -> None:
         """Learn of topics and leaders. While there is no news, the client asks less and less often."""
-        self.is_requesting = False
+        self.is_requesting_metadata = False
         if isinstance(response, MetadataResponse):
             new_leaders = self.metadata.update(response)
             self.learn(new_leaders)
-            self.backoff_ms = METADATA_BACKOFF_MS if new_leaders else min(2 * self.backoff_ms, METADATA_BACKOFF_MAX_MS)
-            self.request_ms = now + self.backoff_ms
+            if new_leaders:
+                self.metadata_backoff_ms = METADATA_BACKOFF_MS
+            else:
+                self.metadata_backoff_ms = min(2 * self.metadata_backoff_ms, METADATA_BACKOFF_MAX_MS)
+            self.next_metadata_request_ms = now + self.metadata_backoff_ms
             self.refresh_ms = now + self.metadata_max_age_ms

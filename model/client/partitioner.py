@@ -24,14 +24,14 @@ MASK = 0xFFFFFFFF
 
 def murmur2(key: bytes) -> int:
     """Kafka's 32-bit hash of a key, signed as in Java."""
-    whole = len(key) & ~3  # where the whole words of 4 bytes end
+    tail_start = len(key) & ~3  # the end of the whole words of 4 bytes
     mixed = (SEED ^ len(key)) & MASK
-    for start in range(0, whole, 4):
+    for start in range(0, tail_start, 4):
         word = (int.from_bytes(key[start : start + 4], "little") * MULTIPLIER) & MASK
         word = ((word ^ (word >> 24)) * MULTIPLIER) & MASK
         mixed = ((mixed * MULTIPLIER) & MASK) ^ word
-    if whole < len(key):
-        mixed = ((mixed ^ int.from_bytes(key[whole:], "little")) * MULTIPLIER) & MASK
+    if tail_start < len(key):
+        mixed = ((mixed ^ int.from_bytes(key[tail_start:], "little")) * MULTIPLIER) & MASK
     mixed = ((mixed ^ (mixed >> 13)) * MULTIPLIER) & MASK
     mixed ^= mixed >> 15
     return mixed - (1 << 32) if mixed >> 31 else mixed

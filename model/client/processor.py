@@ -18,7 +18,7 @@ from typing import NamedTuple
 from logproof.model.client import events
 from logproof.model.client.applications import Applications, Consumer, Membership, Polled
 from logproof.model.client.fetcher import ConsumedRecord, ConsumerSettings, ReadRequest, Records
-from logproof.model.client.group_member import MemberObserver
+from logproof.model.client.group_member import GroupMember, MemberObserver
 from logproof.model.client.network_client import LONG_AGO
 from logproof.model.client.producer import ProducerObserver
 from logproof.model.client.producer_batch import SendOutcome
@@ -67,7 +67,7 @@ class Supervisor:
     shared: Applications
     observer: ProcessorObserver
     group_observer: MemberObserver
-    meant: dict[str, int] = field(default_factory=dict)
+    active_clients: dict[str, int] = field(default_factory=dict)
     """The client that is meant to have each transactional id."""
     attempts: list[Attempt] = field(default_factory=list)
     reported: list[ProcessorReport] = field(default_factory=list)
@@ -79,7 +79,7 @@ class Supervisor:
     def consumer_settings(self, topics: tuple[str, ...]) -> ConsumerSettings:
         """The configuration of a consumer that reads committed records."""
         return ConsumerSettings(
-            "earliest",
+            auto_offset_reset="earliest",
             request_timeout_ms=self.settings.request_timeout_ms,
             retry_backoff_ms=self.settings.retry_backoff_ms,
             metadata_max_age_ms=5 * self.settings.request_timeout_ms,
@@ -100,10 +100,10 @@ class Reader(Consumer):
         self.supervisor = supervisor
 
     def take_records(
-        self, broker: int, request: ReadRequest, since: tuple[int, int], _id: int, response: Response | None, now: int
+        self, broker: int, request: ReadRequest, sent_at: tuple[int, int], _id: int, response: Response | None, now: int
     ) -> None:
         """Hand the records to the observer."""
-        super().take_records(broker, request, since, _id, response, now)
+        super().take_records(broker, request, sent_at, _id, response, now)
         for polled in self.shared.seen:
             assert isinstance(polled, Polled)
             self.supervisor.report(now, self.number, "poll", polled)
@@ -125,12 +125,12 @@ class Processor(Consumer):
         super().__init__(number, supervisor.consumer_settings(()), supervisor.shared, group)
         self.transactional_id = transactional_id
         self.supervisor = supervisor
-        self.transactions = replace(supervisor.settings, version=min(version, supervisor.settings.version))
-        self.producer = TransactionalProducer(transactional_id, self.transactions, self, ProducerObserver())
+        self.transaction_settings = replace(supervisor.settings, version=min(version, supervisor.settings.version))
+        self.producer = TransactionalProducer(transactional_id, self.transaction_settings, self, ProducerObserver())
         self.attempt: Attempt | None = None
         self.stall_end = LONG_AGO
-        if supervisor.meant.setdefault(transactional_id, number) != number:
-            self.vanish(0)
+        if supervisor.active_clients.setdefault(transactional_id, number) != number:
+            self.vanish(_now=0)
 
     @property
     def is_running(self) -> bool:
@@ -143,27 +143,38 @@ class Processor(Consumer):
         if member is None or member.is_closed:
             return False
         self.effects.append(Timer(self.number, member.settings.processing_ms, events.Poll(self.number)))
-        topic = self.supervisor.settings.output_topic
-        outputs = self.metadata.topics.get(topic.name)
+        output_partitions = self.metadata.topics.get(self.supervisor.settings.output_topic.name)
         may_begin = self.producer.phase is Phase.READY and now >= self.stall_end
-        if not may_begin or not outputs:
+        if not may_begin or not output_partitions:
             return self.run(now)
         if inputs := member.poll(now):
-            number = len(self.supervisor.attempts)
-            records = tuple(
-                (outputs[(partition + record.offset) % len(outputs)], b"%d:%d:%d" % (number, partition, record.offset))
-                for partition, polled in inputs
-                for record in polled
-            )
-            keys = tuple(record.key or b"" for _, polled in inputs for record in polled) if topic.is_compacted else ()
-            reached = tuple(member.positions[partition].reached for partition, _ in inputs)
-            group_id = member.settings.group_id
-            offsets = OffsetCommitRequest(member.member_id, None, member.generation, reached, group_id=group_id)
-            self.attempt = Attempt(number, self.transactional_id, inputs, Transaction(records, offsets, keys=keys))
-            self.supervisor.attempts.append(self.attempt)
-            self.producer.begin(self.attempt.transaction, now)
-            self.supervisor.report(now, self.number, "begin", self.attempt)
+            self.begin_attempt(member, inputs, output_partitions, now)
         return self.run(now)
+
+    def begin_attempt(
+        self, member: GroupMember, inputs: list[Records], output_partitions: Sequence[PartitionId], now: int
+    ) -> None:
+        """Begin the transaction that writes an output for each input, and commits the positions after the inputs."""
+        number = len(self.supervisor.attempts)
+        outputs = list[tuple[PartitionId, bytes]]()
+        for partition, records in inputs:
+            for record in records:
+                target = output_partitions[(partition + record.offset) % len(output_partitions)]
+                outputs.append((target, b"%d:%d:%d" % (number, partition, record.offset)))
+        keys: tuple[bytes, ...] = ()
+        if self.supervisor.settings.output_topic.is_compacted:
+            keys = tuple(record.key or b"" for _, records in inputs for record in records)
+        commit = OffsetCommitRequest(
+            member_id=member.member_id,
+            instance_id=None,
+            generation=member.generation,
+            offsets=tuple(member.positions[partition].reached for partition, _ in inputs),
+            group_id=member.settings.group_id,
+        )
+        self.attempt = Attempt(number, self.transactional_id, inputs, Transaction(tuple(outputs), commit, keys=keys))
+        self.supervisor.attempts.append(self.attempt)
+        self.producer.begin(self.attempt.transaction, now)
+        self.supervisor.report(now, self.number, "begin", self.attempt)
 
     def work(self, now: int) -> int:
         """Let the producer work, and act on what has become of its transaction."""
@@ -173,7 +184,7 @@ class Processor(Consumer):
             self.end(self.attempt, now)
         if self.producer.phase is Phase.FENCED:
             self.supervisor.report(now, self.number, "fenced")
-            if self.supervisor.meant[self.transactional_id] != self.number:
+            if self.supervisor.active_clients[self.transactional_id] != self.number:
                 self.vanish(now)
                 return super().work(now)
             self.replace_producer()
@@ -182,16 +193,16 @@ class Processor(Consumer):
 
     def replace_producer(self) -> None:
         """Go on with a producer that has no id yet."""
-        observer = self.producer.records.observer
-        self.producer = TransactionalProducer(self.transactional_id, self.transactions, self, observer)
+        observer = self.producer.idempotent_producer.observer
+        self.producer = TransactionalProducer(self.transactional_id, self.transaction_settings, self, observer)
 
     def end(self, attempt: Attempt, now: int) -> None:
         """Go back to the committed offsets, unless the transaction is known to be committed."""
         self.attempt = None
         self.supervisor.report(now, self.number, "end", attempt)
         self.supervisor.observer.end(attempt)
-        is_kept = self.supervisor.settings.switches.position_kept_after_abort
-        if attempt.transaction.outcome is not SendOutcome.ACKNOWLEDGED and not is_kept:
+        keeps_position = self.supervisor.settings.switches.position_kept_after_abort
+        if attempt.transaction.outcome is not SendOutcome.ACKNOWLEDGED and not keeps_position:
             self.fetcher.positions.clear()
 
     # -- events
@@ -209,12 +220,12 @@ class Processor(Consumer):
         """Start in the place of the other processor with the transactional id, which is not notified."""
         if self.is_running:
             return False
-        self.supervisor.meant[self.transactional_id] = self.number
+        self.supervisor.active_clients[self.transactional_id] = self.number
         return self.start_again("takeover", now)
 
     def restart_client(self, now: int) -> bool:
         """Start as another process after a crash. A zombie stays dead."""
-        if self.supervisor.meant[self.transactional_id] != self.number:
+        if self.supervisor.active_clients[self.transactional_id] != self.number:
             self.leave_attempt(now)
             self.forget()
             return self.vanish(now)

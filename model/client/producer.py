@@ -21,7 +21,7 @@ from logproof.model.client.backoff import backoff_ms
 from logproof.model.client.partitioner import StickyBytes, partition_of
 from logproof.model.client.producer_batch import Delivery, ProducerBatch, SendOutcome, size_of
 from logproof.model.client.sequences import Sequences
-from logproof.model.client.settings import ProducerSettings
+from logproof.model.client.settings import IN_FLIGHT_MAX, ProducerSettings
 from logproof.model.events import NEVER
 from logproof.model.log.records.encoded_batch import EncodedBatch
 from logproof.model.log.records.record import Record
@@ -49,9 +49,8 @@ OUTDATED_METADATA: Final = frozenset(
     }
 )
 """After these errors, the producer asks who the leader is."""
-IN_FLIGHT_MAX: Final = 5
-"""How many batches of one partition can be in flight. A broker remembers no more."""
 NO_ID: Final = -1
+"""The producer id of a producer that has not been given one."""
 
 
 class SentRequest(NamedTuple):
@@ -153,24 +152,24 @@ class Producer:
     def send(self, to: PartitionId | Sequence[PartitionId], ticket: int, record: Record, draw: int = 0) -> bool:
         """Accept a record. Its timestamp is the time of this event. Returns False while the application is blocked.
 
-        Among the partitions of a topic, it goes where its key belongs, or if it has none to the current sticky one.
+        `to` is a partition, or all those of a topic: then the key chooses one, and without a key it is the sticky one.
         If there is no memory for the record, the application is blocked until there is, or until max.block.ms are over.
         """
         if self.waiting is not None:
             return False
-        topic = (to,) if isinstance(to, int) else to
+        partitions = (to,) if isinstance(to, int) else to
         sticky = None
-        if record.key is None and len(topic) > 1:
-            sticky = self.sticky.get(topic[0]) or StickyBytes(self.settings.batch_size, topic[0])
-        partition = sticky.partition if sticky else topic[partition_of(record.key or b"", len(topic))]
+        if record.key is None and len(partitions) > 1:
+            sticky = self.sticky.get(partitions[0]) or StickyBytes(self.settings.batch_size, partitions[0])
+        partition = sticky.partition if sticky else partitions[partition_of(record.key or b"", len(partitions))]
         if not self.accumulator.append(partition, ticket, record):
             deadline = record.timestamp + self.settings.max_block_ms
             self.waiting = WaitingRecord(partition, ticket, record, deadline)
         elif sticky is not None:
-            available = [partition for partition in topic if self.leaders.get(partition, NO_HINT).broker != NO_LEADER]
+            available = [other for other in partitions if self.leaders.get(other, NO_HINT).broker != NO_LEADER]
             may_switch = self.accumulator.queues[partition][-1].is_closed
-            self.sticky[topic[0]] = sticky.after_append(
-                size_of(None, record.value), available or topic, lambda: draw, may_switch=may_switch
+            self.sticky[partitions[0]] = sticky.after_append(
+                size_of(None, record.value), available or partitions, lambda: draw, may_switch=may_switch
             )
         return True
 
@@ -304,8 +303,8 @@ class Producer:
 
     def time_out_requests(self, now: int, draw: int) -> None:
         """Close the connections to brokers that have not responded for request.timeout.ms."""
-        late = [request.broker for request in self.requests.values() if now >= request.deadline_ms]
-        for broker in dict.fromkeys(late):
+        late_brokers = [request.broker for request in self.requests.values() if now >= request.deadline_ms]
+        for broker in dict.fromkeys(late_brokers):
             self.disconnect(broker, now, draw)
 
     # -- outcomes

@@ -8,7 +8,11 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Final
 
+from logproof.model.log.records.varint import INT32_MAX
 from logproof.model.protocol import ACKS_ALL
+
+IN_FLIGHT_MAX: Final = 5
+"""How many batches of one partition an idempotent producer can have in flight. A broker remembers no more."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,10 +56,10 @@ class ProducerSettings:
     linger_ms: int = 5
     buffer_memory: int = 32 << 20
     max_block_ms: int = 60_000
-    max_in_flight_requests: int = 5
+    max_in_flight_requests: int = IN_FLIGHT_MAX
     request_timeout_ms: int = 30_000
     delivery_timeout_ms: int = 120_000
-    retries: int = (1 << 31) - 1
+    retries: int = INT32_MAX
     retry_backoff_ms: int = 100
     retry_backoff_max_ms: int = 1_000
     metadata_max_age_ms: int = 300_000
@@ -69,13 +73,15 @@ class ProducerSettings:
         """Refuse what Apache Kafka refuses."""
         if self.enable_idempotence and self.acks != ACKS_ALL:
             raise ValueError(f"acks is {self.acks}; an idempotent producer needs {ACKS_ALL}, which means all")
-        if self.enable_idempotence and self.max_in_flight_requests > 5:
-            raise ValueError(f"max_in_flight_requests is {self.max_in_flight_requests}; at most 5 with idempotence")
-        if not 0 <= self.first_sequence < 1 << 31:
-            raise ValueError(f"first_sequence is {self.first_sequence}; it must be from 0 to 2^31 - 1")
-        least = self.linger_ms + self.request_timeout_ms
-        if self.delivery_timeout_ms < least:
+        if self.enable_idempotence and self.max_in_flight_requests > IN_FLIGHT_MAX:
             raise ValueError(
-                f"delivery_timeout_ms is {self.delivery_timeout_ms}; it must be at least {least}, "
+                f"max_in_flight_requests is {self.max_in_flight_requests}; at most {IN_FLIGHT_MAX} with idempotence"
+            )
+        if not 0 <= self.first_sequence <= INT32_MAX:
+            raise ValueError(f"first_sequence is {self.first_sequence}; it must be from 0 to 2^31 - 1")
+        timeout_min_ms = self.linger_ms + self.request_timeout_ms
+        if self.delivery_timeout_ms < timeout_min_ms:
+            raise ValueError(
+                f"delivery_timeout_ms is {self.delivery_timeout_ms}; it must be at least {timeout_min_ms}, "
                 "which is linger_ms + request_timeout_ms"
             )

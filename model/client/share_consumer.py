@@ -27,13 +27,14 @@ from logproof.model.share.settings import ShareSettings
 
 
 class Shared(NamedTuple):
-    """What a member has done or learned about records. It sent the request when there were `since` such entries."""
+    """An entry in the report of what the members of share groups have done or learned about records."""
 
     what: Literal["acquired", "accepted", "confirmed"]
     request: ShareRequest
     response: ShareResponse
     records: tuple[ConsumedRecord, ...]
-    since: int
+    reported_before: int
+    """How many entries there were when the member sent the request."""
 
 
 class ShareConsumer(NetworkClient):
@@ -55,8 +56,11 @@ class ShareConsumer(NetworkClient):
         """Begin as a new process, whose records stay locked for a while."""
         super().forget()
         self.acquired: Shared | None = None
+        """The records that the application has, and has yet to acknowledge."""
         self.is_waiting = False
+        """Whether a request about records is in flight."""
         self.gives_up = False
+        """Whether the application has hung with its records, and so releases some of them."""
         self.busy_end = LONG_AGO
 
     def work(self, now: int) -> int:
@@ -77,7 +81,7 @@ class ShareConsumer(NetworkClient):
             self.busy_end = now + self.settings.processing_ms
             return self.busy_end
         request = ShareFetchRequest(self.group_id, self.number, partition, self.settings.max_poll_records)
-        self.send(leader.broker, request, (), now)
+        self.send(leader.broker, request, accepted=(), now=now)
         return NEVER
 
     def acknowledge(self, acquired: Shared, now: int) -> None:
@@ -97,15 +101,14 @@ class ShareConsumer(NetworkClient):
     def send(self, broker: int, request: ShareRequest, accepted: tuple[ConsumedRecord, ...], now: int) -> None:
         """Send a request, and wait for it."""
         self.is_waiting = True
-        self.send_request(
-            Exchange(broker, request, partial(self.take_response, request, accepted, len(self.reported))), now
-        )
+        done = partial(self.take_response, request, accepted, len(self.reported))
+        self.send_request(Exchange(broker, request, done), now)
 
     def take_response(
         self,
         request: ShareRequest,
         accepted: tuple[ConsumedRecord, ...],
-        since: int,
+        reported_before: int,
         _id: int,
         response: Response | None,
         now: int,
@@ -116,7 +119,7 @@ class ShareConsumer(NetworkClient):
         if not isinstance(response, ShareResponse) or response.error:
             self.metadata.is_needed = True
         elif isinstance(request, ShareAcknowledgeRequest):
-            self.reported.append(Shared("confirmed", request, response, accepted, since))
+            self.reported.append(Shared("confirmed", request, response, accepted, reported_before))
         else:
             decoded = (
                 record for data in response.batches if not read_header(data).is_control for record in records(data)
@@ -126,7 +129,7 @@ class ShareConsumer(NetworkClient):
                 for record in decoded
                 if record.offset in response.acquired
             )
-            self.reported.append(Shared("acquired", request, response, received, since))
+            self.reported.append(Shared("acquired", request, response, received, reported_before))
             self.acquired = self.reported[-1] if response.acquired else None
 
     # -- events

@@ -57,6 +57,13 @@ RETRIED: Final = OUTDATED_METADATA | {
 """The responses to a batch after which its transaction can go on."""
 
 
+class CoordinatorType(Enum):
+    """The two coordinators that a transactional producer talks to: of its group, and of its transactional id."""
+
+    GROUP = auto()
+    TRANSACTION = auto()
+
+
 class Phase(Enum):
     """What the producer is doing."""
 
@@ -97,25 +104,26 @@ class TransactionalProducer:
         self.settings = settings
         self.client = client
         self.phase = Phase.STARTING
-        self.producer = (NO_PRODUCER_ID, NO_EPOCH)
-        """The producer id and its epoch."""
-        self.records = self.new_records(observer)
-        """The idempotent producer that sends the records of this epoch."""
+        self.id_and_epoch = (NO_PRODUCER_ID, NO_EPOCH)
+        self.idempotent_producer = self.new_idempotent_producer(observer)
+        """Sends the records of this epoch."""
         self.transaction = Transaction((), outcome=SendOutcome.FAILED)
         """The current transaction, or else the last one."""
         self.additions: list[Request] = []
         """With version 1: the requests that have yet to add a partition or the group to the transaction."""
         self.unacknowledged = 0
+        """How many records of the transaction are not acknowledged yet."""
         self.needs_epoch = False
         """Whether sequence numbers may be missing."""
         self.is_in_doubt = False
         """Whether a request of this phase has had no response."""
-        self.coordinators: dict[bool, int] = {}
-        """The brokers that it takes for the coordinator of the group (True) and of the transactional id (False)."""
+        self.coordinators: dict[CoordinatorType, int] = {}
+        """The brokers that it takes for its coordinators."""
         self.awaited: int | None = None
+        """The correlation id of the request for a coordinator that is in flight."""
         self.retry_ms = LONG_AGO
 
-    def new_records(self, observer: ProducerObserver) -> Producer:
+    def new_idempotent_producer(self, observer: ProducerObserver) -> Producer:
         """The sender of the records of one epoch."""
         timeout_ms = self.settings.request_timeout_ms
         backoff_ms = self.settings.retry_backoff_ms
@@ -128,12 +136,12 @@ class TransactionalProducer:
             retry_backoff_max_ms=4 * backoff_ms,
             is_transactional=True,
         )
-        producer_id, epoch = self.producer
-        records = Producer(producer_id, settings)
-        records.epoch = epoch
-        records.observer = observer
-        observer.take_epoch(records)
-        return records
+        producer_id, epoch = self.id_and_epoch
+        producer = Producer(producer_id, settings)
+        producer.epoch = epoch
+        producer.observer = observer
+        observer.take_epoch(producer)
+        return producer
 
     # -- the application
 
@@ -141,21 +149,21 @@ class TransactionalProducer:
         """Carry out a transaction. The producer must be ready."""
         assert self.phase is Phase.READY
         self.transaction = transaction
-        transaction.producer = self.producer
+        transaction.producer = self.id_and_epoch
         name = self.transactional_id
         self.unacknowledged = len(transaction.records)
         for ticket, (partition, value) in enumerate(transaction.records):
             key = transaction.keys[ticket] if transaction.keys else None
-            self.records.send(partition, ticket, Record(0, max(now, 0), key, value))
+            self.idempotent_producer.send(partition, ticket, Record(0, max(now, 0), key, value))
         self.additions = []
         if self.settings.version == 1:
             partitions = sorted({partition for partition, _ in transaction.records})
             self.additions += (
-                AddPartitionsToTxnRequest(name, self.producer, partition, version=1) for partition in partitions
+                AddPartitionsToTxnRequest(name, self.id_and_epoch, partition, version=1) for partition in partitions
             )
             if transaction.offsets is not None:
                 self.additions.append(
-                    AddOffsetsToTxnRequest(name, self.producer, transaction.offsets.group_id, version=1)
+                    AddOffsetsToTxnRequest(name, self.id_and_epoch, transaction.offsets.group_id, version=1)
                 )
         self.enter(Phase.ADDING if self.additions else Phase.WRITING)
 
@@ -186,14 +194,15 @@ class TransactionalProducer:
             return wake_ms
         if now < self.retry_ms:
             return self.retry_ms
-        is_of_group = isinstance(request, TxnOffsetCommitRequest)
-        if is_of_group in self.coordinators:
-            exchange = Exchange(self.coordinators[is_of_group], request, partial(self.take_response, is_of_group))
+        kind = CoordinatorType.GROUP if isinstance(request, TxnOffsetCommitRequest) else CoordinatorType.TRANSACTION
+        done = partial(self.take_response, kind)
+        if kind in self.coordinators:
+            exchange = Exchange(self.coordinators[kind], request, done)
         else:
             lookup: Request = FindTransactionCoordinatorRequest(self.transactional_id)
             if isinstance(request, TxnOffsetCommitRequest):
                 lookup = FindCoordinatorRequest(request.group_id)
-            exchange = Exchange(self.client.next_broker(), lookup, partial(self.take_response, is_of_group))
+            exchange = Exchange(self.client.next_broker(), lookup, done)
         self.awaited = self.client.send_request(exchange, now)
         return NEVER
 
@@ -203,70 +212,70 @@ class TransactionalProducer:
         offsets = self.transaction.offsets
         version = self.settings.version
         if self.phase is Phase.STARTING:
-            return InitTransactionsRequest(name, self.producer, version=version)
+            return InitTransactionsRequest(name, self.id_and_epoch, version=version)
         if self.phase is Phase.ADDING:
             return self.additions[0]
         if self.phase is Phase.STAGING and offsets is not None:
             return TxnOffsetCommitRequest(
-                offsets.member_id,
-                offsets.instance_id,
-                offsets.generation,
-                offsets.offsets,
-                name,
-                self.producer,
-                version,
+                member_id=offsets.member_id,
+                instance_id=offsets.instance_id,
+                generation=offsets.generation,
+                offsets=offsets.offsets,
+                transactional_id=name,
+                producer=self.id_and_epoch,
+                version=version,
                 group_id=offsets.group_id,
             )
         if self.phase is Phase.ENDING:
-            return EndTxnRequest(name, self.producer, self.transaction.commits, version=version)
+            return EndTxnRequest(name, self.id_and_epoch, self.transaction.commits, version=version)
         return None
 
     def send_records(self, now: int) -> int:
         """Send the batches that are ready, and go on once all are acknowledged."""
-        records = self.records
+        producer = self.idempotent_producer
         client = self.client
         for partition, leader in client.metadata.leaders.items():
-            records.update_leader(partition, leader)
-        ready = records.poll(now, draw=0)
-        client.metadata.is_needed |= records.needs_metadata
-        records.needs_metadata = False
-        if any(delivery.outcome is not SendOutcome.ACKNOWLEDGED for delivery in records.deliveries):
+            producer.update_leader(partition, leader)
+        ready = producer.poll(now, draw=0)
+        client.metadata.is_needed |= producer.needs_metadata
+        producer.needs_metadata = False
+        if any(delivery.outcome is not SendOutcome.ACKNOWLEDGED for delivery in producer.deliveries):
             self.abort()
             return NEVER
-        self.unacknowledged -= sum(len(delivery.tickets) for delivery in records.deliveries)
-        records.deliveries.clear()
+        self.unacknowledged -= sum(len(delivery.tickets) for delivery in producer.deliveries)
+        producer.deliveries.clear()
         for number, broker, _, partition, batch in ready:
             request = TransactionalProduceRequest(
                 self.transactional_id, client.timeout_ms, partition, batch.data, version=self.settings.version
             )
-            client.send_request(Exchange(broker, request, partial(self.take_result, records, number)), now)
+            client.send_request(Exchange(broker, request, partial(self.take_result, producer, number)), now)
         if self.unacknowledged:
-            return records.next_poll_ms(now)
+            return producer.next_poll_ms(now)
         self.enter(Phase.ENDING if self.transaction.offsets is None else Phase.STAGING)
         return NEVER
 
     # -- responses
 
-    def take_result(self, records: Producer, number: int, _id: int, response: Response | None, now: int) -> None:
+    def take_result(self, producer: Producer, number: int, _id: int, response: Response | None, now: int) -> None:
         """Hear what became of a batch."""
         result = response.partitions[0] if isinstance(response, ProduceResponse) else Produced(Error.NETWORK_EXCEPTION)
-        if records is self.records and number in records.requests and self.phase is Phase.WRITING:
+        if producer is self.idempotent_producer and number in producer.requests and self.phase is Phase.WRITING:
             if result.error in RETRIED:
-                records.handle_response(number, result, now, draw=0)
+                producer.handle_response(number, result, now, draw=0)
             elif result.error is Error.INVALID_PRODUCER_ID_MAPPING:
                 self.take_refusal(result.error)
             else:
                 self.abort()
 
-    def take_response(self, is_of_group: bool, _id: int, response: Response | None, now: int) -> None:  # noqa: FBT001
+    def take_response(self, kind: CoordinatorType, _id: int, response: Response | None, now: int) -> None:
         """Take the response of a coordinator, or the response to FindCoordinator."""
         self.awaited = None
         if response is None or response.error in OTHER_COORDINATOR:
-            self.coordinators.pop(is_of_group, None)
+            self.coordinators.pop(kind, None)
             self.retry_ms = now + self.settings.retry_backoff_ms
             self.is_in_doubt = True
         elif isinstance(response, FindCoordinatorResponse):
-            self.coordinators[is_of_group] = response.node_id
+            self.coordinators[kind] = response.node_id
         elif response.error is Error.CONCURRENT_TRANSACTIONS:
             self.retry_ms = now + self.settings.retry_backoff_ms
         elif response.error is Error.INVALID_PRODUCER_ID_MAPPING:
@@ -289,8 +298,8 @@ class TransactionalProducer:
             transaction.outcome = SendOutcome.FAILED
             transaction.is_fenced = True
             if self.phase is Phase.ENDING and transaction.commits and self.is_in_doubt:
-                counts = self.settings.switches.unknown_commit_counts
-                transaction.outcome = SendOutcome.ACKNOWLEDGED if counts else SendOutcome.UNKNOWN
+                counts_as_committed = self.settings.switches.unknown_commit_counts
+                transaction.outcome = SendOutcome.ACKNOWLEDGED if counts_as_committed else SendOutcome.UNKNOWN
         is_fatal = error is Error.INVALID_PRODUCER_ID_MAPPING and not self.settings.switches.expired_producer_recovers
         self.enter(Phase.FENCED if is_fatal or self.phase is Phase.STARTING else Phase.STARTING)
 
@@ -303,7 +312,7 @@ class TransactionalProducer:
         if self.phase is Phase.ENDING:
             self.transaction.outcome = SendOutcome.ACKNOWLEDGED if self.transaction.commits else SendOutcome.FAILED
         if self.phase is Phase.STARTING or self.settings.version == 2:
-            self.producer = (response.producer_id, response.producer_epoch)
+            self.id_and_epoch = (response.producer_id, response.producer_epoch)
             self.needs_epoch = False
-            self.records = self.new_records(self.records.observer)
+            self.idempotent_producer = self.new_idempotent_producer(self.idempotent_producer.observer)
         self.enter(Phase.STARTING if self.needs_epoch else Phase.READY)

@@ -88,13 +88,12 @@ class Broker:
         self.metadata_offset = 0
         """How many batches of the metadata log it has read."""
         self.epoch = 0
-        self.producer_ids = 0
-        """How many producer ids the broker has given out."""
+        self.producer_ids_issued = 0
         self.replicas: dict[PartitionId, Replica] = {}
-        self.described: MetadataResponse | None = None
+        self.metadata_response: MetadataResponse | None = None
         """The response to a MetadataRequest, kept until the broker reads more metadata."""
-        is_client = self.settings.transactions is not None or self.settings.share is not None
-        self.client = BrokerClient(number, self.settings.brokers, self.effects) if is_client else None
+        sends_requests = self.settings.transactions is not None or self.settings.share is not None
+        self.client = BrokerClient(number, self.settings.brokers, self.effects) if sends_requests else None
         self.transactions: TransactionService | None = None
         self.shares: ShareService | None = None
         self.stop()  # This also creates the services and the table of handlers.
@@ -115,39 +114,40 @@ class Broker:
 
     def handle_metadata(self, request_id: RequestId, _request: MetadataRequest, _now: int) -> None:
         """Report what the broker has read of topics and brokers."""
-        if self.described is None:
-            states = self.metadata.partitions
-            topics = list[TopicMetadata]()
-            for name, ids in self.metadata.topics.items():
-                parts = (
-                    PartitionMetadata(
-                        partition, states[partition].current_leader, states[partition].replicas, states[partition].isr
-                    )
-                    for partition in ids
-                )
-                topics.append(TopicMetadata(name, ids[0], tuple(parts)))  # A topic has the id of its first partition.
+        if self.metadata_response is None:
             brokers = tuple(number for number in range(self.settings.brokers) if number not in self.metadata.fenced)
-            self.described = MetadataResponse(Error.NONE, brokers, tuple(topics))
-        self.respond(request_id, self.described)
+            topics = tuple(map(self.describe_topic, self.metadata.topics))
+            self.metadata_response = MetadataResponse(Error.NONE, brokers, topics)
+        self.respond(request_id, self.metadata_response)
+
+    def describe_topic(self, name: str) -> TopicMetadata:
+        """A topic as clients hear of it. Its id is that of its first partition."""
+        ids = self.metadata.topics[name]
+        partitions = list[PartitionMetadata]()
+        for partition in ids:
+            state = self.metadata.partitions[partition]
+            partitions.append(PartitionMetadata(partition, state.current_leader, state.replicas, state.isr))
+        return TopicMetadata(name, topic_id=ids[0], partitions=tuple(partitions))
 
     def init_producer_id(self, request_id: RequestId, _request: InitProducerIdRequest, _now: int) -> None:
         """Give out a producer id."""
         self.respond(request_id, InitProducerIdResponse(Error.NONE, self.new_producer_id()))
 
     def new_producer_id(self) -> int:
-        """An id that no producer has had."""
-        self.producer_ids += 1
-        return (self.producer_ids - 1) * self.settings.brokers + self.number
+        """An id that no producer has had. Of n brokers, each has every n-th id for itself."""
+        self.producer_ids_issued += 1
+        return (self.producer_ids_issued - 1) * self.settings.brokers + self.number
 
     def forward(self, request_id: RequestId, request: TopicsRequest, _now: int = 0) -> None:
         """Send a request on to the controller, unless it is on its way already."""
         if request_id not in self.forwarded:
             self.forwarded[request_id] = Forwarded(request)
             controller = self.context.controllers[self.number]
-            end = events.RelayResponse(self.number, *request_id)
+            give_up = events.RelayResponse(self.number, *request_id)  # without a response, it reports a timeout
             arrival = events.Forward(self.number, *request_id, controller)
-            self.effects.append(Message(self.number, controller, arrival, end))
-            self.effects.append(Timer(self.number, FORWARDING_SESSIONS * self.settings.broker_session_timeout_ms, end))
+            timeout_ms = FORWARDING_SESSIONS * self.settings.broker_session_timeout_ms
+            self.effects.append(Message(self.number, controller, arrival, give_up))
+            self.effects.append(Timer(self.number, timeout_ms, give_up))
 
     def relay_response(self, client: int, correlation_id: int, _now: int) -> bool:
         """Relay the controller's response to a client, or the lack of one."""
@@ -170,7 +170,7 @@ class Broker:
         for records in batches:
             touched |= dict.fromkeys(self.metadata.replay(records))
             self.metadata_offset += 1
-        self.described = None
+        self.metadata_response = None
         deleted = [number for number in touched if number not in self.metadata.partitions]
         for number in deleted:
             self.remove_replica(number, now)
@@ -200,8 +200,9 @@ class Broker:
     def add_replica(self, partition: Partition) -> Replica:
         """The replica of a partition. Its log is created if the broker does not have it yet."""
         if partition.id not in self.replicas:
-            replica = self.replicas[partition.id] = partition.replicas[self.number]
-            replica.log.on_failure = partial(self.context.failed.append, self.number)
+            replica = partition.replicas[self.number]
+            self.replicas[partition.id] = replica
+            replica.log.on_failure = partial(self.context.failed_brokers.append, self.number)
             self.storage.create(partition.id, replica.state, replica.log)
         return self.replicas[partition.id]
 
@@ -259,7 +260,7 @@ class Broker:
         """Forget everything but the logs, and do nothing more until the next start."""
         self.has_stopped = True
         """Whether the broker's disk has failed, or it is not registered yet."""
-        self.described = None
+        self.metadata_response = None
         self.forwarded: dict[RequestId, Forwarded] = {}
         self.records = RecordService(self)
         self.groups = GroupService(self)
@@ -302,7 +303,8 @@ class Broker:
         for number in [number for number in self.replicas if number not in metadata.partitions]:
             self.remove_replica(number, now=0)
         for number, state in metadata.partitions_at(self.number):
-            self.storage.configure(number, state, self.add_replica(self.context.partitions[number]).log)
+            replica = self.add_replica(self.context.partitions[number])
+            self.storage.configure(number, state, replica.log)
         self.effects.append(Timer(self.number, 0, events.SendHeartbeat(self.number)))
         self.effects.append(Timer(self.number, self.settings.log_cleanup_interval_ms, events.CheckLogs(self.number)))
 
@@ -315,8 +317,8 @@ class Broker:
             replica = partition.replicas[self.number]
             self.observer.reload_producers(replica)
             partition.end_parked_fetches(self.number)
-            partition.checks_isr.discard(self.number)
-            partition.checks_parked.discard(self.number)
+            partition.isr_timers.discard(self.number)
+            partition.parked_timers.discard(self.number)
             replica.broker_epoch = self.epoch
             partition.start_anew(self.number)
             if loss is None:

@@ -20,7 +20,7 @@ class BrokerClient(NetworkClient):
     def forget(self) -> None:
         """Begin without services. The broker's own metadata is all that it needs."""
         super().forget()
-        self.is_requesting = True  # so it never sends a request for metadata
+        self.is_requesting_metadata = True  # so it never sends a request for metadata
         self.tasks: list[Callable[[int], int]] = []
         """For each service, what does its due work and returns when there is more."""
 

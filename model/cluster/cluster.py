@@ -47,6 +47,9 @@ from logproof.model.protocol import (
 )
 from logproof.model.quorum.quorum import QUORUM_HANDLERS
 
+SMALLEST_LOSS: Final = 1
+"""The `loss` of a broker that has stopped by itself. Any number means an unclean shutdown; see `Storage.restart`."""
+
 
 class Cluster:
     """Brokers and controllers. The methods that take `now` last are those of the `ClusterEvent`s."""
@@ -62,7 +65,7 @@ class Cluster:
         """The responses that have left the brokers. The caller removes what it has read."""
         self.context = ClusterContext(settings, self.observer, self.effects)
         self.partitions = self.context.partitions
-        self.metadata = Metadata([0] * settings.brokers)
+        self.metadata = Metadata(broker_epochs=[0] * settings.brokers)
         """What is committed."""
         self.log: list[Records] = []
         """The committed batches of the metadata log, without those of the first topics."""
@@ -84,8 +87,8 @@ class Cluster:
         if settings.quorum is None:
             self.use_one_controller()
         else:
-            watcher = self.observer.observe_quorum()
-            self.controllers = ControllerQuorum(settings, self.metadata, self.commit, self.effects, watcher)
+            quorum_observer = self.observer.observe_quorum()
+            self.controllers = ControllerQuorum(settings, self.metadata, self.commit, self.effects, quorum_observer)
             self.context.controllers = self.controllers.addresses
         for broker in self.brokers:
             broker.start(self.metadata, metadata_offset=0)
@@ -98,14 +101,14 @@ class Cluster:
     def perform(self, event: Event, now: int = 0) -> bool:
         """Carry out an event. Returns False, and changes nothing, if it is impossible now."""
         is_possible = CLUSTER_HANDLERS[type(event)](self, event, now)
-        if self.context.failed:
+        if self.context.failed_brokers:
             self.stop_failed_brokers()
         return is_possible
 
     def handle(self, broker: int, request_id: RequestId, request: Request, now: int) -> None:
         """Take the request of a client to a broker."""
         self.brokers[broker].handle(request_id, request, now)
-        if self.context.failed:
+        if self.context.failed_brokers:
             self.stop_failed_brokers()
 
     # -- what no node knows, for observers and for those who cause faults
@@ -118,18 +121,11 @@ class Cluster:
     def active_coordinator(self, group_id: str) -> Coordinator | None:
         """The coordinator of a group that can commit something."""
         partition = self.offsets_partition(group_id)
-        coordinators = (broker.groups.coordinator_of(group_id) for broker in self.brokers)
-        return next(
-            (
-                coordinator
-                for coordinator in coordinators
-                if coordinator
-                and coordinator.is_active
-                and partition
-                and coordinator.epoch == partition.committed_epoch
-            ),
-            None,
-        )
+        for broker in self.brokers:
+            coordinator = broker.groups.coordinator_of(group_id)
+            if partition and coordinator and coordinator.is_active and coordinator.epoch == partition.committed_epoch:
+                return coordinator
+        return None
 
     # -- the metadata log
 
@@ -164,13 +160,15 @@ class Cluster:
                     self.observer.delete_partition(partition)
         self.take_effect(cause, changed)
         for broker in self.brokers:
-            if self.sent_offsets[broker.number] <= broker.metadata_offset:
+            has_read_all_sent = self.sent_offsets[broker.number] <= broker.metadata_offset
+            if has_read_all_sent:
                 self.send_metadata(broker.number)
 
     def create_partition(self, record: PartitionRecord) -> None:
         """Let a partition exist."""
         if self.metadata.replay((record,)):
-            partition = self.partitions[record.partition] = Partition(*record, self.context)
+            partition = Partition(record.partition, record.state, self.context)
+            self.partitions[record.partition] = partition
             for number, replica in partition.replicas.items():
                 replica.broker_epoch = self.metadata.broker_epochs[number]
             self.observer.create_partition(partition)
@@ -296,10 +294,9 @@ class Cluster:
     def readd(self, partition: PartitionId, broker: int, _now: int = 0) -> bool:
         """Remove a follower from a partition, and add it again without data."""
         cause = events.Readd(partition, broker)
+        is_running = not self.brokers[broker].has_stopped
         newest = self.controllers.newest
-        return not self.brokers[broker].has_stopped and self.decide(
-            newest, cause, lambda controller: controller.readd(partition, broker)
-        )
+        return is_running and self.decide(newest, cause, lambda active: active.readd(partition, broker))
 
     def alter_partition(self, partition: PartitionId, leader: int, controller: int = CONTROLLER, _now: int = 0) -> bool:
         """Deliver a request to change the ISR to a controller. Without a response, the leader repeats it."""
@@ -309,11 +306,13 @@ class Cluster:
             return False
         if self.controllers.retry_ms is not None:
             self.effects.append(Timer(leader, self.controllers.retry_ms, events.SendAlterPartition(partition, leader)))
-        requester.attempts[leader] = attempt = requester.attempts[leader] + 1
+        requester.attempts[leader] += 1
+        attempt = requester.attempts[leader]
         active = self.controllers.active(controller)
         response = Error.NOT_CONTROLLER if active is None else active.alter_partition(partition, request)
 
         def refuse(error: Error) -> None:
+            # The leader hears only of its last attempt, and not what a deposed controller says of a replica.
             is_awaited = requester.pending_request(leader) == request and attempt == requester.attempts[leader]
             if is_awaited and (error is Error.INVALID_UPDATE_VERSION or self.controllers.is_up_to_date(controller)):
                 requester.refuse(request, error, controller)
@@ -366,14 +365,14 @@ class Cluster:
         """Let a controller fence the brokers whose heartbeats have not arrived for long.
 
         It does so as long as it is active. It begins without heartbeats, and gives every broker the time of a session.
-        It also elects leaders uncleanly where that is allowed, and completes the reassignments that elections allow.
+        Afterwards it checks the partitions.
         """
         active = self.controllers.active(controller)
         timeout = self.settings.broker_session_timeout_ms
         if active is None or active.epoch != epoch:
             return False
         self.effects.append(Timer(controller, timeout // 2, events.CheckSessions(controller, epoch)))
-        self.observer.hear_broker(controller, epoch, None, now)
+        self.observer.hear_broker(controller, epoch, None, now)  # no broker: the check begins
         active.heartbeats = active.heartbeats or [now] * self.settings.brokers
         # This is lazy, so that each decision sees the records of the one before it.
         fences: Iterable[tuple[int, Records | None]] = (
@@ -385,6 +384,11 @@ class Cluster:
             if records is not None:
                 self.observer.expire_session(controller, epoch, number, now)
                 self.controllers.append(controller, records, events.Fence(number))
+        self.check_partitions(controller, epoch, active)
+        return True
+
+    def check_partitions(self, controller: int, epoch: int, active: Controller) -> None:
+        """Let a controller complete the reassignments that are ready, and elect uncleanly where that is allowed."""
         for partition, state in tuple(active.metadata.partitions.items()):
             if (state.adding or state.removing) and (records := active.complete_reassignment(partition)):
                 self.controllers.append(controller, records, events.CheckSessions(controller, epoch))
@@ -392,7 +396,6 @@ class Cluster:
                 for replica in state.replicas:
                     if (records := active.elect_uncleanly(partition, replica)) is not None:
                         self.controllers.append(controller, records, events.ElectUncleanly(partition, replica))
-        return True
 
     def fence(self, broker: int, _now: int = 0) -> bool:
         """End a broker's session, whatever the reason."""
@@ -420,7 +423,7 @@ class Cluster:
     def restart(self, broker: int, loss: int | None = None, _now: int = 0) -> bool:
         """Restart a fenced broker. One that has stopped by itself was not shut down cleanly."""
         if loss is None and self.brokers[broker].has_stopped:
-            loss = 1  # Any number means an unclean shutdown.
+            loss = SMALLEST_LOSS
         return broker in self.metadata.fenced and self.register(broker, self.brokers[broker].epoch, loss)
 
     def register(self, broker: int, broker_epoch: int, loss: int | None, _now: int = 0) -> bool:
@@ -444,17 +447,17 @@ class Cluster:
 
         Their sessions end, and the others go on. After a while, somebody repairs the disks and restarts the brokers.
         """
-        for number in self.context.failed:
+        for number in self.context.failed_brokers:
             if not self.brokers[number].has_stopped:
                 self.brokers[number].stop()
                 self.effects.append(Timer(number, self.settings.repair_ms, events.Repair(number)))
-        self.context.failed.clear()
+        self.context.failed_brokers.clear()
 
     def repair(self, broker: int, _now: int = 0) -> bool:
         """Restart a broker whose disk had failed, as soon as the controller has fenced it."""
         if not self.brokers[broker].has_stopped:
             return False
-        if not self.restart(broker, loss=1):
+        if not self.restart(broker, loss=SMALLEST_LOSS):
             self.effects.append(Timer(broker, self.settings.repair_ms, events.Repair(broker)))
         return True
 
@@ -463,12 +466,12 @@ def decisions_on(request: TopicsRequest, controller: Controller) -> Iterator[Rec
     """The decision on each topic of a request. The caller writes one before it asks for the next."""
     if isinstance(request, CreateTopicsRequest):
         return (
-            controller.create_topic(topic, given or ())
-            for topic, given in zip_longest(request.topics, request.assignments)
+            controller.create_topic(topic, assignment or ())
+            for topic, assignment in zip_longest(request.topics, request.assignments)
         )
     if isinstance(request, CreatePartitionsRequest):
         pairs = zip_longest(request.topics, request.assignments)
-        return (controller.create_partitions(name, count, given or ()) for (name, count), given in pairs)
+        return (controller.create_partitions(name, count, assignment or ()) for (name, count), assignment in pairs)
     if isinstance(request, AlterConfigsRequest):
         return map(controller.alter_configs, request.topics)
     if isinstance(request, AlterPartitionReassignmentsRequest):

@@ -95,38 +95,54 @@ class Controller:
         return (RemoveTopic(name, self.metadata.topics[name]),)
 
     def are_brokers(self, replicas: Replicas) -> bool:
-        """Whether some replicas are on different brokers that exist."""
+        """Whether there are replicas, and all are on different brokers that exist."""
         brokers = range(len(self.metadata.broker_epochs))
         distinct_brokers = set(replicas).intersection(brokers)
         return 0 < len(replicas) == len(distinct_brokers)
 
-    def add_partitions(self, topic: Topic, indexes: range, size: int, given: Sequence[Replicas]) -> Records | Error:
-        """Place new partitions of `size` replicas. Those that are not fenced are in sync, and the first one leads."""
+    def add_partitions(
+        self, topic: Topic, indexes: range, replication_factor: int, assignment: Sequence[Replicas]
+    ) -> Records | Error:
+        """Create the partitions with these indexes. The replicas that are not fenced are in sync, and the first leads.
+
+        `assignment` has the replicas of each new partition, or is empty. Then they are those of the topic, or, if it
+        names none, the controller places them.
+        """
         metadata = self.metadata
-        brokers = range(len(self.metadata.broker_epochs))
-        draws = count()
         if not 0 < len(indexes) <= indexes.stop <= PARTITIONS_MAX:
             return Error.INVALID_PARTITIONS
-        if given and [len(replicas) for replicas in given] != [size] * len(indexes):
+        if assignment and [len(replicas) for replicas in assignment] != [replication_factor] * len(indexes):
             return Error.INVALID_REPLICA_ASSIGNMENT
-        given = given or [topic.replicas] * len(indexes)
-        if any(replicas and (not self.are_brokers(replicas) or set(replicas) <= metadata.fenced) for replicas in given):
+        assignment = assignment or [topic.replicas] * len(indexes)
+        if any(replicas and not self.can_host(replicas) for replicas in assignment):
             return Error.INVALID_REPLICA_ASSIGNMENT
-        # The placer's random numbers are hashes of the seed and a counter, so that a replay repeats them.
-        placer = StripedPlacer.over(
-            (UsableBroker(number, fenced=number in metadata.fenced) for number in brokers),
-            lambda limit: partition_of(b"%d %d %d" % (self.seed, metadata.next_partition, next(draws)), limit),
-        )
+        placer = self.new_placer()
         records = list[Record]()
         for partition, index in enumerate(indexes, metadata.next_partition):
             try:
-                replicas = given[index - indexes.start] or tuple(placer.place(size))
+                replicas = assignment[index - indexes.start] or tuple(placer.place(replication_factor))
             except InvalidReplicationFactor:
                 return Error.INVALID_REPLICATION_FACTOR
             state = PartitionState(topic, index, replicas, frozenset(replicas) - metadata.fenced)
             election = change(partition, state, state.isr, first_of(state, state.isr))
             records += PartitionRecord(partition, state), election
         return tuple(records)
+
+    def can_host(self, replicas: Replicas) -> bool:
+        """Whether a new partition can have these replicas. One of them must be able to lead."""
+        return self.are_brokers(replicas) and not set(replicas) <= self.metadata.fenced
+
+    def new_placer(self) -> StripedPlacer:
+        """A placer over all brokers. It draws hashes of the seed and a counter, so that a replay repeats them."""
+        metadata = self.metadata
+        draws = count()
+
+        def draw_below(limit: int) -> int:
+            return partition_of(b"%d %d %d" % (self.seed, metadata.next_partition, next(draws)), limit)
+
+        numbers = range(len(metadata.broker_epochs))
+        brokers = [UsableBroker(number, fenced=number in metadata.fenced) for number in numbers]
+        return StripedPlacer.over(brokers, draw_below)
 
     # -- leaders
 
@@ -139,14 +155,12 @@ class Controller:
 
     def elect_first_leaders(self) -> Records | None:
         """Elect the leaders of the partitions that the cluster has begun with."""
-        new = (
-            (partition, state)
+        elections = tuple(
+            change(partition, state, state.isr, first_of(state, state.isr))
             for partition, state in self.metadata.partitions.items()
             if state.leader_epoch == NO_EPOCH
         )
-        return (
-            tuple(change(partition, state, state.isr, first_of(state, state.isr)) for partition, state in new) or None
-        )
+        return elections or None
 
     def elect_uncleanly(self, partition: PartitionId, leader: int) -> Records | None:
         """Elect a replica that may lack acknowledged records, if there is neither a leader nor a better one."""
@@ -179,7 +193,8 @@ class Controller:
             isr = self.isr_without(state, broker)
             if state.leader == broker:
                 successor = first_of(state, candidates(state, isr, fenced | {broker}))
-                changes.append(change(partition, state, isr if successor is None else isr | {successor}, successor))
+                new_isr = isr if successor is None else isr | {successor}  # one from the ELR joins the ISR
+                changes.append(change(partition, state, new_isr, successor))
             elif isr != state.isr:
                 changes.append(change(partition, state, isr))
         return *changes, BrokerChange(broker, is_fenced=True, is_shutting_down=is_shutting_down)
@@ -223,8 +238,10 @@ class Controller:
         if not self.are_brokers(target):
             return Error.INVALID_REPLICA_ASSIGNMENT
         leaving = [broker for broker in state.replicas if broker not in target]
-        moving = Assignment((*target, *leaving), state.adding | (set(target) - set(state.replicas)), frozenset(leaving))
-        return (assign(partition, state, Assignment(target) if is_complete(state, moving) else moving),)
+        adding = state.adding | (set(target) - set(state.replicas))
+        moving = Assignment((*target, *leaving), adding, removing=frozenset(leaving))
+        assignment = Assignment(target) if is_complete(state, moving) else moving
+        return (assign(partition, state, assignment),)
 
     def complete_reassignment(self, partition: PartitionId) -> Records | None:
         """Drop the replicas that a partition is moved away from, if it can do without them."""
@@ -262,10 +279,10 @@ class Controller:
         if not is_leader or not (is_latest or switches.alter_partition_without_partition_epoch):
             return Error.INVALID_UPDATE_VERSION
         has_fenced = bool(request.isr & metadata.fenced) and not switches.fenced_replica_rejoins_isr
-        has_stale = any(
+        has_stale_broker_epoch = any(
             metadata.broker_epochs[replica] != request.new_member_epoch for replica in request.isr - state.isr
         )
-        if has_fenced or (has_stale and not switches.stale_broker_epoch_joins_isr):
+        if has_fenced or (has_stale_broker_epoch and not switches.stale_broker_epoch_joins_isr):
             return Error.INELIGIBLE_REPLICA
         return (change(partition, state, request.isr),)
 
@@ -285,9 +302,10 @@ def change(partition: PartitionId, state: PartitionState, isr: frozenset[int], *
 
 
 def is_complete(state: PartitionState, moving: Assignment) -> bool:
-    """Whether all new replicas are in sync, and one that stays. A partition that shrinks waits for all that stay.
+    """Whether a reassignment can end: the added replicas are in sync, and the ISR is not left empty.
 
-    As in Apache Kafka 4.4, min.insync.replicas does not count. So the ISR may be too small for writes afterwards.
+    A partition that shrinks waits until all replicas that stay are in sync. As in Apache Kafka 4.4,
+    min.insync.replicas does not count. So the ISR may be too small for writes afterwards.
     """
     target = set(moving.replicas) - moving.removing
     if moving.removing and target.isdisjoint(state.isr):
@@ -316,5 +334,5 @@ def candidates(state: PartitionState, isr: frozenset[int], fenced: frozenset[int
 
 
 def first_of(state: PartitionState, brokers: frozenset[int]) -> int | None:
-    """The broker that is preferred as the leader of a partition."""
+    """Of some brokers, the one that comes first among the replicas of a partition, and so is preferred as leader."""
     return next((replica for replica in state.replicas if replica in brokers), None)

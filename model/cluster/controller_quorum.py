@@ -144,7 +144,7 @@ class ControllerQuorum:
         self.commit = commit
         self.effects = effects
         self.switches = settings.switches
-        self.first = first.copy()
+        self.first_metadata = first.copy()
         self.members = {
             number: Member(node, Controller(first.copy(), settings.switches, settings.seed), first.copy())
             for number, node in self.quorum.nodes.items()
@@ -178,12 +178,12 @@ class ControllerQuorum:
         # If the node has gone back, or its log begins after what was replayed, begin again at its snapshot.
         if node.applied < member.offset or node.log.start_offset > member.offset:
             member.offset = node.log.snapshot.offset
-            member.committed = self.first.copy()
+            member.committed = self.first_metadata.copy()
             for records in self.committed[: member.offset]:
                 member.committed.replay(records)
         while member.offset < node.applied:
             self.send_replies(member)
-            (entry,) = node.log.read(member.offset, 1)
+            (entry,) = node.log.read(member.offset, count=1)
             member.offset += 1
             # An entry that the quorum writes for itself has a negative value, and no records.
             records, cause = self.entries[entry.value] if entry.value >= 0 else ((), None)
@@ -247,7 +247,8 @@ class ControllerQuorum:
         self.known_offset = len(self.committed)
         member.controller.metadata.replay(records)
         self.entries.append((records, cause))
-        now = max((known.fetched_ms for known in member.node.progress.values()), default=0)  # by its own clock
+        # The last fetch of a follower is the latest time that the node has read from its own clock.
+        now = max((progress.fetched_ms for progress in member.node.progress.values()), default=0)
         self.perform(Append(number), now)
 
     def respond(self, number: int, reply: Reply) -> None:

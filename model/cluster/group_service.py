@@ -53,7 +53,7 @@ class CoordinatorContext:
 
     coordinator: Coordinator
     wake_ms: int = 0
-    """When the coordinator next checks its timers, if that is already scheduled."""
+    """When the coordinator next checks its timers. 0 if that is not scheduled."""
     is_behind: bool = False
     """Whether the coordinator has yet to hear that the high watermark has moved."""
 
@@ -66,7 +66,7 @@ class GroupService:
         self.settings = broker.settings
         self.contexts: dict[int, CoordinatorContext] = {}
         """Keyed by the indexes of their partitions."""
-        self.former: dict[int, Coordinator] = {}
+        self.former_coordinators: dict[int, Coordinator] = {}
         """With `former_coordinator_stays`, the coordinators of the partitions that the broker has lost."""
 
     # -- requests
@@ -129,7 +129,7 @@ class GroupService:
             left_ms = (coordinator.end_offset - coordinator.position) // self.settings.load_batches + 1
             self.broker.effects.append(Timer(number, left_ms, LoadGroups(number, index, coordinator.epoch)))
         if any(switches.former_coordinator_stays for switches in bugs) and coordinator.is_active:
-            self.former[index] = coordinator
+            self.former_coordinators[index] = coordinator
 
     def load(self, index: int, replica: Replica, now: int) -> None:
         """Begin a coordinator."""
@@ -137,10 +137,10 @@ class GroupService:
         epoch = replica.state.leader_epoch
         count = self.settings.offsets_topic.partitions
         log = ReplicatedLog(broker.context.partitions[replica.partition], replica)
-        first = encode_batch("", (Record(Key(Kind.LEADER_EPOCH), epoch),), now)
-        log.append(first, acks=1)  # too few replicas don't stop it
-        if index in self.former:
-            coordinator = self.former.pop(index)
+        first_batch = encode_batch(group_id="", records=(Record(Key(Kind.LEADER_EPOCH), epoch),), now=now)
+        log.append(first_batch, acks=1)  # too few replicas don't stop it
+        if index in self.former_coordinators:
+            coordinator = self.former_coordinators.pop(index)
             coordinator.epoch = epoch
             coordinator.end_offset = log.end_offset
         else:

@@ -52,7 +52,8 @@ class Log:
         self.batches: list[EncodedBatch] = []
         self.ends: list[int] = []
         """The offset after each batch."""
-        self.start_offset = self.end_offset = 0
+        self.start_offset = 0
+        self.end_offset = 0
         self.intact_offset = 0
         """From here on, neither retention nor compaction has removed a batch."""
         self.flushed_offset = 0
@@ -67,7 +68,6 @@ class Log:
         self.files: Files | None = None
         self.failure: Exception | None = None
         """Why the files have failed. Then the last change is only in memory, and the broker must stop."""
-
         self.on_failure: Callable[[], object] = lambda: None
 
     # -- reading
@@ -95,7 +95,7 @@ class Log:
         return max(self.producers.last_stable_offset(high_watermark), min(self.start_offset, high_watermark))
 
     def first_younger(self, age_ms: int, end_offset: int, now: int) -> int:
-        """The offset of the first batch that is younger than an age, if there is one before an end."""
+        """The offset of the first batch that is younger than an age, but at most `end_offset`. Age 0 is no limit."""
         young = (header.base_offset for header in self.headers() if now - header.max_timestamp < age_ms)
         return min(next(young, end_offset), end_offset) if age_ms else end_offset
 
@@ -111,10 +111,10 @@ class Log:
 
         If retention may have removed the epoch, it ends where the log starts.
         """
-        later = bisect_right(self.epochs, epoch)
-        end_offset = self.epoch_starts[later] if later < len(self.epochs) else self.end_offset
-        if later:
-            return self.epochs[later - 1], end_offset
+        next_index = bisect_right(self.epochs, epoch)
+        end_offset = self.epoch_starts[next_index] if next_index < len(self.epochs) else self.end_offset
+        if next_index:
+            return self.epochs[next_index - 1], end_offset
         return (epoch if self.start_offset else NO_EPOCH), end_offset
 
     # -- the end of the log
@@ -249,18 +249,22 @@ class Log:
         if not isinstance(producers, MemoryProducers):
             self.rewrite_files(clean)
             return
-        first = bisect_right(self.ends, self.cleaned_offset)
-        count = bisect_right(self.ends, end)
+        first_dirty = bisect_right(self.ends, self.cleaned_offset)
+        cleanable_count = bisect_right(self.ends, end)
         # The cleaner takes batches from files. Those in memory have neither a position nor a path.
-        stored = [StoredBatch(0, batch.header, memoryview(batch.data), "") for batch in self.batches[:count]]
+        stored = [StoredBatch(0, batch.header, memoryview(batch.data), "") for batch in self.batches[:cleanable_count]]
+
+        # Find the last offset of each key in the dirty part, and then clean all that is cleanable.
         offsets = OffsetMap(max(self.cleaned_offset, self.start_offset), MAP_KEYS_MAX)
-        offsets.fill(stored[first:], end, CleanedTransactions(producers.index))
+        offsets.fill(stored[first_dirty:], end, CleanedTransactions(producers.index))
         removable_before = min(self.cleaned_offset, cleaned_elsewhere)
         cleaning = CleaningRound(offsets, producers.states.entries, now, delete_retention_ms, removable_before)
-        kept_batches = list(Compaction(cleaning, CleanedTransactions(producers.index)).compact(stored))
-        later = (entry for entry in producers.index if entry.last_offset >= end)
-        producers.index = [*(batch.aborted for batch in kept_batches if batch.aborted is not None), *later]
-        self.keep([*(EncodedBatch(batch.header, batch.data) for batch in kept_batches), *self.batches[count:]])
+        cleaned = list(Compaction(cleaning, CleanedTransactions(producers.index)).compact(stored))
+
+        # Put what is left in the place of the cleanable part, in the index of aborted transactions and in the log.
+        aborted_later = (entry for entry in producers.index if entry.last_offset >= end)
+        producers.index = [*(batch.aborted for batch in cleaned if batch.aborted is not None), *aborted_later]
+        self.keep([*(EncodedBatch(batch.header, batch.data) for batch in cleaned), *self.batches[cleanable_count:]])
         self.cleaned_offset = offsets.end
         self.flushed_offset = max(self.flushed_offset, offsets.end)
 
@@ -296,12 +300,12 @@ class Log:
         self.files = files
         self.failure = None
         stored_batches = (stored for segment in log.segments for stored in segment.batches())
-        self.start_offset = start = log.log_start_offset
+        self.start_offset = log.log_start_offset
         self.keep(
             [
                 EncodedBatch(stored.header, bytes(stored.data))
                 for stored in stored_batches
-                if stored.header.next_offset > start
+                if stored.header.next_offset > self.start_offset
             ]
         )
         self.set_epochs((entry.epoch, entry.start_offset) for entry in log.epochs.entries)

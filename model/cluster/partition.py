@@ -65,7 +65,7 @@ class ClusterContext:
         """The partitions that exist, or of which a broker still has a replica."""
         self.controllers: list[int] = []
         """For each broker, the controller to which it sends its requests."""
-        self.failed: list[int] = []
+        self.failed_brokers: list[int] = []
         """The brokers whose storage has failed in the current event."""
         self.values = 0
         """How many records were written by `Partition.produce`, which is the value of the next one."""
@@ -116,12 +116,14 @@ class Partition:
         """For each leader, its last request to change the ISR, with the controller's response."""
         self.attempts = dict.fromkeys(self.replicas, 0)
         """How often each leader's requests have reached a controller."""
-        self.checks_parked = set[int]()
+        self.parked_timers = set[int]()
         """The brokers at which a timer for `CheckParked` runs."""
-        self.checks_isr = set[int]()
+        self.isr_timers = set[int]()
         """The brokers at which a timer for `CheckIsr` runs."""
-        self.committed_offset, self.committed_epoch = 0, NO_EPOCH
-        """The highest high watermark so far, and the epoch before it. No broker knows them; they are for observers."""
+        self.committed_offset = 0
+        """The highest high watermark so far. No broker knows it; it is for observers."""
+        self.committed_epoch = NO_EPOCH
+        """The leader epoch of the batch before `committed_offset`."""
 
     @property
     def state(self) -> PartitionState:
@@ -135,8 +137,9 @@ class Partition:
         replica = self.replicas[leader]
         if not replica.leads or (acks == ACKS_ALL and not replica.accepts_acks_all()):
             return False
+        value = self.context.values
         self.context.values += 1
-        self.append(replica, stamped(batch_of(self.context.values - 1), replica.state.topic, now), acks)
+        self.append(replica, stamped(batch_of(value), replica.state.topic, now), acks)
         return True
 
     def append(self, leader: Replica, batch: EncodedBatch, acks: int) -> None:
@@ -162,11 +165,12 @@ class Partition:
         replica = self.replicas[leader]
         if not replica.leads or replica.log.failure is not None:
             return False
-        after = replica.next_high_watermark()
-        if after == replica.high_watermark:
+        limit = replica.next_high_watermark()
+        if limit == replica.high_watermark:
             return False
-        for batch in replica.log.read(replica.high_watermark, count, after):
-            replica.high_watermark = end = batch.header.next_offset
+        for batch in replica.log.read(replica.high_watermark, count, limit):
+            end = batch.header.next_offset
+            replica.high_watermark = end
             if end > self.committed_offset:
                 self.committed_offset = end
                 self.committed_epoch = batch.header.leader_epoch
@@ -208,22 +212,23 @@ class Partition:
         leader = self.leader_in(request.leader_epoch)
         if leader is None or follower not in leader.state.replicas:
             return self.lose_fetch(follower)
-        start_offset = leader.followers[follower].log_start_offset
-        self.fetches[follower] = response = leader.handle_fetch(request, now)
+        old_start_offset = leader.followers[follower].log_start_offset
+        response = leader.handle_fetch(request, now)
+        self.fetches[follower] = response
         self.observer.serve_fetch(leader.number, follower)
         if isinstance(response, FetchResponse | ParkedFetch):
             self.context.observer.count_fetch(leader, request, now)
         if not isinstance(response, ParkedFetch):
             self.send_response(leader.number, follower)
-        elif leader.number not in self.checks_parked:
-            self.checks_parked.add(leader.number)
+        elif leader.number not in self.parked_timers:
+            self.parked_timers.add(leader.number)
             check = events.CheckParked(self.id, leader.number)
             self.effects.append(Timer(leader.number, response.deadline_ms - now, check))
         if follower not in leader.state.isr and not self.settings.one_step_per_event:
             self.expand_isr(leader.number, follower)
         self.follow_up(leader)
-        if request.log_start_offset > start_offset:
-            leader.wake()
+        if request.log_start_offset > old_start_offset:
+            leader.wake()  # a DeleteRecords may wait for this follower
         return True
 
     def send_response(self, leader: int, follower: int) -> None:
@@ -261,7 +266,7 @@ class Partition:
         """Let a leader respond to the fetches that have waited for long."""
         next_ms = self.complete_parked(leader, now)
         if next_ms == NEVER:
-            self.checks_parked.discard(leader)
+            self.parked_timers.discard(leader)
         else:
             self.effects.append(Timer(leader, next_ms - now, events.CheckParked(self.id, leader)))
         return True
@@ -314,9 +319,12 @@ class Partition:
 
     def reassign(self, state: PartitionState, broker_epochs: Sequence[int]) -> None:
         """A state with other replicas, or with another min.insync.replicas, is committed."""
-        for number in (broker for broker in state.replicas if broker not in self.replicas):
-            replica = self.replicas[number] = Replica(self.id, number, self.state, self.settings, self.context.observer)
+        for number in state.replicas:
+            if number in self.replicas:
+                continue
+            replica = Replica(self.id, number, self.state, self.settings, self.context.observer)
             replica.broker_epoch = broker_epochs[number]
+            self.replicas[number] = replica
             self.fetches[number] = None
             self.requests[number] = None
             self.attempts[number] = 0
@@ -345,8 +353,8 @@ class Partition:
             self.end_parked_fetches(number)
         if replica.follows and self.fetches[number] is None:
             self.effects.append(Timer(number, 0, events.Fetch(self.id, number)))
-        if replica.leads and number not in self.checks_isr:
-            self.checks_isr.add(number)
+        if replica.leads and number not in self.isr_timers:
+            self.isr_timers.add(number)
             check = events.CheckIsr(self.id, number)
             self.effects.append(Timer(number, self.settings.replica_lag_time_max_ms // 2, check))
         self.follow_up(replica)
@@ -375,15 +383,15 @@ class Partition:
     def check_isr(self, leader: int, now: int = 0) -> bool:
         """Let a leader remove a follower from the ISR that has not caught up for long. It checks this regularly."""
         replica = self.replicas[leader]
-        lag = self.settings.replica_lag_time_max_ms
+        lag_time_max_ms = self.settings.replica_lag_time_max_ms
         if not replica.leads:
-            was_checking = leader in self.checks_isr
-            self.checks_isr.discard(leader)
+            was_checking = leader in self.isr_timers
+            self.isr_timers.discard(leader)
             return was_checking
-        self.effects.append(Timer(leader, lag // 2, events.CheckIsr(self.id, leader)))
+        self.effects.append(Timer(leader, lag_time_max_ms // 2, events.CheckIsr(self.id, leader)))
         if replica.pending is None:
             for follower in sorted(replica.state.isr):
-                if not replica.is_caught_up(follower, now, lag) and self.shrink_isr(leader, follower):
+                if not replica.is_caught_up(follower, now, lag_time_max_ms) and self.shrink_isr(leader, follower):
                     break
             self.context.observer.check_isr(replica, now)
         return True

@@ -91,14 +91,17 @@ class ProducerStateManager(ABC):
         return duplicate
 
     def check(self, header: BatchHeader, first_sequence: int = 0) -> Error:
-        """Whether a leader may append a batch that is no duplicate of a remembered one."""
+        """Whether a leader may append a batch that is no duplicate of a remembered one.
+
+        An idempotent producer begins its epoch 0 with `first_sequence`. All others begin with 0.
+        """
         entry = self.states.entries.get(header.producer_id)
         if entry is None:
-            first = 0 if header.producer_epoch or header.is_transactional else first_sequence
-            is_first = header.base_sequence < 0 or header.base_sequence == first or self.switches.any_first_sequence
+            expected = 0 if header.producer_epoch or header.is_transactional else first_sequence
+            is_first = header.base_sequence < 0 or header.base_sequence == expected or self.switches.any_first_sequence
             return Error.NONE if is_first else Error.OUT_OF_ORDER_SEQUENCE_NUMBER
         try:
-            self.states.validate(header, None)
+            self.states.validate(header, end=None)
         except InvalidProducerEpoch:
             return Error.INVALID_PRODUCER_EPOCH
         except InvalidTransactionState:
@@ -125,10 +128,10 @@ class ProducerStateManager(ABC):
         stable = min(high_watermark, *states.ongoing) if states.ongoing else high_watermark
         if self.switches.stable_before_replication:
             return stable
-        for first, marker in reversed(states.unreplicated.items()):
-            if marker < high_watermark:
+        for first_offset, marker_offset in reversed(states.unreplicated.items()):
+            if marker_offset < high_watermark:
                 break
-            stable = min(stable, first)
+            stable = min(stable, first_offset)
         return stable
 
     def aborted_between(self, offset: int, end_offset: int) -> tuple[tuple[int, int], ...]:
@@ -138,8 +141,8 @@ class ProducerStateManager(ABC):
 
     def restore_markers(self, headers: Iterable[BatchHeader]) -> None:
         """Find the markers that readers may have to wait for, which a snapshot leaves out."""
-        starts = dict[int, int]()
-        ended = dict[int, int]()
+        starts = dict[int, int]()  # for each producer, the first offset of its open transaction
+        ended = dict[int, int]()  # for the first offset of each transaction, that of its marker
         for header in headers:
             if header.is_transactional and not header.is_control:
                 starts.setdefault(header.producer_id, header.base_offset)

@@ -118,23 +118,20 @@ class RecordService:
         `waiting` maps indexes of `results` to the replicas that they wait for.
         """
         is_deletion = isinstance(request, DeleteRecordsRequest)
-        outcome: Callable[[Replica, Any], Any] = self.deleted if is_deletion else replicated
+        final_result: Callable[[Replica, Any], Any] = self.deleted if is_deletion else replicated
         response_type: Callable[..., Response] = OffsetsResponse if is_deletion else ProduceResponse
 
         def respond() -> Response:
-            final_results = tuple(
-                [
-                    type(result)(Error.REQUEST_TIMED_OUT) if number in waiting else result
-                    for number, result in enumerate(results)
-                ]
-            )
-            return response_type(Error.NONE, final_results)
+            reported = list(results)
+            for index in waiting:
+                reported[index] = type(results[index])(Error.REQUEST_TIMED_OUT)
+            return response_type(Error.NONE, tuple(reported))
 
         def complete_if_done() -> None:
-            for place, replica in tuple(waiting.items()):
-                if (result := outcome(replica, results[place])) is not None:
-                    results[place] = result
-                    del waiting[place]
+            for index, replica in tuple(waiting.items()):
+                if (result := final_result(replica, results[index])) is not None:
+                    results[index] = result
+                    del waiting[index]
             if not waiting and request_id in self.parked:
                 self.complete(request_id)
 
@@ -154,9 +151,9 @@ class RecordService:
         if replica is None:
             is_known = partition in self.broker.metadata.partitions
             return Error.NOT_LEADER_OR_FOLLOWER if is_known else Error.UNKNOWN_TOPIC_ID
-        known = replica.state.leader_epoch
-        if leader_epoch not in (known, NO_EPOCH):
-            return Error.FENCED_LEADER_EPOCH if leader_epoch < known else Error.UNKNOWN_LEADER_EPOCH
+        own_epoch = replica.state.leader_epoch
+        if leader_epoch not in (own_epoch, NO_EPOCH):
+            return Error.FENCED_LEADER_EPOCH if leader_epoch < own_epoch else Error.UNKNOWN_LEADER_EPOCH
         return Error.NONE if replica.leads or (may_follow and replica.follows) else Error.NOT_LEADER_OR_FOLLOWER
 
     def leader_of(self, partition: PartitionId) -> Leader:
@@ -179,9 +176,9 @@ class RecordService:
     ) -> None:
         """Report what became of batches: with acks=all, when all that were appended are below the high watermark."""
         waiting = {
-            place: self.broker.replicas[partition]
-            for place, (partition, _) in enumerate(request.batches)
-            if request.acks == ACKS_ALL and results[place].error is Error.NONE
+            index: self.broker.replicas[partition]
+            for index, (partition, _) in enumerate(request.batches)
+            if request.acks == ACKS_ALL and results[index].error is Error.NONE
         }
         if request.acks:
             self.respond_when_done(request_id, request, results, waiting, now)
@@ -234,7 +231,7 @@ class RecordService:
         """Move the starts of logs, and respond when the followers that are not fenced have done the same."""
         results = list(map(self.delete_before, request.partitions))
         parts = enumerate(request.partitions)
-        waiting = {place: self.broker.replicas[part.partition] for place, part in parts if not results[place].error}
+        waiting = {index: self.broker.replicas[part.partition] for index, part in parts if not results[index].error}
         self.respond_when_done(request_id, request, results, waiting, now)
 
     def delete_before(self, part: DeletePartition) -> FoundOffset:
@@ -290,8 +287,8 @@ class RecordService:
         offset = part.fetch_offset
         rack = request.rack_id
         end = replica.last_stable_offset if request.is_read_committed else replica.high_watermark
-        has_more = offset < end or not replica.log.start_offset <= offset <= replica.log.end_offset
-        return has_more or (rack is not None and can_serve(replica, rack, offset))
+        has_batches_or_error = offset < end or not replica.log.start_offset <= offset <= replica.log.end_offset
+        return has_batches_or_error or (rack is not None and can_serve(replica, rack, offset))
 
     def read(self, part: FetchPartition, request: FetchRequest) -> Fetched:
         """The batches from an offset on that are below the high watermark, or the replica to read from instead."""
@@ -306,19 +303,19 @@ class RecordService:
             return Fetched(Error.OFFSET_OUT_OF_RANGE, b"", high_watermark, log.start_offset)
         if rack is not None and can_serve(replica, rack, offset):
             return Fetched(Error.NONE, b"", high_watermark, log.start_offset, preferred_read_replica=rack)
-        parts = list[bytes]()
+        batches = list[bytes]()
         size = 0
         end = replica.last_stable_offset if request.is_read_committed else high_watermark
         if replica.switches.fetch_beyond_high_watermark:
             end = log.end_offset
         if offset < end:
             for batch in log.serve(offset, self.broker.context.fetch_batches_max, end):
-                if parts and size + len(batch.data) > part.partition_max_bytes:
+                if batches and size + len(batch.data) > part.partition_max_bytes:
                     break
-                parts.append(batch.data)
+                batches.append(batch.data)
                 size += len(batch.data)
         aborted = replica.producers.aborted_between(offset, end) if request.is_read_committed else ()
-        return Fetched(Error.NONE, b"".join(parts), high_watermark, log.start_offset, aborted_transactions=aborted)
+        return Fetched(Error.NONE, b"".join(batches), high_watermark, log.start_offset, aborted_transactions=aborted)
 
     def offset_for_leader_epoch(self, request_id: RequestId, request: OffsetForLeaderEpochRequest, _now: int) -> None:
         """Report where leader epochs end."""
@@ -343,7 +340,8 @@ class RecordService:
 def config_of(configs: tuple[tuple[str, str], ...], *, is_compacted: bool) -> LogConfig:
     """What the batches of a topic are checked against."""
     config = LogConfig(cleanup_policy=CleanupPolicy.COMPACT if is_compacted else CleanupPolicy.DELETE)
-    return replace(config, max_message_bytes=int(dict(configs).get("max.message.bytes", config.max_message_bytes)))
+    max_message_bytes = dict(configs).get("max.message.bytes", config.max_message_bytes)
+    return replace(config, max_message_bytes=int(max_message_bytes))
 
 
 def replicated(replica: Replica, appended: Produced) -> Produced | None:
@@ -365,8 +363,8 @@ def can_serve(leader: Replica, rack: int, offset: int) -> bool:
     """
     if not leader.leads or rack == leader.number or rack not in leader.state.isr:
         return False
-    known = leader.followers[rack]
-    return known.log_end_offset is not None and known.log_start_offset <= offset <= known.log_end_offset
+    follower = leader.followers[rack]
+    return follower.log_end_offset is not None and follower.log_start_offset <= offset <= follower.log_end_offset
 
 
 def offset_for_time(leader: Replica, timestamp: int) -> FoundOffset:

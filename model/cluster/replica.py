@@ -75,8 +75,10 @@ class Replica:
         """The last stable offset at the last compaction since the broker has started."""
         self.epoch_start_offset = 0
         """If it leads: the end of its log when it became the leader."""
-        self.leads = self.follows = False
-        """Whether the replica believes that it leads, and whether it knows another leader. This may be outdated."""
+        self.leads = False
+        """Whether the replica believes that it leads. This may be outdated."""
+        self.follows = False
+        """Whether the replica knows another leader. This may be outdated, too."""
         self.skips_lookup = False
         """Whether the next fetch leaves out the epoch of the last record. Only bugs cause this."""
         self.followers: dict[int, FollowerState] = {}
@@ -150,14 +152,14 @@ class Replica:
         log = self.log
         high_watermark = self.high_watermark
         first_committed = log.batches[0].header if log.batches and log.ends[0] <= high_watermark else None
-        has_old = (
+        has_expired_batch = (
             first_committed
             and topic.retention_ms is not None
             and now - first_committed.max_timestamp > topic.retention_ms
         )
         end = log.first_younger(topic.min_compaction_lag_ms, high_watermark, now)
         is_dirty = first_committed and topic.is_compacted and self.cleaned_offset < log.last_stable_offset(end)
-        if not has_old and not is_dirty:
+        if not has_expired_batch and not is_dirty:
             return False
         before = log.batches
         log.keep_producers(high_watermark)
@@ -165,6 +167,7 @@ class Replica:
             limit = log.end_offset if self.switches.retention_beyond_high_watermark else high_watermark
             log.apply_retention(topic.retention_ms, limit, now)
         if is_dirty:
+            # Without delete.retention.ms, tombstones and markers stay forever.
             removable_before = 0 if topic.delete_retention_ms is None else cleaned_elsewhere
             log.compact(end, now, topic.delete_retention_ms or 0, removable_before)
             self.cleaned_offset = log.last_stable_offset(end)
@@ -186,20 +189,23 @@ class Replica:
         old_leader = self.state.leader
         old_epoch = self.state.leader_epoch
         self.adopt(state)
-        for new in (broker for broker in state.replicas if broker not in self.followers):
-            self.followers[new] = FollowerState()
+        for broker in state.replicas:
+            if broker not in self.followers:
+                self.followers[broker] = FollowerState()
         if state.leader_epoch != old_epoch:
             self.skips_lookup = self.switches.no_truncation_for_same_leader and old_leader == state.leader
             if self.follows and self.switches.truncate_to_own_high_watermark:
                 self.truncate(self.high_watermark)
             self.epoch_start_offset = self.log.end_offset if self.leads else 0
-            on_readd = self.switches.follower_state_kept_on_readd and state.leader_epoch == old_epoch + 1
-            if not (was_leader and self.leads and (on_readd or self.switches.follower_state_kept_by_returning_leader)):
+            kept_on_readd = self.switches.follower_state_kept_on_readd and state.leader_epoch == old_epoch + 1
+            keeps_followers = kept_on_readd or self.switches.follower_state_kept_by_returning_leader
+            if not (was_leader and self.leads and keeps_followers):
                 self.forget_followers(now)
 
     def stop(self) -> None:
         """Do nothing more until the next start."""
-        self.leads = self.follows = False
+        self.leads = False
+        self.follows = False
 
     def start(self, state: PartitionState) -> None:
         """Start with what is left of the log, and with the newest metadata."""
@@ -236,21 +242,21 @@ class Replica:
                 if self.switches.diverging_fetch_counts:
                     self.followers[request.follower].log_end_offset = request.offset
                 return DivergingResponse(request, epoch, end, self.high_watermark)
-        known = self.followers[request.follower]
+        progress = self.followers[request.follower]
         offset = request.offset
         end = log.end_offset
-        if self.switches.offset_kept_from_earlier_session and known.broker_epoch != request.broker_epoch:
-            offset = max(offset, known.log_end_offset or 0)
+        if self.switches.offset_kept_from_earlier_session and progress.broker_epoch != request.broker_epoch:
+            offset = max(offset, progress.log_end_offset or 0)
         if offset >= end:
-            known.last_caught_up_ms = now
+            progress.last_caught_up_ms = now
         # It now has all that the leader had at its previous fetch, so it was caught up as of then.
-        elif offset >= known.last_fetch_leader_end:
-            known.last_caught_up_ms = max(known.last_caught_up_ms, known.last_fetch_ms)
-        known.log_end_offset = offset
-        known.broker_epoch = request.broker_epoch
-        known.last_fetch_ms = now
-        known.last_fetch_leader_end = end
-        known.log_start_offset = request.log_start_offset
+        elif offset >= progress.last_fetch_leader_end:
+            progress.last_caught_up_ms = max(progress.last_caught_up_ms, progress.last_fetch_ms)
+        progress.log_end_offset = offset
+        progress.broker_epoch = request.broker_epoch
+        progress.last_fetch_ms = now
+        progress.last_fetch_leader_end = end
+        progress.log_start_offset = request.log_start_offset
         if offset == end and self.settings.replica_fetch_wait_max_ms is not None:
             return ParkedFetch(request, self.number, now + self.settings.replica_fetch_wait_max_ms)
         return self.respond(request)
@@ -262,8 +268,8 @@ class Replica:
 
     def is_caught_up(self, follower: int, now: int, lag_time_max_ms: int) -> bool:
         """Whether a follower has everything, or had everything not long ago."""
-        known = self.followers[follower]
-        return known.log_end_offset == self.log.end_offset or now - known.last_caught_up_ms <= lag_time_max_ms
+        progress = self.followers[follower]
+        return progress.log_end_offset == self.log.end_offset or now - progress.last_caught_up_ms <= lag_time_max_ms
 
     def shrink_isr(self, follower: int) -> AlterPartitionRequest | None:
         """Request an ISR without a follower that lacks records. None if this is impossible."""
@@ -271,7 +277,7 @@ class Replica:
             return None
         if self.followers[follower].log_end_offset == self.log.end_offset:
             return None
-        return self.ask_for(self.state.isr - {follower}, new_member_epoch=0)
+        return self.request_isr(self.state.isr - {follower}, new_member_epoch=0)
 
     def expand_isr(self, follower: int) -> AlterPartitionRequest | None:
         """Request an ISR with another follower. None if this is impossible.
@@ -280,16 +286,15 @@ class Replica:
         """
         if not self.leads or self.pending is not None or follower in self.state.isr:
             return None
-        known = self.followers[follower]
-        start = self.epoch_start_offset
-        needed = (
-            self.high_watermark if self.switches.isr_join_at_lagging_high_watermark else max(self.high_watermark, start)
-        )
-        if known.log_end_offset is None or known.log_end_offset < needed:
+        progress = self.followers[follower]
+        needed = max(self.high_watermark, self.epoch_start_offset)
+        if self.switches.isr_join_at_lagging_high_watermark:
+            needed = self.high_watermark
+        if progress.log_end_offset is None or progress.log_end_offset < needed:
             return None
-        return self.ask_for(self.state.isr | {follower}, known.broker_epoch)
+        return self.request_isr(self.state.isr | {follower}, progress.broker_epoch)
 
-    def ask_for(self, isr: frozenset[int], new_member_epoch: int) -> AlterPartitionRequest:
+    def request_isr(self, isr: frozenset[int], new_member_epoch: int) -> AlterPartitionRequest:
         """Create the request for another ISR, based on the metadata that the broker has read."""
         epoch = self.state.leader_epoch
         self.pending = AlterPartitionRequest(self.number, isr, epoch, self.state.partition_epoch, new_member_epoch)
@@ -306,7 +311,12 @@ class Replica:
         log = self.log
         epoch = NO_EPOCH if self.skips_lookup or self.switches.divergence_never_checked else log.last_epoch
         return FetchRequest(
-            self.number, self.state.leader_epoch, self.broker_epoch, log.end_offset, epoch, log.start_offset
+            follower=self.number,
+            leader_epoch=self.state.leader_epoch,
+            broker_epoch=self.broker_epoch,
+            offset=log.end_offset,
+            last_epoch=epoch,
+            log_start_offset=log.start_offset,
         )
 
     def take_response(self, response: AnyFetchResponse) -> bool:

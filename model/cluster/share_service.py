@@ -83,8 +83,8 @@ class ShareService:
         if replica.state.topic.name != SHARE_STATE_TOPIC:
             return
         if index in self.coordinators and self.coordinators[index].epoch != epoch:
-            for _, request_id, _ in self.coordinators.pop(index).waiting:
-                self.broker.respond(request_id, ShareGroupStateResponse(Error.NOT_COORDINATOR))
+            for waiting in self.coordinators.pop(index).waiting:
+                self.broker.respond(waiting.request_id, ShareGroupStateResponse(Error.NOT_COORDINATOR))
             replica.watchers.pop(self, None)
         if replica.leads and index not in self.coordinators:
             log = ReplicatedLog(self.broker.context.partitions[replica.partition], replica)
@@ -124,7 +124,8 @@ class ShareService:
         replica = self.broker.replicas[request.partition]
         share = self.shares.get(key)
         if share is None or now - share.used_ms > self.settings.session_timeout_ms:
-            self.shares[key] = share = SharePartition(replica.state.leader_epoch, now)
+            share = SharePartition(replica.state.leader_epoch, used_ms=now)
+            self.shares[key] = share
             self.observe(*key).begin(self.broker.number, share)
             self.load(request, replica, now)
         share.used_ms = now
@@ -144,11 +145,13 @@ class ShareService:
         log = leader.log
         is_read_committed = self.settings.isolation_level == "read_committed"
         if share.start_offset < log.start_offset:
-            share.learn(log.start_offset, ())
+            share.learn(log.start_offset, acknowledged=())
         end_offset = self.end_offset(leader)
         acquired = share.acquire(lock, count, end_offset, now)
+        # Several offsets may be in one batch, which is sent once.
         stored = list(dict.fromkeys(batch for offset in acquired for batch in log.serve(offset, 1, end_offset)))
-        batches = tuple(batch.data for batch in (log.committed_only(stored) if is_read_committed else stored))
+        visible = log.committed_only(stored) if is_read_committed else stored
+        batches = tuple(batch.data for batch in visible)
         return ShareResponse(Error.NONE, leader.state.current_leader, share.start_offset, acquired, batches)
 
     def load(self, request: ShareRequest, replica: Replica, now: int) -> None:

@@ -60,7 +60,7 @@ class MemoryStorage:
             if loss == WIPED:
                 log.start_at(0)
             elif loss:
-                kept_end = log.ends[-loss - 1] if loss < len(log.ends) else 0
+                kept_end = log.ends[-loss - 1] if loss < len(log.ends) else 0  # the end of the last batch that stays
                 log.truncate(max(kept_end, log.flushed_offset))
             log.reload_producers(takes_snapshot=loss is None)
 

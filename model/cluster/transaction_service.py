@@ -144,10 +144,8 @@ class TransactionService:
             self.broker.respond(request_id, TransactionResponse(Error.COORDINATOR_NOT_AVAILABLE))
         else:
             name = request.transactional_id
-            producer = request.producer
-            self.coordinate(
-                request_id, AddPartitionsToTxnRequest(name, producer, partition, version=request.version), now
-            )
+            addition = AddPartitionsToTxnRequest(name, request.producer, partition, version=request.version)
+            self.coordinate(request_id, addition, now)
 
     def send_responses(self, coordinator: TransactionCoordinator) -> None:
         """Send what a coordinator has ready."""
@@ -166,9 +164,8 @@ class TransactionService:
                     is_deleted = self.broker.metadata.is_deleted(marker.partition)
                     coordinator.note_marker(name, marker.partition, now, is_written=is_deleted)
                 else:
-                    self.send_request(
-                        Exchange(leader, marker, partial(take_confirmation, coordinator, name, marker)), now
-                    )
+                    done = partial(take_confirmation, coordinator, name, marker)
+                    self.send_request(Exchange(leader, marker, done), now)
             self.send_responses(coordinator)
             wake_ms = min((wake_ms, *map(coordinator.due_ms, coordinator.entries.values())))
         return max(wake_ms, now)
@@ -188,19 +185,20 @@ class TransactionService:
         if entry is not None and epoch < entry.epoch:
             return proceed(Error.INVALID_PRODUCER_EPOCH, now)
         # A transaction that is open in this partition has been verified already.
-        if (entry and entry.transaction_start is not None and epoch == entry.epoch) or switches.unverified_transaction:
+        is_open = entry and entry.transaction_start is not None and epoch == entry.epoch
+        if is_open or switches.unverified_transaction:
             return proceed(Error.NONE, now)
         coordinator = self.broker_of(request.transactional_id)
         if coordinator is None:
             return proceed(Error.CONCURRENT_TRANSACTIONS, now)
 
         def on_response(_number: int, response: Response | None, later: int) -> None:
-            is_same = (
-                replica.producers.states.entries.get(producer_id) is entry or switches.verification_outlives_marker
-            )
+            entry_now = replica.producers.states.entries.get(producer_id)
+            is_same_producer_state = entry_now is entry or switches.verification_outlives_marker
+            is_still_valid = is_same_producer_state and replica.state.leader_epoch == leader_epoch
             if response is not None and response.error in FATAL_ERRORS:
                 proceed(response.error, later)
-            elif response is None or response.error or not is_same or replica.state.leader_epoch != leader_epoch:
+            elif response is None or response.error or not is_still_valid:
                 proceed(Error.CONCURRENT_TRANSACTIONS, later)
             else:
                 proceed(Error.NONE, later)
@@ -278,22 +276,27 @@ class TransactionService:
         if not replica.accepts_acks_all():
             return Produced(Error.NOT_ENOUGH_REPLICAS)
         end = EndTransaction(ControlType.COMMIT if request.committed else ControlType.ABORT, request.coordinator_epoch)
-        record = Record(0, max(now, 0), *encode_control(end))
         producer = batch.Producer(*request.producer, NO_SEQUENCE)
-        marker = EncodedBatch.of(
-            batch.encode(batch.Batch(0, [record], producer=producer, is_transactional=True, is_control=True))
-        )
+        marker = encode_marker(end, producer, now)
         entry = replica.producers.states.entries.get(producer.id)
         if switches.repeated_marker_refused and version == 2 and entry and entry.epoch == producer.epoch:
             return Produced(Error.INVALID_PRODUCER_EPOCH)
-        if error := replica.producers.check_marker(marker.header, end, 1 if switches.marker_of_same_epoch else version):
+        checked_version = 1 if switches.marker_of_same_epoch else version
+        if error := replica.producers.check_marker(marker.header, end, checked_version):
             return Produced(error)
-        self.broker.context.partitions[replica.partition].append(
-            replica, stamped(marker, replica.state.topic, now), ACKS_ALL
-        )
+        partition = self.broker.context.partitions[replica.partition]
+        partition.append(replica, stamped(marker, replica.state.topic, now), ACKS_ALL)
         if context is not None:
             context.coordinator.end_transaction(producer.id, replica.log.end_offset, commits=request.committed)
         return Produced(Error.NONE if replica.log.failure is None else Error.KAFKA_STORAGE_ERROR, offset)
+
+
+def encode_marker(end: EndTransaction, producer: batch.Producer, now: int) -> EncodedBatch:
+    """The control batch that ends a producer's transaction."""
+    key, value = encode_control(end)
+    record = Record(offset=0, timestamp=max(now, 0), key=key, value=value)
+    marker = batch.Batch(0, [record], producer=producer, is_transactional=True, is_control=True)
+    return EncodedBatch.of(batch.encode(marker))
 
 
 def take_confirmation(

@@ -176,8 +176,9 @@ class Metadata:
 
 def changed_state(state: PartitionState, record: PartitionChange) -> PartitionState:
     """The state of a partition after a change."""
+    reassigned = state if record.assignment is None else structs.replace(state, **record.assignment._asdict())
     return structs.replace(
-        state if record.assignment is None else structs.replace(state, **record.assignment._asdict()),
+        reassigned,
         isr=state.isr if record.isr is None else record.isr,
         elr=state.elr if record.elr is None else record.elr,
         leader=record.leader if record.has_new_leader_epoch else state.leader,

@@ -106,7 +106,8 @@ class StripedPlacer:
         # The brokers without a rack come first.
         names = sorted(by_rack, key=lambda name: (name is not None, name or ""))
         racks = [make_rack(by_rack[name], draw) for name in names]
-        return StripedPlacer(racks, draw, list(range(len(racks))), draw(len(racks)) if racks else 0)
+        offset = draw(len(racks)) if racks else 0
+        return StripedPlacer(racks, draw, order=list(range(len(racks))), offset=offset)
 
     def place(self, replication_factor: int) -> list[int]:
         """The replicas of the next partition, leader first. Raises InvalidReplicationFactor."""
@@ -123,7 +124,7 @@ class StripedPlacer:
         return replicas
 
     def leader(self) -> tuple[int, int]:
-        """The next unfenced broker, and the position of its rack in the order of turns."""
+        """The position of the next leader's rack in the order of turns, and that leader, which is not fenced."""
         for k in range(len(self.order)):
             turn = (self.offset + k) % len(self.order)
             broker = self.racks[self.order[turn]].unfenced.next(self.epoch)
@@ -274,6 +275,7 @@ def place_one_over_racks(
 
 def alternate_racks(racks: dict[int, str]) -> list[int]:
     """The brokers, taken from each rack in turn. Racks are ordered by name, and brokers by number."""
+    # Each list is in descending order, so that `pop` takes the lowest broker that is left.
     left = {
         name: sorted((broker for broker, rack in racks.items() if rack == name), reverse=True)
         for name in racks.values()

@@ -15,7 +15,7 @@ __all__ = ["PartitionSet", "partitions_of", "set_of"]
 def partitions_of(partitions: PartitionSet) -> Iterator[int]:
     """The partitions of a set, in order."""
     while partitions:
-        lowest = partitions & -partitions
+        lowest = partitions & -partitions  # only the lowest bit that is set
         yield lowest.bit_length() - 1
         partitions ^= lowest
 

@@ -63,7 +63,7 @@ class LeaderEpochs:
                     f"a larger epoch than in the line before and no smaller offset"
                 )
             # Before version 2.1, Apache Kafka also stored epochs without records. They start where the next one does.
-            del self._entries[self._conflicting(entry) :]
+            del self._entries[self._first_conflict(entry) :]
             self._entries.append(entry)
 
     @property
@@ -87,11 +87,11 @@ class LeaderEpochs:
         if self._entries and self._entries[-1].epoch == epoch and self._entries[-1].start_offset <= start_offset:
             return
         entry = EpochStart(epoch, start_offset)
-        del self._entries[self._conflicting(entry) :]
+        del self._entries[self._first_conflict(entry) :]
         self._entries.append(entry)
         self._write()
 
-    def _conflicting(self, new: EpochStart) -> int:
+    def _first_conflict(self, new: EpochStart) -> int:
         """The index from which on the entries contradict a new one: their epoch or their start offset is not lower."""
         index = len(self._entries)
         while index and (

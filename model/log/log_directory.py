@@ -23,7 +23,8 @@ class LogDirectory:
 
     def __init__(self, disk: Disk, root: str, config: LogConfig, now: int) -> None:
         """Open all existing logs. If one can't be opened, its error is raised and nothing is changed."""
-        self._disk = staged = StagedDisk(disk)
+        staged = StagedDisk(disk)
+        self._disk = staged
         self._root = root
         self._config = config
         if root:

@@ -65,7 +65,8 @@ class PartitionLog:
         self.producers = loaded.producers
         self._disk = disk
         self._local = loaded.log
-        self._log_start_offset = self._high_watermark = loaded.log_start_offset
+        self._log_start_offset = loaded.log_start_offset
+        self._high_watermark = loaded.log_start_offset
         self._checkpoints = PartitionCheckpoints(disk, parent(directory), partition)
         self._fail_stop = FailStop(directory, config.switches)
 
@@ -152,12 +153,11 @@ class PartitionLog:
         if not batches:
             return None
         first, _, _ = batches[0]
-        is_inside = first.base_offset < self.log_end_offset <= first.last_offset
-        starts_inside = is_inside and self._log_start_offset == self.log_end_offset
+        is_empty = self._log_start_offset == self.log_end_offset
+        starts_inside = is_empty and first.base_offset < self.log_end_offset <= first.last_offset
         end = first.base_offset if starts_inside else self.log_end_offset
-        check_leader_batches(
-            (header for header, _, _ in batches), self.config, end, self.epochs.last_before(self.log_end_offset)
-        )
+        last_epoch = self.epochs.last_before(self.log_end_offset)
+        check_leader_batches((header for header, _, _ in batches), self.config, end, last_epoch)
         with self._fail_stop.changing():
             if starts_inside:
                 self._start_at(end, self._log_start_offset, now)
@@ -298,7 +298,8 @@ class PartitionLog:
 
     def configure(self, config: LogConfig) -> None:
         """Let other settings apply. The segments that exist keep theirs."""
-        self.config = self._local.config = config
+        self.config = config
+        self._local.config = config
 
     def delete_records_before(self, offset: int) -> None:
         """Make the records before `offset` unreadable, durably. `apply_retention` removes their segments later.

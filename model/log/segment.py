@@ -137,10 +137,10 @@ class Segment:
             return True
         if not self.size_bytes:
             return False
-        full = self.size_bytes > self.config.segment_bytes - header.size_bytes
+        is_full = self.size_bytes > self.config.segment_bytes - header.size_bytes
         first = self.first_timestamp
         waited_ms = header.max_timestamp - first if first >= 0 else now - self.created_ms
-        return full or waited_ms > self.config.segment_ms or self.offset_index.is_full or self.time_index.is_full
+        return is_full or waited_ms > self.config.segment_ms or self.offset_index.is_full or self.time_index.is_full
 
     def batches(self, position: int = 0, chunk_bytes: int = CHUNK_BYTES) -> Iterator[StoredBatch]:
         """Yield the batches from the one at `position` on, without checking their CRCs.
@@ -150,7 +150,7 @@ class Segment:
         """
         chunk = memoryview(b"")
         chunk_start = position
-        offset = 0 if position else self.base_offset
+        offset = 0 if position else self.base_offset  # the lowest that the next batch may have
         path = self.log_path
         while position < self.size_bytes:
             left = self.size_bytes - position

@@ -26,7 +26,8 @@ def is_majority(voters: frozenset[int], members: set[int]) -> bool:
 
 def must_follow(node: Node, epoch: int, leader: int) -> bool:
     """Whether the leader of an epoch is news to a node. One that has lost its disk may hear that it leads itself."""
-    return leader != node.number and (epoch > node.epoch or (epoch == node.epoch and node.leader is None))
+    is_news = epoch > node.epoch or (epoch == node.epoch and node.leader is None)
+    return is_news and leader != node.number
 
 
 def start(node: Node, now: int) -> None:
@@ -62,7 +63,7 @@ def lose_pre_vote(node: Node, now: int) -> None:
 
 def request_vote(node: Node) -> VoteRequest:
     """Request a vote or a pre-vote."""
-    return VoteRequest(node.epoch, node.log.last_epoch, node.log.end_offset, node.role is Role.PROSPECTIVE)
+    return VoteRequest(node.epoch, node.log.last_epoch, node.log.end_offset, pre_vote=node.role is Role.PROSPECTIVE)
 
 
 def can_grant_vote(node: Node, candidate: int, request: VoteRequest) -> bool:
@@ -74,8 +75,9 @@ def can_grant_vote(node: Node, candidate: int, request: VoteRequest) -> bool:
         return False
     is_up_to_date = (request.last_epoch, request.end_offset) >= (node.log.last_epoch, node.log.end_offset)
     if request.pre_vote:
-        follows = node.has_fetched or node.settings.switches.follower_refuses_pre_votes
-        return is_up_to_date and node.role is not Role.LEADER and not (node.role is Role.FOLLOWER and follows)
+        has_reached_leader = node.has_fetched or node.settings.switches.follower_refuses_pre_votes
+        has_live_leader = node.role is Role.LEADER or (node.role is Role.FOLLOWER and has_reached_leader)
+        return is_up_to_date and not has_live_leader
     if node.role not in (Role.UNATTACHED, Role.PROSPECTIVE):
         return False
     if node.voted is not None:

@@ -59,6 +59,7 @@ class Progress:
     end_offset: int = 0
     """The offset of its last fetch; 0 if there was none."""
     fetched_ms: int = -1
+    """The time of its last fetch; -1 if there was none."""
     caught_up: bool = False
     """Whether the follower has reached the end that the log had at its fetch before."""
     leader_end_offset: int = NEVER
@@ -90,6 +91,7 @@ class Node:
     """How many random timeouts it has had."""
     granted: set[int] = field(default_factory=set)
     refused: set[int] = field(default_factory=set)
+    """The voters that have granted and refused their votes in its current round of votes or pre-votes."""
     elections: int = 0
     """How many elections in a row it has lost."""
     has_fetched: bool = False
@@ -158,7 +160,8 @@ class Node:
     def become_unattached(self, epoch: int, now: int) -> None:
         """Wait for a leader, in a later epoch or after a lost pre-vote. An election timer runs on."""
         if epoch > self.epoch:
-            self.leader = self.voted = None
+            self.leader = None
+            self.voted = None
         self.epoch = epoch
         if self.role in (Role.LEADER, Role.FOLLOWER) or self.timer <= now:
             self.start_election_timer(now)

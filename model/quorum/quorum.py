@@ -69,7 +69,7 @@ class Quorum:
             self.effects.append(Timer(node.number, max(wake - now, 0), events.Poll(node.number, wake)))
 
     def fetch(self, follower: int) -> bool:
-        """Let a follower send a fetch to its leader, unless it waits for the same one."""
+        """Let a follower send a fetch to its leader, unless it waits for the same one. Returns whether it is sent."""
         node = self.nodes[follower]
         fetch = self.fetches.get(follower)
         if node.role is not Role.FOLLOWER:
@@ -242,13 +242,13 @@ class Quorum:
         if request.epoch < node.epoch:
             self.inform(voter, candidate)
             return False
-        is_new = request.epoch > node.epoch
+        is_new_epoch = request.epoch > node.epoch
         had_vote = ballot.votes.get(voter)
-        if is_new:
+        if is_new_epoch:
             self.leave_role(voter)
             node.become_unattached(request.epoch, now)
         ballot.votes[voter] = had_vote or elections.handle_vote(node, candidate, request, now)
-        if is_new or ballot.votes[voter] != bool(had_vote):
+        if is_new_epoch or ballot.votes[voter] != bool(had_vote):
             self.observer.handle_vote(voter, candidate)
         if node.leader is not None:
             self.inform(voter, candidate)
@@ -395,11 +395,11 @@ class Quorum:
             return False
         if replication.has_news(leader, fetch.request):
             return self.complete_parked(leader.number, follower, now)
-        known = leader.progress.get(follower, NO_PROGRESS).end_offset
+        previous_offset = leader.progress.get(follower, NO_PROGRESS).end_offset
         replication.count_fetch(leader, follower, fetch.request, now)
         self.parked[leader.number].add(follower)
         self.observer.park_fetch(leader.number, follower)
-        if fetch.request.offset != known and not fetch.request.is_impostor:
+        if fetch.request.offset != previous_offset and not fetch.request.is_impostor:
             self.observer.handle_fetch(leader.number, follower)
         wait_ms = self.settings.fetch_wait_max_ms
         self.effects.append(Timer(leader.number, wait_ms, events.CompleteParked(leader.number, follower)))

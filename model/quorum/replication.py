@@ -10,7 +10,7 @@ only what it has flushed.
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Any
+from typing import Any, Final
 
 from logproof.model.quorum.elections import is_majority
 from logproof.model.quorum.log import QuorumLog
@@ -24,6 +24,10 @@ from logproof.model.quorum.messages import (
     Snapshot,
 )
 from logproof.model.quorum.node import Node, Progress
+
+# The primes of the rolling hash that is the state of the state machine.
+HASH_MULTIPLIER: Final = 1_000_003
+HASH_MODULUS: Final = (1 << 61) - 1
 
 # --------------------------------------------------------------------------------------------------------- the leader
 
@@ -67,8 +71,8 @@ def find_mismatch(node: Node, request: FetchRequest) -> Response | None:
     log = node.log
     offset = request.offset
     last_epoch = request.last_epoch
-    is_cut = offset < log.start_offset or (offset == log.start_offset and last_epoch != log.start_epoch)
-    if is_cut or last_epoch < log.start_epoch:
+    is_before_log = offset < log.start_offset or (offset == log.start_offset and last_epoch != log.start_epoch)
+    if is_before_log or last_epoch < log.start_epoch:
         return log.snapshot
     epoch, end = log.end_of_epoch(last_epoch)
     return DivergingResponse(epoch, end) if epoch != last_epoch or end < offset else None
@@ -93,8 +97,8 @@ def serve_fetch(node: Node, follower: int, request: FetchRequest, now: int) -> R
         return mismatch
     count_fetch(node, follower, request, now)
     # A leader tells no high watermark before it has committed an entry of its own epoch.
-    known = node.high_watermark if node.high_watermark > node.epoch_start_offset else 0
-    return FetchResponse(node.log.read(request.offset, node.settings.entries_max), known)
+    high_watermark = node.high_watermark if node.high_watermark > node.epoch_start_offset else 0
+    return FetchResponse(node.log.read(request.offset, node.settings.entries_max), high_watermark)
 
 
 def count_fetch(node: Node, follower: int, request: FetchRequest, now: int) -> None:
@@ -107,13 +111,13 @@ def note_progress(node: Node, follower: int, offset: int, now: int) -> bool:
     """Remember a fetch. Returns whether its offset is new."""
     if follower not in node.progress:
         node.progress[follower] = Progress()
-    known = node.progress[follower]
+    progress = node.progress[follower]
     end_offset = node.log.end_offset
-    is_new = known.end_offset != offset
-    known.caught_up = known.caught_up or offset >= min(end_offset, known.leader_end_offset)
-    known.end_offset = offset
-    known.fetched_ms = now
-    known.leader_end_offset = end_offset
+    is_new = progress.end_offset != offset
+    progress.caught_up = progress.caught_up or offset >= min(end_offset, progress.leader_end_offset)
+    progress.end_offset = offset
+    progress.fetched_ms = now
+    progress.leader_end_offset = end_offset
     note_contact(node, follower, now)
     return is_new
 
@@ -191,7 +195,7 @@ def apply_committed(node: Node) -> None:
 
 def apply(state: int, entry: Entry) -> int:
     """The state after an entry: a rolling hash of the values so far, without the quorum's own, which are negative."""
-    return (state * 1_000_003 + entry.value + 1) % ((1 << 61) - 1) if entry.value >= 0 else state
+    return (state * HASH_MULTIPLIER + entry.value + 1) % HASH_MODULUS if entry.value >= 0 else state
 
 
 def load_snapshot(node: Node, snapshot: Snapshot) -> None:
@@ -210,7 +214,8 @@ def reopen_log(node: Node, kept: int) -> None:
 def restore_state(node: Node) -> None:
     """Give the state machine the state of the snapshot."""
     snapshot = node.log.snapshot
-    node.high_watermark = node.applied = snapshot.offset
+    node.high_watermark = snapshot.offset
+    node.applied = snapshot.offset
     node.state = snapshot.state
     node.size = snapshot.size
 

@@ -32,8 +32,8 @@ def can_change(node: Node) -> bool:
 
 def add_voter(node: Node, voter: int, now: int) -> bool:
     """Add a voter that has caught up. Returns False if it can't be added now."""
-    known = node.progress.get(voter)
-    has_caught_up = known is not None and known.caught_up and known.fetched_ms > now - CAUGHT_UP_MS
+    progress = node.progress.get(voter)
+    has_caught_up = progress is not None and progress.caught_up and progress.fetched_ms > now - CAUGHT_UP_MS
     if not can_change(node) or voter in node.log.voters or not has_caught_up:
         return False
     append_voters(node, node.log.voters | {voter}, now)

@@ -13,7 +13,7 @@ Apache Kafka's format of keys and values, which are JSON here. Compaction remove
 from __future__ import annotations
 
 from collections import deque
-from typing import Final
+from typing import Final, NamedTuple
 
 from msgspec import Struct, json
 from msgspec.structs import replace
@@ -58,6 +58,14 @@ def key_of(request: ShareGroupStateRequest) -> str:
     return f"{request.group_id}:{request.partition}"
 
 
+class WaitingResponse(NamedTuple):
+    """A response that is sent when its record is committed, which ends at an offset."""
+
+    end_offset: int
+    request_id: RequestId
+    response: ShareGroupStateResponse
+
+
 class ShareCoordinator:
     """The states in one partition, for one leader epoch of it."""
 
@@ -66,11 +74,11 @@ class ShareCoordinator:
         self.log = log
         self.switches = switches
         self.position = 0
+        """The offset up to which the log was read."""
         self.load_end = log.end_offset
         self.states: dict[str, Snapshot] = {}
         """The states with all that is appended, whether that is committed or not."""
-        self.waiting = deque[tuple[int, RequestId, ShareGroupStateResponse]]()
-        """Responses, each with the end offset of its record."""
+        self.waiting = deque[WaitingResponse]()
 
     @property
     def is_loaded(self) -> bool:
@@ -97,19 +105,21 @@ class ShareCoordinator:
             return Error.FENCED_LEADER_EPOCH
         if not self.log.is_writable:
             return Error.COORDINATOR_NOT_AVAILABLE
-        self.states[key] = new = old.after(request)
+        new = old.after(request)
+        self.states[key] = new
         written = new
         if self.switches.leader_epoch_not_persisted and not request.acknowledged:
             written = replace(new, leader_epoch=NO_EPOCH)
         data = batch.encode(batch.Batch(0, [Record(0, max(now, 0), key.encode(), json.encode(written))]))
         response = ShareGroupStateResponse(Error.NONE, new.start_offset, new.acknowledged)
-        self.waiting.append((self.log.append(data), request_id, response))
+        end_offset = self.log.append(data)
+        self.waiting.append(WaitingResponse(end_offset, request_id, response))
         return Error.NONE
 
     def take_responses(self) -> list[tuple[RequestId, ShareGroupStateResponse]]:
         """The responses whose records are committed. The caller sends them."""
         ready = []
-        while self.waiting and self.waiting[0][0] <= self.log.high_watermark:
-            _, request_id, response = self.waiting.popleft()
-            ready.append((request_id, response))
+        while self.waiting and self.waiting[0].end_offset <= self.log.high_watermark:
+            committed = self.waiting.popleft()
+            ready.append((committed.request_id, committed.response))
         return ready

@@ -92,7 +92,9 @@ class TransactionCoordinator:
                 self.entries[name] = Entry(metadata, now)
         self.responses: list[tuple[RequestId, TransactionResponse]] = []
         """The responses that are ready. The caller removes what it has sent."""
-        self.active_offset = self.append(Record(0, max(now, 0), b"", b"%d" % self.epoch), acks=1)
+        first_record = Record(offset=0, timestamp=max(now, 0), key=b"", value=b"%d" % self.epoch)
+        self.active_offset = self.append(first_record, acks=1)
+        """The coordinator is active once the log is committed up to here."""
 
     @property
     def is_active(self) -> bool:
@@ -138,7 +140,7 @@ class TransactionCoordinator:
         if not self.log.is_writable:
             entry.retry_ms = now + self.settings.retry_backoff_ms
             if self.settings.switches.failed_write_stays_pending:
-                entry.pending = Pending(NEVER, record, None, Error.NONE)
+                entry.pending = Pending(end_offset=NEVER, record=record, request_id=None, error=Error.NONE)
             return False
         self.observer.write(self.log.partition_id, self.log.end_offset, self.epoch, entry.current)
         value = None if record.state is State.DEAD else json.encode(record)
@@ -176,8 +178,9 @@ class TransactionCoordinator:
         if entry.pending is not None or current.state is State.DEAD or not self.is_active:
             return NEVER
         if current.is_ending:
-            is_waiting = entry.requested and not current.partitions & ~entry.confirmed & ~entry.requested
-            return NEVER if is_waiting else entry.retry_ms
+            unsent = current.partitions & ~entry.confirmed & ~entry.requested
+            only_awaits_markers = entry.requested and not unsent
+            return NEVER if only_awaits_markers else entry.retry_ms
         is_open = current.state is State.ONGOING
         timeout_ms = current.timeout_ms or settings.transaction_timeout_ms
         limit_ms = timeout_ms if is_open else settings.transactional_id_expiration_ms
@@ -190,22 +193,23 @@ class TransactionCoordinator:
             old = entry.current
             if now < self.due_ms(entry):
                 continue
-            missing = old.partitions & ~entry.confirmed & ~entry.requested
-            if old.is_ending and missing:
-                entry.requested |= missing
+            unsent = old.partitions & ~entry.confirmed & ~entry.requested
+            if old.is_ending and unsent:
+                entry.requested |= unsent
                 commits = old.state is State.PREPARE_COMMIT
                 producer = (old.producer_id, old.epoch)
                 version = self.rules.version_of(old)
                 markers += (
                     (name, WriteTxnMarkerRequest(partition, producer, commits, self.epoch, version=version))
-                    for partition in partitions_of(missing)
+                    for partition in partitions_of(unsent)
                 )
                 continue
             record = complete(old) if old.is_ending else DEAD
             if old.state is State.ONGOING:
                 record = self.rules.decide(old, State.PREPARE_ABORT, fences=True)
-            self.observer.decide(Change(name, old, None, Decision(Error.NONE, record)))
-            self.write(name, Decision(Error.NONE, record), now)
+            decision = Decision(Error.NONE, record)
+            self.observer.decide(Change(name, old, request=None, decision=decision))
+            self.write(name, decision, now)
         return markers
 
     def note_marker(self, name: str, partition: int, now: int, *, is_written: bool) -> None:

@@ -31,7 +31,7 @@ IN_RUNS = {
         "cluster", "nothing_due_waits",
     ),
     "a leader drops a follower that keeps up": (
-        "cluster/replica.py", "known.last_caught_up_ms = now", "pass", "replication", "followers_get_their_time",
+        "cluster/replica.py", "progress.last_caught_up_ms = now", "pass", "replication", "followers_get_their_time",
     ),
     "a broker holds no fetch back": (
         "cluster/record_service.py", "request.max_wait_ms <= 0 or", "True or", "cluster", "requests_get_their_time",
@@ -72,7 +72,7 @@ IN_RUNS = {
         "transactions", "_follow_commits",
     ),
     "a share coordinator responds before the commit": (
-        "share/coordinator.py", " and self.waiting[0][0] <= self.log.high_watermark", "",
+        "share/coordinator.py", " and self.waiting[0].end_offset <= self.log.high_watermark", "",
         "share_groups", "responses_follow_commits",
     ),
     "a share coordinator loads nothing": (
@@ -210,7 +210,7 @@ IN_COMPONENTS = {
         "consumer-group", "targets_are_complete",
     ),
     "an offset stays unstable when its marker is committed": (
-        "group/coordinator/staged_offsets.py", "[0][0] <= high_watermark", "[0][0] < high_watermark",
+        "group/coordinator/staged_offsets.py", "end_offset <= high_watermark", "end_offset < high_watermark",
         "group-offsets", "just_stable_offsets_are_fetched",
     ),
     "EndTxn commits without a transaction": (

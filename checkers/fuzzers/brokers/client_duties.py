@@ -54,7 +54,7 @@ class ClientDuties:
 
     def check_metadata(self, client: NetworkClient) -> None:
         requests = len(awaited(client, protocol.MetadataRequest))
-        AWAITS.require_equal("its requests for metadata", requests, int(client.is_requesting))
+        AWAITS.require_equal("its requests for metadata", requests, int(client.is_requesting_metadata))
         if not requests:
             wait_ms = METADATA_BACKOFF_MAX_MS if client.metadata.is_needed else client.metadata_max_age_ms
             self.require_wake(client, self.agenda.now + wait_ms)

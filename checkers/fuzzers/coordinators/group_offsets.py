@@ -145,7 +145,7 @@ class GroupOffsetsDriver:
         end_before = self.log.end_offset
         self.coordinator.handle(request_id, request, self.now)
         self.note_writes(end_before)
-        errors = [response.error for _, response in self.coordinator.sent]
+        errors = [response.error for _, response in self.coordinator.ready]
         if not self.log.is_writable and Error.COORDINATOR_NOT_AVAILABLE in errors:
             self.awaited[request_id] = Awaited(request, due_offset=0, is_accepted=False)
             unchanged.compare(self.stored, self.group_id)

@@ -159,7 +159,9 @@ class ClassicGroupStates(GroupStates):
     def assign_partitions(self, group: Generations) -> None:
         """The leader has assigned the partitions of the subscribed topics that it knows, one after the other."""
         leaders = (consumer for consumer in self.consumers_now() if id_of(consumer) == group.leader)
-        assignments = (leader.assigned for leader in leaders if isinstance(leader, ClassicMember) and leader.assigned)
+        assignments = (
+            leader.assigned_topics for leader in leaders if isinstance(leader, ClassicMember) and leader.assigned_topics
+        )
         topics = next((assignment.topics for assignment in assignments), {})
         subscribed = {name for member in group.members.values() for name in member.topics or topics}
         assignable = set_of(partition for name in subscribed for partition in topics.get(name, ()))

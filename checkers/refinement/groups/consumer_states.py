@@ -177,7 +177,7 @@ class ConsumerGroupStates(GroupStates):
             consumer.generation,
             consumer.assignment,
             consumer.owned,
-            consumer.unnamed,
+            consumer.unresolved,
             instance_id_of(consumer.instance),
         )
 

@@ -227,7 +227,7 @@ def is_orphaned(run: Run, settings: GroupSettings) -> bool:
         for member in members
     ):
         return False  # they may still join again
-    if any(member.topics() != topics or member.has_other_topics() for member in members):
+    if any(member.topics() != topics or member.have_topics_changed() for member in members):
         return False
     assigned = 0  # a bit for each partition
     for member in group.members.values():

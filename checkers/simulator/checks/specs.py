@@ -285,7 +285,9 @@ class ClientSpecs(Check):
                 )
             if isinstance(client, Processor):
                 self.spec_checkers.append(
-                    SpecChecker("producer", ProducerStates(client.producer.records, run.events), place=place)
+                    SpecChecker(
+                        "producer", ProducerStates(client.producer.idempotent_producer, run.events), place=place
+                    )
                 )
             if isinstance(client, Consumer):
                 states = ConsumerStates(run.events)

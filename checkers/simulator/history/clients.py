@@ -93,7 +93,7 @@ def client_entries(
                 continue
             process += NEXT_READER * item.partition
             records: list[Json] = [[record.offset, int(record.value or b"")] for record in item.records]
-            request_place = item.since - 0.5  # before the first item that was seen after the request
+            request_place = item.seen_before - 0.5  # before the first item that was seen after the request
             yield request_place, item.since_ms, Event("invoke", process, "poll", [["poll"]])
             yield place, item.now, Event("ok", process, "poll", [["poll", {keys[item.partition]: records}]])
         elif isinstance(item, Sent):

@@ -56,7 +56,7 @@ class Member:
 
 @dataclass(frozen=True, slots=True)
 class Group:
-    """All members, in the order in which Kafka's own map iterates over them (see `hash_order`), and all topics.
+    """All members, in the order in which Kafka's own map iterates over them (see `java_hash_order`), and all topics.
 
     Raises ValueError for two members with the same id, or two topics with the same name.
     """

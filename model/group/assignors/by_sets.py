@@ -29,28 +29,32 @@ def run_assignor(
     With `keeps_names`, a member whose topics are all deleted still subscribes to them. The sticky assignors of clients
     would take an empty subscription for that of the others.
     """
-    names = {name_of(member.member): member for member in members}
-    places = {
+    members_by_name = {name_of(member.member): member for member in members}
+    topic_partitions = {
         partition: TopicPartition(name, index) for name, ids in topics.items() for index, partition in enumerate(ids)
     }
-    if not places:
-        return {member.member: 0 for member in names.values()}
-    group = Group(
-        tuple(
+    if not topic_partitions:
+        return {member.member: 0 for member in members_by_name.values()}
+
+    # Assignors know members, topics and partitions by names instead of numbers.
+    named_members = list[Member]()
+    for name, member in members_by_name.items():
+        existing = (partition for partition in partitions_of(member.owned) if partition in topic_partitions)
+        named_members.append(
             Member(
-                name,
-                subscription_of(member, topics, keeps_names=keeps_names),
-                tuple(places[partition] for partition in partitions_of(member.owned) if partition in places),
-                None if member.generation == NO_GENERATION else member.generation,
-                None if member.instance is None else name_of(member.instance),
+                id=name,
+                topics=subscription_of(member, topics, keeps_names=keeps_names),
+                owned=tuple(topic_partitions[partition] for partition in existing),
+                generation=None if member.generation == NO_GENERATION else member.generation,
+                instance=None if member.instance is None else name_of(member.instance),
             )
-            for name, member in names.items()
-        ),
-        tuple(Topic(name, len(ids), uuid=ids[0]) for name, ids in topics.items()),
-    )
+        )
+    named_topics = tuple(Topic(name, len(ids), uuid=ids[0]) for name, ids in topics.items())
+    assignment = assignor(Group(tuple(named_members), named_topics))
+
     return {
-        names[name].member: set_of(topics[owned.topic][owned.partition] for owned in partitions)
-        for name, partitions in assignor(group).owned
+        members_by_name[name].member: set_of(topics[owned.topic][owned.partition] for owned in partitions)
+        for name, partitions in assignment.owned
     }
 
 

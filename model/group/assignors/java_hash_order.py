@@ -20,6 +20,8 @@ K = TypeVar("K")
 WORD = 0xFFFFFFFF
 LONG = 0xFFFFFFFFFFFFFFFF
 SMALLEST_TABLE = 16
+LOAD_FACTOR = 0.75
+"""A table doubles when it is fuller than this."""
 
 
 def string_hash(text: str) -> int:
@@ -65,9 +67,9 @@ def hash_order(keys: Iterable[K], hash_of: Callable[[K], int], size: int | None 
 
     They must be given in the order of insertion.
     """
-    known = list(keys)
-    mask = (size or table_size(len(known))) - 1
-    return sorted(known, key=lambda key: bucket(hash_of(key)) & mask)
+    inserted = list(keys)
+    mask = (size or table_size(len(inserted))) - 1
+    return sorted(inserted, key=lambda key: bucket(hash_of(key)) & mask)
 
 
 def hash_order_of_copy(keys: Sequence[K], hash_of: Callable[[K], int]) -> list[K]:
@@ -75,7 +77,8 @@ def hash_order_of_copy(keys: Sequence[K], hash_of: Callable[[K], int]) -> list[K
 
     Java reserves room for all keys at once.
     """
-    return hash_order(keys, hash_of, table_size(len(keys), max(SMALLEST_TABLE, int(len(keys) / 0.75) + 1)))
+    room = max(SMALLEST_TABLE, int(len(keys) / LOAD_FACTOR) + 1)
+    return hash_order(keys, hash_of, table_size(len(keys), room))
 
 
 def bucket(code: int) -> int:
@@ -127,4 +130,6 @@ def _with_owned_in_hash_order(member: Member, uuids: dict[str, int]) -> Member:
         for topic in topics
         for partition in hash_order_of_copy(by_topic[topic], lambda partition: partition)
     )
-    return Member(member.id, member.topics, owned, member.generation, member.instance, member.rack)
+    return Member(
+        member.id, member.topics, owned, generation=member.generation, instance=member.instance, rack=member.rack
+    )

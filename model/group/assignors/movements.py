@@ -6,12 +6,18 @@ Source: AbstractStickyAssignor.PartitionMovements of Apache Kafka.
 from __future__ import annotations
 
 from collections import defaultdict
+from typing import NamedTuple
 
 from logproof.model.group.assignors.assignment import TopicPartition
 from logproof.model.group.assignors.java_hash_order import HashedPartitions
 
-Route = tuple[str, str, str]
-"""A topic, the member that gave up partitions of it, and the member that received them."""
+
+class Route(NamedTuple):
+    """A topic, the member that first owned some partitions of it, and the member that has them now."""
+
+    topic: str
+    source: str
+    target: str
 
 
 class Movements:
@@ -28,9 +34,9 @@ class Movements:
             self._moved[route].remove(partition)
             if not self._moved[route]:
                 del self._moved[route]
-            source = route[1]  # the first owner
+            source = route.source
         if source != target:
-            route = (partition.topic, source, target)
+            route = Route(partition.topic, source, target)
             self._routes[partition] = route
             self._moved[route].add(partition)
 
@@ -40,6 +46,6 @@ class Movements:
         Without any such partition, it is the given one.
         """
         if partition in self._routes:
-            source = self._routes[partition][1]  # the first owner
-        opposite = (partition.topic, target, source)
+            source = self._routes[partition].source
+        opposite = Route(partition.topic, source=target, target=source)
         return self._moved[opposite].first() if opposite in self._moved else partition

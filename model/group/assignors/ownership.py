@@ -58,7 +58,7 @@ def resolve_claim(
         return
     claimant[partition] = member
     if other is not None:
-        claims.owned[other.id] = [p for p in claims.owned[other.id] if p != partition]
+        claims.owned[other.id] = [claimed for claimed in claims.owned[other.id] if claimed != partition]
     if other is not None and generation_of(member) == generation_of(other):
         claims.disputed.add(partition)
     else:
@@ -71,7 +71,7 @@ def subscriptions_equal(group: Group) -> bool:
     Kafka compares with the first subscription that is not empty. So members without a subscription that come before it
     count as equal, and get partitions of topics that they don't subscribe to.
     """
-    wanted = [frozenset(member.topics) for member in group.members]
-    while wanted and not wanted[0]:
-        wanted.pop(0)
-    return all(topics == wanted[0] for topics in wanted)
+    subscriptions = [frozenset(member.topics) for member in group.members]
+    while subscriptions and not subscriptions[0]:
+        subscriptions.pop(0)
+    return all(topics == subscriptions[0] for topics in subscriptions)

@@ -13,9 +13,12 @@ from logproof.model.group.assignors.assignment import Group, TopicPartition
 
 
 def racks_matter(members: Collection[str], partitions: Collection[frozenset[str]]) -> bool:
-    """Whether an assignor considers racks: a member's rack has a replica, and not every rack has every partition."""
-    everywhere = frozenset[str]().union(*partitions)
-    return not everywhere.isdisjoint(members) and any(racks != everywhere for racks in partitions)
+    """Whether an assignor considers racks: a member's rack has a replica, and not every rack has every partition.
+
+    `members` has the rack of each member, and `partitions` the racks of each partition's replicas.
+    """
+    all_racks = frozenset[str]().union(*partitions)
+    return not all_racks.isdisjoint(members) and any(racks != all_racks for racks in partitions)
 
 
 @dataclass(frozen=True, slots=True)
@@ -37,9 +40,9 @@ class Racks:
             for topic in group.subscribed_topics()
             for partition in topic.each_partition()
         }
-        living = Counter(members.values())  # the number of members in each rack
+        members_by_rack = Counter(members.values())
         near = {
-            partition: sum(count for rack, count in living.items() if rack in racks)
+            partition: sum(count for rack, count in members_by_rack.items() if rack in racks)
             for partition, racks in partitions.items()
         }
         if racks_matter(members.values(), partitions.values()):

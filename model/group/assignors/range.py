@@ -19,6 +19,9 @@ from dataclasses import dataclass, field
 from logproof.model.group.assignors.assignment import Assignment, Group, Member, Topic, TopicPartition, join_order
 from logproof.model.group.assignors.racks import racks_matter
 
+AlignmentKey = tuple[tuple[tuple[str, str | None], ...], int]
+"""The subscribers of a topic with their racks, and its number of partitions, or 0 if no subscriber has a rack."""
+
 
 def range_share(members: int, partitions: int, position: int) -> tuple[int, int]:
     """The first partition and the number of partitions for the member at `position` (from 0) among `members` members.
@@ -102,18 +105,22 @@ class TopicShares:
     def of(topic: Topic, members: Sequence[Member]) -> TopicShares:
         """All partitions of a topic, unassigned."""
         racks = {member.id: member.rack or None for member in join_order(members)}
-        replicas = [topic.racks_of(number) for number in range(topic.partitions)]
-        matter = racks_matter([rack for rack in racks.values() if rack], replicas)
+        replica_racks = [topic.racks_of(partition) for partition in range(topic.partitions)]
         quota, extra_shares = divmod(topic.partitions, len(racks))
-        left = list(range(topic.partitions))
-        return TopicShares(topic, racks, matter, quota, extra_shares, left, {member: [] for member in racks})
+        return TopicShares(
+            topic=topic,
+            racks=racks,
+            racks_matter=racks_matter([rack for rack in racks.values() if rack], replica_racks),
+            quota=quota,
+            extra_shares=extra_shares,
+            unassigned=list(range(topic.partitions)),
+            assigned={member: [] for member in racks},
+        )
 
-    def alignment_key(self) -> tuple[tuple[tuple[str, str | None], ...], int]:
-        """The properties that topics must share to be assigned together.
-
-        These are the subscribers with their racks, and the number of partitions, or 0 if no subscriber has a rack.
-        """
-        return tuple(self.racks.items()), self.topic.partitions if any(self.racks.values()) else 0
+    def alignment_key(self) -> AlignmentKey:
+        """The properties that topics must share to be assigned together."""
+        partitions = self.topic.partitions if any(self.racks.values()) else 0
+        return tuple(self.racks.items()), partitions
 
     def room(self, member: str) -> int:
         """The number of partitions that a member may still take."""
@@ -146,7 +153,7 @@ class TopicShares:
 
 def assign_within_racks(shares: Sequence[TopicShares]) -> None:
     """The first round, which considers racks: aligned topics together, and single topics only if racks matter."""
-    alike: dict[tuple[tuple[tuple[str, str | None], ...], int], list[TopicShares]] = {}
+    alike: dict[AlignmentKey, list[TopicShares]] = {}
     for share in shares:
         alike.setdefault(share.alignment_key(), []).append(share)
     for (_, partitions), together in alike.items():

@@ -44,6 +44,7 @@ class ConstrainedAssignmentBuilder:
         self.at_quota: list[str] = []
         """The members at the quota that may still get one more."""
         self.given_up: dict[TopicPartition, str] = {}
+        """The partitions that their owners may not keep, each with that owner."""
         self.moving_partitions: set[TopicPartition] = set()
 
     def assign(self) -> dict[str, list[TopicPartition]]:
@@ -62,9 +63,8 @@ class ConstrainedAssignmentBuilder:
     def keep(self, member: str) -> None:
         """Let a member keep what it owns, up to its share."""
         kept: list[TopicPartition] = []
-        for partition in sorted(
-            self.claims.owned[member], key=lambda partition: (partition.partition, partition.topic)
-        ):
+        claimed = sorted(self.claims.owned[member], key=lambda partition: (partition.partition, partition.topic))
+        for partition in claimed:
             if self.racks.is_mismatch(member, partition):
                 self.given_up[partition] = member
             elif partition not in self.claims.disputed:

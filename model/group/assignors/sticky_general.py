@@ -24,20 +24,25 @@ class GeneralAssignmentBuilder:
     def __init__(self, group: Group, racks: Racks, claims: Claims) -> None:
         self.group = group
         self.racks = racks
-        self.sizes = {topic.name: topic.partitions for topic in group.subscribed_topics()}
-        self.wanted = {member.id: [name for name in member.topics if name in self.sizes] for member in group.members}
+        self.partition_counts = {topic.name: topic.partitions for topic in group.subscribed_topics()}
+        self.wanted = {
+            member.id: [name for name in member.topics if name in self.partition_counts] for member in group.members
+        }
+        """The topics that each member subscribes to, as far as they have partitions."""
         self.subscribers = {
-            topic: [member for member, topics in self.wanted.items() if topic in topics] for topic in self.sizes
+            topic: [member for member, topics in self.wanted.items() if topic in topics]
+            for topic in self.partition_counts
         }
         self.assigned = {member: list(owned) for member, owned in claims.owned.items()}
         self.owner = {partition: member for member, owned in self.assigned.items() for partition in owned}
-        self.former = former_owners(group, claims.newest_generation)
+        self.former_owner = former_owners(group, claims.newest_generation)
         self.movements = Movements()
         self.partitions = [
             TopicPartition(topic, number)
-            for topic in sorted(self.sizes, key=lambda topic: (len(self.subscribers[topic]), topic))
-            for number in range(self.sizes[topic])
+            for topic in sorted(self.partition_counts, key=lambda topic: (len(self.subscribers[topic]), topic))
+            for number in range(self.partition_counts[topic])
         ]
+        """All partitions, first those of the topics with the fewest subscribers."""
 
     def assign(self) -> dict[str, list[TopicPartition]]:
         """The partitions of each member."""
@@ -47,6 +52,7 @@ class GeneralAssignmentBuilder:
         # The assignment is fresh if even the most loaded member has kept nothing.
         fresh = not self.assigned[self.members_by_load()[-1]]
         self.place(free)
+        # The members that can neither gain nor lose are set aside while the others are balanced.
         fixed = {member: self.assigned.pop(member) for member in self.wanted if not self.can_take_part(member)}
         self.even_out(free, dropped=dropped, fresh=fresh)
         return {**self.assigned, **fixed}
@@ -76,7 +82,7 @@ class GeneralAssignmentBuilder:
 
     def capacity(self, member: str) -> int:
         """The number of partitions in all topics that a member subscribes to."""
-        return sum(self.sizes[topic] for topic in self.wanted[member])
+        return sum(self.partition_counts[topic] for topic in self.wanted[member])
 
     def place(self, free: Sequence[TopicPartition]) -> None:
         """Assign each free partition to the subscriber with the fewest partitions, if possible to a near one."""
@@ -141,24 +147,23 @@ class GeneralAssignmentBuilder:
         for member in order:
             if self.load(member) == self.capacity(member):
                 continue
-            for partition in (
-                TopicPartition(topic, number) for topic in self.wanted[member] for number in range(self.sizes[topic])
-            ):
-                if self.load(member) + 1 < self.load(owner[partition]):
-                    return False
+            for topic in self.wanted[member]:
+                for number in range(self.partition_counts[topic]):
+                    partition = TopicPartition(topic, number)
+                    if self.load(member) + 1 < self.load(owner[partition]):
+                        return False
         return True
 
     def move_if_better(self, partition: TopicPartition) -> bool:
         """Move a partition to its former owner or to the least loaded subscriber, if that has at least two fewer."""
         owner = self.owner[partition]
-        former = self.former.get(partition)
+        former = self.former_owner.get(partition)
         if former is not None and self.load(owner) > self.load(former) + 1:
             self.move(partition, former)
             return True
         if any(self.load(owner) > self.load(member) + 1 for member in self.subscribers[partition.topic]):
-            self.move(
-                partition, next(member for member in self.members_by_load() if partition.topic in self.wanted[member])
-            )
+            least_loaded = next(member for member in self.members_by_load() if partition.topic in self.wanted[member])
+            self.move(partition, least_loaded)
             return True
         return False
 
@@ -174,14 +179,16 @@ class GeneralAssignmentBuilder:
 
 def former_owners(group: Group, newest: int) -> dict[TopicPartition, str]:
     """The owner of each partition in the latest generation before the newest one."""
-    owners: dict[TopicPartition, tuple[int, str]] = {}
+    owners: dict[TopicPartition, str] = {}
+    generations: dict[TopicPartition, int] = {}
     for member in group.members:
         generation = generation_of(member)
         if generation < newest or (member.generation is None and newest > NO_GENERATION):
             for partition in member.owned:
-                if partition not in owners or generation > owners[partition][0]:
-                    owners[partition] = (generation, member.id)
-    return {partition: member for partition, (_, member) in owners.items()}
+                if partition not in owners or generation > generations[partition]:
+                    owners[partition] = member.id
+                    generations[partition] = generation
+    return owners
 
 
 def unevenness(assigned: dict[str, list[TopicPartition]]) -> int:

@@ -9,7 +9,7 @@ Source: UniformAssignor and UniformHomogeneousAssignmentBuilder (org.apache.kafk
 
 from __future__ import annotations
 
-from logproof.model.group.assignors.assignment import Assignment, Group, Topic, TopicPartition
+from logproof.model.group.assignors.assignment import Assignment, Group, Member, Topic, TopicPartition
 from logproof.model.group.assignors.java_hash_order import hash_order_of_copy, uuid_hash
 from logproof.model.group.assignors.range import range_share, require_topics
 from logproof.model.group.assignors.uniform_heterogeneous import HeterogeneousAssignmentBuilder
@@ -21,12 +21,12 @@ def assign_uniform(group: Group) -> Assignment:
     Raises ValueError for a subscription to a topic that doesn't exist.
     """
     require_topics(group)
-    known = {topic.name: topic for topic in group.topics}
+    topics = {topic.name: topic for topic in group.topics}
     if not any(member.topics for member in group.members):
         return Assignment(())
     if len({frozenset(member.topics) for member in group.members}) == 1:
-        wanted = hash_order_of_copy(group.members[0].topics, lambda name: uuid_hash(known[name].uuid))
-        return Assignment.of(assign_same_subscriptions(group, [known[name] for name in wanted]))
+        wanted = hash_order_of_copy(group.members[0].topics, lambda name: uuid_hash(topics[name].uuid))
+        return Assignment.of(assign_same_subscriptions(group, [topics[name] for name in wanted]))
     return Assignment.of(HeterogeneousAssignmentBuilder(group).assign())
 
 
@@ -38,20 +38,29 @@ def assign_same_subscriptions(group: Group, topics: list[Topic]) -> dict[str, li
     owned_before = {partition for member in group.members for partition in member.owned}
     free = [partition for topic in topics for partition in topic.each_partition() if partition not in owned_before]
     total = sum(topic.partitions for topic in topics)
-    wanted = {topic.name for topic in topics}
+    subscribed = {topic.name for topic in topics}
+
+    # Each member keeps what it owns, up to its share. The rest becomes free.
     assigned: dict[str, list[TopicPartition]] = {}
-    room: dict[str, int] = {}
+    room: dict[str, int] = {}  # how many partitions each member lacks for its share
     for position, member in enumerate(group.members):
         _, room[member.id] = range_share(len(group.members), total, position)
         assigned[member.id] = []
-        for name in dict.fromkeys(partition.topic for partition in member.owned if partition.topic in wanted):
-            owned = [partition for partition in member.owned if partition.topic == name]
+        for owned in owned_by_topic(member, subscribed):
             kept = owned[: room[member.id]]
             assigned[member.id] += kept
             room[member.id] -= len(kept)
             free += owned[len(kept) :]
-    for name, places in room.items():
-        assigned[name] += free[:places]
-        del free[:places]
+
+    # The free partitions fill up the members, one after the other.
+    for member_id, lacking in room.items():
+        assigned[member_id] += free[:lacking]
+        del free[:lacking]
     assert not free, "every member has its share, and there are partitions left"
     return assigned
+
+
+def owned_by_topic(member: Member, topics: set[str]) -> list[list[TopicPartition]]:
+    """The partitions that a member owns of some topics: a list for each topic, in the order in which it names them."""
+    names = dict.fromkeys(partition.topic for partition in member.owned if partition.topic in topics)
+    return [[partition for partition in member.owned if partition.topic == name] for name in names]

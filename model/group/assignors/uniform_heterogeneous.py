@@ -96,9 +96,9 @@ class HeterogeneousAssignmentBuilder:
         if self.loads[members[-1]] - self.loads[members[0]] <= 1:
             return False
         owned: dict[int, list[int]] = {}
-        for p, owner in enumerate(self.owners[topic.name]):
+        for partition, owner in enumerate(self.owners[topic.name]):
             assert owner is not None
-            owned.setdefault(owner, []).append(p)
+            owned.setdefault(owner, []).append(partition)
         low = LeastLoaded.of(members, self.loads)
         high = MostLoaded.of(members, self.loads)
         moved = False
@@ -140,7 +140,7 @@ class LeastLoaded:
         `members` must be ordered by load; `loads` is shared, not copied.
         """
         # The first `take` raises the level to the lowest load.
-        return LeastLoaded(list(members), loads, loads[members[0]] - 1)
+        return LeastLoaded(list(members), loads, level=loads[members[0]] - 1)
 
     def take(self) -> int:
         """The next member that takes a partition."""
@@ -178,11 +178,12 @@ class MostLoaded:
         """
         count = len(members)
         # Nobody takes turns yet. The first `take` lowers the level to the highest load.
-        return MostLoaded(list(members), loads, loads[members[-1]] + 1, count, count, count - 1)
+        return MostLoaded(list(members), loads, level=loads[members[-1]] + 1, start=count, end=count, turn=count - 1)
 
     def take(self) -> int | None:
         """The next member that gives up a partition, or None if nobody is left."""
         if self.turn < self.start:
+            # A round is over. If all who took turns are excluded, the level drops to the load of the next member.
             empty = self.end <= self.start and self.start > 0
             self.level = self.loads[self.members[self.start - 1]] if empty else self.level - 1
             while self.start > 0 and self.loads[self.members[self.start - 1]] == self.level:

@@ -100,13 +100,16 @@ class ClassicGroup(Generations):
         self.outbox.responses.append((request_id, JoinGroupResponse(error, member)))
 
     def identity_error(self, member_id: int, instance: int | None, *, known: bool = False) -> Error | None:
-        """Why a member id is refused: nobody has it, or another process has taken the place of a static member."""
+        """Why a member id is refused: nobody has it, or another process has taken the place of a static member.
+
+        `known` is whether the id was given out, although nobody has joined with it yet.
+        """
         if instance is not None:
             current = self.member_of(instance)
             if current is not None and current != member_id:
                 # Member ids only grow, so a lower one is that of an earlier process, which fences no later one.
-                is_ghost = current < member_id and not self.settings.switches.abandoned_join_replaces_member
-                return Error.UNKNOWN_MEMBER_ID if is_ghost else Error.FENCED_INSTANCE_ID
+                current_is_earlier = current < member_id and not self.settings.switches.abandoned_join_replaces_member
+                return Error.UNKNOWN_MEMBER_ID if current_is_earlier else Error.FENCED_INSTANCE_ID
         return None if member_id in self.members or known else Error.UNKNOWN_MEMBER_ID
 
     def member_of(self, instance: int) -> int | None:
@@ -160,12 +163,14 @@ class ClassicGroup(Generations):
         for request_id, response in ((member.join, JoinGroupResponse), (member.sync, SyncGroupResponse)):
             if request_id not in {None, join_request}:
                 self.outbox.responses.append((request_id, response(Error.FENCED_INSTANCE_ID)))
-        member.join = member.sync = None
+        member.join = None
+        member.sync = None
         return member
 
     def add(self, request_id: RequestId, member_id: int, request: JoinGroupRequest, now: int) -> None:
         """Add a member, and begin a rebalance."""
-        self.members[member_id] = member = Member(request.instance_id, timeouts_ms=request.timeouts_ms)
+        member = Member(request.instance_id, timeouts_ms=request.timeouts_ms)
+        self.members[member_id] = member
         self.renew_session(member, now)
         if self.initial_end != NEVER:
             self.rebalance_end = min(now + self.settings.group_initial_rebalance_delay_ms, self.initial_end)
@@ -179,7 +184,8 @@ class ClassicGroup(Generations):
         is_cooperative = self.settings.protocol is Protocol.COOPERATIVE
         is_changed = is_cooperative and (member.generation, member.owned) != (request.generation, request.owned)
         is_stable = self.state is State.STABLE or self.is_written
-        if self.state is State.PREPARING_REBALANCE or is_changed or (is_stable and self.leader == request.member_id):
+        needs_rebalance = is_changed or (is_stable and self.leader == request.member_id)
+        if self.state is State.PREPARING_REBALANCE or needs_rebalance:
             self.await_others(request_id, request.member_id, request, now)
         else:
             self.respond_with_generation(request_id, request.member_id)

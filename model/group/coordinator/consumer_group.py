@@ -145,16 +145,17 @@ class ConsumerGroup:
         if error is not None:
             return error
         member = self.members[request.member_id]
-        is_late = request.member_epoch == member.previous_epoch < member.epoch and not request.owned & ~member.assigned
-        is_late = is_late and not self.settings.switches.previous_epoch_refused
+        has_previous_epoch = request.member_epoch == member.previous_epoch < member.epoch
+        owns_only_assigned = not request.owned & ~member.assigned
+        is_late = has_previous_epoch and owns_only_assigned and not self.settings.switches.previous_epoch_refused
         return None if request.member_epoch == member.epoch or is_late else Error.FENCED_MEMBER_EPOCH
 
     def identity_error(self, request: ConsumerGroupHeartbeatRequest) -> Error | None:
         """Why a consumer is not the member that it says it is. Another process may be the static member by now."""
-        known = request.member_id if request.instance_id is None else self.member_of(request.instance_id)
-        if known not in self.members:
+        current_id = request.member_id if request.instance_id is None else self.member_of(request.instance_id)
+        if current_id not in self.members:
             return Error.UNKNOWN_MEMBER_ID
-        return None if known == request.member_id else Error.FENCED_INSTANCE_ID
+        return None if current_id == request.member_id else Error.FENCED_INSTANCE_ID
 
     def admit(self, request: ConsumerGroupHeartbeatRequest) -> Error | None:
         """Let a consumer join. A static member takes the place of the process before it, if that has stopped."""
@@ -272,7 +273,8 @@ class ConsumerGroup:
         member = self.members[old]
         target = self.target.get(old, 0)
         self.forget(old)
-        member.epoch = member.previous_epoch = 0
+        member.epoch = 0
+        member.previous_epoch = 0
         self.members[new] = member
         self.target[new] = target
         self.write_member(new, member)
@@ -306,10 +308,11 @@ class ConsumerGroup:
             return None
         held = member.assigned | member.pending_revocation
         switches = self.settings.switches
-        since = {} if switches.assignment_epoch_ignored else member.since
+        assignment_epochs = {} if switches.assignment_epoch_ignored else member.since
         is_older = epoch < member.epoch and not switches.commit_needs_current_epoch
         is_allowed = is_older and all(
-            (held >> partition) & 1 and since.get(partition, 0) <= epoch for partition, _, _ in request.offsets
+            (held >> partition) & 1 and assignment_epochs.get(partition, 0) <= epoch
+            for partition, _, _ in request.offsets
         )
         return None if is_allowed else Error.STALE_MEMBER_EPOCH
 
@@ -328,7 +331,10 @@ class ConsumerGroup:
     # -- loading
 
     def replay(self, record: Record) -> None:
-        """Apply a record of the log. Compaction may have removed any record that a later one replaces."""
+        """Apply a record of the log. Compaction may have removed any record that a later one replaces.
+
+        The value of a tombstone is None. It takes an epoch back to 0.
+        """
         (kind, number), value = record
         if kind is Kind.GROUP_EPOCH:
             self.epoch = value or 0
@@ -353,8 +359,8 @@ class ConsumerGroup:
         if kind is Kind.MEMBER:
             member.instance, member.topics, member.rebalance_timeout_ms = value
         else:
-            member.epoch, member.previous_epoch, member.assigned, member.pending_revocation, since = value
-            member.since = dict(since)
+            member.epoch, member.previous_epoch, member.assigned, member.pending_revocation, assignment_epochs = value
+            member.since = dict(assignment_epochs)
         if not self.owners.claim(member) and self.settings.switches.owners_known_by_epoch:
             self.is_unloadable = True
 

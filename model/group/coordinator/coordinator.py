@@ -20,6 +20,8 @@ from copy import deepcopy
 from dataclasses import replace
 from typing import Final
 
+from msgspec import Struct
+
 from logproof.model.controller.metadata import Metadata
 from logproof.model.coordinator_log import CoordinatorLog
 from logproof.model.events import NEVER
@@ -151,8 +153,8 @@ class HostedGroup:
             self.settings.topics if member.topics is None else member.topics for member in self.group.members.values()
         )
         subscribed_topics = subscribed(self.topics, (name for names in subscriptions for name in names))
-        is_read = request.partitions & all_of(subscribed_topics)
-        error = Error.GROUP_SUBSCRIBED_TO_TOPIC if is_read else Error.NONE
+        is_subscribed = request.partitions & all_of(subscribed_topics)
+        error = Error.GROUP_SUBSCRIBED_TO_TOPIC if is_subscribed else Error.NONE
         if not error:
             tombstones = self.offsets.tombstones(lambda partition: (request.partitions >> partition) & 1, staged)
             self.outbox.records += tombstones
@@ -186,9 +188,9 @@ class HostedGroup:
         """Whether the group has no offsets, nobody is about to join, and it was empty at the last check already."""
         group = self.group
         interval_ms = self.settings.offsets_retention_check_interval_ms
-        is_awaited = isinstance(group, ClassicGroup) and group.expected
+        expects_member = isinstance(group, ClassicGroup) and group.expected
         has_been_empty = group.is_unknown or (group.is_empty and group.empty_ms + interval_ms <= now)
-        return has_been_empty and not is_awaited and not self.offsets.latest
+        return has_been_empty and not expects_member and not self.offsets.latest
 
     def remove(self) -> None:
         """Write the tombstones of the group, if the log has anything of it."""
@@ -208,6 +210,22 @@ class HostedGroup:
         self.outbox.continuation = None
         self.is_removed = False
         self.observer.undo()
+
+
+class WaitingResponse(Struct, frozen=True):
+    """A response that is sent when the log is committed up to an offset."""
+
+    end_offset: int
+    request_id: RequestId
+    response: Response
+
+
+class WaitingContinuation(Struct, frozen=True):
+    """What a group does when the log is committed up to an offset. See `Outbox.continuation`."""
+
+    end_offset: int
+    hosted: HostedGroup
+    continuation: Callable[[int], None]
 
 
 class Coordinator:
@@ -238,15 +256,19 @@ class Coordinator:
         self.high_watermark = 0
         """The offset up to which the coordinator knows the log as committed."""
         self.is_active = False
-        self.waiting = deque[tuple[int, RequestId | HostedGroup, Response | Callable[[int], None]]]()
-        """What waits for the commit up to an offset: (offset, request, response) or (offset, group, continuation)."""
+        self.waiting = deque[WaitingResponse | WaitingContinuation]()
+        """What waits for the commit, oldest first."""
         self.pending: dict[RequestId, type[Response]] = {}
         """The requests that have no response yet, each with the type of its response."""
-        self.sent: list[tuple[RequestId, Response]] = []
-        """The responses that are ready."""
+        self.ready: list[tuple[RequestId, Response]] = []
+        """The responses that the caller has yet to take."""
 
     def group_of(self, group_id: str, *, is_consumer_group: bool | None) -> HostedGroup:
-        """A group. Unless it is configured or has members, it takes the protocol of a request or record, if any."""
+        """A group, which is created if it is new.
+
+        `is_consumer_group` is the protocol that a request or a record shows, or None if it shows none. A group changes
+        to that protocol, unless it is configured or has members.
+        """
         old = self.groups.get(group_id)
         if old is not None:
             was_consumer_group = isinstance(old.group, ConsumerGroup)
@@ -256,7 +278,8 @@ class Coordinator:
         settings = replace(self.defaults, group_id=group_id)
         if is_consumer_group:
             settings = replace(settings, protocol=Protocol.CONSUMER, assignor="server-uniform")
-        new = self.groups[group_id] = HostedGroup(settings, self.metadata, self.observe(group_id))
+        new = HostedGroup(settings, self.metadata, self.observe(group_id))
+        self.groups[group_id] = new
         if old is not None:
             new.offsets = old.offsets
         return new
@@ -311,18 +334,19 @@ class Coordinator:
 
         Offsets are reported once all are known that any coordinator has accepted.
         """
-        kind = self.pending[request_id] = GROUP_RESPONSES[type(request)]
+        response_type = GROUP_RESPONSES[type(request)]
+        self.pending[request_id] = response_type
         hosted = self.groups.get(request.group_id)
-        is_too_early = hosted and hosted.settings.switches.offsets_of_lagging_high_watermark and self.is_loaded
-        if not (self.is_active or (is_too_early and isinstance(request, OffsetFetchRequest))):
-            self.sent.append((request_id, kind(Error.COORDINATOR_LOAD_IN_PROGRESS)))
+        reports_early = hosted and hosted.settings.switches.offsets_of_lagging_high_watermark and self.is_loaded
+        if not (self.is_active or (reports_early and isinstance(request, OffsetFetchRequest))):
+            self.ready.append((request_id, response_type(Error.COORDINATOR_LOAD_IN_PROGRESS)))
             return
         old = hosted
         hosted = self.group_of(request.group_id, is_consumer_group=IS_OF_CONSUMER_GROUP.get(type(request)))
         if old is not None and old is not hosted and not old.group.is_unknown:  # it changes its protocol
             hosted.outbox.records += TOMBSTONES
         if isinstance(request, OffsetFetchRequest):
-            self.sent.append((request_id, self.fetch_offsets(hosted, request)))
+            self.ready.append((request_id, self.fetch_offsets(hosted, request)))
             return
         if isinstance(request, TxnOffsetCommitRequest):
             self.stage_offsets(hosted, request_id, request, now)
@@ -331,7 +355,7 @@ class Coordinator:
         hosted.handle(request_id, request, self.staged, now)
         if not self.flush(hosted, now, before):
             self.groups[request.group_id] = old or hosted
-            self.sent.append((request_id, kind(Error.COORDINATOR_NOT_AVAILABLE)))
+            self.ready.append((request_id, response_type(Error.COORDINATOR_NOT_AVAILABLE)))
 
     def fetch_offsets(self, hosted: HostedGroup, request: OffsetFetchRequest) -> OffsetFetchResponse:
         """The committed offsets. Whoever requires stable ones gets none that a transaction may still change."""
@@ -351,7 +375,7 @@ class Coordinator:
         skips_check = is_anonymous or self.switches.generation_not_checked
         error = None if skips_check else hosted.group.commit_error(request, now)
         if error is not None or not self.log.is_writable:
-            self.sent.append((request_id, OffsetCommitResponse(error or Error.COORDINATOR_NOT_AVAILABLE)))
+            self.ready.append((request_id, OffsetCommitResponse(error or Error.COORDINATOR_NOT_AVAILABLE)))
             return
         records = tuple(commit_records(request, now))
         producer = Producer(*request.producer, base_sequence=0)
@@ -362,21 +386,24 @@ class Coordinator:
 
     def end_transaction(self, producer_id: int, end_offset: int, *, commits: bool) -> None:
         """Apply a marker of the log to the offsets that its transaction has staged."""
-        for group_id, record, written in self.staged.end(producer_id, end_offset):
+        for staged in self.staged.end(producer_id, end_offset):
             if commits:
-                self.group_of(group_id, is_consumer_group=None).offsets.replay(record, written, end_offset)
+                offsets = self.group_of(staged.group_id, is_consumer_group=None).offsets
+                offsets.replay(staged.record, staged.end_offset, marker_end_offset=end_offset)
 
     def take_responses(self) -> list[tuple[RequestId, Response]]:
         """The responses that are ready. The caller sends them."""
-        sent = self.sent
-        self.sent = []
-        for request_id, _ in sent:
+        ready = self.ready
+        self.ready = []
+        for request_id, _ in ready:
             self.pending.pop(request_id, None)
-        return sent
+        return ready
 
     def refuse_pending(self) -> list[tuple[RequestId, Response]]:
         """The responses to the requests that still wait when the coordinator ends."""
-        self.sent += ((request_id, kind(Error.NOT_COORDINATOR)) for request_id, kind in self.pending.items())
+        self.ready += (
+            (request_id, response_type(Error.NOT_COORDINATOR)) for request_id, response_type in self.pending.items()
+        )
         return self.take_responses()
 
     # -- time
@@ -409,7 +436,8 @@ class Coordinator:
         group_id = hosted.settings.group_id
         del self.groups[group_id]
         if group_id in self.configured or hosted.offsets.is_replicating:
-            new = self.groups[group_id] = HostedGroup(hosted.settings, self.metadata, hosted.observer)
+            new = HostedGroup(hosted.settings, self.metadata, hosted.observer)
+            self.groups[group_id] = new
             new.offsets = hosted.offsets
             new.expiry_check_ms = now + hosted.settings.offsets_retention_check_interval_ms
         if not hosted.group.is_unknown:
@@ -445,19 +473,20 @@ class Coordinator:
             if before is not None:
                 hosted.undo(before)
                 return False
-            self.end_offset = end = self.log.append(encode_batch(hosted.settings.group_id, tuple(outbox.records), now))
+            self.end_offset = self.log.append(encode_batch(hosted.settings.group_id, tuple(outbox.records), now))
             for record in outbox.records:
                 if record.key.kind is Kind.OFFSET:
-                    hosted.offsets.replay(record, end)
+                    hosted.offsets.replay(record, self.end_offset)
             outbox.records.clear()
         hosted.observer.append(self.epoch, self.end_offset)
         if self.end_offset <= self.high_watermark or hosted.settings.switches.answered_before_commit:
-            self.sent += outbox.responses
+            self.ready += outbox.responses
         else:
-            self.waiting += ((self.end_offset, *response) for response in outbox.responses)
+            for request_id, response in outbox.responses:
+                self.waiting.append(WaitingResponse(self.end_offset, request_id, response))
         outbox.responses.clear()
         if outbox.continuation is not None:
-            self.waiting.append((self.end_offset, hosted, outbox.continuation))
+            self.waiting.append(WaitingContinuation(self.end_offset, hosted, outbox.continuation))
             outbox.continuation = None
         if hosted.is_removed:
             hosted.is_removed = False
@@ -466,18 +495,17 @@ class Coordinator:
 
     def commit(self, now: int) -> None:
         """Follow the high watermark: activate a coordinator that has loaded, and release what has waited."""
-        self.high_watermark = high_watermark = self.log.high_watermark
+        high_watermark = self.log.high_watermark
+        self.high_watermark = high_watermark
         for hosted in self.groups.values():
             hosted.offsets.commit(high_watermark)
         is_ready = not self.is_active and self.is_loaded and self.end_offset <= high_watermark
         if is_ready and not any(hosted.group.is_unloadable for hosted in self.groups.values()):
             self.activate(now)
-        while self.waiting and self.waiting[0][0] <= high_watermark:
-            _, waiter, deferred = self.waiting.popleft()
-            if isinstance(waiter, HostedGroup):
-                assert callable(deferred)
-                deferred(now)
-                self.flush(waiter, now)
+        while self.waiting and self.waiting[0].end_offset <= high_watermark:
+            released = self.waiting.popleft()
+            if isinstance(released, WaitingContinuation):
+                released.continuation(now)
+                self.flush(released.hosted, now)
             else:
-                assert isinstance(deferred, Response)
-                self.sent.append((waiter, deferred))
+                self.ready.append((released.request_id, released.response))

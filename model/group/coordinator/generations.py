@@ -174,8 +174,10 @@ class Generations:
 
     def complete_join(self, now: int) -> None:
         """Begin the next generation with those that have joined, and with static members, which may be restarting."""
-        absent = [number for number, member in self.members.items() if member.join is None and member.instance is None]
-        for number in absent:
+        not_rejoined = [
+            number for number, member in self.members.items() if member.join is None and member.instance is None
+        ]
+        for number in not_rejoined:
             del self.members[number]
             self.observer.expel(self, number)
         joined = [number for number, member in self.members.items() if member.join is not None]
@@ -215,7 +217,12 @@ class Generations:
         if member_id == self.leader:
             members = tuple(
                 ClaimingMember(
-                    number, member.instance, member.generation, member.owned, member.user_data, member.topics
+                    member=number,
+                    instance=member.instance,
+                    generation=member.generation,
+                    owned=member.owned,
+                    user_data=member.user_data,
+                    topics=member.topics,
                 )
                 for number, member in sorted(self.members.items())
             )
@@ -238,13 +245,13 @@ class Generations:
         """Write the group to the log."""
         members = tuple(
             ClassicMemberMetadata(
-                number,
-                member.instance,
-                member.generation,
-                member.owned,
-                member.assignment,
-                member.timeouts_ms,
-                member.topics,
+                member=number,
+                instance=member.instance,
+                generation=member.generation,
+                owned=member.owned,
+                assignment=member.assignment,
+                timeouts_ms=member.timeouts_ms,
+                topics=member.topics,
             )
             for number, member in sorted(self.members.items())
         )
@@ -269,6 +276,7 @@ class Generations:
         sessions = (
             member.session_end for member in self.members.values() if member.join is None and member.sync is None
         )
+        # With NEVER, `min` has two arguments even in a group without members.
         return min(*sessions, *self.expected.values(), self.rebalance_end, NEVER)
 
     def check_time(self, now: int) -> None:

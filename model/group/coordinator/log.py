@@ -65,12 +65,10 @@ def trim(value: object) -> object:
 
 def encode_batch(group_id: str, records: Records, now: int, producer: batch.Producer | None = None) -> bytes:
     """Records of a group as a batch."""
-    stored = [
-        record.Record(
-            offset, max(now, 0), json.encode((group_id, *key)), None if value is None else json.encode(trim(value))
-        )
-        for offset, (key, value) in enumerate(records)
-    ]
+    stored = list[record.Record]()
+    for offset, (key, value) in enumerate(records):
+        encoded_value = None if value is None else json.encode(trim(value))
+        stored.append(record.Record(offset, max(now, 0), json.encode((group_id, *key)), encoded_value))
     return batch.encode(batch.Batch(0, stored, producer=producer, is_transactional=producer is not None))
 
 
@@ -80,8 +78,9 @@ def decode_batch(data: bytes) -> GroupBatch:
     group_id = ""
     decoded = list[Record]()
     if (end := decode_end_of_transaction(header, data)) is not None:
-        return GroupBatch("", (), header.producer_id, end.type is ControlType.COMMIT)
+        return GroupBatch("", (), header.producer_id, commits=end.type is ControlType.COMMIT)
     for stored in batch.records(data):
         group_id, kind, item = KEYS.decode(stored.key or b"")
-        decoded.append(Record(Key(kind, item), None if stored.value is None else VALUES[kind].decode(stored.value)))
+        value = None if stored.value is None else VALUES[kind].decode(stored.value)
+        decoded.append(Record(Key(kind, item), value))
     return GroupBatch(group_id, tuple(decoded), header.producer_id if header.is_transactional else None)

@@ -12,9 +12,19 @@ from collections import deque
 from collections.abc import Callable
 from itertools import repeat
 
+from msgspec import Struct
+
 from logproof.model.group.coordinator.records import CommittedOffset, Key, Kind, Record
 from logproof.model.group.partitions import PartitionSet, partitions_of
 from logproof.model.protocol import NO_OFFSET, Error, OffsetCommitRequest, OffsetFetchResponse, PartitionOffset
+
+
+class PendingCommit(Struct, frozen=True):
+    """An offset with its text, which count when the followers have the log up to `end_offset`."""
+
+    end_offset: int
+    position: PartitionOffset
+    text: str
 
 
 class Offsets:
@@ -29,8 +39,7 @@ class Offsets:
         """The texts that came with those offsets."""
         self._written: dict[int, int] = {}
         """For each partition, the end offset of the batch with its last record, which may be a tombstone."""
-        self._pending = deque[tuple[int, PartitionOffset, str]]()
-        """The end offset in the log, and the offset and the text of each commit that is yet to be copied."""
+        self._pending = deque[PendingCommit]()
 
     @property
     def is_replicating(self) -> bool:
@@ -55,15 +64,15 @@ class Offsets:
             self.latest[partition] = value
             position = PartitionOffset(partition, value.offset, value.leader_epoch)
             text = value.metadata
-        self._pending.append((marker_end_offset or end_offset, position, text))
+        self._pending.append(PendingCommit(marker_end_offset or end_offset, position, text))
 
     def commit(self, high_watermark: int) -> None:
         """Learn that the followers have the log up to an offset."""
         pending = self._pending
-        while pending and pending[0][0] <= high_watermark:
-            _, offset, text = pending.popleft()
-            self.committed[offset.partition] = offset
-            self.metadata[offset.partition] = text
+        while pending and pending[0].end_offset <= high_watermark:
+            commit = pending.popleft()
+            self.committed[commit.position.partition] = commit.position
+            self.metadata[commit.position.partition] = commit.text
 
     def fetch(self, partitions: PartitionSet) -> OffsetFetchResponse:
         """The committed offset of each partition, or `NO_OFFSET`."""
@@ -82,8 +91,8 @@ class Offsets:
 
     def tombstones(self, is_gone: Callable[[int], object], staged: PartitionSet = 0) -> tuple[Record, ...]:
         """The tombstones of the offsets of some partitions, also of those that are only staged."""
-        known = sorted({*self.latest, *partitions_of(staged)})
-        return tuple(Record(Key(Kind.OFFSET, partition), None) for partition in known if is_gone(partition))
+        partitions = sorted({*self.latest, *partitions_of(staged)})
+        return tuple(Record(Key(Kind.OFFSET, partition), None) for partition in partitions if is_gone(partition))
 
 
 def commit_records(request: OffsetCommitRequest, now: int) -> list[Record]:

@@ -26,7 +26,7 @@ class Member:
     pending_revocation: PartitionSet = 0
     """The partitions that it has to give up before it gets others."""
     since: dict[int, int] = field(default_factory=dict)
-    """The epochs in which it got its partitions."""
+    """For each of its partitions, the epoch in which it got that one: its assignment epoch (KIP-1251)."""
     session_end: int = NEVER
     revocation_end: int = NEVER
     """Until when it must have given up the partitions that go to others."""
@@ -55,9 +55,8 @@ def next_assignment(
         new = target & ~kept & ~others
         member.epoch = target_epoch
         member.assigned = kept | new
-        since = member.since
         member.since = {
-            partition: since[partition] if (kept >> partition) & 1 else target_epoch
+            partition: member.since[partition] if (kept >> partition) & 1 else target_epoch
             for partition in partitions_of(member.assigned)
         }
     return before != (member.epoch, member.previous_epoch, member.assigned, member.pending_revocation)

@@ -10,13 +10,26 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Iterable
+from itertools import chain
 from typing import NamedTuple
 
 from logproof.model.group.coordinator.records import Record
 from logproof.model.group.partitions import PartitionSet, set_of
 
-Staged = tuple[str, Record, int]
-"""A record of an offset, with its group and the end offset of its batch."""
+
+class Staged(NamedTuple):
+    """A record of an offset, with its group and the end offset of its batch."""
+
+    group_id: str
+    record: Record
+    end_offset: int
+
+
+class EndedTransaction(NamedTuple):
+    """The end offset of a marker, and what its transaction has staged."""
+
+    end_offset: int
+    staged: list[Staged]
 
 
 class StagingSwitches(NamedTuple):
@@ -31,28 +44,31 @@ class StagedOffsets:
 
     def __init__(self) -> None:
         self.by_producer: dict[int, list[Staged]] = {}
-        self.ended = deque[tuple[int, list[Staged]]]()
-        """The transactions whose markers may not be replicated yet, with the end offset of each marker."""
+        self.ended = deque[EndedTransaction]()
+        """The transactions whose markers may not be replicated yet."""
 
     def stage(self, producer_id: int, group_id: str, records: Iterable[Record], end_offset: int) -> None:
         """Note the records of a transactional batch."""
-        self.by_producer.setdefault(producer_id, []).extend((group_id, record, end_offset) for record in records)
+        self.by_producer.setdefault(producer_id, []).extend(Staged(group_id, record, end_offset) for record in records)
 
     def end(self, producer_id: int, end_offset: int) -> list[Staged]:
         """Note a marker. Returns what its transaction has staged."""
         staged = self.by_producer.pop(producer_id, [])
-        self.ended.append((end_offset, staged))
+        self.ended.append(EndedTransaction(end_offset, staged))
         return staged
 
     def partitions(self, group_id: str) -> PartitionSet:
         """The partitions for which open transactions have offsets of a group."""
-        return set_of(
-            record.key.item for staged in self.by_producer.values() for name, record, _ in staged if name == group_id
-        )
+        return partitions_in(self.by_producer.values(), group_id)
 
     def unstable_partitions(self, group_id: str, high_watermark: int) -> PartitionSet:
         """The partitions whose offsets a transaction may still change."""
-        while self.ended and self.ended[0][0] <= high_watermark:
+        while self.ended and self.ended[0].end_offset <= high_watermark:
             self.ended.popleft()
-        unstable = (*self.by_producer.values(), *(staged for _, staged in self.ended))
-        return set_of(record.key.item for staged in unstable for name, record, _ in staged if name == group_id)
+        unstable = (*self.by_producer.values(), *(transaction.staged for transaction in self.ended))
+        return partitions_in(unstable, group_id)
+
+
+def partitions_in(transactions: Iterable[list[Staged]], group_id: str) -> PartitionSet:
+    """The partitions for which some transactions have staged offsets of a group."""
+    return set_of(staged.record.key.item for staged in chain.from_iterable(transactions) if staged.group_id == group_id)

@@ -102,18 +102,18 @@ class LogCleaner:
             if following.base_offset <= first_dirty:
                 clean += segment.size_bytes
             elif segment.base_offset < first_dirty:
-                rest = sum(stored.header.size_bytes for stored in segment.batches_from(first_dirty))
-                clean += segment.size_bytes - rest
-                dirty += rest
+                dirty_part = sum(stored.header.size_bytes for stored in segment.batches_from(first_dirty))
+                clean += segment.size_bytes - dirty_part
+                dirty += dirty_part
             elif segment.base_offset < end:
                 dirty += segment.size_bytes
         return Cleanable(first_dirty, max(end, first_dirty), clean, dirty)
 
     def first_uncleanable(self, now: int) -> int:
         """The start of the first segment that must not be cleaned yet."""
-        lag = self._log.config.min_compaction_lag_ms
+        lag_ms = self._log.config.min_compaction_lag_ms
         for segment, following in pairwise(self._log.segments):
-            is_young = lag > 0 and segment.max_timestamp > now - lag
+            is_young = lag_ms > 0 and segment.max_timestamp > now - lag_ms
             if is_young or following.base_offset > self._log.last_stable_offset:
                 return segment.base_offset
         return self._log.segments[-1].base_offset
@@ -184,6 +184,7 @@ class LogCleaner:
             try:
                 fill(new, segment, compaction, self._log.config.segment_bytes)
             except SegmentTooLarge:
+                # Take back what was written of this segment. It begins the next new one.
                 new.truncate_to(size_bytes, segment.base_offset)
                 compaction.transactions.restore(with_data)
                 return new, count
@@ -218,8 +219,8 @@ def group_segments(segments: Sequence[Segment], end: int, config: LogConfig) -> 
     """
     groups = list[list[Segment]]()
     # Each segment ends where the next one begins.
-    ends = [*(segment.base_offset for segment in segments), end][1:]
-    for segment, next_base in zip(segments, ends, strict=True):
+    boundaries = [*(segment.base_offset for segment in segments), end]
+    for segment, next_base in zip(segments, boundaries[1:], strict=True):
         if groups and fit_one_segment([*groups[-1], segment], next_base, config):
             groups[-1].append(segment)
         else:

@@ -23,7 +23,8 @@ class OffsetMap:
 
     def __init__(self, first_dirty: int, capacity: int) -> None:
         """An empty map for at most `capacity` keys."""
-        self.first_dirty = self.end = first_dirty
+        self.first_dirty = first_dirty
+        self.end = first_dirty
         self.capacity = capacity
         self._latest = dict[bytes, int]()
 
@@ -40,8 +41,8 @@ class OffsetMap:
         Returns False if there is no room for their keys.
         """
         latest = {record.key: record.offset for record in batch_records if record.key is not None}
-        fresh = sum(key not in self._latest for key in latest)
-        if self._latest and len(self._latest) + fresh > self.capacity:
+        new_keys = sum(key not in self._latest for key in latest)
+        if self._latest and len(self._latest) + new_keys > self.capacity:
             return False
         self._latest.update(latest)
         self.end = end

@@ -78,11 +78,9 @@ class Compaction:
         if header.base_offset >= self.round.end:
             return CleanedBatch(header, bytes(stored.data))
         batch = decode(stored.data)
-        kept = (
-            ()
-            if self.is_aborted(header)
-            else tuple(record for record in batch.records if self.keeps_record(record, header))
-        )
+        kept: tuple[Record, ...] = ()
+        if not self.is_aborted(header):
+            kept = tuple(record for record in batch.records if self.keeps_record(record, header))
         if not kept:
             return self._empty(header, batch)
         has_tombstone = any(record.value is None for record in kept)

@@ -64,7 +64,8 @@ def parse_lines(data: bytes, path: str, numbers: int) -> list[list[str]]:
     except UnicodeDecodeError as error:
         raise CorruptCheckpoint(f"{path}: byte {error.start} is not UTF-8") from None
     for index, expected in enumerate(("the version, 0", "the number of lines")):
-        if len(lines) <= index or not is_number(lines[index]) or (index == 0 and int(lines[0]) != VERSION):
+        has_number = index < len(lines) and is_number(lines[index])
+        if not has_number or (index == 0 and int(lines[0]) != VERSION):
             shown = repr(lines[index]) if len(lines) > index else "missing"
             raise CorruptCheckpoint(f"{path}: line {index + 1} is {shown}; it should be {expected}")
     entries = [line.split() for line in lines[HEADER_LINES:]]

@@ -87,7 +87,7 @@ def log_files(disk: Disk, directory: str) -> list[LogFile]:
 
 def parse_topic_partition(directory: str) -> TopicPartition:
     """The partition to which the directory of a log belongs. Raises BadFileName."""
-    _, _, name = directory.rpartition("/")
+    name = base_name(directory)
     topic, dash, partition = name.rpartition("-")
     if not (topic and dash and partition.isascii() and partition.isdigit()):
         raise BadFileName(f"directory {name!r} is not named after a topic and a partition, as in 'orders-0'")
@@ -102,6 +102,12 @@ def join_path(directory: str, name: str) -> str:
 def parent(path: str) -> str:
     """The directory that contains a path."""
     return path.rpartition("/")[0]
+
+
+def base_name(path: str) -> str:
+    """The last part of a path."""
+    _, _, name = path.rpartition("/")
+    return name
 
 
 def ancestors(path: str) -> list[str]:

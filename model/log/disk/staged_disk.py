@@ -15,7 +15,7 @@ from dataclasses import dataclass, field
 from functools import partial
 
 from logproof.model.log.disk.disk import Disk
-from logproof.model.log.disk.file_names import ancestors, parent
+from logproof.model.log.disk.file_names import ancestors, base_name, parent
 
 
 @dataclass(slots=True)
@@ -60,10 +60,10 @@ class StagedDisk:
         if self._is_committed:
             return self._disk.names(directory)
         names = set[str]() if directory in self._directories else set(self._disk.names(directory))
-        names |= {path.rpartition("/")[2] for path in self._directories if parent(path) == directory}
+        names |= {base_name(path) for path in self._directories if parent(path) == directory}
         for path, draft in self._drafts.items():
             if parent(path) == directory:
-                name = path.rpartition("/")[2]
+                name = base_name(path)
                 if draft is None:
                     names.discard(name)
                 else:
@@ -85,10 +85,10 @@ class StagedDisk:
         if path not in self._drafts:
             return self._disk.read(path, position, length)
         draft = self._draft(path)
-        kept = min(length, max(draft.kept_bytes - position, 0))
-        data = self._disk.read(draft.source, position, kept) if kept else b""
+        bytes_on_disk = min(length, max(draft.kept_bytes - position, 0))
+        data = self._disk.read(draft.source, position, bytes_on_disk) if bytes_on_disk else b""
         start = max(position - draft.kept_bytes, 0)
-        return data + bytes(draft.added[start : start + length - kept])
+        return data + bytes(draft.added[start : start + length - bytes_on_disk])
 
     def _draft(self, path: str) -> _Draft:
         """The future contents of a file. A file that was not changed yet gets a new draft."""
@@ -115,7 +115,7 @@ class StagedDisk:
         if not self._is_committed:
             if self.exists(path):
                 raise FileExistsError(errno.EEXIST, "the name is taken", path)
-            self._drafts[path] = _Draft(path, 0)
+            self._drafts[path] = _Draft(path, kept_bytes=0)
         self._apply_or_defer(partial(self._disk.create, path))
 
     def write(self, path: str, position: int, data: bytes) -> None:

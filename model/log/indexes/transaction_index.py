@@ -65,16 +65,16 @@ class TransactionIndex:
         for slot, (version, *fields) in enumerate(ENTRY.iter_unpack(data)):
             entry = AbortedTransaction(*fields)
             before = self._entries[-1] if self._entries else None
-            least = before.last_offset + 1 if before else self._base_offset
-            stable = before.last_stable_offset if before else 0
+            marker_min = before.last_offset + 1 if before else self._base_offset
+            stable_min = before.last_stable_offset if before else 0
             if version != VERSION or entry.producer_id < 0 or not 0 <= entry.first_offset < entry.last_offset:
                 raise CorruptIndex(f"{self.path}: entry {slot} of version {version} is {entry}, which is impossible")
-            if entry.last_offset < least:
+            if entry.last_offset < marker_min:
                 raise CorruptIndex(
-                    f"{self.path}: entry {slot} ends at {entry.last_offset}; it should end at {least} or later"
+                    f"{self.path}: entry {slot} ends at {entry.last_offset}; it should end at {marker_min} or later"
                 )
-            if not stable <= entry.last_stable_offset <= entry.last_offset + 1:
-                bounds = f"{stable}..{entry.last_offset + 1}"
+            if not stable_min <= entry.last_stable_offset <= entry.last_offset + 1:
+                bounds = f"{stable_min}..{entry.last_offset + 1}"
                 raise CorruptIndex(
                     f"{self.path}: entry {slot} is {entry}; its last stable offset should be in {bounds}"
                 )

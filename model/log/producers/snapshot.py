@@ -48,6 +48,7 @@ PREFIX = struct.Struct(">hI")
 COUNT = struct.Struct(">i")
 ENTRY = struct.Struct(">qhiqiqiq")
 NONE = -1
+"""In a field of an entry: there is no batch, or no open transaction."""
 
 
 class CorruptSnapshot(ValueError):
@@ -60,7 +61,7 @@ def encode_snapshot(states: ProducerStates, batches_max: int = 1) -> bytes:
     for _, entry in sorted(states.entries.items()):
         start = NONE if entry.transaction_start is None else entry.transaction_start
         # A producer without a batch still needs an entry.
-        batches = entry.batches[-batches_max:] or (SentBatch(NONE, NONE, 0, entry.timestamp),)
+        batches = entry.batches[-batches_max:] or (SentBatch(NONE, NONE, offset_delta=0, timestamp=entry.timestamp),)
         for sent in batches:
             parts.append(
                 ENTRY.pack(
@@ -80,6 +81,25 @@ def encode_snapshot(states: ProducerStates, batches_max: int = 1) -> bytes:
 
 def decode_snapshot(data: bytes, path: str) -> ProducerStates:
     """Decode a snapshot. Raises CorruptSnapshot, with the path in the message."""
+    entries = dict[int, ProducerEntry]()
+    for fields in ENTRY.iter_unpack(_checked_entries(data, path)):
+        id_, epoch, last_sequence, last_offset, offset_delta, timestamp, coordinator_epoch, transaction_start = fields
+        # Keep the last BATCHES_KEPT - 1 of the producer's batches so far, which leaves room for this one.
+        earlier = entries[id_].in_epoch(epoch).batches[1 - BATCHES_KEPT :] if id_ in entries else ()
+        has_batch = last_offset != NONE
+        entries[id_] = ProducerEntry(
+            producer_id=id_,
+            epoch=epoch,
+            batches=(*earlier, SentBatch(last_sequence, last_offset, offset_delta, timestamp)) if has_batch else (),
+            coordinator_epoch=coordinator_epoch,
+            timestamp=timestamp,
+            transaction_start=None if transaction_start == NONE else transaction_start,
+        )
+    return ProducerStates.of(entries.values())
+
+
+def _checked_entries(data: bytes, path: str) -> bytes:
+    """The bytes of a snapshot's entries. Raises CorruptSnapshot if its version, its CRC or its size is wrong."""
     if len(data) < PREFIX.size + COUNT.size:
         raise CorruptSnapshot(f"{path}: it has {len(data)} bytes; it should have at least {PREFIX.size + COUNT.size}")
     version, crc = PREFIX.unpack_from(data)
@@ -94,13 +114,7 @@ def decode_snapshot(data: bytes, path: str) -> ProducerStates:
         raise CorruptSnapshot(
             f"{path}: it has {len(body)} bytes of entries; {count} of {ENTRY.size} bytes are announced"
         )
-    entries = dict[int, ProducerEntry]()
-    for id_, epoch, sequence, offset, delta, timestamp, coordinator, start in ENTRY.iter_unpack(body):
-        # Keep the last BATCHES_KEPT - 1 of the producer's batches so far, which leaves room for this one.
-        earlier = entries[id_].in_epoch(epoch).batches[1 - BATCHES_KEPT :] if id_ in entries else ()
-        sent = () if offset == NONE else (*earlier, SentBatch(sequence, offset, delta, timestamp))
-        entries[id_] = ProducerEntry(id_, epoch, sent, coordinator, timestamp, None if start == NONE else start)
-    return ProducerStates.of(entries.values())
+    return body
 
 
 def snapshot_path(directory: str, offset: int) -> str:

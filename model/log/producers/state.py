@@ -172,8 +172,8 @@ class ProducerStates:
             if not header.record_count:
                 self._fence(header)
             return None
-        known = self.entries.get(header.producer_id) or ProducerEntry(header.producer_id)
-        entry = known.in_epoch(header.producer_epoch)
+        old_entry = self.entries.get(header.producer_id) or ProducerEntry(header.producer_id)
+        entry = old_entry.in_epoch(header.producer_epoch)
         if end is not None:
             return self._end(entry, header, end)
         sent = SentBatch(header.last_sequence, header.last_offset, header.last_offset_delta, header.max_timestamp)
@@ -223,8 +223,7 @@ class ProducerStates:
     def advance_high_watermark(self, high_watermark: int) -> None:
         """Forget the finished transactions whose markers are below the high watermark, and so replicated."""
         if self.unreplicated:
-            kept = {start: last for start, last in self.unreplicated.items() if last >= high_watermark}
-            self.unreplicated = kept
+            self.unreplicated = {start: last for start, last in self.unreplicated.items() if last >= high_watermark}
 
     def expire(self, now: int, expiration_ms: int) -> None:
         """Forget the producers that have no open transaction and have sent nothing for `expiration_ms`."""

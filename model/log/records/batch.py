@@ -200,14 +200,15 @@ def encode(batch: Batch) -> bytes:
     base = RecordBase(batch.base_offset, _base_timestamp(batch), last_offset)
     try:
         body = compress(batch.compression, encode_records(batch.records, base))
-        header = BatchHeader(
+        # These are in the order of the format. Keywords would make a small batch take a tenth longer.
+        fields = (
             batch.base_offset,
-            HEADER_BYTES - LENGTH_END + len(body),
+            HEADER_BYTES - LENGTH_END + len(body),  # the batch length
             batch.leader_epoch,
             MAGIC,
             0,  # the CRC, which `_with_crc` computes
             _attributes(batch),
-            last_offset - batch.base_offset,
+            last_offset - batch.base_offset,  # the last offset delta
             base.timestamp,
             _max_timestamp(batch),
             producer.id,
@@ -215,6 +216,7 @@ def encode(batch: Batch) -> bytes:
             producer.base_sequence,
             len(batch.records),
         )
+        header = BatchHeader._make(fields)
         check_fields(header)
     except CorruptBatch as error:
         raise InvalidBatch(error.fault) from None

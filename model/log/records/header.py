@@ -190,9 +190,9 @@ def check_fields(header: BatchHeader, at: int = 0) -> None:
         and attributes & COMPRESSION_MASK <= COMPRESSION_MAX
         and INT64_MIN <= first_ms <= INT64_MAX
         and INT64_MIN <= last_ms <= INT64_MAX
-        and -1 <= id_ <= INT64_MAX
-        and -1 <= producer_epoch <= INT16_MAX
-        and -1 <= sequence <= INT32_MAX
+        and NO_PRODUCER_ID <= id_ <= INT64_MAX
+        and NO_PRODUCER_EPOCH <= producer_epoch <= INT16_MAX
+        and NO_SEQUENCE <= sequence <= INT32_MAX
     ):
         raise _field_error(header, at)
 
@@ -208,9 +208,9 @@ def _field_error(header: BatchHeader, at: int) -> CorruptBatch:
         ("last offset delta", 23, header.last_offset_delta, 0, INT32_MAX),
         ("base timestamp", 27, header.base_timestamp, INT64_MIN, INT64_MAX),
         ("max timestamp", 35, header.max_timestamp, INT64_MIN, INT64_MAX),
-        ("producer id", 43, header.producer_id, -1, INT64_MAX),
-        ("producer epoch", 51, header.producer_epoch, -1, INT16_MAX),
-        ("base sequence", 53, header.base_sequence, -1, INT32_MAX),
+        ("producer id", 43, header.producer_id, NO_PRODUCER_ID, INT64_MAX),
+        ("producer epoch", 51, header.producer_epoch, NO_PRODUCER_EPOCH, INT16_MAX),
+        ("base sequence", 53, header.base_sequence, NO_SEQUENCE, INT32_MAX),
         ("number of records", 57, header.record_count, 0, delta + 1),
     ):
         if not lowest <= value <= highest:

@@ -100,7 +100,7 @@ class _Varints(dict[int, bytes]):
         return encode_varint(number)
 
 
-_VARINTS = _Varints({number: encode_varint(number) for number in range(-64, 8192)})
+_VARINTS = _Varints({number: encode_varint(number) for number in range(-64, PLAIN_MAX + 1)})
 """Precomputed from -64, the lowest number with one byte, up to PLAIN_MAX."""
 
 
@@ -128,11 +128,12 @@ def encode_records(records: Sequence[Record], base: RecordBase) -> bytes:
         fields = b"".join(
             (
                 b"\0",  # the attributes
+                # Beyond the precomputed range, the table would encode a varint, and this is a varlong.
                 varints[timestamp_delta] if -64 <= timestamp_delta < 8192 else encode_varlong(timestamp_delta),
                 varints[offset - base_offset],
                 NULL if key is None else varints[len(key)] + key,
                 NULL if value is None else varints[len(value)] + value,
-                _encode_headers(headers) if headers else b"\0",
+                _encode_headers(headers) if headers else b"\0",  # 0 headers
             )
         )
         parts += (varints[len(fields)], fields)
@@ -167,22 +168,23 @@ def decode_records(data: bytes, position: int, count: int, base: RecordBase) -> 
     return decoded
 
 
-# In the inline varints below, a first byte above 127 means that a second one follows, and subtracting 128 clears that
-# mark. The numbers stay in zigzag form until they are used: `>> 1` gives the value, and 1 stands for the length -1.
+# The fast path of decoding. A plain record has no headers, a key shorter than 64 bytes, and deltas and lengths from 0
+# to PLAIN_MAX. So its varints have one or two bytes, and that of the key length has one. For speed, they are decoded
+# inline, and checked together at the end.
+#
+# Each `x, cursor = ...` reads a field and moves on. A first byte above 127 means that a second one follows, and
+# subtracting 128 clears that mark. The numbers stay in zigzag form until they are used: `>> 1` gives the value, and 1
+# stands for the length -1. That length is then set to 0, so that it does not count as negative.
 def _decode_plain_records(data: bytes, position: int, base: RecordBase, decoded: list[Record], count: int) -> int:
-    """Append the records from byte `position` on to `decoded`, up to the first one that is not plain or not valid.
-
-    Returns the position of that record. A plain record has no headers, a key shorter than 64 bytes, and deltas and
-    lengths from 0 to PLAIN_MAX. So its varints have one or two bytes, and that of the key length has one. For speed,
-    they are decoded inline, and checked together at the end.
-    """
+    """Append records from byte `position` on to `decoded` while they are plain and valid. Returns where they end."""
     base_offset = base.offset
     base_timestamp = base.timestamp
     previous = _previous_offset(decoded, base)
     last = base.last_offset
     try:
         for _ in range(count - len(decoded)):
-            length, cursor = data[position], position + 1
+            length = data[position]
+            cursor = position + 1
             if length > 127:
                 length, cursor = length + (data[cursor] << 7) - 128, cursor + 1
             end = cursor + (length >> 1)
@@ -194,23 +196,27 @@ def _decode_plain_records(data: bytes, position: int, base: RecordBase, decoded:
                 offset, cursor = offset + (data[cursor] << 7) - 128, cursor + 1
             key_length, cursor = data[cursor], cursor + 1
             if key_length == 1:
-                key, key_length = None, 0
+                key = None
+                key_length = 0
             else:
                 key, cursor = data[cursor : cursor + (key_length >> 1)], cursor + (key_length >> 1)
             value_length, cursor = data[cursor], cursor + 1
             if value_length > 127:
                 value_length, cursor = value_length + (data[cursor] << 7) - 128, cursor + 1
             if value_length == 1:
-                value, value_length = None, 0
+                value = None
+                value_length = 0
             else:
                 value, cursor = data[cursor : cursor + (value_length >> 1)], cursor + (value_length >> 1)
-            # Any bit here means a negative number (the lowest bit in zigzag), a longer varint, or headers.
-            unusual = (length | timestamp | offset | value_length) & ~(2 * PLAIN_MAX) | key_length & 0x81 | data[cursor]
+            # Any bit here means a negative number (the lowest bit in zigzag), or a longer varint.
+            unusual = (length | timestamp | offset | value_length) & ~(2 * PLAIN_MAX) | key_length & 0x81
+            header_count = data[cursor]
             offset = base_offset + (offset >> 1)
-            if unusual or cursor + 1 != end or not previous < offset <= last:
+            if unusual or header_count or cursor + 1 != end or not previous < offset <= last:
                 break
             decoded.append(Record(offset, base_timestamp + (timestamp >> 1), key, value))
-            previous, position = offset, end
+            previous = offset
+            position = end
     except IndexError:
         pass  # The data ends within a record, which `_decode_record` reports.
     return position

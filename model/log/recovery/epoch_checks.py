@@ -32,13 +32,13 @@ def restore_epochs(epochs: LeaderEpochs, log: LocalLog, start_offset: int) -> bo
     first = next((stored for stored in log.batches_from(start_offset) if stored.header.leader_epoch >= 0), None)
     if first is None:
         return False
-    known = epochs.entries
-    if not known or known[0].start_offset > max(first.header.base_offset, start_offset):
+    entries = epochs.entries
+    if not entries or entries[0].start_offset > max(first.header.base_offset, start_offset):
         epochs.restore(epochs_in_batches(log))
         epochs.truncate_from_start(start_offset)
         return True
     check_epoch(epochs, first)
-    for offset in (*(entry.start_offset for entry in known[1:]), log.log_end_offset):
+    for offset in (*(entry.start_offset for entry in entries[1:]), log.log_end_offset):
         # The batch before the boundary, and the one after it.
         for stored in islice(log.batches_from(max(offset - 1, 0)), 2):
             check_epoch(epochs, stored)
@@ -51,12 +51,12 @@ def check_epoch(epochs: LeaderEpochs, stored: StoredBatch) -> None:
     The first stored epoch may begin within a batch, if the log starts there.
     """
     header = stored.header
-    known = epochs.epoch_of(header.base_offset)
-    if known is None and epochs.epoch_of(header.last_offset) is not None:
-        known = epochs.entries[0].epoch
-    if known is not None and header.leader_epoch >= 0 and header.leader_epoch != known:
+    expected = epochs.epoch_of(header.base_offset)
+    if expected is None and epochs.epoch_of(header.last_offset) is not None:
+        expected = epochs.entries[0].epoch
+    if expected is not None and header.leader_epoch >= 0 and header.leader_epoch != expected:
         raise CorruptCheckpoint(
-            f"{epochs.path}: offset {header.base_offset} should be of leader epoch {known}, but the batch at byte "
+            f"{epochs.path}: offset {header.base_offset} should be of leader epoch {expected}, but the batch at byte "
             f"{stored.position} of {stored.path} is of epoch {header.leader_epoch}. If the batches are right, "
             f"remove the checkpoint: it is made anew from them"
         )

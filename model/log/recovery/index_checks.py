@@ -107,17 +107,18 @@ def last_index_entries(segment: Segment) -> LastEntries | None:
     return segment.offset_index.last, segment.time_index.last
 
 
-def check_last_entries(segment: Segment, named: LastEntries, end_offset: int) -> None:
+def check_last_entries(segment: Segment, last_entries: LastEntries, end_offset: int) -> None:
     """Raise DamagedLog if the batches named by the last entries of the former indexes are missing.
 
     The first batch, at position 0, never has an entry, so an index without entries passes.
     """
-    offset_entry, time_entry = named
-    is_missing = (
+    offset_entry, time_entry = last_entries
+    offset_entry_is_beyond = (
         offset_entry.position > 0 and offset_entry.offset >= end_offset and offset_entry.position >= segment.size_bytes
     )
-    if is_missing or (time_entry.offset >= end_offset and time_entry.timestamp > segment.max_timestamp):
-        offset = offset_entry.offset if is_missing else time_entry.offset
+    time_entry_is_beyond = time_entry.offset >= end_offset and time_entry.timestamp > segment.max_timestamp
+    if offset_entry_is_beyond or time_entry_is_beyond:
+        offset = offset_entry.offset if offset_entry_is_beyond else time_entry.offset
         expected = f"at least {offset + 1}"
         error = CorruptBatch("the end offset", end_offset, expected, segment.size_bytes, segment.log_path)
         raise DamagedLog(error, f"an index of this segment names the batch that ends with offset {offset}")

@@ -49,18 +49,19 @@ def finish_interrupted_operations(disk: Disk, directory: str, config: LogConfig,
     deleted = [file for file in files if file.stage == DELETED]
     cleaned = [file for file in files if file.stage == CLEANED]
     swapped = [file for file in files if file.stage == SWAP]
+
+    # Undo what is incomplete. While there is a .cleaned file, so are the .swap files of the same replacement.
     first_cleaned = min((file.offset for file in cleaned), default=None)
     unfinished = [file for file in swapped if first_cleaned is not None and file.offset >= first_cleaned]
-    # While there is a .cleaned file, the .swap files of the same replacement are incomplete.
     _remove(disk, directory, [*temporary_names, *(file.name for file in deleted + unfinished)])
     _remove(disk, directory, [file.name for file in cleaned])
+
+    # Finish the other replacements.
     complete = [file for file in swapped if file not in unfinished]
     replaced = _finish(disk, directory, config, complete)
-    present = {file.name for file in files if file.stage == "" and disk.exists(join_path(directory, file.name))}
-    logs = {file.offset for file in log_files(disk, directory) if file.kind == LOG and file.stage == ""}
-    orphans = [
-        file for file in files if file.name in present and file.kind in SEGMENT_KINDS and file.offset not in logs
-    ]
+
+    # Remove the indexes whose segments are gone, unless a segment is gone that should be there.
+    orphans = _orphaned_indexes(disk, directory, files)
     deleted_offsets = {file.offset for file in deleted}
     for orphan in orphans:
         if orphan.offset not in deleted_offsets:
@@ -74,39 +75,57 @@ def _finish(disk: Disk, directory: str, config: LogConfig, complete: list[LogFil
 
     Their indexes are rebuilt when the log is read.
     """
-    ends = dict[int, int]()
-    for new in (file for file in complete if file.kind == LOG):
-        segment = Segment(disk, directory, new.offset, config, stage=SWAP)
-        segment.load_size(now=0)
-        scan = SegmentScan(segment, limit=OFFSET_MAX, flushed_to=0)
-        try:
-            deque(scan.batches(), maxlen=0)  # reads and checks all batches
-        except CorruptBatch as error:
-            raise DamagedLog(error, "it was flushed before it got this name") from error
-        ends[new.offset] = max(scan.offset, new.offset + 1)
+    new_offsets = [file.offset for file in complete if file.kind == LOG]
+    ends = {offset: _checked_end(Segment(disk, directory, offset, config, stage=SWAP)) for offset in new_offsets}
     final = [file for file in log_files(disk, directory) if file.kind in SEGMENT_KINDS and file.stage == ""]
-    replaced = [file for file in final if any(start <= file.offset < end for start, end in ends.items())]
-    # A replaced segment of which no batch is kept lies beyond the end of the new one. Only its indexes may be left.
-    logs = {file.offset for file in final if file.kind == LOG}
-    replaced += [file for file in final if file.offset not in logs and file.offset >= min(ends.values(), default=inf)]
-    # Some of the indexes may already have their final names.
-    offsets = {file.offset for file in complete}
-    stale = [file for file in final if file.kind == OFFSET_INDEX and file.offset in offsets]
-    indexes = [file for file in complete if file.kind != LOG]
-    _remove(disk, directory, dict.fromkeys(file.name for file in [*replaced, *stale, *indexes]))
-    for offset in ends:
-        disk.rename(
-            join_path(directory, LogFile(offset, LOG, SWAP).name), join_path(directory, LogFile(offset, LOG).name)
-        )
+    replaced = _replaced_files(final, ends)
+
+    # The indexes of the new segments go, too. Some of them may already have their final names.
+    swapped_offsets = {file.offset for file in complete}
+    renamed_indexes = [file for file in final if file.kind == OFFSET_INDEX and file.offset in swapped_offsets]
+    swapped_indexes = [file for file in complete if file.kind != LOG]
+    _remove(disk, directory, dict.fromkeys(file.name for file in [*replaced, *renamed_indexes, *swapped_indexes]))
+
+    for offset in new_offsets:
+        swap_path = join_path(directory, LogFile(offset, LOG, SWAP).name)
+        disk.rename(swap_path, join_path(directory, LogFile(offset, LOG).name))
     if complete:
         disk.flush_directory(directory)
     return replaced
 
 
-def _check_covered(disk: Disk, directory: str, config: LogConfig, start_offset: int, index: LogFile) -> None:
-    """Raise DamagedLog if the segment of an orphaned index is really missing.
+def _checked_end(new: Segment) -> int:
+    """The end of the offsets that a complete segment replaces: at least its first one. Raises DamagedLog."""
+    new.load_size(now=0)
+    scan = SegmentScan(new, limit=OFFSET_MAX, flushed_to=0)
+    try:
+        deque(scan.batches(), maxlen=0)  # reads and checks all batches
+    except CorruptBatch as error:
+        raise DamagedLog(error, "it was flushed before it got this name") from error
+    return max(scan.offset, new.base_offset + 1)
 
-    It is not if it was removed from the end of the log, was before the start of the log, or was replaced by another
+
+def _replaced_files(final: list[LogFile], ends: dict[int, int]) -> list[LogFile]:
+    """Of the files with final names, those that new segments replace. `ends` maps their base offsets to their ends."""
+    within = [file for file in final if any(start <= file.offset < end for start, end in ends.items())]
+    # A replaced segment of which no batch is kept lies beyond the end of the new one. Only its indexes may be left.
+    log_offsets = {file.offset for file in final if file.kind == LOG}
+    first_end = min(ends.values(), default=inf)
+    beyond = [file for file in final if file.offset not in log_offsets and file.offset >= first_end]
+    return within + beyond
+
+
+def _orphaned_indexes(disk: Disk, directory: str, files: list[LogFile]) -> list[LogFile]:
+    """Of some files, the indexes that still exist under their final names, although their segments do not."""
+    present = [file for file in files if file.stage == "" and disk.exists(join_path(directory, file.name))]
+    log_offsets = {file.offset for file in log_files(disk, directory) if file.kind == LOG and file.stage == ""}
+    return [file for file in present if file.kind in SEGMENT_KINDS and file.offset not in log_offsets]
+
+
+def _check_covered(disk: Disk, directory: str, config: LogConfig, start_offset: int, index: LogFile) -> None:
+    """Raise DamagedLog if the segment of an orphaned index should exist.
+
+    It need not if it was removed from the end of the log, was before the start of the log, or was replaced by another
     segment that has its records.
     """
     offsets = sorted(file.offset for file in log_files(disk, directory) if file.kind == LOG and file.stage == "")

@@ -133,6 +133,7 @@ class LogLoader:
 
     def _restore(self, segments: list[Segment], *, was_clean: bool) -> None:
         """Load or rebuild the indexes, and restore the state of the producers."""
+        # Find the segments to rebuild: those that were not flushed, and the stale ones, whose indexes are wrong.
         first_unflushed = len(segments) if was_clean else floor(segments, self._recovery_point or 0)
         stale = [index for index in range(first_unflushed) if not indexes_are_right(segments[index])]
         self._last_entries = {
@@ -144,10 +145,13 @@ class LogLoader:
         if was_clean and not is_end_of_segment(segments[-1], self._recovery_point):
             first_unflushed -= 1  # The last segment does not end where the shutdown left it, so it is read too.
         first_rebuilt = min([*stale, first_unflushed])
+
         # The snapshot must not be after a rebuilt segment starts: its transaction index comes from the replay.
-        least = segments[0].base_offset
-        last = segments[first_rebuilt].base_offset if first_rebuilt < len(segments) else segments[-1].end_offset()
-        self._producers, snapshot_offset = load_latest_snapshot(self._disk, self._directory, least, last)
+        earliest = segments[0].base_offset
+        latest = segments[first_rebuilt].base_offset if first_rebuilt < len(segments) else segments[-1].end_offset()
+        self._producers, snapshot_offset = load_latest_snapshot(self._disk, self._directory, earliest, latest)
+
+        # Read the log from the snapshot on.
         for index in range(floor(segments, snapshot_offset), len(segments)):
             if index in stale or index >= first_unflushed:
                 self._rebuild(segments, index, snapshot_offset)

@@ -99,11 +99,11 @@ def is_old_message(segment: Segment, position: int) -> bool:
     beginning = segment.read(position, OLD_MESSAGE.size)
     if len(beginning) < OLD_MESSAGE.size:
         return False
-    header: tuple[int, int, int, int] = OLD_MESSAGE.unpack(beginning)
-    _, length, crc, magic = header
+    _offset, length, crc, magic = OLD_MESSAGE.unpack(beginning)
     if magic not in OLD_MAGICS or not OLD_MESSAGE_BYTES_MIN <= length <= segment.size_bytes - position - LENGTH_END:
         return False
-    return crc == zlib.crc32(segment.read(position + MAGIC_AT, length + LENGTH_END - MAGIC_AT))
+    checked = segment.read(position + MAGIC_AT, length + LENGTH_END - MAGIC_AT)
+    return bool(crc == zlib.crc32(checked))
 
 
 def is_end(segment: Segment, position: int, offset: int) -> bool:

@@ -23,11 +23,17 @@ def problems(run, reported):
 def test_a_record_may_come_again_only_before_it_is_confirmed_or_from_a_replaced_leader(run):
     reported = run.deployment.shared
     confirmed = next(item for item in reported if item.what == "confirmed" and item.records)
-    again, leader = confirmed._replace(what="acquired", since=len(reported)), confirmed.response.current_leader
+    again, leader = (
+        confirmed._replace(what="acquired", reported_before=len(reported)),
+        confirmed.response.current_leader,
+    )
     response = replace(again.response, start_offset=confirmed.records[0].offset)
     of_replaced = replace(response, current_leader=leader._replace(epoch=leader.epoch - 1))
     assert problems(run, [*reported, again._replace(response=of_replaced)]) == set()
-    assert problems(run, [*reported, again._replace(response=response, since=reported.index(confirmed))]) == set()
+    assert (
+        problems(run, [*reported, again._replace(response=response, reported_before=reported.index(confirmed))])
+        == set()
+    )
     assert problems(run, [*reported, again._replace(response=response)]) == {"acknowledgements_are_final"}
 
 

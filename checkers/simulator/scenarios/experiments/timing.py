@@ -55,7 +55,7 @@ def start(hardware: Hardware, producer: ProducerSettings, replicas: int, seed: i
     cluster = simulation.deployment
     sender = cluster.senders[0]
     fetcher = cluster.consumers[0].fetcher
-    while not fetcher.busy or sender.awaits_id or sender.producer.leaders.get(0, NO_HINT).broker < 0:
+    while not fetcher.in_flight or sender.awaits_id or sender.producer.leaders.get(0, NO_HINT).broker < 0:
         sender.metadata.is_needed = True
         sender.run(simulation.now)
         simulation.run_events(1)

@@ -193,6 +193,7 @@ class Field:
     type: Type
     default: Any = REQUIRED
     since: int = 0
+    """The first version that has the field."""
     until: int = 99
     """The last version that has the field. The default is beyond all versions."""
     tag: int | None = None
@@ -238,7 +239,8 @@ class Struct:
             elif part.default is not REQUIRED:
                 value[part.name] = part.default
         value |= {part.name: part.default for part in self.tagged.values()}
-        for _ in range(source.take_unsigned() if form.is_flexible else 0):
+        tagged_count = source.take_unsigned() if form.is_flexible else 0
+        for _ in range(tagged_count):
             tag = source.take_unsigned()
             size = source.take_unsigned()
             end = source.position + size

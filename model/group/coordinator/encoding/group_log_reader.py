@@ -69,7 +69,7 @@ class GroupLogReader:
         if kind is Kind.CURRENT:
             assigned = value["assigned_partitions"]
             revoked = value["partitions_pending_revocation"]
-            since = [
+            assignment_epochs = [
                 (number_of(self.names.partitions, (self.topic(topic["topic_id"]), number)), epoch)
                 for topic in (*assigned, *revoked)
                 for number, epoch in zip(topic["partitions"], topic["assignment_epochs"] or (), strict=False)
@@ -79,9 +79,9 @@ class GroupLogReader:
                 value["previous_member_epoch"],
                 self.owned(assigned),
                 self.owned(revoked),
-                tuple(since),
+                tuple(assignment_epochs),
             )
-        return value["epoch" if kind is Kind.GROUP_EPOCH else "assignment_epoch"]
+        return value["epoch" if kind is Kind.GROUP_EPOCH else "assignment_epoch"]  # the latter of a TARGET_EPOCH
 
     def instance(self, name: str | None) -> int | None:
         """The number of a static member."""

@@ -34,6 +34,7 @@ from logproof.model.log.records.corruption import CorruptBatch
 
 NO_TOPIC_ID: Final = UUID(int=0)
 NEVER_FLEXIBLE: Final = 99
+"""A version beyond all that there are."""
 
 # Apache Kafka has these types of records, too. `Kind` lacks them, since no simulated coordinator writes them.
 LEGACY_OFFSET_KIND: Final = 0
@@ -90,64 +91,78 @@ KEY_FORM = Format(0, is_flexible=False)
 
 # ----------------------------------------------------------------------------------------------------------- the values
 
-OFFSET = Definition(
-    "OffsetCommitValue",
-    Struct(
-        Field("offset", INT64),
-        Field("leader_epoch", INT32, -1, since=3),
-        Field("metadata", TEXT, ""),
-        Field("commit_timestamp", INT64),
-        Field("expire_timestamp", INT64, -1, since=1, until=1),
-        Field("topic_id", UUID_TYPE, NO_TOPIC_ID, tag=0),
-    ),
-    version=4,
-    version_max=4,
-    flexible_since=4,
+OFFSET_FIELDS = (
+    Field("offset", INT64),
+    Field("leader_epoch", INT32, default=-1, since=3),
+    Field("metadata", TEXT, default=""),
+    Field("commit_timestamp", INT64),
+    Field("expire_timestamp", INT64, default=-1, since=1, until=1),
+    Field("topic_id", UUID_TYPE, default=NO_TOPIC_ID, tag=0),
+)
+OFFSET = Definition("OffsetCommitValue", Struct(*OFFSET_FIELDS), version=4, version_max=4, flexible_since=4)
+
+CLASSIC_GROUP_MEMBER_FIELDS = (
+    MEMBER,
+    Field("group_instance_id", NULLABLE_TEXT, default=None, since=3),
+    Field("client_id", TEXT),
+    Field("client_host", TEXT),
+    Field("rebalance_timeout", INT32, default=-1, since=1),
+    Field("session_timeout", INT32),
+    Field("subscription", BYTES),
+    Field("assignment", BYTES),
+)
+CLASSIC_GROUP_FIELDS = (
+    Field("protocol_type", TEXT),
+    Field("generation", INT32),
+    Field("protocol", NULLABLE_TEXT),
+    Field("leader", NULLABLE_TEXT),
+    Field("current_state_timestamp", INT64, default=-1, since=2),
+    Field("members", Array(Struct(*CLASSIC_GROUP_MEMBER_FIELDS))),
 )
 CLASSIC_GROUP = Definition(
-    "GroupMetadataValue",
-    Struct(
-        Field("protocol_type", TEXT),
-        Field("generation", INT32),
-        Field("protocol", NULLABLE_TEXT),
-        Field("leader", NULLABLE_TEXT),
-        Field("current_state_timestamp", INT64, -1, since=2),
-        Field(
-            "members",
-            Array(
-                Struct(
-                    MEMBER,
-                    Field("group_instance_id", NULLABLE_TEXT, None, since=3),
-                    Field("client_id", TEXT),
-                    Field("client_host", TEXT),
-                    Field("rebalance_timeout", INT32, -1, since=1),
-                    Field("session_timeout", INT32),
-                    Field("subscription", BYTES),
-                    Field("assignment", BYTES),
-                )
-            ),
-        ),
-    ),
-    version=3,
-    version_max=4,
-    flexible_since=4,
+    "GroupMetadataValue", Struct(*CLASSIC_GROUP_FIELDS), version=3, version_max=4, flexible_since=4
 )
+
 PARTITIONS = Field("partitions", Array(INT32))
 TOPIC_ID = Field("topic_id", UUID_TYPE)
-EPOCHS = Field("assignment_epochs", Array(INT32, is_nullable=True), [], tag=0)
+EPOCHS = Field("assignment_epochs", Array(INT32, is_nullable=True), default=[], tag=0)
 OWNED_PARTITIONS = Array(Struct(TOPIC_ID, PARTITIONS, EPOCHS))
 CLASSIC_MEMBER = Struct(
     Field("session_timeout_ms", INT32),
     Field("supported_protocols", Array(Struct(Field("name", TEXT), Field("metadata", BYTES)))),
 )
 RACKS = Array(Struct(Field("partition", INT32), Field("racks", Array(TEXT))))
+MEMBER_FIELDS = (
+    Field("instance_id", NULLABLE_TEXT),
+    Field("rack_id", NULLABLE_TEXT, default=None),
+    Field("client_id", TEXT),
+    Field("client_host", TEXT),
+    Field("subscribed_topic_names", Array(TEXT)),
+    Field("subscribed_topic_regex", NULLABLE_TEXT, default=None),
+    Field("rebalance_timeout_ms", INT32, default=-1),
+    Field("server_assignor", NULLABLE_TEXT, default=None),
+    # The default is an empty struct, and not null: without the tag, Kafka takes a member for a classic one.
+    Field(
+        "classic_member_metadata",
+        OptionalStruct(CLASSIC_MEMBER),
+        default={"session_timeout_ms": 0, "supported_protocols": []},
+        tag=0,
+    ),
+)
+CURRENT_ASSIGNMENT_FIELDS = (
+    Field("member_epoch", INT32),
+    Field("previous_member_epoch", INT32),
+    Field("state", INT8),
+    Field("assigned_partitions", OWNED_PARTITIONS),
+    Field("partitions_pending_revocation", OWNED_PARTITIONS),
+)
 
 VALUES: Final[dict[int, Definition]] = {
     LEGACY_OFFSET_KIND: OFFSET,
     Kind.OFFSET: OFFSET,
     Kind.CLASSIC_GROUP: CLASSIC_GROUP,
     Kind.GROUP_EPOCH: define(
-        "ConsumerGroupMetadataValue", Field("epoch", INT32), Field("metadata_hash", INT64, 0, tag=0)
+        "ConsumerGroupMetadataValue", Field("epoch", INT32), Field("metadata_hash", INT64, default=0, tag=0)
     ),
     PARTITION_METADATA_KIND: define(
         "ConsumerGroupPartitionMetadataValue",
@@ -163,40 +178,16 @@ VALUES: Final[dict[int, Definition]] = {
             ),
         ),
     ),
-    Kind.MEMBER: define(
-        "ConsumerGroupMemberMetadataValue",
-        Field("instance_id", NULLABLE_TEXT),
-        Field("rack_id", NULLABLE_TEXT, None),
-        Field("client_id", TEXT),
-        Field("client_host", TEXT),
-        Field("subscribed_topic_names", Array(TEXT)),
-        Field("subscribed_topic_regex", NULLABLE_TEXT, None),
-        Field("rebalance_timeout_ms", INT32, -1),
-        Field("server_assignor", NULLABLE_TEXT, None),
-        # The default is an empty struct, and not null: without the tag, Kafka takes a member for a classic one.
-        Field(
-            "classic_member_metadata",
-            OptionalStruct(CLASSIC_MEMBER),
-            {"session_timeout_ms": 0, "supported_protocols": []},
-            tag=0,
-        ),
-    ),
+    Kind.MEMBER: define("ConsumerGroupMemberMetadataValue", *MEMBER_FIELDS),
     Kind.TARGET_EPOCH: define(
         "ConsumerGroupTargetAssignmentMetadataValue",
         Field("assignment_epoch", INT32),
-        Field("assignment_timestamp", INT64, 0, tag=0),
+        Field("assignment_timestamp", INT64, default=0, tag=0),
     ),
     Kind.TARGET: define(
         "ConsumerGroupTargetAssignmentMemberValue", Field("topic_partitions", Array(Struct(TOPIC_ID, PARTITIONS)))
     ),
-    Kind.CURRENT: define(
-        "ConsumerGroupCurrentMemberAssignmentValue",
-        Field("member_epoch", INT32),
-        Field("previous_member_epoch", INT32),
-        Field("state", INT8),
-        Field("assigned_partitions", OWNED_PARTITIONS),
-        Field("partitions_pending_revocation", OWNED_PARTITIONS),
-    ),
+    Kind.CURRENT: define("ConsumerGroupCurrentMemberAssignmentValue", *CURRENT_ASSIGNMENT_FIELDS),
     REGULAR_EXPRESSION_KIND: define(
         "ConsumerGroupRegularExpressionValue",
         Field("topics", Array(TEXT)),
@@ -226,10 +217,10 @@ SUBSCRIPTION = Definition(
     "ConsumerProtocolSubscription",
     Struct(
         Field("topics", Array(TEXT)),
-        Field("user_data", BYTES, None),
-        Field("owned_partitions", NAMED_PARTITIONS, [], since=1),
-        Field("generation_id", INT32, -1, since=2),
-        Field("rack_id", NULLABLE_TEXT, None, since=3),
+        Field("user_data", BYTES, default=None),
+        Field("owned_partitions", NAMED_PARTITIONS, default=[], since=1),
+        Field("generation_id", INT32, default=-1, since=2),
+        Field("rack_id", NULLABLE_TEXT, default=None, since=3),
     ),
     version=3,
     version_max=3,
@@ -237,7 +228,7 @@ SUBSCRIPTION = Definition(
 )
 ASSIGNMENT = Definition(
     "ConsumerProtocolAssignment",
-    Struct(Field("assigned_partitions", NAMED_PARTITIONS), Field("user_data", BYTES, None)),
+    Struct(Field("assigned_partitions", NAMED_PARTITIONS), Field("user_data", BYTES, default=None)),
     version=3,
     version_max=3,
     flexible_since=NEVER_FLEXIBLE,

@@ -59,8 +59,8 @@ def send(coordinator: Coordinator, request: Request, now: int) -> Error:
     coordinator.handle(RequestId(0, now), request, now)
     coordinator.check_time(now)
     coordinator.commit(now)
-    ((request_id, response),) = coordinator.sent
-    coordinator.sent.clear()
+    ((request_id, response),) = coordinator.ready
+    coordinator.ready.clear()
     assert request_id == RequestId(0, now)
     return response.error
 
@@ -210,7 +210,7 @@ def test_the_last_member_to_rejoin_finds_no_place_in_a_full_group() -> None:
         if now == 1:
             coordinator.check_time(now)
         coordinator.commit(now)
-    errors = {request_id.correlation_id: response.error for request_id, response in coordinator.sent}
+    errors = {request_id.correlation_id: response.error for request_id, response in coordinator.ready}
     assert errors == dict.fromkeys(range(5), Error.NONE) | {5: Error.GROUP_MAX_SIZE_REACHED}
     assert {0, 2} == set(coordinator.groups[""].group.members)
 

@@ -42,8 +42,8 @@ def hear(coordinator: Coordinator, now: int, *requests: Request) -> dict[int, Er
         coordinator.handle(RequestId(client, now), request, now)
     coordinator.check_time(now)
     coordinator.commit(now)
-    responses = {request_id.client: response.error for request_id, response in coordinator.sent}
-    coordinator.sent.clear()
+    responses = {request_id.client: response.error for request_id, response in coordinator.ready}
+    coordinator.ready.clear()
     return responses
 
 
