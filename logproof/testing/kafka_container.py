@@ -61,16 +61,20 @@ class KafkaContainer:
         return self
 
     def with_kraft(self) -> Self:
-        """Has no effect, like `with_cluster_id`, `with_name`, `with_exposed_ports` and `with_kwargs`."""
+        """Has no effect."""
         return self
 
     def _ignore(self, *_arguments: object, **_options: object) -> Self:
         return self
 
     with_cluster_id = _ignore
+    """Has no effect."""
     with_name = _ignore
+    """Has no effect."""
     with_exposed_ports = _ignore
+    """Has no effect."""
     with_kwargs = _ignore
+    """Has no effect."""
 
     def start(self, timeout: float = 30) -> Self:  # noqa: ARG002 - as in testcontainers
         """Start the brokers, unless they run. `with` does so, too."""
