@@ -4,9 +4,10 @@ import ast
 
 import pytest
 
-from tests.test_source_rules import sources
+from tests.test_source_rules import ROOT, sources
 
 pytestmark = pytest.mark.slow  # like the linters
+TAKE_ANY_NUMBER = {"zip", "pack", "pack_into", "And", "Or", "max", "min", "partial", "chain", "product"}
 
 
 def is_text_or_list(node):
@@ -49,6 +50,36 @@ def has_three_assignments_in_one(node):
     return is_of_tuples and len(node.value.elts) > 2
 
 
+def has_unrelated_assignments_in_one(node):
+    """A swap, or any other pair of which one value reads a target, must be one statement."""
+    if not (isinstance(node, ast.Assign) and {type(node.targets[0]), type(node.value)} == {ast.Tuple}):
+        return False
+    targets = set(map(ast.unparse, node.targets[0].elts))
+    return targets.isdisjoint(map(ast.unparse, ast.walk(node.value)))
+
+
+def chains_assignments(node):
+    return isinstance(node, ast.Assign) and len(node.targets) > 1
+
+
+def loops_over_a_generator_expression(node):
+    return isinstance(node, ast.For) and isinstance(node.iter, ast.GeneratorExp)
+
+
+def nests_conditional_expressions(node):
+    return isinstance(node, ast.IfExp) and sum(isinstance(part, ast.IfExp) for part in ast.walk(node)) > 1
+
+
+def passes_six_unnamed_values(node):
+    """A plain variable names its value, and some functions take any number of like values."""
+    if not isinstance(node, ast.Call) or len(node.args) < 6:
+        return False
+    function = ast.unparse(node.func).split(".")[-1]
+    if function in TAKE_ANY_NUMBER or any(isinstance(argument, ast.Starred) for argument in node.args):
+        return False
+    return sum(not isinstance(argument, ast.Name) for argument in node.args) >= 3
+
+
 def has_a_docstring_that_needs_another(node):
     is_documented = isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef | ast.ClassDef)
     return is_documented and (ast.get_docstring(node) or "").startswith(("The same", "That of", "Those of"))
@@ -62,10 +93,51 @@ EXAMPLES = {
     has_three_assignments_in_one: "a, b, c = 1, 2, 3",
     has_a_docstring_that_needs_another: "def read(): 'The same for a file.'",
 }
+EXAMPLES_OUTSIDE_SPECS = {
+    has_unrelated_assignments_in_one: "low, high = 0, len(log)",
+    chains_assignments: "batch = batches[offset] = read()",
+    loops_over_a_generator_expression: "for header in (batch.header for batch in log): pass",
+    nests_conditional_expressions: "1 if leads else 2 if follows else 3",
+    passes_six_unnamed_values: "Member(number, None, 0, 0, (), False)",
+}
+"""The included specs may have these, since a change of their code voids the checkpoints of users."""
+
+
+def sources_outside_specs():
+    return {
+        path: nodes
+        for path, nodes in sources().items()
+        if not path.startswith("specs/") or path.startswith("specs/language/")
+    }
+
+
+def places_of(is_trick, modules):
+    found = ((path, node) for path, nodes in modules.items() for node in filter(is_trick, nodes))
+    return [f"{path}:{getattr(node, 'iter', node).lineno}" for path, node in found]
+
+
+def packed_statements(text):
+    """The first lines of the statements within functions and classes that keep the formatter from spreading them."""
+    lines = text.splitlines()
+    statements = [node for node in ast.walk(ast.parse(text)) if isinstance(node, ast.stmt)]
+    inner = [node for node in statements if node.col_offset > 0 and not hasattr(node, "body")]
+    return [node.lineno for node in inner if lines[node.end_lineno - 1].endswith("# fmt: skip")]
 
 
 @pytest.mark.parametrize("is_trick", EXAMPLES)
 def test_no_source(is_trick):
     assert any(map(is_trick, ast.walk(ast.parse(EXAMPLES[is_trick]))))
-    found = ((path, node) for path, nodes in sources().items() for node in filter(is_trick, nodes))
-    assert [f"{path}:{getattr(node, 'iter', node).lineno}" for path, node in found] == []
+    assert places_of(is_trick, sources()) == []
+
+
+@pytest.mark.parametrize("is_trick", EXAMPLES_OUTSIDE_SPECS)
+def test_no_source_outside_the_specs(is_trick):
+    assert any(map(is_trick, ast.walk(ast.parse(EXAMPLES_OUTSIDE_SPECS[is_trick]))))
+    assert places_of(is_trick, sources_outside_specs()) == []
+
+
+def test_only_the_tables_of_a_module_are_packed():
+    assert packed_statements("TABLE = 1,  2  # fmt: skip\ndef call():\n    send(1,  2)  # fmt: skip\n") == [3]
+    texts = {path: (ROOT / path).read_text(encoding="utf-8") for path in sources()}
+    with_skips = {path: text for path, text in texts.items() if "# fmt: skip" in text}
+    assert [f"{path}:{line}" for path, text in with_skips.items() for line in packed_statements(text)] == []
