@@ -17,6 +17,8 @@ from logproof.checkers.history.history import History
 from logproof.checkers.results.quantity import quantity
 from logproof.specs.catalogue import doc_of
 
+FROM_HISTORIES: Final = "H"
+"""The kind of evidence that recorded histories give."""
 Rule = Callable[[History], rules.RuleResult]
 
 
@@ -48,7 +50,9 @@ def checks() -> Iterator[GuaranteeCheck]:
                 name=f"history-rules_{name}",
                 group="histories",
                 command=f"logproof verify {guarantee}",
-                evidence=(Evidence(guarantee, "H", f"apache_kafka_{clean}", rule.__name__, catches=(control,)),),
+                evidence=(
+                    Evidence(guarantee, FROM_HISTORIES, f"apache_kafka_{clean}", rule.__name__, catches=(control,)),
+                ),
                 run=partial(check_rule, rule, name, is_control=name == control),
             )
 
@@ -56,13 +60,17 @@ def checks() -> Iterator[GuaranteeCheck]:
 def check_rule(rule: Rule, name: str, *, is_control: bool) -> CheckOutcome:
     """Apply a rule to a history."""
     result = rule(read_history(FOLDER / "rules" / f"{name}.jsonl.zst"))
-    caught = name if is_control else None
+    control_name = name if is_control else None
     if result.cases == 0:
-        return CheckOutcome("unknown", "", f"{name} has nothing that {rule.__name__} applies to", caught)
+        return CheckOutcome("unknown", "", f"{name} has nothing that {rule.__name__} applies to", caught=control_name)
     if result.problems:
         first = result.problems[0]
-        return CheckOutcome("violated", f"caught: {first}", problem=None if is_control else first, caught=caught)
+        return CheckOutcome("violated", f"caught: {first}", problem=None if is_control else first, caught=control_name)
     problem = f"{name} must break {rule.__name__}, but it holds" if is_control else None
     return CheckOutcome(
-        "holds", f"holds in {quantity(result.cases, 'case')}", problem, caught, figures={"cases": result.cases}
+        "holds",
+        f"holds in {quantity(result.cases, 'case')}",
+        problem,
+        caught=control_name,
+        figures={"cases": result.cases},
     )

@@ -115,6 +115,7 @@ def instantiate(spec: Spec, bounds: Mapping[str, int], variant: str = FIXED, abl
         raise UserError(str(error)) from error
     if not further:
         return instance
+    # A variant holds `Ablation` objects. They are typed as bool, as `ablation` returns them, for specs to test them.
     all_ablations = (*instance.variant.ablations, *(cast("bool", declared[name]) for name in further))
     return Instance(spec, instance.bounds, replace(instance.variant, ablations=all_ablations))
 
@@ -122,6 +123,7 @@ def instantiate(spec: Spec, bounds: Mapping[str, int], variant: str = FIXED, abl
 def further_ablations(instance: Instance) -> tuple[str, ...]:
     """The active ablations that are not part of the instance's variant, sorted."""
     named = variants(instance.spec).get(instance.variant.name)
+    # The ablations of a variant are only typed as bool; see `instantiate`.
     of_variant = {ablation.name for ablation in cast("tuple[Ablation, ...]", named.ablations)} if named else set()
     return tuple(sorted(instance.active_ablations - of_variant))
 

@@ -128,7 +128,7 @@ class Coordinator(Record):
     `version` is that of the request, or else that of the transaction which the coordinator aborts by itself.
     """
 
-    version = Int(1, 2)
+    version = Int(1, 2)  # the rules only read it; their caller sets it, as `coordinator.initial` does
     current = Nested(Metadata)
     pending = Nested(Metadata)
     is_pending = Bool()
@@ -168,7 +168,9 @@ def take_id(c: Coordinator) -> int:
     return c.unused_id - 1
 
 
-def decide(c: Coordinator, state: int, is_fence: bool) -> None:  # noqa: FBT001 - checkpoints hash this signature
+# `is_fence` would read better as a keyword. It stays positional because a saved checkpoint has a hash of the spec's
+# code, and can't be resumed once that code has changed.
+def decide(c: Coordinator, state: int, is_fence: bool) -> None:  # noqa: FBT001 - see the note above
     """Write the outcome. Version 2 always raises the epoch; version 1 only to fence the producer, and for good."""
     c.is_pending = True
     c.pending.state = state
@@ -188,7 +190,7 @@ def init_producer_id(c: Coordinator, producer_id: int, epoch: int) -> int:
     if m.state == ONGOING:
         if not (may_fence or (ANY_EPOCH_FENCES and producer_id == m.producer_id)):
             return FENCED
-        decide(c, PREPARE_ABORT, True)  # noqa: FBT003 - checkpoints hash this signature
+        decide(c, PREPARE_ABORT, True)  # noqa: FBT003 - see the note above `decide`
         return CONCURRENT
     if m.state == DEAD and not (may_fence or EXPIRED_PRODUCER_RECOVERS):
         return UNMAPPED
@@ -248,7 +250,7 @@ def end_transaction(c: Coordinator, producer_id: int, epoch: int, state: int) ->
             return OK if is_done else INVALID if LATE_COMMIT_IS_INVALID else FENCED
         return refusal(m, producer_id)
     if m.state == ONGOING or (c.version == 2 and state == PREPARE_ABORT):
-        decide(c, state, False)  # noqa: FBT003 - checkpoints hash this signature
+        decide(c, state, False)  # noqa: FBT003 - see the note above `decide`
         return WRITTEN
     return OK if c.version == 1 and is_done else INVALID
 
@@ -257,7 +259,7 @@ def time_out(c: Coordinator) -> bool:
     """Abort a transaction that has been open for transaction.timeout.ms, and fence its producer."""
     if c.is_pending or c.current.state != ONGOING or c.current.epoch >= MAX_EPOCH:
         return False
-    decide(c, PREPARE_ABORT, True)  # noqa: FBT003 - checkpoints hash this signature
+    decide(c, PREPARE_ABORT, True)  # noqa: FBT003 - see the note above `decide`
     return True
 
 
@@ -268,7 +270,7 @@ def complete(c: Coordinator) -> bool:
         return False
     c.is_pending = True
     c.pending.state = COMPLETE_COMMIT if m.state == PREPARE_COMMIT else COMPLETE_ABORT
-    c.pending.partitions = 0
+    c.pending.partitions = 0  # the empty set, as a bit mask
     if m.next_id != NONE:
         c.pending.previous_id = m.producer_id
         c.pending.producer_id = m.next_id
@@ -288,17 +290,17 @@ def expire(c: Coordinator) -> bool:
     c.pending.epoch = 0
     c.pending.last_epoch = NONE
     c.pending.previous_id = NONE
-    c.pending.partitions = 0
+    c.pending.partitions = 0  # the empty set, as a bit mask
     return True
 
 
 def apply(c: Coordinator) -> None:
     """The pending record is replicated, and takes effect."""
-    c.current = c.pending
+    c.current = c.pending  # in a spec, this copies the fields
     c.is_pending = False
 
 
 def discard(c: Coordinator) -> None:
     """Drop the pending change, whose record has not reached the log."""
-    c.pending = c.current
+    c.pending = c.current  # a copy, as in `apply`
     c.is_pending = False

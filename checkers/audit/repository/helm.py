@@ -46,6 +46,7 @@ EXTERNAL_SETTINGS_KEY: Final = re.compile(
 
 def read_helm(document: Properties, file: str) -> Iterator[Declaration]:
     """The cluster and its provisioned topics, if these are values of the chart."""
+    # The values are at the top of the file, under the subchart's name, or within a HelmRelease of Flux.
     for prefix in ("", "kafka.", "spec.values."):
         values = below(document, prefix)
         is_subchart = prefix == "kafka." and bool({"replicaCount", "controller.replicaCount"} & values.keys())
@@ -71,6 +72,7 @@ def _settings(values: Properties, role: str = "") -> dict[str, Property]:
     settings |= _config(values, f"{role}config") or _config(values, "config")
     for key in EXTRA_CONFIG_KEYS:
         settings |= _config(values, key) | _config(values, role + key)
+    # A variable may have no `value`, as with `valueFrom`. It still overrides the setting, so its name stands in.
     variables = {
         item["name"].value: replace(item.get("value", item["name"]), name=item["name"].value)
         for item in items_of(values, "extraEnvVars") + items_of(values, f"{role}extraEnvVars")

@@ -71,11 +71,15 @@ class FunctionCompiler:
             self.assign(name, Value(kind, tuple(next(parts) for _ in part_types(kind))))
 
     def write(self) -> int:
-        """Compile the whole function. Returns how many bytes it needs from its caller."""
+        """Compile the whole function. Returns how many bytes of its caller's stack it needs for records that it makes.
+
+        That is 0 unless it returns a reference. Then its records must outlive its own stack frame.
+        """
         self.block(self.code.source.body)
         if not self.code.builder.block.is_terminated:
             self.code.builder.ret(NO_FAULT)
         returns_reference = self.returns is not None and POINTER in part_types(self.returns)
+        # Only now is it known whose stack the records belong on, so only now do they get their memory.
         caller_bytes = self.code.records.provide(returns_reference=returns_reference)
         self.code.entry.branch(self.code.builder.function.blocks[1])  # from the allocations to the body
         return caller_bytes

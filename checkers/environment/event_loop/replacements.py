@@ -203,7 +203,9 @@ def enter(world: World) -> Iterator[None]:
 def make_aiokafka_repeat(stack: ExitStack, aiokafka: ModuleType) -> None:
     """Make aiokafka deterministic.
 
-    It numbers its producers. Its brokers are in a set, and before Python 3.12, `hash(None)` is an address.
+    It numbers its producers with a global counter, which is reset. It keeps its brokers in a set, whose order depends
+    on their hashes. A broker's rack may be None, and before Python 3.12, `hash(None)` is an address, which may differ
+    between processes. So brokers are hashed by their port.
     """
     aiokafka.AIOKafkaProducer._PRODUCER_CLIENT_ID_SEQUENCE = 0
     broker = aiokafka.structs.BrokerMetadata

@@ -269,10 +269,15 @@ def take(walk: Walk, node: ast.Call) -> Value:
     return load(walk, struct.slots.element, (*path, "removed"), node)
 
 
+def forget_messages_in(walk: Walk, path: Path) -> None:
+    """Forget the known messages of every bag that may overlap a container."""
+    walk.flow.messages = frozenset((term, bag) for term, bag in walk.flow.messages if not may_overlap(bag, path))
+
+
 def note_removal(walk: Walk, path: Path, index: Hashable) -> None:
     """Forget what is known of the places of a container's elements, which have moved."""
     walk.require_ids(path)
-    walk.flow.messages = frozenset((term, bag) for term, bag in walk.flow.messages if not may_overlap(bag, path))
+    forget_messages_in(walk, path)
     walk.taken.append((path, index))
     forget_taken(walk, path, index)
 
@@ -290,7 +295,7 @@ def truncate(walk: Walk, node: ast.Call) -> Value:
         walk.note(node, "finding")
         walk.note(node, "write", path)
         note_moves(walk, struct, path)
-        walk.flow.messages = frozenset((term, bag) for term, bag in walk.flow.messages if not may_overlap(bag, path))
+        forget_messages_in(walk, path)
     return Nothing()
 
 

@@ -75,7 +75,8 @@ class MemberDuties:
 
     def check_id(self, request: Request) -> None:
         if isinstance(request, protocol.JoinGroupRequest) and request.member_id == protocol.NO_MEMBER:
-            NEW_IDS.require(request.spare not in self.used_ids, f"it asks for the id {request.spare} again")
+            new_id = request.spare  # in the model, a member without an id brings the one that it is to get
+            NEW_IDS.require(new_id not in self.used_ids, f"it asks for the id {new_id} again")
         elif isinstance(request, protocol.SyncGroupRequest):
             self.used_ids.add(request.member_id)
         elif isinstance(request, ConsumerGroupHeartbeatRequest):
@@ -110,7 +111,9 @@ class MemberDuties:
         if member.revoking:
             REVOCATIONS.require(is_awaiting or sent, "it has paused partitions, and no commit is under way")
             REVOCATIONS.require(is_awaiting or not self.is_revocation_overdue(), "it commits beyond its timeout")
-            is_repetition = sent and is_awaiting and self.revoking_since_ms is not None
+            # The step that begins a revocation may commit although an older commit is under way.
+            began_in_earlier_step = self.revoking_since_ms is not None
+            is_repetition = sent and is_awaiting and began_in_earlier_step
             ONE_AT_A_TIME.require(not is_repetition, "it repeats a commit that is under way")
             return
         expected = []
@@ -165,6 +168,7 @@ class MemberDuties:
 
     def note_commit(self, request: protocol.OffsetCommitRequest, error: Error) -> None:
         for partition, offset, _ in request.offsets:
-            confirmed_before = self.confirmed.pop(partition, offset)
-            if not error:
-                self.confirmed[partition] = max(confirmed_before, offset)
+            if error:
+                self.confirmed.pop(partition, None)  # it no longer knows what is committed
+            else:
+                self.confirmed[partition] = max(self.confirmed.get(partition, offset), offset)

@@ -103,6 +103,7 @@ class TransactionalProducerDriver:
     def work(self) -> None:
         """A producer with work to do waits for a response, or for a timer."""
         wake_ms = self.producer.work(self.now)
+        # An exchange without the callback `done` is one that the producer has abandoned.
         awaited = [exchange.request for exchange in self.client.exchanges.values() if exchange.done is not None]
         if not awaited and self.producer.phase not in (Phase.READY, Phase.FENCED):
             GOES_ON.require(wake_ms < self.now + SLEEP_LIMIT_MS, "it has neither sent a request, nor set its timer")
@@ -136,10 +137,11 @@ class TransactionalProducerDriver:
         request = exchange.request
         is_batch = isinstance(request, protocol.TransactionalProduceRequest)
         phase = self.producer.phase
-        if exchange.done is None:
+        if exchange.done is None:  # the producer has abandoned it
             return
         if is_batch and phase is not Phase.WRITING:
             self.announce("a batch of an aborted transaction gets its response")
+            # This error would be fatal for a current batch. So the phase shows whether the producer ignores it.
             exchange.done(correlation_id, self.response_to(request, Error.INVALID_PRODUCER_ID_MAPPING), self.now)
             REACTS.require_equal("its phase after that", self.producer.phase, phase)
             return
@@ -236,6 +238,7 @@ class TransactionalProducerDriver:
         elif isinstance(request, protocol.AddOffsetsToTxnRequest):
             self.confirmed.add(request.group_id)
         elif isinstance(request, protocol.InitTransactionsRequest) or self.version == 2:
+            # The only other request is EndTxn, which raises the epoch with version 2.
             _, epoch = self.id_and_epoch
             self.id_and_epoch = 0, epoch + 1
 

@@ -58,8 +58,14 @@ from logproof.checkers.history.subscriptions import (
 from logproof.checkers.history.topics import compacted_topics, log_starts, topic_of
 
 REBALANCING = ("assigned", "revoked")
-STATUS = np.array([Status.UNCERTAIN, Status.CERTAIN, Status.FAILED, Status.UNCERTAIN], np.int8)
-"""The status of a send for each type of event."""
+STATUS_OF_SEND = {
+    EventType.INVOKE: Status.UNCERTAIN,
+    EventType.OK: Status.CERTAIN,
+    EventType.FAIL: Status.FAILED,
+    EventType.INFO: Status.UNCERTAIN,
+}
+STATUS = np.array([STATUS_OF_SEND[event_type] for event_type in EventType], np.int8)
+"""The same as an array, which a column of event types can index."""
 NO_GROUP = "(no group)"
 SINGLE_READERS_MAX = 4
 """Up to this number of readers without a group have a row of their own in the table."""
@@ -129,13 +135,13 @@ def _payloads(history: History, settings: Settings, rows: Ints) -> Ints:
 
 def _named_groups(history: History, names: Codes) -> Ints:
     """For each event, the code of the group that its operation names, or NONE. New groups are added to `names`."""
-    label = np.full(len(history) + 1, NONE)  # a partner of NONE (-1) writes to the extra entry
+    named_group = np.full(len(history) + 1, NONE)  # a partner of NONE (-1) writes to the extra entry
     for event, fields in history.fields.items():
         if isinstance(fields.get("group"), str):
             code = names.code(fields["group"])
-            label[event] = code
-            label[history.partner[event]] = code
-    return label[:-1]
+            named_group[event] = code
+            named_group[history.partner[event]] = code
+    return named_group[:-1]
 
 
 class _Clients:
@@ -147,20 +153,26 @@ class _Clients:
         self._polls = polls
         self._shared_polls = shared
         names = Codes()
-        label = _named_groups(history, names)
-        commits = np.unique(history.event[(history.kind == Kind.COMMIT) | (history.kind == Kind.FETCH)])
-        group = self._inherit(label)
-        commits_without_group = commits[group[commits] == NONE]
-        if len(commits_without_group):
-            label[commits_without_group] = names.code(UNNAMED_GROUP)
-            group = self._inherit(label)
+        named_group = _named_groups(history, names)
+        offset_events = np.unique(history.event[(history.kind == Kind.COMMIT) | (history.kind == Kind.FETCH)])
+        group = self._inherit(named_group)  # of each event, also if it names none
+
+        # The commits and fetches of offsets that still have no group form one.
+        without_group = offset_events[group[offset_events] == NONE]
+        if len(without_group):
+            named_group[without_group] = names.code(UNNAMED_GROUP)
+            group = self._inherit(named_group)
 
         # A group names its members if they give its name when they poll, or when they subscribe.
-        naming = set(np.unique(label[polls]).tolist())
-        subscribing = set[int]() if settings.partial else set(label[choices_of_partitions(history)].tolist()) - naming
-        naming |= subscribing
-        self._adopt(group, commits, naming, subscribing)
-        self.groups = [Group(str(name), names_members=code in naming) for code, name in enumerate(names.names)]
+        named_in_polls = set(np.unique(named_group[polls]).tolist())
+        named_on_subscribing = set[int]()
+        if not settings.partial:
+            named_on_subscribing = set(named_group[choices_of_partitions(history)].tolist()) - named_in_polls
+        named_by_members = named_in_polls | named_on_subscribing
+        self._adopt(group, offset_events, named_by_members, named_on_subscribing)
+        self.groups = [
+            Group(str(name), names_members=code in named_by_members) for code, name in enumerate(names.names)
+        ]
 
         # A few readers without a group each count as one. All other events that have none share NO_GROUP.
         alone = np.unique(history.process[polls[group[polls] == NONE]])
@@ -194,46 +206,52 @@ class _Clients:
             )
             self.clients.append(client)
 
-    def _inherit(self, label: Ints) -> Ints:
-        """The group of each event, from its own label or from other events of its process."""
+    def _inherit(self, named_group: Ints) -> Ints:
+        """The group of each event, from the group that it names or from other events of its process."""
         history = self._history
-        group = label.copy()
-        if not (label != NONE).any():
+        group = named_group.copy()
+        if not (named_group != NONE).any():
             return group
         process = history.process
         count = len(history.processes.names)
         is_poll = events_of(history, "poll")
-        may_inherit = label == NONE
+        may_inherit = named_group == NONE
         # If a process names a group in some of its polls, its other polls have none.
         may_inherit &= ~(is_poll & np.isin(process, process[is_poll & ~may_inherit]))
-        for source_events in (choices_of_partitions(history), np.flatnonzero(label != NONE)):
-            events = np.flatnonzero(
-                may_inherit & np.isin(process, process[source_events[label[source_events] != NONE]])
-            )
+        # An event inherits from the `assign` and `subscribe` of its process, or else from any event that names a group.
+        for source_events in (choices_of_partitions(history), np.flatnonzero(named_group != NONE)):
+            sources_with_group = source_events[named_group[source_events] != NONE]
+            events = np.flatnonzero(may_inherit & np.isin(process, process[sources_with_group]))
+            # Its source is the last one of its process before it. If there is none, it is the first of its process.
             previous = last_before(process[events], events, process[source_events], source_events)
             first = first_in_groups(process[source_events], count, source_events, NONE)[process[events]]
-            # The index NONE (-1) selects the appended value.
-            group[events] = label[np.where(previous == NONE, first, np.append(source_events, NONE)[previous])]
+            previous_source = np.append(source_events, NONE)[previous]  # the index NONE (-1) selects the appended value
+            group[events] = named_group[np.where(previous == NONE, first, previous_source)]
             may_inherit[events] = False
         return group
 
-    def _adopt(self, group: Ints, commits: Ints, naming: set[int], subscribing: set[int]) -> None:
+    def _adopt(
+        self, group: Ints, offset_events: Ints, named_by_members: set[int], named_on_subscribing: set[int]
+    ) -> None:
         """Give readers without a group the group that they must belong to, if there is just one.
 
-        `naming` has the groups that name their members, and `subscribing` those that do so only when these subscribe.
-        A process that continues the subscription of another one belongs to such a group.
+        `offset_events` commit or fetch offsets. `named_by_members` has the groups whose members give their name, and
+        `named_on_subscribing` those of them whose members do so only when they subscribe.
         """
         history = self._history
         shared = self._shared_polls
         all_polls = self._polls
         choices = choices_of_partitions(history)
-        committing = set(group[commits].tolist())
+        committing = set(group[offset_events].tolist())
         reading = set(np.unique(group[all_polls]).tolist())
         has_chosen = np.isin(history.process[shared], history.process[choices])
         for events, groups in (
-            (all_polls, committing - reading - naming),
-            (shared, (committing - naming) & set(np.unique(group[shared]).tolist())),
-            (shared[~has_chosen], subscribing & committing),
+            # Any reader belongs to a group that commits, but has no known reader or member.
+            (all_polls, committing - reading - named_by_members),
+            # A subscriber belongs to a group that has other subscribers, and is known only by its commits.
+            (shared, (committing - named_by_members) & set(np.unique(group[shared]).tolist())),
+            # A process that continues the subscription of another one belongs to a group that a subscription names.
+            (shared[~has_chosen], named_on_subscribing & committing),
         ):
             orphans = np.unique(history.process[events[group[events] == NONE]])
             if len(orphans) and len(groups) == 1:
@@ -261,16 +279,24 @@ def _assignments(history: History, outcome: Outcomes, clients: _Clients) -> Iter
 
     is_over = (outcome != EventType.INVOKE) & (history.type != EventType.INVOKE)
     moves = events_of(history, *ASSIGNING) & is_over & (outcome != EventType.FAIL)
+
+    # An assignment may move a process in all logs. So may a poll whose records are not known.
     for event in np.flatnonzero(moves | (_is_blind(history, outcome) & is_over)).tolist():
         yield from marks_of_process(event)
+
+    # A rebalance that is an event of its own may move it in the logs that it lists.
     rows = np.flatnonzero((events_of(history, *REBALANCING) & is_over)[history.event] & (history.key != NONE))
     for event, key in zip(history.event[rows].tolist(), history.key[rows].tolist(), strict=True):
         yield from marks_of_process(event, key)
+
+    # A member of a group also gets a mark for each log that it subscribes to, or assigns to itself.
     rows = np.flatnonzero(moves[history.event] & ((history.kind == Kind.SUBSCRIBE) | (history.kind == Kind.ASSIGN)))
     for event, key in zip(history.event[rows].tolist(), history.key[rows].tolist(), strict=True):
         client = int(clients.of_event[event])
         if clients.groups[clients.clients[client].group].is_group:
             yield client, key, 0, event
+
+    # Other rebalances are noted in the fields of an event.
     for event, fields in history.fields.items():
         for name in rebalanced_keys(fields):
             for key in history.keys.namesakes(name):
@@ -330,7 +356,8 @@ def _with_beginnings(history: History, deliveries: Records, clients: _Clients) -
     events = history.event[rows].astype(np.int64)
     marks = Marks(clients.of_event[events], history.key[rows], np.zeros(len(rows), np.int64), events)
     both = Records.join([deliveries, records_of(marks, np.full(len(rows), UNKNOWN), Status.POSITION)])
-    return both.where(np.argsort(both.place, kind="stable"))
+    rows_in_order = np.argsort(both.place, kind="stable")
+    return both.where(rows_in_order)
 
 
 def _with_keys(history: History, records: Records, rows: Ints) -> Records:

@@ -117,7 +117,10 @@ class Client:
     file: int
     group: int
     shows_order: bool = False
-    """Whether the client's file shows in which order it sent, or each assignment that may have moved its position."""
+    """Whether its file shows enough to check the order of its messages.
+
+    For a producer, that is the order in which it sent. For a consumer, it is each assignment that may have moved it.
+    """
     has_start: bool = False
     """Whether the client's file shows how it starts."""
     has_end: bool = False
@@ -127,7 +130,7 @@ class Client:
     is_share_consumer: bool = False
     """Whether the client is given single messages in any order, and the other members of its share group the rest."""
     is_subscribed: bool | None = None
-    """Whether the settings say that it subscribed, if they contradict its file."""
+    """None if its file is believed. Otherwise the settings overrule the file: True if it subscribed, False if not."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -224,7 +227,10 @@ class Ledger:
     removals: Marks
     """From this place on, the messages below the offset may be gone. The place is NONE if it is not known."""
     blind_spots: Marks
-    """Transactions that may have consumed and committed what is not recorded, up to the place that is their offset."""
+    """Transactions that may have consumed and committed what is not recorded.
+
+    `place` is where each begins. The column `offset` holds no offset here, but the place where it ends.
+    """
     compacted: frozenset[str]
     """The topics that the recordings themselves say are compacted."""
     value_at: Callable[[int, int], Json]

@@ -41,6 +41,7 @@ def find_anomalies(
         return
     outcome = check_history(history, CheckOptions(settings=settings))
     for name in outcome.forbidden:
+        # An anomaly that lists no cases is still reported, as one case with empty evidence.
         cases = outcome.anomalies[name] or ({},)
         first = next((case for case in cases if not is_expected(name, str(case.get("key", "")))), None)
         if first is None:

@@ -4,6 +4,8 @@ Each producer and each consumer is a process. A producer's operation sends sever
 knows the outcome of all of them. If it does not know it of each, the operation may or may not have taken effect, and
 the application goes on as another process.
 
+A ticket is the number of a record, and also its value.
+
 Left out: polls that return nothing.
 """
 
@@ -22,9 +24,9 @@ from logproof.model.deployment import Deployment
 
 Seen = Sent | Delivered | Polled
 NEXT_READER = 1 << 30
-"""The distance between the processes of a consumer. It has one for each partition, since its requests overlap."""
+"""Added to a consumer's process number once per partition. Its requests overlap, so each partition needs a process."""
 NEXT_PROCESS = 1000
-"""The distance between the numbers of an application's processes."""
+"""Added to a producer's process number after an unknown outcome, when it goes on as another process."""
 
 
 class Operation:
@@ -77,7 +79,9 @@ def partitions_by_ticket(seen: Sequence[Seen], others: Iterable[Records]) -> dic
 def client_entries(
     seen: Sequence[Seen], keys: Mapping[int, str], *, is_durable: bool = True, others: Iterable[Records] = ()
 ) -> Iterator[Entry]:
-    """The events of the partitions that have `keys`. A poll began before what happened after its request.
+    """The events of the partitions that have `keys`.
+
+    A poll is seen only when it ends. Its invocation is placed back at the point where its request was sent.
 
     Without `is_durable`, no acknowledgement is trusted. A record is left out if nobody knows its partition. `others`
     are records that other applications have got.
@@ -113,9 +117,9 @@ def client_entries(
 def read_all(
     system: Deployment, ledger: Ledger, now: int = 0, partitions: Iterable[int] | None = None
 ) -> Iterator[Polled]:
-    """What another consumer would read now of the committed records that producers have written, by default of all.
+    """A poll for each partition, by one more consumer, with the committed records that producers have written.
 
-    It has read a deleted partition just before the end.
+    Without `partitions`, it reads all of them. A deleted one has no log any more, so its records come from the ledger.
     """
     for place, number in enumerate(ledger.keys if partitions is None else partitions, len(system.seen)):
         read = ledger.records(number) if number in ledger.deleted else read_log(system.cluster.partitions[number])

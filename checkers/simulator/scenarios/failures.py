@@ -35,10 +35,12 @@ from logproof.model.deployment import System
 from logproof.model.events import CLIENT, Event, Message
 from logproof.model.protocol import ACKS_ALL
 
+PARTITION: Final = 0
 LEADER: Final = 0
 """The leader at first."""
 IN_FLIGHT: Final = 5
 SEND_INTERVAL_MS = 50
+DOWNTIME_MS = 50
 STEP_MS = 200
 REQUEST_TIMEOUT_MS = 500
 PATIENCE_MS = 20_000
@@ -88,11 +90,12 @@ class FailureRun:
         self.simulation = Simulation(Scenario(system_of(setup), faults=faults, checks=()), seed)
         self.system = self.simulation.deployment
         self.scheduler = self.simulation.scheduler
-        self.partition = self.system.cluster.partitions[0]
+        self.partition = self.system.cluster.partitions[PARTITION]
         self.brokers = range(setup.replicas)
         self.story: list[tuple[int, str]] = []
         """What has happened, and when."""
         self.is_sending = True
+        # A producer that pipelines gets enough to fill all its requests in flight, and one more that has to wait.
         self.next_messages = Send(CLIENT, IN_FLIGHT + 1 if setup.producer.is_pipelined else 1)
         self.scheduler.after(SEND_INTERVAL_MS, self.send)
         self.wait()
@@ -120,6 +123,10 @@ class FailureRun:
         """Let time pass until a condition holds."""
         self.simulation.run_until(is_reached, PATIENCE_MS)
 
+    def retry(self, attempt: Callable[[], bool]) -> None:
+        """Try an action now, and again after each event, until it succeeds."""
+        self.until(attempt)
+
     def isolate(self, brokers: Iterable[int]) -> None:
         """Cut brokers off from all others and from the controller. The producer still reaches them."""
         for broker in brokers:
@@ -128,7 +135,7 @@ class FailureRun:
     def wipe(self, broker: int) -> None:
         """Crash a broker, and wait until it is back without its data."""
         epoch = self.system.cluster.metadata.broker_epochs[broker]
-        self.until(lambda: self.simulation.apply(Kill(broker, SEND_INTERVAL_MS, "disk")))
+        self.retry(partial(self.simulation.apply, Kill(broker, DOWNTIME_MS, loses="disk")))
         self.until(lambda: self.system.cluster.metadata.broker_epochs[broker] > epoch)
 
     def hold_requests(self) -> list[Callable[[], object]]:
@@ -148,6 +155,12 @@ class FailureRun:
         """Whether a broker has read who leads now."""
         return self.partition.replicas[broker].state.leader_epoch == self.state.leader_epoch
 
+    def elect_if_leaderless(self, broker: int) -> bool:
+        """Try an unclean election of a broker, unless there is a leader. Returns whether there is one now."""
+        if self.state.leader is not None:
+            return True
+        return self.scheduler.perform(ElectUncleanly(PARTITION, broker))
+
     def finish(self) -> FailureResult:
         """End all faults, wait until all replicas are equal, and read the log."""
         self.simulation.end_faults()
@@ -155,7 +168,7 @@ class FailureRun:
         self.wait()
         if not self.state.isr and not self.state.elr:
             last = next(state.leader for state in reversed(self.partition.states) if state.leader is not None)
-            self.until(lambda: self.state.leader is not None or self.scheduler.perform(ElectUncleanly(0, last)))
+            self.retry(partial(self.elect_if_leaderless, last))
             self.report(f"no replica is known to be complete, so broker {self.state.leader} is elected")
             self.wait()
         self.is_sending = False
@@ -277,12 +290,12 @@ def slow_request(run: FailureRun) -> None:
     held = run.hold_requests()
     run.report("requests to broker 0 are slow; meanwhile broker 1 is elected, and gets the next messages")
     run.is_sending = False
-    run.scheduler.perform(Elect(0, LEADER + 1))
+    run.scheduler.perform(Elect(PARTITION, LEADER + 1))
     run.wait()
     run.scheduler.perform(run.next_messages)
     run.wait(SEND_INTERVAL_MS)
     run.report("broker 0 is elected again, and the slow requests arrive")
-    run.scheduler.perform(Elect(0, LEADER))
+    run.scheduler.perform(Elect(PARTITION, LEADER))
     run.until(lambda: run.knows_leader(LEADER))
     for deliver in held:
         deliver()

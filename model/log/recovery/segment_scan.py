@@ -48,6 +48,8 @@ class SegmentScan:
             # The gap is the damage only if this batch would fit without it. A crash may have left zeros here.
             base_offset = error.found if error.field == "the base offset" else None
             if isinstance(base_offset, int) and self._before_gap is not None and base_offset > self._before_gap:
+                # The previous batch has a wrong base offset, so its end must not be compared with the recovery point.
+                # `position` stays at the batch that was refused, which the caller goes on to examine.
                 self.offset = self._before_gap
             raise
 

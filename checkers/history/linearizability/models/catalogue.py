@@ -51,18 +51,22 @@ class Model:
     narrow: Callable[[Encoded, Calls], Encoded] | None = None
     """Leaves out alternatives that can't matter if all calls are checked together."""
     sources_suffice: bool = True
-    """Whether only the calls that write a value can make a read of it possible, so that no other call ever helps."""
+    """Whether a read can be explained by its sources alone, which are the calls that write the value that it returns.
+
+    That is so for a register. It is not for a counter or a queue, where the result also depends on other calls.
+    """
 
 
 def offset_calls(history: History, kinds: tuple[Kind, ...]) -> Calls:
     """Commits and fetches, by group and key. The value of a commit is its generation, or NIL if it has none."""
     calls = calls_of(history, kinds)
     groups: dict[object, int] = {}
+    keys_per_group = len(history.keys.names) + 1  # a call may also have no key, which is NONE (-1)
     for position, event in enumerate(calls.event.tolist()):
         generation = field_of(history, event, "generation")
         calls.value[position] = generation if type(generation) is int and calls.kind[position] == Kind.COMMIT else NIL
         group = groups.setdefault(repr(field_of(history, event, "group")), len(groups))
-        calls.object[position] = group * (len(history.keys.names) + 1) + calls.key[position]
+        calls.object[position] = group * keys_per_group + calls.key[position]
     return calls
 
 
@@ -96,6 +100,8 @@ def encode_initial_content(calls: Calls, history: History, nothing: Json) -> Cal
 MODELS: Mapping[str, Model] = {
     model.name: model
     for model in (
+        # These two are checked alike. A compare-and-set is an EXPECT and a WRITE, so "register" takes EXPECT too:
+        # without it, a compare-and-set would pass for a plain write.
         Model(
             "register",
             "Registers, by key: read, write and delete.",
@@ -104,6 +110,7 @@ MODELS: Mapping[str, Model] = {
             register_calls,
             has_registers=True,
         ),
+        # A failed compare-and-set is left out. It is not taken as evidence that the register held another value.
         Model(
             "cas-register",
             "Registers, by key: read, write, delete and compare-and-set. One that failed did not happen: that it found "

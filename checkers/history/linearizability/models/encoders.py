@@ -80,8 +80,8 @@ class SingleEffects:
     """The effects of calls with a single alternative each: the action, its parameters and the contents involved."""
 
     action: Ints
-    first: Ints  # the first parameter
-    second: Ints  # the second parameter, or 0
+    first_parameter: Ints
+    second_parameter: Ints  # 0 if the action has none
     requires: Ints
     produces: Ints
 
@@ -89,10 +89,12 @@ class SingleEffects:
 def encode_single_effects(machine: Stepper, calls: Calls, single: SingleEffects) -> Encoded:
     """Encode calls that have a single alternative each."""
     # The action and its two parameters of 31 bits fit into one word, by which equal effects are found.
-    code = (single.action.astype(np.uint64) << np.uint64(62)) | ((single.first << 31) | single.second).astype(np.uint64)
+    parameters = (single.first_parameter << 31) | single.second_parameter
+    code = (single.action.astype(np.uint64) << np.uint64(62)) | parameters.astype(np.uint64)
     _, examples, effect = np.unique(code, return_index=True, return_inverse=True)
-    columns = [single.action[examples], single.first[examples], single.second[examples]][: 1 + machine.parameters_max]
-    rows = np.ascontiguousarray(np.stack(columns, axis=1))
+    columns = [single.action[examples], single.first_parameter[examples], single.second_parameter[examples]]
+    rows = np.ascontiguousarray(np.stack(columns[: 1 + machine.parameters_max], axis=1))
+    # The alternatives of effect e are the rows from e up to e + 1.
     effects = Effects(
         first=np.arange(len(examples)),
         end=np.arange(1, len(examples) + 1),
@@ -129,8 +131,8 @@ def encode_register(calls: Calls, history: History) -> Encoding:
         calls,
         SingleEffects(
             action=np.where(is_read, read, np.where(calls.compares, compare_and_set, write)),
-            first=np.where(calls.compares, expected, value),
-            second=np.where(calls.compares, value, 0),
+            first_parameter=np.where(calls.compares, expected, value),
+            second_parameter=np.where(calls.compares, value, 0),
             requires=np.where(is_read, value, np.where(calls.compares, expected, NOTHING)),
             produces=np.where(is_read, NOTHING, value),
         ),
@@ -145,17 +147,19 @@ def encode_counter(calls: Calls, history: History) -> Encoding:
     start = history.initial if isinstance(history.initial, int) else 0
     if abs(start) + np.abs(calls.value[adds].astype(float)).sum() >= COUNT_MAX:
         raise TooLarge(f"its counter may go beyond {COUNT_MAX:,}")
-    counts = np.where(np.abs(calls.value.astype(float)) < COUNT_MAX, calls.value - start, COUNT_MAX)
-    amounts = np.where(adds, calls.value, counts)
-    numbers, effect = np.unique(np.stack([adds, amounts], axis=1), axis=0, return_inverse=True)
-    is_add, amount = numbers.T
+    # The specification counts from 0, so the initial value is subtracted from what was read.
+    read_counts = np.where(np.abs(calls.value.astype(float)) < COUNT_MAX, calls.value - start, COUNT_MAX)
+    parameter_of_call = np.where(adds, calls.value, read_counts)
+    distinct, effect = np.unique(np.stack([adds, parameter_of_call], axis=1), axis=0, return_inverse=True)
+    is_add, parameter = distinct.T
     action = np.where(is_add, machine.number_of("add"), machine.number_of("read"))
-    count = np.where(np.abs(amount.astype(float)) < COUNT_MAX, amount, COUNT_MAX)
-    nothing = np.full(len(numbers), NOTHING)
+    # That subtraction may have moved a read out of the range.
+    parameter = np.where(np.abs(parameter.astype(float)) < COUNT_MAX, parameter, COUNT_MAX)
+    nothing = np.full(len(distinct), NOTHING)
     effects = Effects(
-        first=np.arange(len(numbers)),
-        end=np.arange(1, len(numbers) + 1),
-        alternatives=np.stack([action, count], axis=1).astype(np.int64),
+        first=np.arange(len(distinct)),
+        end=np.arange(1, len(distinct) + 1),
+        alternatives=np.stack([action, parameter], axis=1).astype(np.int64),
         requires=nothing,
         produces=nothing,
     )
@@ -178,8 +182,8 @@ def encode_key_value(calls: Calls, history: History) -> Encoding:
     get, put, append = (machine.number_of(name) for name in ("get", "put", "append"))
     single = SingleEffects(
         action=np.where(calls.kind == Kind.GET, get, put),
-        first=contents.number,
-        second=np.zeros(len(calls), np.int64),
+        first_parameter=contents.number,
+        second_parameter=np.zeros(len(calls), np.int64),
         requires=np.where(calls.kind == Kind.GET, contents.number, NOTHING),
         produces=np.where(calls.kind == Kind.GET, NOTHING, contents.number),
     )
@@ -249,8 +253,8 @@ def encode_offsets(calls: Calls, _history: History) -> Encoding:
     commit, fetch = (machine.number_of(name) for name in ("commit", "fetch"))
     single = SingleEffects(
         action=np.where(is_fetch, fetch, commit),
-        first=position,
-        second=np.where(is_fetch, 0, generation),
+        first_parameter=position,
+        second_parameter=np.where(is_fetch, 0, generation),
         requires=np.where(is_fetch, position, NOTHING),
         produces=np.where(is_fetch, NOTHING, position),
     )
@@ -300,8 +304,8 @@ def _encode_mutex_calls(calls: Calls, process: Ints) -> Encoded:
     # As a content, 0 is a free mutex, and `process + 1` one that this process holds.
     single = SingleEffects(
         action=np.where(acquires, machine.number_of("acquire"), machine.number_of("release")),
-        first=process,
-        second=np.zeros(len(calls), np.int64),
+        first_parameter=process,
+        second_parameter=np.zeros(len(calls), np.int64),
         requires=np.where(acquires, 0, process + 1),
         produces=np.where(acquires, process + 1, 0),
     )

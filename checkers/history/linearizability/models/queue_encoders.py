@@ -44,8 +44,8 @@ def encode_queue(calls: Calls, history: History) -> Encoding:
     action = np.where(enqueues, enqueue, dequeue_action)
     single = SingleEffects(
         action=action,
-        first=np.where((action == take) | (action == dequeue_nothing), 0, value),
-        second=np.zeros_like(value),
+        first_parameter=np.where((action == take) | (action == dequeue_nothing), 0, value),
+        second_parameter=np.zeros_like(value),
         requires=np.where(action == dequeue, value, NOTHING),
         produces=np.where(enqueues, value, NOTHING),
     )

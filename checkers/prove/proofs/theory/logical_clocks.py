@@ -35,12 +35,18 @@ IN_PAST_OF = z3.Function("known", EVENT, EVENT, z3.BoolSort())
 """Whether the first event is in the causal past of the second one: it happened before that, or is the same."""
 VECTOR = z3.Function("vector", EVENT, PROCESS, z3.IntSort())
 LAMPORT = z3.Function("lamport", EVENT, z3.IntSort())
-NONE, NEW, SENDER = z3.Consts("none new sender", EVENT)
-"""No event; the event by which the run grows; and the one whose message that receives, or NONE."""
+NONE = z3.Const("none", EVENT)
+"""Stands for no event."""
+NEW = z3.Const("new", EVENT)
+"""The event by which the run grows."""
+SENDER = z3.Const("sender", EVENT)
+"""The event that sent the message which NEW receives. It is NONE if NEW receives nothing."""
 HERE, ANY = z3.Consts("here any", PROCESS)
 """The process of the new event, and an arbitrary one."""
 E, F = z3.Consts("e f", EVENT)
 PROCESSES = HERE, ANY, PROCESS_OF(E), PROCESS_OF(F)
+Claim = tuple[str, z3.BoolRef]
+"""A name, and a formula that must be true. A `Query` has the opposite: a formula that must be unsatisfiable."""
 
 
 class Clocks:
@@ -107,7 +113,7 @@ def term_of(rule: Callable[[int, int], int]) -> Callable[[z3.ArithRef, z3.ArithR
     return lambda previous, received: z3.substitute(computed.term, *zip(unknowns, (previous, received), strict=True))
 
 
-def invariant(run: Clocks, e: z3.ExprRef, f: z3.ExprRef, q: z3.ExprRef) -> Iterator[Query]:
+def invariant(run: Clocks, e: z3.ExprRef, f: z3.ExprRef, q: z3.ExprRef) -> Iterator[Claim]:
     """The conjuncts for any two events `e` and `f`, and any process `q`."""
     in_past = run.is_in_past_of
     e_up_to_f = in_past(e, f)
@@ -144,10 +150,11 @@ def induction_hypothesis() -> z3.BoolRef:
     return z3.And(*(term for e, f, q in product(events, events, PROCESSES) for _, term in invariant(Clocks(), e, f, q)))
 
 
-def vector_order(run: Clocks) -> list[Query]:
-    """VC-1 for the events E and F: one happened before the other exactly if its vector is below the other's.
+def vector_order_violations(run: Clocks) -> list[Query]:
+    """The ways to break VC-1, which says that E happened before F exactly if its vector is below that of F.
 
-    That a vector is not above another one is used for the process of E, and that they differ for the process of F.
+    A vector is below another one if none of its entries is larger, and some entry differs. The first formula assumes
+    only that the entry for E's process is not larger. The last one names the entry that differs: that for F's process.
     """
     both_happened = z3.And(run.happened(E), run.happened(F))
     before = z3.And(run.is_in_past_of(E, F), E != F)
@@ -182,7 +189,7 @@ def clock_queries(entry: Entry = vector_entry, time: Callable[[int, int], int] =
             (f"one more event: {name}", z3.And(induction_hypothesis(), is_next, z3.Not(goal)))
             for name, goal in invariant(after, E, F, ANY)
         ),
-        *((name, z3.And(induction_hypothesis(), formula)) for name, formula in vector_order(Clocks())),
+        *((name, z3.And(induction_hypothesis(), formula)) for name, formula in vector_order_violations(Clocks())),
     ]
 
 

@@ -30,7 +30,10 @@ class PlannedStep:
     journal: list[int]
     """The beginning of the journal entry for this step."""
     is_refusal: bool = False
-    """Whether a fetch is lost because the receiver of its message refuses it."""
+    """Whether this step loses a fetch by delivering an outdated message, which its receiver refuses.
+
+    To the spec, that is the same step as a loss in the network.
+    """
 
     def __str__(self) -> str:
         return f"{self.action}({', '.join(map(str, self.arguments))})"
@@ -41,6 +44,7 @@ class PlannedStep:
         before = len(journal)
         if self.is_refusal:
             follower = self.arguments[0]
+            # Deliver whichever message of the fetch is under way. If none can be delivered, lose the fetch.
             is_done = any(
                 run.scheduler.perform_at(kind(PARTITION, follower), now=0) for kind in (*DELIVERIES, LoseFetch)
             )
@@ -65,6 +69,7 @@ def settings_of(bounds: Mapping[str, int], switches: Switches) -> System:
         one_partition(bounds["replicas"], bounds["min_insync_replicas"]),
         switches=switches,
         fetch_size=bounds["fetch_size"],
+        # With any number, even 0, a leader parks a fetch for which it has no records. With None, it responds at once.
         replica_fetch_wait_max_ms=0 if bounds["parked_fetches"] else None,
         one_step_per_event=True,
     )
