@@ -224,7 +224,16 @@ class Checkpoint:
             ]
             # With another spec, the other differences say nothing.
             subject = shown[0] if differences[0] == "spec" else ", ".join(shown)
-            raise self.refusal(f"its search differs in: {subject}; use the same spec and arguments, or another file")
+            raise self.refusal(f"its search differs in: {subject}; {self.advice_for(saved)}, or another file")
+
+    def advice_for(self, saved: CacheKey) -> str:
+        """What makes this search that of the checkpoint. Other bounds also change the digests of the code."""
+        differences = set(self.cache_key.differences(saved))
+        current_bounds = self.cache_key.parts["bounds"].split()
+        options = [f"--set {bound}" for bound in saved.parts["bounds"].split() if bound not in current_bounds]
+        if options and not differences & ARGUMENT_PARTS:
+            return f"use {' '.join(options)}"
+        return "use the same spec and arguments"
 
     def restore(self, header: dict[str, Any], file: Any) -> None:
         """Restore the state of the search."""

@@ -291,6 +291,16 @@ def test_an_included_spec_that_has_changed_is_searched_anew(tmp_path, saved, mon
     assert "--deadlock (none there, on here)" in refused(path, "fixed", deadlock=True)
 
 
+@pytest.mark.slow
+def test_a_checkpoint_with_other_bounds_names_the_option_that_opens_it(tmp_path, saved):
+    path = tmp_path / "saved"
+    path.write_bytes(saved)
+    bounds = replication().bounds
+    other = at(replication().spec, **{**bounds, "max_records": bounds["max_records"] + 1})
+    with pytest.raises(UserError, match=f"; use --set max_records={bounds['max_records']}, or another file"):
+        explore(other, SearchOptions(checkpoint=path))
+
+
 def test_a_checkpoint_of_another_spec_is_refused(tmp_path: Path, saved: bytes) -> None:
     path = tmp_path / "saved"
     path.write_bytes(saved)
