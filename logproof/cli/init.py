@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import re
+import tomllib
 from argparse import ArgumentParser, Namespace
 from importlib.metadata import PackageNotFoundError, distribution
 from pathlib import Path
@@ -26,6 +27,7 @@ FOLDER = Path("tests/logproof_example")
 WORKFLOW = Path(".github/workflows/logproof.yml")
 PLACEHOLDER = "./path/to/logproof"
 REQUIREMENTS = ("requirements.txt", "requirements-dev.txt", "requirements-test.txt")
+TEST_EXTRAS = ("test", "tests", "testing")
 PACKAGE_TABLE = re.compile(rb"^(?:\xef\xbb\xbf)?\s*\[\s*(?:project|build-system)\s*\]", re.MULTILINE)
 """Without one of these tables, a pyproject.toml only configures tools."""
 WORKFLOW_TEXT = """\
@@ -122,8 +124,18 @@ def own_dependencies() -> list[str]:
     pyproject = Path("pyproject.toml")
     declares_package = pyproject.is_file() and PACKAGE_TABLE.search(pyproject.read_bytes()) is not None
     if declares_package or Path("setup.py").is_file():
-        arguments.append(".")
+        extras = extras_for_tests(pyproject)
+        arguments.append(f".[{','.join(extras)}]" if extras else ".")
     return arguments
+
+
+def extras_for_tests(pyproject: Path) -> list[str]:
+    """The extras in which a project lists what its tests need. A file that can't be read is left for pip to report."""
+    try:
+        extras = tomllib.loads(pyproject.read_text(encoding="utf-8-sig"))["project"]["optional-dependencies"]
+        return [name for name in TEST_EXTRAS if name in extras]
+    except (OSError, ValueError, KeyError, TypeError):
+        return []
 
 
 def find_source() -> tuple[str, str]:

@@ -87,6 +87,8 @@ def test_the_example_of_an_application_finds_its_bug(tmp_path, monkeypatch):
     [
         ("requirements.txt", "aiokafka", " -r requirements.txt"),
         ("pyproject.toml", '\ufeff[project]\r\nname = "mine"', " ."),
+        ("pyproject.toml", '[project]\n[project.optional-dependencies]\ndocs = []\ntest = ["mock"]', " '.[test]'"),
+        ("pyproject.toml", "[project]\nname = ", " ."),
         ("setup.py", "", " ."),
         ("pyproject.toml", "[tool.ruff]", ""),
     ],
