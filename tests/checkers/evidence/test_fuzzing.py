@@ -134,7 +134,7 @@ def test_the_gate_examines_every_property():
 
 @pytest.mark.slow
 def test_a_missed_pair_of_the_fault_table_gets_a_run_of_its_own():
-    outcome = fuzzing.reach_goals({"aimed-faults": ["a crash after a request DeleteRecords"]}, reached=0)
+    outcome = fuzzing.reach_goals({"aimed-faults": ["a crash after a request DeleteRecords"]}, reached_count=0)
     assert outcome.verdict == "holds"
     assert outcome.figures["runs"] <= 5
 
