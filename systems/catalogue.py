@@ -6,6 +6,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 
 from logproof.checkers.results.verdict import UserError
+from logproof.specs.language.nearest_names import hint_for
 from logproof.systems.brokers import kafka_install, tansu
 from logproof.systems.brokers.apache_kafka import ApacheKafka
 from logproof.systems.brokers.mock import MockCluster
@@ -46,10 +47,10 @@ SYSTEMS: Mapping[str, SystemEntry] = {
 }
 
 
-def find_system(name: str) -> SystemEntry:
-    """Find a system by name. Raises UserError, with a list of all names."""
+def find_system(name: str, other_names: tuple[str, ...] = ()) -> SystemEntry:
+    """Find a system by name. Raises UserError, which also offers the `other_names` that the caller takes."""
     if name not in SYSTEMS:
-        raise UserError(
-            f"unknown system {name}; choose from {', '.join(SYSTEMS)}, or name your own as path/to/own.py:MyBroker"
-        )
+        known = (*other_names, *SYSTEMS)
+        usage = f"choose from {', '.join(known)}, or name your own as path/to/own.py:MyBroker"
+        raise UserError(f"unknown system {name}; {hint_for(name, known, usage)}")
     return SYSTEMS[name]

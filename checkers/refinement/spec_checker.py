@@ -27,6 +27,8 @@ from logproof.checkers.results.verdict import Trace, TraceStep
 from logproof.checkers.results.violation import NOWHERE, Place, Property, Violation
 from logproof.specs.language.schema import Path, Scalar, Shape, Struct, Vector, show_path
 
+CHANGES_ARE_STEPS = "changes_are_steps"
+"""The property that a system reports each change of its state as a step."""
 ALLOWED = "each step is one that the spec allows, and has the spec's result"
 FOUND = {NOT_ALLOWED: "the spec does not allow this step here", FAULT: "the spec meets a fault"}
 DIFFERENCES_MAX = 6
@@ -155,7 +157,7 @@ class SpecChecker:
             expected = "each change is a step of the spec"
             return Violation(
                 guarantee=guarantee_of(spec, ""),
-                property="changes_are_steps",
+                property=CHANGES_ARE_STEPS,
                 place=self.place,
                 expected=expected,
                 found=problem,

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from argparse import ArgumentParser, Namespace
 from dataclasses import asdict
 from typing import Any
@@ -16,6 +17,8 @@ from logproof.specs.known_bugs import KNOWN_BUGS
 from logproof.specs.language.instance import variants
 from logproof.specs.language.nearest_names import hint_for
 
+SOURCE_ID = re.compile(r"[A-Z]+-[0-9]+")
+"""A source that can be asked for, such as KIP-279."""
 SEEDS = 1000
 """How many random runs of a simulated system are tried at most. They end at the first that shows the bug."""
 
@@ -38,13 +41,23 @@ def report_of(wanted: str | None) -> Report:
     bugs = {bug.id: bug for bug in (*KNOWN_BUGS, *injected_bugs())}
     if wanted is None:
         return Report(lines=lambda: map(summary, bugs.values()), json=lambda: list(map(as_json, bugs.values())))
-    if matching := [bug for bug in bugs.values() if wanted.upper() in bug.sources]:
+    matching = [bug for bug in bugs.values() if wanted.upper() in bug.sources]
+    if not matching and wanted not in bugs:
+        matching = [bug for bug in bugs.values() if wanted in variants_that_show(bug)]
+    if matching:
         return Report(lines=lambda: ["\n\n".join(map(explain, matching))], json=lambda: list(map(as_json, matching)))
     # Ids such as R05 may be typed in lower case. A name with an underscore is that of an injected bug.
     name = wanted if wanted in bugs or "_" in wanted else wanted.upper()
     if name not in bugs:
-        raise UserError(f"bugs {name}: {hint_for(name, bugs, 'there is no such bug; `logproof bugs` lists them')}")
+        sources = sorted({source for bug in bugs.values() for source in bug.sources if SOURCE_ID.fullmatch(source)})
+        hint = hint_for(name, [*bugs, *sources], "there is no such bug; `logproof bugs` lists them")
+        raise UserError(f"bugs {name}: {hint}")
     return Report(lines=lambda: [explain(bugs[name])], json=lambda: as_json(bugs[name]))
+
+
+def variants_that_show(bug: KnownBug) -> list[str]:
+    """The names that `explore --bug` has for a bug."""
+    return [variant for _spec, variant in bug.demonstrated_by]
 
 
 def summary(bug: KnownBug) -> str:

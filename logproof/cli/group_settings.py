@@ -15,6 +15,7 @@ from logproof.checkers.simulator.scenarios.questions import DEFAULTS, Settings
 from logproof.checkers.simulator.scenarios.questions import PROTOCOLS as PROTOCOL_NAMES
 from logproof.model.group.assignors.catalogue import CATALOGUE
 from logproof.model.group.settings import Protocol
+from logproof.specs.language.nearest_names import hint_for
 
 
 class NumberSetting(NamedTuple):
@@ -64,7 +65,8 @@ def parse(text: str) -> tuple[str, str]:
     """Split NAME=VALUE. Raises UserError for an unknown name or an invalid value."""
     name, equals, value = text.partition("=")
     if not equals or name not in NAMES:
-        raise UserError(f"--set {text}: must be NAME=VALUE, with one of these names: {', '.join(NAMES)}")
+        usage = f"must be NAME=VALUE, with one of these names: {', '.join(NAMES)}"
+        raise UserError(f"--set {text}: {hint_for(name, NAMES, usage) if equals else usage}")
     if name in NUMBERS:
         _, least, most = NUMBERS[name]
         is_short_number = value.isascii() and value.isdecimal() and len(value) < 9  # int() refuses very long ones
@@ -73,7 +75,8 @@ def parse(text: str) -> tuple[str, str]:
         return name, value
     allowed: Mapping[str, object] = PROTOCOLS if name == PROTOCOL_SETTING else STRATEGIES
     if value not in allowed:
-        raise UserError(f"--set {text}: choose from {', '.join(allowed)}")
+        hint = hint_for(value, allowed, f"choose from {', '.join(allowed)}")
+        raise UserError(f"--set {text}: {hint}")
     return name, value
 
 

@@ -284,7 +284,7 @@ def _requested_system(arguments: Namespace) -> RequestedSystem:
     if names_a_file(arguments.system):
         file, system = load_system(arguments.system)
         return RequestedSystem(system, SIMPLE, file)
-    entry = find_system(arguments.system)
+    entry = find_system(arguments.system, other_names=(SIMULATION,))
     if not arguments.plan:
         entry.check_ready()
     return RequestedSystem(entry.make(), entry.settings)

@@ -30,6 +30,7 @@ from logproof.specs.language import (
 from logproof.specs.language.elements import ElementOf, by_positions, check_paths, element_domains
 from logproof.specs.language.encoding import Packing, Words, packing
 from logproof.specs.language.faults import FAULT_ERRORS, full_container, message_of, place_of
+from logproof.specs.language.nearest_names import hint_for
 from logproof.specs.language.predicates import BoundPredicate, Member, Parameters, bindings
 from logproof.specs.language.rebinding import is_from_python, rebind_module, rebind_names
 from logproof.specs.language.schema import (
@@ -513,7 +514,8 @@ def at(spec: Spec, variant: str = FIXED, /, **bounds: int) -> Instance:
     declared = {bound.name: bound for bound in spec.bounds}
     for name, value in bounds.items():
         if name not in declared:
-            raise SpecError(f"{spec.name} has no bound {name!r}; it has {', '.join(declared) or 'none'}")
+            hint = hint_for(name, declared, f"it has {', '.join(declared) or 'none'}")
+            raise SpecError(f"{spec.name} has no bound {name!r}; {hint}")
         declared[name].check(value)
     by_name = variants(spec)
     if variant not in by_name:

@@ -27,6 +27,7 @@ from logproof.checkers.results.verdict import UserError
 from logproof.model.group.assignors.assignment import Assignment, Group
 from logproof.model.group.assignors.catalogue import CATALOGUE, Assignor
 from logproof.model.group.settings import Protocol
+from logproof.specs.language.nearest_names import hint_for
 from logproof.systems.assignors.python_clients import ClientAssignor, client_of
 
 MEMORY_BYTES: Final = 1 << 30
@@ -59,10 +60,11 @@ def find(target: str) -> object:
     """What FILE:NAME or MODULE:NAME names. Raises UserError."""
     place, _, name = target.rpartition(":")
     if not place:
-        raise UserError(
-            f"{target}: name an assignor as in mine.py:assign or package.module:Class, or one of "
+        usage = (
+            "name an assignor as in mine.py:assign or package.module:Class, or one of "
             f"{', '.join(CATALOGUE)}; the command of a consumer comes after --"
         )
+        raise UserError(f"{target}: {hint_for(target, CATALOGUE, usage)}")
     if place.endswith(".py") or os.sep in place:
         sys.path.insert(0, str(Path(place).resolve().parent))
         _, module, _ = run_subject_file(target, "assignor", "mine.py:assign")

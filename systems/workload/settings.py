@@ -13,6 +13,7 @@ from typing import TypeVar
 import numpy as np
 
 from logproof.checkers.results.verdict import UserError
+from logproof.specs.language.nearest_names import hint_for
 from logproof.systems.system import Acks, Isolation, format_key
 
 N = TypeVar("N", int, float)
@@ -154,7 +155,8 @@ def draw_workload(seed: int, operations: int, given: Mapping[str, object], kinds
     names = [entry.name for entry in fields(Workload)]
     for name in normalized:
         if name not in DRAWS:
-            raise UserError(f"--set {name}: unknown setting; choose from {', '.join(DRAWS)}")
+            hint = hint_for(name, DRAWS, f"choose from {', '.join(DRAWS)}")
+            raise UserError(f"--set {name}: unknown setting; {hint}")
     rng = np.random.default_rng([SETTINGS_STREAM, _check_limits("seed", seed)])
     settings: dict[str, object] = {"seed": seed, "operations": _check_limits("operations", operations)}
     settings |= {name: draw(rng) for name, draw in DRAWS.items()}

@@ -130,7 +130,7 @@ def test_a_cluster_that_does_not_respond_is_named(tmp_path: Path, monkeypatch: p
 def test_a_recording_that_can_not_begin_leaves_what_was_there(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     path, system = tmp_path / "h", ToyLog()
     monkeypatch.setattr(system, "prepare", raise_error)
-    monkeypatch.setattr(record, "find_system", lambda _: SystemEntry(lambda: system, "a toy", nothing))
+    monkeypatch.setattr(record, "find_system", lambda _, **_options: SystemEntry(lambda: system, "a toy", nothing))
     path.write_text("kept", encoding="utf-8")
     with pytest.raises(UserError, match=r"^it broke$"):
         call(record, "toy", "--out", str(path))
@@ -143,7 +143,7 @@ def test_a_recording_that_breaks_off_says_what_there_is_of_it(
 ) -> None:
     path, system = tmp_path / "h", ToyLog()
     monkeypatch.setattr(system, "client", partial(raise_error, error))
-    monkeypatch.setattr(record, "find_system", lambda _: SystemEntry(lambda: system, "a toy", nothing))
+    monkeypatch.setattr(record, "find_system", lambda _, **_options: SystemEntry(lambda: system, "a toy", nothing))
     path.write_text("kept", encoding="utf-8")
     with pytest.raises(type(error)) as caught:
         call(record, "toy", "--out", str(path))
@@ -271,7 +271,9 @@ def test_a_system_or_what_makes_one_is_taken_as_well(tmp_path: Path, name: str) 
 
 
 def test_a_system_that_is_not_known_is_refused() -> None:
-    with pytest.raises(UserError, match="unknown system redis; choose from mock, tansu, kafka, or name your own"):
+    with pytest.raises(
+        UserError, match="unknown system redis; choose from cluster, mock, tansu, kafka, or name your own"
+    ):
         call(record, "redis", "--out", "h")
 
 

@@ -51,6 +51,7 @@ from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.verdict import Holds, Trace, Unknown, UserError, Verdict, Violated, worst_verdict
 from logproof.specs.language import Eventually
 from logproof.specs.language.instance import Instance
+from logproof.specs.language.nearest_names import hint_for
 from logproof.specs.language.predicates import Member
 
 SYMMETRY_IS_OFF = "symmetry is off: liveness needs the steps between the states as they are"
@@ -126,7 +127,8 @@ def choose_liveness(instance: Instance, names: tuple[str, ...] | None) -> tuple[
     declared = [eventually.name for eventually in spec.liveness]
     for name in names or ():
         if name not in declared:
-            raise UserError(f"{spec.name} has no liveness property {name!r}; it has {', '.join(declared) or 'none'}")
+            hint = hint_for(name, declared, f"it has {', '.join(declared) or 'none'}")
+            raise UserError(f"{spec.name} has no liveness property {name!r}; {hint}")
     return tuple(eventually for eventually in spec.liveness if names is None or eventually.name in names)
 
 

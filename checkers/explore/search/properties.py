@@ -10,6 +10,7 @@ from logproof.checkers.results.verdict import UserError
 from logproof.specs.catalogue import name_of, properties
 from logproof.specs.language import Spec, SpecError
 from logproof.specs.language.instance import Instance, refuse_namesakes
+from logproof.specs.language.nearest_names import hint_for
 
 MASK_BITS = 62
 """A signed 64-bit mask has 63 usable bits, and one stays free."""
@@ -83,8 +84,9 @@ def choose_properties(instance: Instance, names: tuple[str, ...] | None) -> Prop
         return Properties(instance, invariants, steps, refinements=())
     unknown = [name for name in names if name not in (*invariants, *steps, *refinements)]
     if unknown:
-        known = ", ".join((*invariants, *steps, *refinements)) or "none"
-        raise UserError(f"{spec.name} has no property {unknown[0]!r}; it has {known}")
+        known = (*invariants, *steps, *refinements)
+        hint = hint_for(unknown[0], known, f"it has {', '.join(known) or 'none'}")
+        raise UserError(f"{spec.name} has no property {unknown[0]!r}; {hint}")
     return Properties(
         instance,
         tuple(name for name in invariants if name in names),

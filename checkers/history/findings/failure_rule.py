@@ -18,6 +18,7 @@ from logproof.checkers.history.check_history import LOG, CheckResult
 from logproof.checkers.history.severity import SEVERITIES, Severity
 from logproof.checkers.results.scope import Conclusion, NotExamined, Scope
 from logproof.checkers.results.verdict import UserError, VerdictName
+from logproof.specs.language.nearest_names import hint_for
 
 STALE_END_OFFSET = "stale_end_offset"
 NOT_LINEARIZABLE = "not_linearizable"
@@ -85,8 +86,9 @@ def parse_failure_rule(text: str) -> FailureRule:
     names = tuple(word for word in words if word not in SEVERITIES)
     for name in names:
         if name not in SEVERITY_OF and name not in OTHER_FINDINGS:
-            known = ", ".join([*SEVERITIES, *OTHER_FINDINGS, *SEVERITY_OF])
-            raise UserError(f"--fail-on {text}: {name!r} is neither a severity nor a finding; choose from {known}")
+            known = [*SEVERITIES, *OTHER_FINDINGS, *SEVERITY_OF]
+            hint = hint_for(name, known, f"choose from {', '.join(known)}")
+            raise UserError(f"--fail-on {text}: {name!r} is neither a severity nor a finding; {hint}")
     return FailureRule(max((rank for rank in RANKS if rank in words), key=RANKS.index, default=None), names)
 
 

@@ -20,6 +20,7 @@ from logproof.cli.options import add_number
 from logproof.cli.report import Report, emit, render
 from logproof.cli.spec_arguments import add_spec_options, instance_of
 from logproof.specs.language.instance import FIXED, Instance
+from logproof.specs.language.nearest_names import hint_for
 from logproof.specs.renamed_properties import current_property
 
 
@@ -75,7 +76,8 @@ def select_properties(instance: Instance, names: list[str]) -> SafetyProperties:
     names = [current_property(name, known) for name in names]
     for name in names:
         if name not in known:
-            raise UserError(f"{spec.name} has no invariant or step property {name!r}; it has {', '.join(known)}")
+            hint = hint_for(name, known, f"it has {', '.join(known)}")
+            raise UserError(f"{spec.name} has no invariant or step property {name!r}; {hint}")
     wanted = names or known
     return SafetyProperties(
         tuple(predicate for predicate in spec.invariants if predicate.__name__ in wanted),

@@ -14,6 +14,7 @@ from logproof.checkers.simulator.bugs import PARTS, bugs_of
 from logproof.checkers.simulator.scenarios.questions import PROTOCOLS, Settings
 from logproof.checkers.simulator.scenarios.recording import Recording
 from logproof.cli.group_settings import NAMES, PROTOCOL_SETTING, STRATEGY_SETTING, settings_of
+from logproof.specs.language.nearest_names import hint_for
 from logproof.systems.workload.simulated import PlannedFault, record_group
 
 GROUP_BUGS: Final = tuple(name for name, part in PARTS.items() if part == "group")
@@ -30,8 +31,9 @@ def selects_group(given: Mapping[str, str], bug: str | None) -> bool:
 
 def record_requested_group(given: Mapping[str, str], operations: int, seed: int, bug: str | None) -> Recording:
     """Record the history of a group in which this many polls return records. Raises UserError for a wrong setting."""
-    if bug not in (None, *GROUP_BUGS):
-        raise UserError(f"--bug {bug}: for a group, choose from {', '.join(GROUP_BUGS)}")
+    if bug is not None and bug not in GROUP_BUGS:
+        hint = hint_for(bug, GROUP_BUGS, f"choose from {', '.join(GROUP_BUGS)}")
+        raise UserError(f"--bug {bug}: for a group, {hint}")
     texts = [f"{name}={value}" for name, value in given.items()]
     if PROTOCOL_SETTING not in given and STRATEGY_SETTING not in given:
         texts.append(f"{STRATEGY_SETTING}=range")

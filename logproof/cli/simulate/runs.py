@@ -34,6 +34,7 @@ from logproof.cli.report import Report, emit, print_text, render
 from logproof.cli.simulate import SIZES, SYSTEMS
 from logproof.cli.simulate.run_report import command_for_seed, report_violation
 from logproof.cli.simulate.shared_seeds import share_out
+from logproof.specs.language.nearest_names import hint_for
 
 TRANSACTION_PARTITIONS_MAX: Final = 40
 
@@ -106,6 +107,8 @@ def run(arguments: Namespace) -> int:
     """Run all seeds, up to the first that is wrong. Returns the exit code of the verdict."""
     refuse_unknown_bug(arguments.bug, PARTS if arguments.subject == "cluster" else bug_names(arguments.subject))
     refuse_other_recipe(arguments.recipe, "simulate cluster")
+    if arguments.property is not None:
+        refuse_unknown_property(arguments.property)
     progress = Progress(arguments)
     options = options_of(arguments)
     on_interrupt(progress.so_far)
@@ -138,13 +141,23 @@ def run(arguments: Namespace) -> int:
     return emit(Report(verdict=total.verdict, json=lambda: summary), arguments)
 
 
+def refuse_unknown_property(name: str) -> None:
+    from logproof.cli.simulate.property_names import property_names  # noqa: PLC0415 - it imports all fuzzers
+
+    known = property_names()
+    if name not in known:
+        hint = hint_for(name, known, "no run can violate it; a run that fails prints the name of its property")
+        raise UserError(f"--property {name}: {hint}")
+
+
 def requested_sizes(arguments: Namespace) -> dict[str, int]:
     """The sizes that --set gives. Raises UserError."""
     sizes = dict[str, int]()
     for text in arguments.set:
         name, _, value = text.partition("=")
         if name not in SIZES:
-            raise UserError(f"--set {text}: must be NAME=VALUE, with one of these names: {', '.join(SIZES)}")
+            hint = hint_for(name, SIZES, f"must be NAME=VALUE, with one of these names: {', '.join(SIZES)}")
+            raise UserError(f"--set {text}: {hint}")
         least, most = SIZES[name]
         is_short_number = value.isascii() and value.isdecimal() and len(value) < 9  # int() refuses very long ones
         if not (is_short_number and least <= int(value) <= most):

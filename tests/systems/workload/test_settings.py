@@ -79,7 +79,8 @@ def test_settings_are_read_from_their_texts() -> None:
 @pytest.mark.parametrize(
     ("name", "value", "message"),
     [
-        ("client", "3", "unknown setting; choose from clients, topics"),
+        ("client", "3", "unknown setting; did you mean clients"),
+        ("qqq", "3", "unknown setting; choose from clients, topics"),
         ("clients", "many", "--set clients=many: must be an integer"),
         ("clients", "0", "clients = 0: must be from 1 to 64"),
         ("abort_share", "1.5", "abort_share = 1.5: must be from 0 to 1"),

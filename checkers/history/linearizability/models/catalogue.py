@@ -24,6 +24,7 @@ from logproof.checkers.history.linearizability.models.encoders import (
 from logproof.checkers.history.linearizability.models.queue_encoders import encode_bag, encode_queue
 from logproof.checkers.history.linearizability.wing_gong_lowe.encoding import Encoded
 from logproof.checkers.results.verdict import UserError
+from logproof.specs.language.nearest_names import hint_for
 
 # The algorithms that check an object. Queues are also checked by the rules of their discipline.
 SEARCH = "wing_gong_lowe"
@@ -198,4 +199,5 @@ MODELS: Mapping[str, Model] = {
 def require_model(name: str) -> None:
     """Raise UserError if there is no model of this name."""
     if name not in MODELS:
-        raise UserError(f"unknown model {name!r}; choose from {', '.join(MODELS)}")
+        hint = hint_for(name, MODELS, f"choose from {', '.join(MODELS)}")
+        raise UserError(f"unknown model {name!r}; {hint}")

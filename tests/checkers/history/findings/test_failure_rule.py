@@ -116,10 +116,8 @@ def test_the_least_severe_of_several_severities_counts() -> None:
 
 
 def test_a_rule_with_an_unknown_name_is_refused_with_those_there_are() -> None:
-    with pytest.raises(
-        UserError, match="--fail-on loss,lots: 'lots' is neither a severity nor a finding; choose from l"
-    ):
-        parse_failure_rule("loss,lots")
+    with pytest.raises(UserError, match="--fail-on loss,qqq: 'qqq' is neither a severity nor a finding; choose from l"):
+        parse_failure_rule("loss,qqq")
     with pytest.raises(UserError, match="'' is neither"):
         parse_failure_rule("")
 

@@ -484,8 +484,8 @@ def test_completions_without_their_invocations(name: str) -> None:
 
 
 def test_an_unknown_model_is_refused_with_those_there_are() -> None:
-    with pytest.raises(UserError, match="unknown model 'regster'; choose from register, "):
-        check_linearizability(history_from(), "regster")
+    with pytest.raises(UserError, match="unknown model 'qqq'; choose from register, "):
+        check_linearizability(history_from(), "qqq")
     queues = ("queue", "unordered-queue", "at-least-once-queue")
     others = ("register", "cas-register", "counter", "set", "kv", "log", "offsets", "mutex", "unowned-mutex")
     assert (*others, *queues) == model_names()
