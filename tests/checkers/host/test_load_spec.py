@@ -102,7 +102,8 @@ def test_ablations_come_on_top_of_the_variant() -> None:
 @pytest.mark.parametrize(
     ("bounds", "variant", "ablations", "message"),
     [
-        ({"limits": 3}, "fixed", [], "counter has no bound 'limits'; it has limit"),
+        ({"limits": 3}, "fixed", [], "counter has no bound 'limits'; did you mean limit?"),
+        ({"replicas": 3}, "fixed", [], "counter has no bound 'replicas'; it has limit"),
         ({"limit": 10}, "fixed", [], "bound limit=10: must be an integer from 1 to 9 (the last count)"),
         ({}, "fixd", [], "counter has no variant 'fixd'; it has fixed, skips, leaves_range, asserts"),
         ({}, "fixed", ["skip"], "counter has no ablation 'skip'; it has skips, leaves_range, asserts"),
