@@ -222,7 +222,13 @@ def test_a_fixed_port_is_served(app):
         ("transacts", [Fault("kill after", END)], "exactly-once", None),
         ("transacts", TAKEOVER, "exactly-once", "its offsets have no generation"),
         ("transacts_only_offsets", [Fault("kill before", END)], "exactly-once", "it writes outside the transaction"),
-        (command_of("confluent commits_outside_the_transaction"), [KILL], "exactly-once", "it commits offsets outside"),
+        pytest.param(
+            command_of("confluent commits_outside_the_transaction"),
+            [KILL],
+            "exactly-once",
+            "it commits offsets outside",
+            id="commits_outside_the_transaction",  # the command has absolute paths, which differ between machines
+        ),
         (f"transacts_twice {SLOW_RETRIES}", [Fault("lose answer", WRITE)], "at-least-once", "the sequence numbers"),
         ("transacts_and_goes_on", [REFUSAL], "exactly-once", "it ignores that the brokers have refused a write"),
         ("transacts_and_goes_on", [Fault("refuse", OFFSETS, "ILLEGAL_GENERATION")], "exactly-once", None),
