@@ -10,6 +10,8 @@ from typing import cast
 
 import pytest
 
+from tests.long_tests import ask_git
+
 pytestmark = pytest.mark.slow  # like the linters
 ROOT = Path(__file__).parents[1]
 PACKAGES = ("logproof", "reports", "systems", "checkers", "specs", "model")
@@ -162,3 +164,13 @@ def test_tests_are_in_the_same_folders_as_what_they_test() -> None:
     wrong = [f"there is tests/{folder}, but no {folder}" for folder in with_tests - packages - TESTS_OF_THE_WHOLE]
     wrong += [f"tests/{folder} is empty" for folder in {file.parent for file in files} - in_use]
     assert wrong == [], "\n".join(wrong)
+
+
+def test_no_output_of_a_command_is_committed_at_the_top_of_the_tree() -> None:
+    """Commands save failing runs in the current directory, and a run may show a fault that is not yet public."""
+    tracked = ask_git(ROOT, "ls-files")
+    if not tracked:
+        pytest.skip("this is no git checkout")
+    folders = {*PACKAGES, ".ci", ".github", "docs", "tests", "tools"}
+    files = {".gitignore", "CHANGELOG.md", "README.md", "pyproject.toml"}
+    assert {Path(name).parts[0] for name in tracked} == folders | files
