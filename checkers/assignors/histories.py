@@ -11,13 +11,14 @@ from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from typing import Annotated, Final, Literal
 
-import numpy as np
 from msgspec import Meta
 
 from logproof.checkers.assignors.exhaustive import format_assignment
 from logproof.checkers.assignors.groups import LETTERS
 from logproof.checkers.assignors.promises import Rebalance
+from logproof.checkers.assignors.samples import RACKS, shuffled
 from logproof.checkers.assignors.subject import Subject
+from logproof.checkers.environment.choices import Choices
 from logproof.checkers.results.quantity import quantity
 from logproof.model.group.assignors.assignment import Group, Member, Topic
 from logproof.model.group.assignors.ownership import NO_GENERATION
@@ -25,7 +26,6 @@ from logproof.model.group.assignors.ownership import NO_GENERATION
 Kind = Literal["join", "leave", "drop", "return", "subscribe", "grow", "rebalance"]
 CHANGES: Final[tuple[Kind, ...]] = ("join", "join", "join", "leave", "drop", "drop", "subscribe", "subscribe", "grow")
 """The events to draw between rebalances. A kind is repeated to make it more likely."""
-RACKS: Final = ("x", "y", "z")
 REBALANCES_MAX: Final = 8
 """The rebalances of a drawn history. One without members has no effect."""
 
@@ -125,47 +125,49 @@ class LivingGroup:
         return line
 
 
-def draw_event(kind: Kind, member_ids: str, topics: list[str], random: np.random.Generator) -> Event:
+def draw_event(kind: Kind, member_ids: str, topics: list[str], choices: Choices) -> Event:
     """An event of a kind, for one of some members or topics."""
     if kind == "grow":
-        return Event(kind, topics[random.integers(len(topics))], partitions=int(random.integers(2, 9)))
-    name = member_ids[random.integers(len(member_ids))]
+        return Event(kind, choices.pick(topics, "growing topic"), partitions=choices.between(2, 8, "new size"))
+    name = choices.pick(member_ids, "member")
     if kind not in ("join", "subscribe"):
         return Event(kind, name)
-    chosen = random.permutation(len(topics))[: random.integers(len(topics)) + 1]
-    return Event(kind, name, tuple(sorted(topics[index] for index in chosen)))
+    chosen = shuffled(topics, choices, "next topic")[: choices.between(1, len(topics), "subscribed topics")]
+    return Event(kind, name, tuple(sorted(chosen)))
 
 
-def draw_history(random: np.random.Generator) -> History:
+def draw_history(choices: Choices) -> History:
     """A history of up to 6 members and 3 topics."""
-    topics = [f"t{number}" for number in range(random.integers(1, 4))]
-    member_ids = LETTERS[: random.integers(2, 7)]
-    has_equal_subscriptions, has_static, has_racks = random.random(3) < 0.2
+    topics = [f"t{number}" for number in range(choices.between(1, 3, "topics"))]
+    member_ids = LETTERS[: choices.between(2, 6, "members")]
+    has_equal_subscriptions = choices.happens("equal subscriptions", once_in=5)
+    has_static = choices.happens("static members", once_in=5)
+    has_racks = choices.happens("racks", once_in=5)
 
     def draw(kind: Kind) -> Event:
-        event = draw_event(kind, member_ids, topics, random)
+        event = draw_event(kind, member_ids, topics, choices)
         if has_equal_subscriptions and event.topics:
             event = replace(event, topics=tuple(topics))
         if kind != "join":
             return event
         # Instance ids sort in the reverse order of the member ids.
-        instance = f"i{9 - member_ids.index(event.name)}" if has_static and random.random() < 0.5 else None
-        rack = RACKS[random.integers(len(RACKS))] if has_racks else None
+        instance = f"i{9 - member_ids.index(event.name)}" if has_static and choices.flag("static member") else None
+        rack = choices.pick(RACKS, "rack of a member") if has_racks else None
         return replace(event, instance=instance, rack=rack)
 
     # The topics get their sizes, and the first members join.
-    events = [Event("grow", topic, partitions=int(random.integers(1, 6))) for topic in topics]
-    events += [draw("join") for _ in range(random.integers(1, 5))]
+    events = [Event("grow", topic, partitions=choices.between(1, 5, "partitions")) for topic in topics]
+    events += [draw("join") for _ in range(choices.between(1, 4, "first members"))]
 
     # After each rebalance but the last, stalled members may return, and a few other things happen.
     for _ in range(REBALANCES_MAX - 1):
         events.append(REBALANCE)
         for name in sorted({event.name for event in events if event.kind == "drop"}):
-            if random.random() < 0.6:
+            if choices.choose(2, "a stalled member returns", weights=(2, 3)):
                 events.append(Event("return", name))
-            if random.random() < 0.4:
+            if choices.choose(2, "a stalled member subscribes", weights=(3, 2)):
                 events.append(replace(draw("subscribe"), name=name))
-        events += [draw(CHANGES[index]) for index in random.integers(len(CHANGES), size=random.integers(1, 4))]
+        events += [draw(choices.pick(CHANGES, "change")) for _ in range(choices.between(1, 3, "changes"))]
     return (*events, REBALANCE)
 
 
@@ -179,17 +181,29 @@ def history_towards(group: Group) -> History:
         member.id: Event("join", member.id, member.topics, instance=member.instance, rack=member.rack)
         for member in group.members
     }
-    claimants = [member for member in group.members if member.owned]
-    generations = sorted({member.generation or 0 for member in claimants})
-    for generation in generations:
-        present = [member for member in claimants if (member.generation or 0) == generation]
+    generations = generations_of_claimants(group)
+    for present in generations:
         for member in present:
             claimed_topics = tuple(sorted({partition.topic for partition in member.owned}))
             events.append(replace(joins[member.id], topics=claimed_topics))
         events.append(REBALANCE)
-        if generation != generations[-1]:
+        if present is not generations[-1]:
             events += [Event("drop", member.id) for member in present]
     for member in group.members:
         # Whether the member is stalled, present or new, the events that do not apply to it do nothing.
         events += [Event("return", member.id), Event("subscribe", member.id, member.topics), joins[member.id]]
     return (*events, REBALANCE)
+
+
+def generations_of_claimants(group: Group) -> list[list[Member]]:
+    """The members with claims by generation, the oldest first. Two that claim one partition get two generations."""
+    claimants = sorted((member for member in group.members if member.owned), key=lambda member: member.generation or 0)
+    generations: list[list[Member]] = []
+    for member in claimants:
+        present = generations[-1] if generations else []
+        is_disputed = any(set(other.owned) & set(member.owned) for other in present)
+        if present and (present[0].generation or 0) == (member.generation or 0) and not is_disputed:
+            present.append(member)
+        else:
+            generations.append([member])
+    return generations

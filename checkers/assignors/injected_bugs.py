@@ -7,8 +7,9 @@ from dataclasses import replace
 from typing import Final, NamedTuple
 
 from logproof.checkers.assignors.groups import Sizes, every_group, groups_with_shrunken_topic
+from logproof.checkers.assignors.subject import AssignorError
 from logproof.checkers.assignors.void_claims import assign_with_void_claims
-from logproof.model.group.assignors.assignment import Assignment, Group
+from logproof.model.group.assignors.assignment import Assignment, AssignorFault, Group
 from logproof.model.group.assignors.catalogue import Assignor
 from logproof.model.group.assignors.sticky import assign_cooperative_sticky
 
@@ -26,6 +27,14 @@ class AssignorBug(NamedTuple):
     @property
     def name(self) -> str:
         return self.wrapper.__name__
+
+
+def with_faults_as_errors(assign: Assignor, group: Group) -> Assignment:
+    """Call one of our assignors. Raises AssignorError if it fails, which a search reports as a violation of `ends`."""
+    try:
+        return assign(group)
+    except AssignorFault as fault:
+        raise AssignorError(str(fault)) from fault
 
 
 def stale_partition_counts(assign: Assignor, group: Group) -> Assignment:

@@ -9,7 +9,7 @@ that move.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Iterable
+from collections.abc import Callable
 from functools import partial
 
 import numpy as np
@@ -17,11 +17,13 @@ from numpy.typing import NDArray
 
 from logproof.checkers.results.scope import Examined
 from logproof.checkers.search.trial import TrialRun
-from logproof.model.client.partitioner import StickyBytes
+from logproof.model.client.partitioner import StickyBytes, murmur2
 from logproof.model.cluster.replica_placement import StripedPlacer, UsableBroker
 from logproof.model.theory.hash_balance import Balance, chi_square_p_value
 
-SEED = 1
+KEYS_OF_A_RUN = 50
+KEY_BYTES_MAX = 40
+RECORDS_MAX = 1000
 P_VALUE_MIN = 0.001
 """A distribution counts as uneven if it is less likely than this by chance."""
 DEVIATIONS_MAX = 4
@@ -53,15 +55,16 @@ def murmur2_of_many(keys: NDArray[np.uint8]) -> Words:
     return mixed ^ (mixed >> np.uint32(15))
 
 
-def wrong_hashes(hash_of: Hash, lengths: Iterable[int], keys_each: int) -> str:
+def wrong_hashes(run: TrialRun, hash_of: Hash = murmur2) -> str:
     """PART-1: the hash of a random key that is not its murmur2 hash."""
-    random = np.random.default_rng(SEED)
-    for length in lengths:
-        keys = random.integers(0, 256, (keys_each, length), np.uint8)
-        for key, expected in zip(keys, murmur2_of_many(keys).view(np.int32).tolist(), strict=True):
-            actual = hash_of(key.tobytes())
-            if actual != expected:
-                return f"the hash of {key.tobytes()!r} is {actual}, not {expected}"
+    for _ in range(KEYS_OF_A_RUN):
+        key = run.choices.some_bytes(KEY_BYTES_MAX, "key")
+        run.note(f"hash {key!r}")
+        (expected,) = murmur2_of_many(np.frombuffer(key, np.uint8)[None, :]).view(np.int32).tolist()
+        actual = hash_of(key)
+        if actual != expected:
+            return f"the hash of {key!r} is {actual}, not {expected}"
+    run.count(Examined(KEYS_OF_A_RUN, "random key"))
     return ""
 
 
@@ -72,20 +75,24 @@ def uneven_partitions(partition_of: Callable[[bytes, int], int], keys: int, part
     return "" if p_value > P_VALUE_MIN else f"{keys:,} keys over {partitions} partitions: p = {p_value:.2g}"
 
 
-def uneven_turns(sticky: StickyBytes, records: int, partitions: int) -> str:
+def uneven_turns(run: TrialRun, create: type[StickyBytes] = StickyBytes) -> str:
     """PART-2: a partition has received too few or too many bytes for its number of turns (KIP-794).
 
     Each turn has at least one batch and about two at most. Records have 1 to 100 bytes, and half of the time the
     current batch is not ready to be sent.
     """
-    random = np.random.default_rng(SEED)
+    partitions = run.choices.between(2, 6, "partitions")
+    sticky = create(batch_bytes=run.choices.pick((100, 1000), "batch size"), partition=0)
+    run.note(f"{partitions} partitions, and batches of {sticky.batch_bytes} bytes")
+    draw = partial(run.choices.choose, 1 << 31, "draw of the partitioner")
     sent_bytes: Counter[int] = Counter()
     turns: Counter[int] = Counter()
-    for size in random.integers(1, RECORD_BYTES_MAX + 1, records).tolist():
+    records = run.choices.between(1, RECORDS_MAX, "records")
+    for _ in range(records):
+        size = run.choices.between(1, RECORD_BYTES_MAX, "record size")
         partition = sticky.partition
-        sticky = sticky.after_append(
-            size, range(partitions), lambda: int(random.integers(1 << 31)), may_switch=bool(size % 2)
-        )
+        run.note(f"a record of {size} bytes goes to partition {partition}")
+        sticky = sticky.after_append(size, range(partitions), draw, may_switch=bool(size % 2))
         sent_bytes[partition] += size
         if sticky.produced_bytes == 0:
             turns[partition] += 1
@@ -94,6 +101,7 @@ def uneven_turns(sticky: StickyBytes, records: int, partitions: int) -> str:
         most = (turns[partition] + 1) * (2 * sticky.batch_bytes + RECORD_BYTES_MAX)
         if not least <= sent_bytes[partition] < most:
             return f"partition {partition} had {turns[partition]} turns and {sent_bytes[partition]:,} bytes"
+    run.count(Examined(records, "record"), Examined(turns.total(), "turn"))
     return ""
 
 

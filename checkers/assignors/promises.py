@@ -19,6 +19,7 @@ from logproof.checkers.assignors import exhaustive, quality
 from logproof.checkers.assignors.optimum import least_moves_of_equal_subscriptions
 from logproof.checkers.assignors.quality import format_partition
 from logproof.checkers.results.verdict import UserError
+from logproof.checkers.results.violation import Property
 from logproof.model.group.assignors.assignment import Assignment, Group, Topic, TopicPartition
 from logproof.model.group.assignors.catalogue import Assignor
 from logproof.model.group.assignors.ownership import generation_of, without_void_claims
@@ -178,14 +179,21 @@ def needless_moves(group: Group, assignment: Assignment) -> str:
     return f"it moves {moved} of the owned partitions, and balance requires {needed}" if moved > needed else ""
 
 
-def cooperative(rebalance: Rebalance) -> str:
-    """No partition gets a new owner while another member owns it, and the second round withholds nothing."""
+def revoked_first(rebalance: Rebalance) -> str:
+    """No partition gets a new owner while another member owns it."""
     for group, assignment in rebalance.rounds:
         owners = quality.latest_claimants(without_outdated_claims(group))
         for member, partitions in assignment.owned:
             for partition in partitions:
                 if partition in owners and member not in owners[partition]:
                     return f"{format_partition(partition)} goes to {member}, while {owners[partition][0]} still owns it"
+    return ""
+
+
+def cooperative(rebalance: Rebalance) -> str:
+    """No partition gets a new owner while another member owns it, and the second round withholds nothing."""
+    if violation := revoked_first(rebalance):
+        return violation
     if len(rebalance.rounds) > 1:
         group, assignment = rebalance.rounds[1]
         if withheld := unassigned(group, assignment):
@@ -260,6 +268,14 @@ BALANCES: Final = ("balanced-overall", "balanced-if-equal", "balanced-per-topic"
 
 An assignor is `balanced` if it keeps one of them in all groups.
 """
+GUARANTEES_OF_RULES: Final[Mapping[str, str]] = {
+    **dict.fromkeys(ALWAYS, "ASSIGN-1"),
+    **dict.fromkeys((*BALANCES, "co-partitioned", "rack-aware"), "ASSIGN-2"),
+    "sticky": "ASSIGN-3",
+    "order-independent": "ASSIGN-4",
+    "cooperative": "ASSIGN-5",
+    "revoked-first": "ASSIGN-5",
+}
 
 
 def parse_promises(texts: str | Iterable[str]) -> tuple[str, ...]:
@@ -283,3 +299,9 @@ def rules_for(promises: Iterable[str]) -> dict[str, Rule]:
 def statement_of(rule: Rule) -> str:
     """What a rule says, on one line."""
     return " ".join(str(rule.__doc__).split())
+
+
+def property_of(name: str, rule: Rule) -> Property:
+    """A rule as a property of a guarantee. The label of a promise in the catalogue begins with its guarantee."""
+    guarantee = GUARANTEES_OF_RULES.get(name, name.partition(" ")[0])
+    return Property(guarantee, name, statement_of(rule).partition(". ")[0].removesuffix("."))

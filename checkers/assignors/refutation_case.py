@@ -8,25 +8,28 @@ from dataclasses import dataclass, replace
 from logproof.checkers.assignors.result import Refutation
 from logproof.checkers.assignors.shrinking import size_of
 from logproof.checkers.search.shrinking import Case, in_rounds, until_better
+from logproof.checkers.search.subject import Outcome
 
-Attempt = Callable[[], list[Refutation] | None]
-"""Assigns a simpler group, or follows a simpler history, and returns the violations in it."""
+Attempt = Callable[[], Outcome]
+"""Assigns a simpler group, or follows a simpler history."""
+
+
+def no_attempts(_refutation: Refutation) -> Iterator[Attempt]:
+    return iter(())
 
 
 @dataclass(frozen=True, eq=False)
 class RefutationCase(Case):
-    """A refutation, or an attempt at a simpler one of the same rule. `record` gets those of other rules."""
+    """A refutation, or an attempt at a simpler one of the same rule. A search supplies the attempts."""
 
     refutation: Refutation
-    attempts: Callable[[Refutation], Iterator[Attempt]]
-    record: Callable[[Refutation], None]
-    attempt: Attempt = list
+    attempts: Callable[[Refutation], Iterator[Attempt]] = no_attempts
+    attempt: Attempt = Outcome
 
     def play(self) -> RefutationCase | None:
-        for found in self.attempt() or ():
-            if found.rule != self.refutation.rule:
-                self.record(found)
-            elif (played := replace(self, refutation=found)).is_simpler_than(self):
+        for found in cases_in(self.attempt()):
+            played = replace(self, refutation=found.refutation)
+            if found.refutation.rule == self.refutation.rule and played.is_simpler_than(self):
                 return played
         return None
 
@@ -39,3 +42,8 @@ class RefutationCase(Case):
     def is_simpler_than(self, other: RefutationCase) -> bool:
         is_no_larger = size_of(self.refutation.group) <= size_of(other.refutation.group)
         return is_no_larger and self.refutation != other.refutation
+
+
+def cases_in(outcome: Outcome) -> list[RefutationCase]:
+    """The case of each violation in a run of an assignor."""
+    return [failure.case for failure in (outcome, *outcome.further) if isinstance(failure.case, RefutationCase)]

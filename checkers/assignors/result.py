@@ -6,6 +6,8 @@ from dataclasses import dataclass, field
 
 from logproof.checkers.assignors.histories import History
 from logproof.checkers.assignors.promises import ALWAYS, BALANCES
+from logproof.checkers.assignors.shrinking import size_of
+from logproof.checkers.results.scope import Conclusion, Examined, NotExamined, Scope
 from logproof.checkers.results.verdict import WORST_FIRST, VerdictName, worst
 from logproof.model.group.assignors.assignment import Assignment, Group
 
@@ -42,9 +44,19 @@ class RuleResult:
 
     @property
     def verdict(self) -> VerdictName:
-        if self.smallest is not None:
-            return "violated"
-        return "unknown" if self.gap or not self.groups else "holds"
+        gaps = (NotExamined("some groups", self.gap),) if self.gap else ()
+        scope = Scope((Examined(self.groups, "group"),), gaps)
+        return Conclusion(scope, is_violated=self.smallest is not None).verdict
+
+    def record(self, refutation: Refutation) -> None:
+        """Keep a refutation if it is the smallest so far, or the smallest that real members can reach."""
+
+        def rank(candidate: Refutation) -> tuple[object, ...]:
+            return size_of(candidate.group), not candidate.is_reached, len(candidate.history)
+
+        self.smallest = min(refutation, self.smallest or refutation, key=rank)
+        if refutation.is_reached:
+            self.reached = min(refutation, self.reached or refutation, key=rank)
 
 
 @dataclass(slots=True)

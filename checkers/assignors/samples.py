@@ -1,27 +1,22 @@
-"""Large and odd groups. Hypothesis draws the outline of a group, and a seed fills it in.
-
-Hypothesis has room for a few thousand choices in an example, which is too few for each claim of 1,000 members.
-"""
+"""Large and odd groups, which are drawn from choices: first the outline of a group, and then its details."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Sequence
 from dataclasses import dataclass, replace
-from functools import cache
-from typing import Final
+from typing import Final, TypeVar
 
-import numpy as np
-from hypothesis import HealthCheck, Phase, Verbosity, given, settings
-from hypothesis import seed as with_seed
-from hypothesis import strategies as st
-
+from logproof.checkers.environment.choices import Choices
 from logproof.model.group.assignors.assignment import Group, Member, Topic, TopicPartition
 
+T = TypeVar("T")
 RACKS: Final = ("x", "y", "z")
 MISSING_TOPIC: Final = "t99"
-ODDITIES: Final = ("subscriptions", "owners", "outdated", "double", "static", "racks", "missing", "twins", "names")
+ODDITIES: Final = ("subscriptions", "owners", "outdated", "double", "static", "racks", "twins", "names")
+"""What a group may have or not. A further oddity is `missing`: some topics or partitions don't exist."""
 TOPIC_NAMES: Final = ("orders", "orders-1", "Orders.v2", "_t10", "_t9")
-GROUPS_PER_OUTLINE: Final = 6
+MEMBER_COUNTS: Final = (2, 3, 3, 3, 4, 4, 5, 6, 7, 8, 11, 12)
+PARTITION_COUNTS: Final = (1, 1, 2, 2, 3, 4, 5, 6, 7, 12)
 
 
 @dataclass(frozen=True, slots=True)
@@ -40,109 +35,101 @@ LARGE: Final = (
     Outline(130, (12, 7), frozenset({"subscriptions", "owners"})),
     Outline(1000, (1030,)),
 )
+"""Groups with many members, topics or partitions. Every search tries these sizes."""
 
 
-@cache
-def draw_outlines(count: int, seed: int) -> tuple[Outline, ...]:
-    """Outlines of up to 12 members and 5 topics."""
-    outlines = []
-    members = st.sampled_from((3, 3, 4, 4, 2, 5, 6, 7, 8, 11, 12))
-    partitions = st.lists(st.sampled_from((2, 1, 3, 1, 2, 4, 5, 6, 7, 12)), min_size=1, max_size=5)
-    switches = st.tuples(*(st.booleans() for _ in ODDITIES))
-
-    @with_seed(seed)
-    @settings(
-        max_examples=count,
-        database=None,
-        deadline=None,
-        phases=[Phase.generate],
-        suppress_health_check=list(HealthCheck),
-        verbosity=Verbosity.quiet,
-    )
-    @given(members, partitions, switches)
-    def collect(size: int, shape: list[int], chosen: tuple[bool, ...]) -> None:
-        oddities = frozenset(name for name, is_on in zip(ODDITIES, chosen, strict=True) if is_on)
-        outlines.append(Outline(size, tuple(shape), oddities))
-
-    collect()
-    return tuple(outlines)
+def draw_outline(choices: Choices, oddities: Sequence[str]) -> Outline:
+    """An outline of up to 12 members and 5 topics, with some of these oddities."""
+    members = choices.pick(MEMBER_COUNTS, "members")
+    topics = choices.between(1, len(TOPIC_NAMES), "topics")
+    partitions = tuple(choices.pick(PARTITION_COUNTS, "partitions") for _ in range(topics))
+    return Outline(members, partitions, frozenset(choices.subset(oddities, "oddity")))
 
 
-def odd_groups(outlines: int, seed: int) -> Iterator[Group]:
-    """Several groups for each of some outlines."""
-    random = np.random.default_rng(seed)
-    for _ in range(GROUPS_PER_OUTLINE):
-        for outline in draw_outlines(outlines, seed):
-            yield fill_in(outline, random)
+def draw_odd_group(choices: Choices, oddities: Sequence[str] = ODDITIES) -> Group:
+    """A group in which all subscribed topics and all claimed partitions exist."""
+    return fill_in(draw_outline(choices, oddities), choices)
 
 
-def large_groups(seed: int) -> Iterator[Group]:
-    """Groups with many members, topics or partitions. Every search tries these sizes."""
-    random = np.random.default_rng(seed)
-    return (fill_in(outline, random) for outline in LARGE)
+def draw_group_with_missing_topics(choices: Choices) -> Group:
+    """An odd group whose members may subscribe to a deleted topic, and claim partitions that don't exist."""
+    outline = draw_outline(choices, ODDITIES)
+    return fill_in(replace(outline, oddities=outline.oddities | {"missing"}), choices)
 
 
-def fill_in(outline: Outline, random: np.random.Generator) -> Group:
+def draw_large_group(choices: Choices) -> Group:
+    """A large group. Consecutive seeds take the outlines in turn."""
+    return fill_in(LARGE[choices.seed() % len(LARGE)], choices)
+
+
+def shuffled(items: Sequence[T], choices: Choices, what: str) -> list[T]:
+    """The items in any order. The first alternatives keep their order."""
+    remaining = list(items)
+    return [remaining.pop(choices.choose(len(remaining), what)) for _ in items]
+
+
+def fill_in(outline: Outline, choices: Choices) -> Group:
     """A group of an outline, with its members in any order."""
-    topics = tuple(draw_topic(outline, number, random) for number in range(len(outline.partitions)))
-    members = [draw_member(outline, int(number), topics, random) for number in random.permutation(outline.members)]
+    topics = tuple(draw_topic(outline, number, choices) for number in range(len(outline.partitions)))
+    numbers = shuffled(range(outline.members), choices, "next member")
+    members = [draw_member(outline, number, topics, choices) for number in numbers]
     partitions = [partition for topic in topics for partition in topic.each_partition()]
-    if "missing" in outline.oddities and random.random() < 0.3:
+    if "missing" in outline.oddities and choices.happens("partitions are gone", once_in=3):
         # One topic was deleted, and another was created again with fewer partitions.
         partitions += [TopicPartition(MISSING_TOPIC, 0), TopicPartition(topics[0].name, topics[0].partitions)]
-    return Group(with_claims(outline, members, partitions, random), topics)
+    return Group(with_claims(outline, members, partitions, choices), topics)
 
 
 def with_claims(
-    outline: Outline, members: list[Member], partitions: list[TopicPartition], random: np.random.Generator
+    outline: Outline, members: list[Member], partitions: list[TopicPartition], choices: Choices
 ) -> tuple[Member, ...]:
     """The members, with the claims of these partitions that the oddities of an outline ask for."""
-    generation = int(random.choice((3, 10, 70_000)))
+    generation = choices.pick((3, 10, 70_000), "generation")
     # The first few members share all partitions. The others are newcomers.
-    owner_count = random.integers(outline.members) + 1
-    owners = random.integers(owner_count, size=len(partitions))
+    owner_count = choices.between(1, outline.members, "owners")
+    owners = [choices.choose(owner_count, "owner") for _ in partitions]
 
     claimants = list(members)
     for index, member in enumerate(members):
-        is_outdated = "outdated" in outline.oddities and random.random() < 0.3
-        claims_at_random = is_outdated or ("double" in outline.oddities and random.random() < 0.2)
-        if claims_at_random:
-            owned = tuple(partition for partition in partitions if random.random() < 0.4)
+        is_outdated = "outdated" in outline.oddities and choices.happens("outdated member", once_in=3)
+        is_disputing = "double" in outline.oddities and choices.happens("disputing member", once_in=5)
+        if is_outdated or is_disputing:
+            owned = tuple(partition for partition in partitions if choices.choose(2, "claim", weights=(3, 2)))
         elif "owners" in outline.oddities:
             owned = tuple(partition for partition, owner in zip(partitions, owners, strict=True) if owner == index)
         else:
             continue
-        age = int(random.integers(1, 3)) if is_outdated else 0
+        age = choices.between(1, 2, "missed generations") if is_outdated else 0
         claimants[index] = replace(member, owned=owned, generation=generation - age)
     return tuple(claimants)
 
 
-def draw_topic(outline: Outline, number: int, random: np.random.Generator) -> Topic:
+def draw_topic(outline: Outline, number: int, choices: Choices) -> Topic:
     name = TOPIC_NAMES[number] if "names" in outline.oddities else f"t{number}"
     is_twin_of_first = "twins" in outline.oddities and number == 1
     count = outline.partitions[0 if is_twin_of_first else number]
     if "racks" not in outline.oddities:
         return Topic(name, count, uuid=number)
-    replication_factor = random.integers(1, 3)
-    racks = tuple(
-        tuple(RACKS[index] for index in random.permutation(len(RACKS))[:replication_factor]) for _ in range(count)
-    )
+    replication_factor = choices.between(1, 2, "replication factor")
+    racks = tuple(tuple(shuffled(RACKS, choices, "rack of a replica")[:replication_factor]) for _ in range(count))
     return Topic(name, count, racks, uuid=number)
 
 
-def draw_member(outline: Outline, number: int, topics: tuple[Topic, ...], random: np.random.Generator) -> Member:
+def draw_member(outline: Outline, number: int, topics: tuple[Topic, ...], choices: Choices) -> Member:
     """A member without claims. The ids begin at m8, so that m10 sorts before m9 even in a small group."""
-    subscription = [topics[index].name for index in random.permutation(len(topics))]
-    if "missing" in outline.oddities and random.random() < 0.2:
+    subscription = shuffled([topic.name for topic in topics], choices, "next topic")
+    if "missing" in outline.oddities and choices.happens("deleted topic", once_in=5):
         subscription.insert(0, MISSING_TOPIC)
     if "subscriptions" in outline.oddities:
-        subscription = subscription[: random.integers(len(subscription)) + 1]
-    member_id = f"consumer-{number}-{random.bytes(4).hex()}" if "names" in outline.oddities else f"m{number + 8}"
-    is_static = "static" in outline.oddities and random.random() < 0.5
-    has_rack = "racks" in outline.oddities and random.random() < 0.95
+        subscription = subscription[: choices.between(1, len(subscription), "subscribed topics")]
+    member_id = f"m{number + 8}"
+    if "names" in outline.oddities:
+        member_id = f"consumer-{number}-{choices.choose(1 << 32, 'member id'):08x}"
+    is_static = "static" in outline.oddities and choices.flag("static member")
+    has_rack = "racks" in outline.oddities and not choices.happens("member without a rack", once_in=20)
     return Member(
         member_id,
         tuple(subscription),
         instance=f"i{outline.members - number}" if is_static else None,
-        rack=RACKS[random.integers(len(RACKS))] if has_rack else None,
+        rack=choices.pick(RACKS, "rack of a member") if has_rack else None,
     )

@@ -23,14 +23,14 @@ from logproof.checkers.assignors.groups import (
     groups_with_shrunken_topic,
     groups_with_static_members,
 )
-from logproof.checkers.assignors.injected_bugs import BUGS, AssignorBug
+from logproof.checkers.assignors.injected_bugs import BUGS, AssignorBug, with_faults_as_errors
 from logproof.checkers.assignors.promises import Rebalance, Rule, rules_for
 from logproof.checkers.assignors.result import AssignorResult
 from logproof.checkers.assignors.search import Search
-from logproof.checkers.assignors.subject import AssignorError, Subject, Traits
+from logproof.checkers.assignors.subject import Subject, Traits
 from logproof.checkers.evidence.check import CheckOutcome, Evidence, GuaranteeCheck
 from logproof.checkers.results.verdict import worst
-from logproof.model.group.assignors.assignment import Assignment, AssignorFault, Group
+from logproof.model.group.assignors.assignment import Group
 from logproof.model.group.assignors.catalogue import CATALOGUE
 from logproof.model.group.settings import Protocol
 
@@ -133,19 +133,11 @@ def search_families(
     rules: dict[str, Rule] = {
         label: partial(check_first_round, promise) for label, promise in PROMISES[name].items() if label in labels
     }
-    assign = entry.assign if bug is None else partial(assign_with_bug, bug)
+    assign = entry.assign if bug is None else partial(with_faults_as_errors, partial(bug.wrapper, entry.assign))
     subject = Subject(name, assign, Traits(is_cooperative=entry.protocol is Protocol.COOPERATIVE))
     search = Search(subject, list(rules), rules_for(["valid"]) | rules)
     search.enumerate(families)
     return search.finish()
-
-
-def assign_with_bug(bug: AssignorBug, group: Group) -> Assignment:
-    """Raises AssignorError if the bug makes the assignor fail, so that the search goes on."""
-    try:
-        return bug.wrapper(CATALOGUE[bug.assignor].assign, group)
-    except AssignorFault as fault:
-        raise AssignorError(str(fault)) from fault
 
 
 def check_first_round(promise: Promise, rebalance: Rebalance) -> str:

@@ -25,25 +25,10 @@ UNBOUNDED_SCHEMES = ("rendezvous", "jump", "ring, 64 points")
 """Where loads are bounded, keys do move between old nodes: see the proof `bounded_loads`."""
 
 
-@tries("PART-1")
-def keys_hash_as_kafkas() -> TrialResult:
-    """Random keys of up to 40 bytes."""
-    return TrialResult("2,050 random keys", wrong_hashes(murmur2, range(41), keys_each=50))
-
-
 @tries("PART-2")
 def keys_are_spread() -> TrialResult:
     """Numbered keys."""
     return TrialResult("4,000 keys over 12 partitions", uneven_partitions(partition_of, keys=4_000, partitions=12))
-
-
-@tries("PART-2")
-def sticky_bytes_are_bounded() -> TrialResult:
-    """Records without a key."""
-    return TrialResult(
-        "4,000 records over 6 partitions",
-        uneven_turns(StickyBytes(batch_bytes=1000, partition=0), records=4_000, partitions=6),
-    )
 
 
 @tries("PART-3")
@@ -53,9 +38,9 @@ def keys_move_only_to_the_new_node() -> TrialResult:
     return TrialResult(f"{KEYS:,} keys on {NODES} nodes", "; ".join(filter(None, problems)))
 
 
-def last_byte_not_hashed() -> TrialResult:
+def last_byte_not_hashed(run: TrialRun) -> str:
     """A hash that leaves out the end of a key."""
-    return TrialResult("random keys", wrong_hashes(lambda key: murmur2(key[:-1]), range(41), keys_each=50))
+    return wrong_hashes(run, lambda key: murmur2(key[:-1]))
 
 
 class ImpatientStickyBytes(StickyBytes):
@@ -65,11 +50,9 @@ class ImpatientStickyBytes(StickyBytes):
         return super().after_append(2 * size, available, draw, may_switch=may_switch)
 
 
-def bytes_counted_twice() -> TrialResult:
+def bytes_counted_twice(run: TrialRun) -> str:
     """A partitioner that switches too early."""
-    return TrialResult(
-        "records", uneven_turns(ImpatientStickyBytes(batch_bytes=1000, partition=0), records=4_000, partitions=6)
-    )
+    return uneven_turns(run, ImpatientStickyBytes)
 
 
 def hash_modulo_nodes() -> TrialResult:
@@ -85,6 +68,20 @@ def lowest_broker_leads(run: TrialRun) -> str:
 
 SEEDED_TRIALS = (
     SeededTrial(
+        "key-hashes",
+        Property("PART-1", "keys_hash_as_kafkas", "the hash of a key is its murmur2 hash"),
+        seeds=41,
+        play=wrong_hashes,
+        control=last_byte_not_hashed,
+    ),
+    SeededTrial(
+        "sticky-partitions",
+        Property("PART-2", "sticky_bytes_are_bounded", "each turn of a partition has one or two batches of records"),
+        seeds=10,
+        play=uneven_turns,
+        control=bytes_counted_twice,
+    ),
+    SeededTrial(
         "striped-placement",
         Property("PART-4", "replicas_are_spread", "replicas are spread over racks, and leaders over brokers"),
         seeds=40,
@@ -96,8 +93,6 @@ SEEDED_TRIALS = (
 
 def checks() -> Iterator[GuaranteeCheck]:
     """The checks of this module."""
-    yield from trial_checks("S", "partitioning", keys_hash_as_kafkas, last_byte_not_hashed)
     yield from trial_checks("M", "partitioning", keys_are_spread)
-    yield from trial_checks("S", "partitioning", sticky_bytes_are_bounded, bytes_counted_twice)
     yield from trial_checks("S", "partitioning", keys_move_only_to_the_new_node, hash_modulo_nodes)
     yield from seeded_checks("partitioning", *SEEDED_TRIALS)

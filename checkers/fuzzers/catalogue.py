@@ -18,6 +18,12 @@ from logproof.checkers.fuzzers.cluster.refused_writes import refuse_writes
 from logproof.checkers.fuzzers.cluster.share_requests import send_share_requests
 from logproof.checkers.fuzzers.cluster.stray_requests import send_stray_requests
 from logproof.checkers.fuzzers.cluster.transaction_requests import send_transaction_requests
+from logproof.checkers.fuzzers.components.assignors import (
+    ASSIGNOR_BUGS,
+    ASSIGNOR_GUARANTEES,
+    run_history,
+    run_odd_group,
+)
 from logproof.checkers.fuzzers.components.client_metadata import MetadataDriver
 from logproof.checkers.fuzzers.components.consumer import ConsumerDriver
 from logproof.checkers.fuzzers.components.controllers import ControllersDriver
@@ -112,6 +118,10 @@ def of_log(focus: Focus, summary: str, seeds: Seeds, control: str) -> Entry:
     run = partial(run_driver, partial(LogDriver, focus))
     guarantees = guarantees_in((LogDriver.__module__,), specs=())
     return Entry(f"log-{focus}", summary, seeds, run, guarantees, LOG_BUGS, control)
+
+
+def of_assignors(name: str, summary: str, seeds: Seeds, run: Run, control: str) -> Entry:
+    return Entry(name, summary, seeds, run, ASSIGNOR_GUARANTEES, ASSIGNOR_BUGS, control)
 
 
 # fmt: off
@@ -210,6 +220,10 @@ TABLE: Final = (
                  Seeds(1, 10, 30, 300), GroupRecordsDriver, control="damage_ignored"),
     of_component("placement", "replicas on racks, and records on partitions",
                  Seeds(9, 99, 200, 2000), PlacementDriver, control="racks_ignored"),
+    of_assignors("assignor-groups", "each assignor in groups of up to 12 members",
+                 Seeds(30, 100, 300, 6000), run_odd_group, control="stale_partition_counts"),
+    of_assignors("assignor-histories", "each assignor while members join, leave and stall",
+                 Seeds(15, 30, 100, 2000), run_history, control="owners_ignored"),
 )
 # fmt: on
 FUZZERS: Final[Mapping[str, Entry]] = by_name(TABLE)

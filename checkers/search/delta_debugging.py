@@ -41,14 +41,19 @@ class SequenceCase(Case, Generic[T]):
         return len(self.items) < len(other.items)
 
     def simpler(self, best: Callable[[], Self]) -> Iterator[Self]:
-        size = max(len(self.items) // 2, 1)
-        while True:
-            length_before = len(best().items)
-            start = length_before - size
-            while start > -size:  # from the end to the front, where the chunk may be shorter
-                yield replace(best(), chunk=range(max(start, 0), start + size))
-                start = min(start, len(best().items)) - size
-            length = len(best().items)
-            if size == 1 and length == length_before:
-                return
-            size = max(min(size, length) // 2, 1)
+        for chunk in chunks_to_remove(lambda: len(best().items)):
+            yield replace(best(), chunk=chunk)
+
+
+def chunks_to_remove(length: Callable[[], int]) -> Iterator[range]:
+    """Smaller and smaller chunks of a sequence. `length` gives its current length, which each removal changes."""
+    size = max(length() // 2, 1)
+    while True:
+        length_before = length()
+        start = length_before - size
+        while start > -size:  # from the end to the front, where the chunk may be shorter
+            yield range(max(start, 0), start + size)
+            start = min(start, length()) - size
+        if size == 1 and length() == length_before:
+            return
+        size = max(min(size, length()) // 2, 1)

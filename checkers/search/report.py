@@ -44,7 +44,7 @@ class FailureReport:
 def case_of(subject: Subject, run: FailingRun) -> SavableCase:
     """The subject's own case if that alone shows the violation, and otherwise the choices of the run."""
     own_case = run.outcome.case
-    played = None if own_case is None else own_case.play()
+    played = own_case.play() if isinstance(own_case, SavableCase) else None
     return ChoiceCase(subject, run, EVENTS_OF_A_STEP) if played is None else played
 
 

@@ -50,7 +50,8 @@ class SavedChoices:
         if not self.fuzzer_version:
             return "the file does not say which version of the fuzzer has written it, so the fuzzer may have changed"
         if self.fuzzer_version != subject.version():
-            return f"the fuzzer {subject.name} has changed, or code beside it; so this may be another run: search again"
+            changed = f"the fuzzer {subject.name} has changed, or other code in checkers/ or specs/"
+            return f"{changed}; so this may be another run: search again"
         return "the fuzzer is the same, so the violation is gone from this run"
 
     def replay(self, fuzzer: Subject) -> Outcome:

@@ -100,14 +100,23 @@ def run_seed(subject: Subject, seed: int) -> tuple[Outcome, FailingRun | None]:
     return outcome, FailingRun(seed, choices.record, outcome.violation, outcome)
 
 
+def failing_runs(subject: Subject, seeds: Iterable[int], totals: Totals) -> Iterator[FailingRun]:
+    """Run one seed after the other, and add each run to `totals`. A run is yielded once for each of its violations."""
+    for seed in seeds:
+        outcome, failure = run_seed(subject, seed)
+        totals.add(outcome)
+        if failure is None:
+            continue
+        yield failure
+        for further in outcome.further:
+            assert further.violation is not None
+            yield replace(failure, violation=further.violation, outcome=further)
+
+
 def run_seeds(subject: Subject, seeds: Iterable[int]) -> Totals:
     """Run one seed after the other, up to the first violation."""
     totals = Totals()
-    for seed in seeds:
-        outcome, totals.failure = run_seed(subject, seed)
-        totals.add(outcome)
-        if totals.failure is not None:
-            break
+    totals.failure = next(failing_runs(subject, seeds, totals), None)
     return totals
 
 
@@ -119,4 +128,4 @@ def share_seeds(subject: Subject, seeds: Sequence[int], workers: Workers) -> Ite
 def plain_outcome(subject: Subject, seed: int) -> Outcome:
     """The part of an outcome that can be sent to another process."""
     outcome, _ = run_seed(subject, seed)
-    return replace(outcome, story=tuple, case=None, repeat=None, retrace=None)
+    return replace(outcome, story=tuple, case=None, repeat=None, retrace=None, further=())

@@ -9,7 +9,7 @@ from typing import Protocol, Self
 from logproof.checkers.environment.choices import Choices
 from logproof.checkers.results.scope import NotExamined, Scope
 from logproof.checkers.results.violation import Property, Violation
-from logproof.checkers.search.shrinking import SavableCase
+from logproof.checkers.search.shrinking import Case
 
 
 class Account(Protocol):
@@ -39,8 +39,11 @@ class Outcome:
     """Gives the lines that lead to the violation. It is called only for the run that is reported."""
     goals: frozenset[str] = frozenset()
     """What runs of this kind must reach between them."""
-    case: SavableCase | None = None
-    """A failing run as a value of the subject's own, such as a list of events. Without one, the choices are shrunk."""
+    case: Case | None = None
+    """A failing run as a value of the subject's own, such as a list of events.
+
+    Unless this case can be saved, a report shrinks and saves the choices of the run.
+    """
     repeat: Callable[[Callable[[], None]], None] | None = None
     """Performs a failing run again, and calls its argument before the last step. That is where a debugger stops."""
     retrace: Callable[[Callable[[int], None]], None] | None = None
@@ -48,6 +51,14 @@ class Outcome:
     account: Account | None = None
     tolerances: Mapping[NotExamined, float] = field(default_factory=dict)
     """For some of `not_examined`, the largest share of all runs that may have it. One run always may."""
+    further: tuple[Outcome, ...] = ()
+    """An outcome for each further violation, if the run goes on after its first one."""
+
+    def with_violations(self, failures: Sequence[Outcome]) -> Outcome:
+        """The outcome of a run that has examined what this one has, and has some violations or none."""
+        if not failures:
+            return self
+        return replace(failures[0], examined=self.examined, further=tuple(failures[1:]))
 
     def with_goals(self, goals: Iterable[str], reached: Iterable[str]) -> Outcome:
         """A copy with more goals. A run that has examined nothing reaches none."""

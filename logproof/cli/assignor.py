@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import shutil
 from argparse import ArgumentParser, Namespace
 from dataclasses import replace
@@ -18,7 +17,6 @@ from logproof.checkers.assignors.plain_group import from_plain, to_plain
 from logproof.checkers.assignors.promises import BALANCES, parse_promises, rules_for
 from logproof.checkers.assignors.result import AssignorResult
 from logproof.checkers.assignors.search import Search, check_assignor
-from logproof.checkers.host.cache_folder import cache_folder
 from logproof.checkers.host.files.atomic_write import write_atomically
 from logproof.checkers.host.load_spec import relative_subject, resolve_subject
 from logproof.checkers.results.printable import printable
@@ -78,8 +76,6 @@ def run(arguments: Namespace) -> int:
     assumptions = parse_assumptions(arguments.assume)
     target = target_of(arguments)
     effort = effort_for(target, arguments.seed, arguments.max_seconds, deep=arguments.deep)
-    # Otherwise, Hypothesis leaves a folder in the user's directory.
-    os.environ.setdefault("HYPOTHESIS_STORAGE_DIRECTORY", str(cache_folder() / "hypothesis"))
     with open_subject(target, arguments.patience, deep=arguments.deep) as subject:
         result = check_assignor(assuming(subject, assumptions), promises, effort)
     code = emit(report_of(result, target, arguments), arguments)

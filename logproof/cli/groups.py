@@ -7,13 +7,17 @@ from __future__ import annotations
 
 import sys
 from argparse import ArgumentParser, Namespace
-from collections import Counter
 from collections.abc import Iterator, Mapping
+from functools import partial
 from pathlib import Path
 
 from logproof.checkers.host.clock import now
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.verdict import UserError
+from logproof.checkers.search.seeds import FailingRun
+from logproof.checkers.search.shrinking import shrink_case
+from logproof.checkers.search.subject import Subject
+from logproof.checkers.search.survey import Survey
 from logproof.cli.options import add_number
 from logproof.cli.report import Report, emit
 from logproof.reports.progress import status_line
@@ -22,15 +26,9 @@ from logproof.systems.brokers.kafka_install import VERSION
 from logproof.systems.group_coordinator.checked_coordinator import CheckedCoordinator
 from logproof.systems.group_coordinator.consumers import PARTITIONS, TOPIC
 from logproof.systems.group_coordinator.kafka_coordinator import KafkaCoordinator
-from logproof.systems.group_coordinator.search import (
-    COMPACTIONS_OF_A_RUN,
-    STEPS_OF_A_RUN,
-    CoordinatorViolation,
-    finding_of,
-    problems_of,
-    shrink,
-)
+from logproof.systems.group_coordinator.search import STEPS_OF_A_RUN, CoordinatorViolation, finding_of
 from logproof.systems.group_coordinator.stored_log import Contents, load_folder
+from logproof.systems.group_coordinator.subject import LOADS, case_in, run_consumers
 
 SEEDS = 100
 COLUMNS = ("group", "type", "state", "members", "offsets")
@@ -98,57 +96,58 @@ def contents_lines(folder: Path, contents: Contents) -> Iterator[str]:
 
 
 def run_seeds(arguments: Namespace) -> int:
-    counts = Counter[str]()
-    violations = dict[str, list[CoordinatorViolation]]()
+    survey = Survey(lambda outcome: case_in(outcome).problem.kind, EXAMPLES)
     started = now()
+
+    def shown_seeds() -> Iterator[int]:
+        for seed in range(arguments.seed, arguments.seed + arguments.seeds):
+            show(f"seed {seed}; {quantity(survey.counts.total(), 'problem')} so far")
+            yield seed
+
     try:
         with CheckedCoordinator({TOPIC: PARTITIONS}) as coordinator, status_line() as show:
-            for seed in range(arguments.seed, arguments.seed + arguments.seeds):
-                show(f"seed {seed}; {quantity(counts.total(), 'problem')} so far")
-                for problem in problems_of(coordinator, seed):
-                    counts[problem.kind] += 1
-                    violations.setdefault(problem.kind, []).append(problem)
+            survey.run_seeds(Subject("groups", partial(run_consumers, coordinator)), shown_seeds())
             seconds = now() - started
             show("leaving out steps that don't matter")
-            smallest = {
-                kind: min((shrink(coordinator, problem) for problem in problems[:EXAMPLES]), key=step_count)
-                for kind, problems in violations.items()
-            }
+            smallest = {kind: min(map(shrunk_problem, runs), key=step_count) for kind, runs in survey.examples.items()}
     except KeyboardInterrupt:
-        print(f"interrupted: {quantity(counts.total(), 'problem')} so far", file=sys.stderr)
+        print(f"interrupted: {quantity(survey.counts.total(), 'problem')} so far", file=sys.stderr)
         raise
     report = Report(
-        verdict="violated" if counts else "holds",
-        lines=lambda: lines(arguments, counts, smallest, seconds),
-        json=lambda: as_json(arguments, counts, smallest),
+        verdict=survey.totals.verdict,
+        lines=lambda: lines(survey, smallest, seconds),
+        json=lambda: as_json(arguments.seed, survey, smallest),
     )
     return emit(report, arguments)
+
+
+def shrunk_problem(run: FailingRun) -> CoordinatorViolation:
+    return shrink_case(case_in(run.outcome)).problem
 
 
 def step_count(problem: CoordinatorViolation) -> int:
     return len(problem.plan.steps)
 
 
-def lines(
-    arguments: Namespace, counts: Counter[str], smallest: Mapping[str, CoordinatorViolation], seconds: float
-) -> Iterator[str]:
-    logs = quantity(arguments.seeds * COMPACTIONS_OF_A_RUN, "compacted log")
-    runs = quantity(arguments.seeds, "run")
+def lines(survey: Survey[str], smallest: Mapping[str, CoordinatorViolation], seconds: float) -> Iterator[str]:
+    totals = survey.totals
+    logs = quantity(totals.examined[LOADS], "loaded log")
+    runs = quantity(totals.runs, "run")
     yield f"Apache Kafka {VERSION}: {runs} of {STEPS_OF_A_RUN} steps, and {logs}, in {seconds:.0f} s"
-    if not counts:
+    if totals.verdict == "holds":
         yield "no violation: the spec allows all steps, every group has settled, and every log was read"
-    for kind, count in counts.most_common():
+    elif totals.verdict == "unknown":
+        yield from totals.scope.lines()
+    for kind, count in survey.counts.most_common():
         problem = smallest[kind]
-        yield f"\n{quantity(count, 'time')}: {problem.reason}"
+        yield f"\n{quantity(count, 'run')}: {problem.reason}"
         if problem.finding is not None:
             command = "bugs" if problem.finding in {bug.id for bug in KNOWN_BUGS} else "findings"
             yield f"  see: logproof {command} {problem.finding}"
         yield from (f"  {number}. {step}" for number, step in enumerate(problem.describe(), 1))
 
 
-def as_json(
-    arguments: Namespace, counts: Counter[str], smallest: Mapping[str, CoordinatorViolation]
-) -> dict[str, object]:
+def as_json(seed: int, survey: Survey[str], smallest: Mapping[str, CoordinatorViolation]) -> dict[str, object]:
     problems = [
         {
             "reason": smallest[kind].reason,
@@ -156,11 +155,6 @@ def as_json(
             "finding": smallest[kind].finding,
             "steps": list(smallest[kind].describe()),
         }
-        for kind, count in counts.most_common()
+        for kind, count in survey.counts.most_common()
     ]
-    return {
-        "verdict": "violated" if counts else "holds",
-        "seed": arguments.seed,
-        "runs": arguments.seeds,
-        "problems": problems,
-    }
+    return {"verdict": survey.totals.verdict, "seed": seed, "runs": survey.totals.runs, "problems": problems}

@@ -126,7 +126,7 @@ class Searcher:
             if self.verdicts.is_expected(fault) and not self.arguments.verbose:
                 continue
             subject = subject_of(search.part, self.verdicts.build, run, fault)
-            failure = search.shrink(subject, fault) if now() < self.deadline else search.shortest[fault]
+            failure = search.shrink(subject, fault) if now() < self.deadline else search.shortest(fault)
             counts = f"{search.counts[fault]:,} of {search.totals.runs:,} runs"
             heading = f"{search.part.name}: {fault.finding or f'{NEW}, no finding explains it'} ({counts})"
             lines = heading, *describe_violation(failure.violation), *end_of_story(failure.outcome.story())

@@ -136,15 +136,22 @@ class CheckedCoordinator(KafkaCoordinator):
         """Send a request, and check what happens."""
         self.cases.requests += 1
         self.sessions.note_request(api, data)
+        is_heartbeat = api == "ConsumerGroupHeartbeat"
+        interrupts_rebalance = is_heartbeat and data["memberEpoch"] == JOINS and self.is_preparing_rebalance()
         reply = super().request(api, version, data, client, sender)
+        if interrupts_rebalance and not self.is_preparing_rebalance():
+            self.sessions.was_upgraded_in_rebalance = True
         if api == "OffsetCommit" and data["memberId"]:
             self.check_commit(data, dict(reply.responses)[sender])
-        is_heartbeat = api == "ConsumerGroupHeartbeat"
         heartbeat = self.heartbeat(data, dict(reply.responses)[sender]) if is_heartbeat else None
         self.follow([record for batch in reply.written for record in batch], heartbeat, is_checked=api != "JoinGroup")
         if is_heartbeat or api == "Heartbeat":
             self.check_session(data, dict(reply.responses)[sender]["errorCode"])
         return reply
+
+    def is_preparing_rebalance(self) -> bool:
+        """Whether the group is a classic one that waits for its members to join."""
+        return self.state(GROUP).get("state") == "PreparingRebalance"
 
     def wait(self, ms: int) -> Reply:
         """Let time pass, and check what happens."""

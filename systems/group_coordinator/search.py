@@ -3,9 +3,8 @@
 Consumers do random things to a group, and a spec checks all that the coordinator does. Then they all run without
 disturbances, and must share the partitions. Random stretches of the log are compacted, and new coordinators read the
 rest. Few such runs end with a classic group, so each is followed by a short one with classic members only.
-The steps that lead to a problem are made as few as possible.
 
-Source: `compaction`; Zeller and Hildebrandt for making it small.
+Source: `compaction`.
 Left out: logs of several groups.
 """
 
@@ -16,10 +15,9 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from logproof.checkers.environment.choices import Choices, choices_from_seed
-from logproof.checkers.search.delta_debugging import minimise
+from logproof.checkers.environment.choices import Choices
 from logproof.systems.group_coordinator.checked_coordinator import LATE_COMMIT, CheckedCoordinator
-from logproof.systems.group_coordinator.compaction import Compaction, Log, compactions, load, problem
+from logproof.systems.group_coordinator.compaction import Compaction, Log, load, problem
 from logproof.systems.group_coordinator.consumers import (
     GROUP,
     HEARTBEAT_MS,
@@ -31,7 +29,7 @@ from logproof.systems.group_coordinator.consumers import (
     Step,
 )
 from logproof.systems.group_coordinator.kafka_coordinator import CoordinatorCrash
-from logproof.systems.group_coordinator.sessions import EARLY_CLASSIC_REMOVAL
+from logproof.systems.group_coordinator.sessions import REMOVAL_AFTER_UPGRADE
 
 STEPS_OF_A_RUN = 60
 UNSETTLED = "not every partition has one owner"
@@ -49,7 +47,7 @@ KNOWN = {
     "No value present in lambda$fromClassicGroup": "early-upgrade",
     f"{UNSETTLED}, although the group is Stable": "overlooked-rebalance",
     "[PreparingRebalance] states before moving to Empty state": "leftover-timer",
-    EARLY_CLASSIC_REMOVAL: "leftover-timer",
+    REMOVAL_AFTER_UPGRADE: "leftover-timer",
     LATE_COMMIT: "rewound-offsets",
     "is REFUSED, where ASSIGNED would be right (Static member": "G13",
 }
@@ -182,12 +180,8 @@ def perform(coordinator: CheckedCoordinator, plan: Plan) -> Consumers:
     return consumers
 
 
-def problems_of(coordinator: CheckedCoordinator, seed: int) -> Iterator[CoordinatorViolation]:
-    """All that goes wrong in the run of a seed."""
-    return problems_of_run(coordinator, choices_from_seed(seed))
-
-
 def problems_of_run(coordinator: CheckedCoordinator, choices: Choices) -> Iterator[CoordinatorViolation]:
+    """All that goes wrong in a run."""
     yield from problems_of_mixed_group(coordinator, choices)
     plan = draw_classic_plan(choices)
     crashes = perform(coordinator, plan).crashes
@@ -246,74 +240,3 @@ def settle(coordinator: CheckedCoordinator, consumers: Consumers, plan: Plan) ->
     except CoordinatorCrash:  # the coordinator contradicts its own log, which is reported elsewhere
         return None
     return CoordinatorViolation(f"{UNSETTLED}, although the group is {coordinator.state(GROUP).get('state')}", plan)
-
-
-def shrink(coordinator: CheckedCoordinator, violation: CoordinatorViolation) -> CoordinatorViolation:
-    """Show a problem with as few steps as possible, and then with the longest stretch."""
-    smallest = violation
-
-    def attempt(plan: Plan) -> bool:
-        nonlocal smallest
-        again = find_again(coordinator, plan, violation)
-        smallest = again or smallest
-        return again is not None
-
-    def without(steps: tuple[Step, ...], start: int, end: int) -> tuple[Step, ...] | None:
-        fewer = (*steps[:start], *steps[end:])
-        return fewer if attempt(smallest.plan._replace(steps=fewer)) else None
-
-    minimise(smallest.plan.steps, without)
-    for consumer in range(MEMBERS):
-        # Each `begin_upgraded` removes one change of protocol, and a consumer may change there and back.
-        for simplify in (send_plain_requests, begin_upgraded, begin_upgraded, begin_dynamic):
-            attempt(simplify(smallest.plan, consumer))
-    minimise(smallest.plan.steps, without)
-    return smallest
-
-
-def send_plain_requests(plan: Plan, consumer: int) -> Plan:
-    """The plan in which a consumer does nothing special when it sends a request or stops."""
-    plain = {
-        ("give up", consumer): ("heartbeat", consumer),
-        ("miss an answer", consumer): ("heartbeat", consumer),
-        ("go away", consumer): ("leave", consumer),
-    }
-    return plan._replace(steps=tuple(plain.get(step, step) for step in plan.steps))
-
-
-def begin_upgraded(plan: Plan, consumer: int) -> Plan:
-    """The plan in which a consumer begins with the protocol that it changes to first."""
-    if ("upgrade", consumer) not in plan.steps:
-        return plan
-    index = plan.steps.index(("upgrade", consumer))
-    modern = list(plan.modern)
-    modern[consumer] = not modern[consumer]
-    return plan._replace(modern=tuple(modern), steps=(*plan.steps[:index], *plan.steps[index + 1 :]))
-
-
-def begin_dynamic(plan: Plan, consumer: int) -> Plan:
-    """The plan in which a consumer is no static member."""
-    return plan._replace(static=tuple(is_static and number != consumer for number, is_static in enumerate(plan.static)))
-
-
-def find_again(
-    coordinator: CheckedCoordinator, plan: Plan, violation: CoordinatorViolation
-) -> CoordinatorViolation | None:
-    """A problem of the same kind in another run, if there is one."""
-    consumers = perform(coordinator, plan)
-    if violation.reason.startswith(UNSETTLED):
-        return settle(coordinator, consumers, plan)
-    if violation.compaction is None:
-        reasons = (*(f"{crash} in {crash.place}" for crash in consumers.crashes), *coordinator.problems)
-        candidates = (CoordinatorViolation(reason, plan) for reason in reasons)
-        return next((candidate for candidate in candidates if candidate.kind == violation.kind), None)
-    if not consumers.log or any(crash.has_written for crash in consumers.crashes):
-        return None
-    whole = load(coordinator, consumers.log, GROUP)
-    for compaction in compactions(len(consumers.log), removes_tombstones=violation.compaction.removes_tombstones):
-        reason = problem(coordinator, consumers.log, compaction, whole, GROUP)
-        if reason is not None:
-            candidate = CoordinatorViolation(reason, plan, compaction)
-            if candidate.kind == violation.kind:
-                return candidate
-    return None

@@ -17,6 +17,7 @@ from logproof.systems.group_coordinator.consumers import REBALANCE_MS, SESSION_M
 
 SHORTEST_TIMEOUT_MS: Final = min(SESSION_MS, REBALANCE_MS)
 EARLY_CLASSIC_REMOVAL: Final = "a member of a classic group is removed before its timeout"
+REMOVAL_AFTER_UPGRADE: Final = f"{EARLY_CLASSIC_REMOVAL}, after an upgrade during a rebalance"
 EARLY_MODERN_REMOVAL: Final = "a member of a group of KIP-848 is removed before its timeout"
 
 
@@ -34,6 +35,8 @@ class Sessions:
     def __init__(self) -> None:
         self.now_ms = 0
         self.by_member: dict[str, Session] = {}
+        self.was_upgraded_in_rebalance = False
+        """Whether a classic group became one of KIP-848 while it waited for its members to join."""
 
     def note_request(self, api: str, request: Mapping[str, Any]) -> None:
         """Forget the members that a request may remove or replace: one that joins or leaves with their ids."""
@@ -62,7 +65,9 @@ class Sessions:
         """What is wrong with the error code in the response to a heartbeat, if anything."""
         if error not in {Error.UNKNOWN_MEMBER_ID, Error.GROUP_ID_NOT_FOUND} or not self.is_running(member):
             return None
-        return EARLY_CLASSIC_REMOVAL if self.by_member[member].is_in_classic_group else EARLY_MODERN_REMOVAL
+        if not self.by_member[member].is_in_classic_group:
+            return EARLY_MODERN_REMOVAL
+        return REMOVAL_AFTER_UPGRADE if self.was_upgraded_in_rebalance else EARLY_CLASSIC_REMOVAL
 
 
 def instance_of(request: Mapping[str, Any]) -> str | None:

@@ -9,7 +9,7 @@ import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, contextmanager
 from dataclasses import dataclass, replace
-from functools import cache, partial
+from functools import partial
 from itertools import pairwise
 from pathlib import Path
 from typing import Final
@@ -18,26 +18,22 @@ from logproof.checkers.environment.choices import Choices
 from logproof.checkers.fuzzers.components.harness import Harness
 from logproof.checkers.fuzzers.controller.causes import find_cause
 from logproof.checkers.fuzzers.controller.driver import ElectionsDriver
-from logproof.checkers.results.violation import Property, PropertyViolated, Violation, count_examined
+from logproof.checkers.results.violation import PropertyViolated, Violation, count_examined
 from logproof.checkers.search.story import number_steps
 from logproof.checkers.search.subject import Outcome
 from logproof.systems.group_coordinator import search as groups
 from logproof.systems.group_coordinator.checked_coordinator import (
-    LATE_COMMIT,
-    UNFENCED_COMMIT,
-    Cases,
     CheckedCoordinator,
 )
 from logproof.systems.group_coordinator.consumers import PARTITIONS, TOPIC
-from logproof.systems.group_coordinator.sessions import EARLY_CLASSIC_REMOVAL, EARLY_MODERN_REMOVAL
+from logproof.systems.group_coordinator.subject import run_consumers
 from logproof.systems.kafka_classes.brokers.cluster import KafkaBrokers
 from logproof.systems.kafka_classes.brokers.counterexamples import read_counterexamples
 from logproof.systems.kafka_classes.brokers.runs import BrokersRun, CounterexampleRun, ReplicationRun, TransactionRun
 from logproof.systems.kafka_classes.build import KafkaBuild
 from logproof.systems.kafka_classes.controller import KafkaController
 
-Run = Callable[[Choices], Sequence[Outcome]]
-"""Gives an outcome for each violation of a run, or one without any."""
+Run = Callable[[Choices], Outcome]
 
 FINDINGS_OF_BUGS: Final = {
     "removed_replica_stays_in_elr": "removed-replica",
@@ -54,16 +50,6 @@ KNOWN_CAUSES: Final = frozenset(
     {*FINDINGS_OF_BUGS.values(), *groups.KNOWN.values(), "returning-leader", "delayed-marker", "skipped-marker"}
 )
 """The findings and known bugs that a run can reach."""
-
-FOLLOWS_SPEC: Final = Property("GRP-1", "groups_follow_the_spec", "each step of a group is one that the spec allows")
-RIGHT_EPOCH: Final = Property("GRP-1", "epochs_follow_the_spec", "a group has the epoch that the spec gives it")
-LOADS: Final = Property("GRP-4", "logs_give_the_same_group", "a new coordinator gets the group from any compacted log")
-SETTLES: Final = Property("GRP-5", "groups_settle", "without disturbances, each partition gets one owner")
-THROWS_NOTHING: Final = Property("GRP-5", "the_coordinator_responds", "no request makes the coordinator throw")
-KEEPS_MEMBERS: Final = Property("GRP-5", "live_members_stay", "no member is removed before its timeout")
-FENCES_COMMITS: Final = Property("OFF-1", "only_owners_commit", "a member commits only for partitions that it has")
-OTHER_EPOCH: Final = ": epoch is "
-"""How the spec refuses the epoch of a group."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -143,10 +129,10 @@ def observe(run: Callable[[], None], steps: list[object], explain: Callable[[Vio
 
 @contextmanager
 def start_controller(build: KafkaBuild) -> Iterator[Run]:
-    def run(choices: Choices) -> list[Outcome]:
+    def run(choices: Choices) -> Outcome:
         steps: list[object] = []
         driver = ElectionsDriver(Harness(choices, None, steps.append), controller)
-        return [observe(driver.run, steps, lambda violation: FINDINGS_OF_BUGS.get(find_cause(violation, steps) or ""))]
+        return observe(driver.run, steps, lambda violation: FINDINGS_OF_BUGS.get(find_cause(violation, steps) or ""))
 
     with KafkaController(build) as controller:
         yield run
@@ -156,11 +142,11 @@ def start_controller(build: KafkaBuild) -> Iterator[Run]:
 def start_brokers(
     create: Callable[[KafkaBrokers, Choices, Callable[[object], None]], BrokersRun], build: KafkaBuild
 ) -> Iterator[Run]:
-    def run(choices: Choices) -> list[Outcome]:
+    def run(choices: Choices) -> Outcome:
         steps: list[object] = []
         driver = create(brokers, choices, steps.append)
         outcome = observe(driver.run, steps, driver.find_finding)
-        return [replace(outcome, story=lambda: number_steps(without_idle_fetches(steps)))]
+        return replace(outcome, story=lambda: number_steps(without_idle_fetches(steps)))
 
     with KafkaBrokers(build) as brokers:
         yield run
@@ -168,44 +154,5 @@ def start_brokers(
 
 @contextmanager
 def start_groups(build: KafkaBuild) -> Iterator[Run]:
-    def run(choices: Choices) -> list[Outcome]:
-        coordinator.cases = Cases()
-        problems = list(groups.problems_of_run(coordinator, choices))
-        passed = Outcome(examined=count_by_property(coordinator.cases))
-        return [with_problem(passed, problem) for problem in problems] or [passed]
-
-    def with_problem(outcome: Outcome, problem: groups.CoordinatorViolation) -> Outcome:
-        story = cache(lambda: number_steps(list(groups.shrink(coordinator, problem).describe())))
-        reached = frozenset(filter(None, [problem.finding]))
-        return replace(outcome, violation=property_of(problem).violated(problem.reason), reached=reached, story=story)
-
     with CheckedCoordinator({TOPIC: PARTITIONS}, build=build) as coordinator:
-        yield run
-
-
-def count_by_property(cases: Cases) -> dict[Property, int]:
-    """The properties that a run of groups has examined, and how often."""
-    counts = {
-        FOLLOWS_SPEC: cases.compared_steps,
-        RIGHT_EPOCH: cases.compared_steps,
-        LOADS: cases.loaded_logs,
-        SETTLES: cases.settled_groups,
-        THROWS_NOTHING: cases.requests,
-        KEEPS_MEMBERS: cases.timely_heartbeats,
-        FENCES_COMMITS: cases.commits,
-    }
-    return {rule: count for rule, count in counts.items() if count}
-
-
-def property_of(problem: groups.CoordinatorViolation) -> Property:
-    if problem.compaction is not None:
-        return LOADS
-    if problem.reason.startswith(groups.UNSETTLED):
-        return SETTLES
-    if problem.reason in {EARLY_CLASSIC_REMOVAL, EARLY_MODERN_REMOVAL}:
-        return KEEPS_MEMBERS
-    if "Exception" in problem.reason:
-        return THROWS_NOTHING
-    if OTHER_EPOCH in problem.reason:
-        return RIGHT_EPOCH
-    return FENCES_COMMITS if problem.reason in {LATE_COMMIT, UNFENCED_COMMIT} else FOLLOWS_SPEC
+        yield partial(run_consumers, coordinator)

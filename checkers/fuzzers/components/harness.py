@@ -10,8 +10,8 @@ from typing import Final, Protocol
 
 from logproof.checkers.environment.choices import Choices, Record, choices_from_record
 from logproof.checkers.refinement.spec_checker import SpecChecker
-from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.violation import PropertyViolated, count_examined
+from logproof.checkers.search.story import number_steps
 from logproof.checkers.search.subject import Outcome
 from logproof.checkers.simulator.story.model_calls import ModelCalls
 
@@ -90,8 +90,7 @@ class FailedDriver:
 
         with recording:
             self.repeat(trace, STEPS_TRACED)
-        lines = [f"{quantity(len(self.steps), 'step')}:"]
-        lines += (f"{number:>4}  {step}" for number, step in enumerate(self.steps, 1))
+        lines = number_steps(self.steps)
         lines.append("the functions of the model that the last steps and their checks have called:")
         for step, calls in zip(self.steps[-STEPS_TRACED:], traces, strict=True):
             lines.append(f"  {str(step).strip()}")

@@ -15,7 +15,7 @@ from logproof.checkers.assignors.partitioning import (
     wrong_moves,
     wrong_placement,
 )
-from logproof.model.client.partitioner import StickyBytes, murmur2
+from logproof.model.client.partitioner import murmur2
 from logproof.model.theory.hash_balance import balance_of
 from tests.checkers.search.trials import first_problem
 from tests.guarantees.conformance.test_partitioner import UTILS_TEST_MURMUR2
@@ -28,7 +28,7 @@ def test_murmur2_of_many_is_kafkas() -> None:
 
 
 def test_a_hash_that_is_wrong_for_long_keys_is_found() -> None:
-    wrong = wrong_hashes(lambda key: murmur2(key) ^ (len(key) > 7), range(12), 3)
+    wrong = first_problem(wrong_hashes, range(1), hash_of=lambda key: murmur2(key) ^ (len(key) > 7))
     assert wrong.startswith("the hash of b'")
 
 
@@ -38,7 +38,7 @@ def test_keys_that_cluster_are_found() -> None:
 
 def test_turns_that_end_too_early_are_found(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("logproof.model.client.partitioner.should_switch_partition", lambda *_, **__: True)
-    assert "turns and" in uneven_turns(StickyBytes(1000, 0), 100, 3)
+    assert "turns and" in first_problem(uneven_turns, range(1))
 
 
 def test_keys_that_move_between_old_nodes_are_found() -> None:

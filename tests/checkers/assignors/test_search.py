@@ -17,9 +17,10 @@ from logproof.checkers.assignors.optimum import optimum
 from logproof.checkers.assignors.plain_function import PlainFunction
 from logproof.checkers.assignors.plain_group import from_plain, to_plain
 from logproof.checkers.assignors.promises import ALWAYS, Rebalance, balanced_overall, rules_for, sticky
-from logproof.checkers.assignors.samples import large_groups, odd_groups
+from logproof.checkers.assignors.samples import draw_group_with_missing_topics, draw_large_group
 from logproof.checkers.assignors.search import Search, check_groups
 from logproof.checkers.assignors.subject import AssignorTimeout, ProofAttempt, Subject, Traits
+from logproof.checkers.environment.choices import choices_from_seed
 from logproof.model.group.assignors.assignment import Assignment
 from logproof.model.group.assignors.catalogue import ASSIGNORS
 from tests.checkers.assignors import functions
@@ -61,13 +62,19 @@ def test_balanced_and_sticky_accept_exactly_the_optima_of_a_flow():
             assert (not sticky(rebalance)) == (moves <= best.moves)
 
 
-@pytest.mark.slow
+def test_random_histories_find_a_double_claim():
+    search = Search(Subject("it", PlainFunction(functions.believes_all_claims)), (), rules_for(["valid"]))
+    search.follow_random_histories(range(20))
+    result = search.finish()
+    assert any("returns, and claims" in line for line in result.rules["valid"].reached.story)
+    assert result.sampled == [f"{result.rules['ends'].groups} rebalances in histories of up to 6 members"]
+
+
 @pytest.mark.parametrize("keeps_claims", [True, False])
 def test_a_double_claim_has_a_history_only_if_members_return_with_claims(keeps_claims):
     subject = Subject("it", PlainFunction(functions.believes_all_claims), Traits(keeps_claims=keeps_claims))
     search = Search(subject, (), rules_for(["valid"]))
     search.sample("group", typical_groups())
-    search.follow_random_histories(20, seed=0)
     search.shrink()
     smallest = search.finish().rules["valid"].smallest
     assert (len(smallest.group.members), [topic.partitions for topic in smallest.group.topics]) == (2, [1])
@@ -77,7 +84,7 @@ def test_a_double_claim_has_a_history_only_if_members_return_with_claims(keeps_c
 
 def test_a_large_group_shrinks_to_the_smallest():
     search = Search(Subject("it", PlainFunction(functions.all_to_the_first)), ["balanced"], rules_for(["balanced"]))
-    search.sample("group", itertools.islice(large_groups(0), 2, 3))
+    search.sample_at_random("group", draw_large_group, range(2, 3))
     search.shrink()
     assert format_group(search.finish().rules["balanced-overall"].smallest.group) == "t1:2; a wants t1; b wants t1"
 
@@ -88,7 +95,8 @@ def test_a_timeout_on_a_large_group_is_no_verdict():
             raise AssignorTimeout("it is slow")
         return ASSIGNORS["range"](group)
 
-    assert check_groups(Subject("it", assign), (), [*typical_groups(), next(large_groups(0))]).verdict == "unknown"
+    large = draw_large_group(choices_from_seed(0))
+    assert check_groups(Subject("it", assign), (), [*typical_groups(), large]).verdict == "unknown"
 
 
 def test_a_promise_that_never_applied_is_no_verdict():
@@ -99,7 +107,8 @@ def test_a_promise_that_never_applied_is_no_verdict():
 
 @pytest.mark.slow
 def test_odd_groups_survive_being_written_as_a_test():
-    for group in odd_groups(20, seed=0):
+    for seed in range(120):
+        group = draw_group_with_missing_topics(choices_from_seed(seed))
         assert from_plain(to_plain(group), "group") == group
 
 

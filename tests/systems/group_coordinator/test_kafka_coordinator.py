@@ -8,18 +8,20 @@ from typing import Any
 
 import pytest
 
+from logproof.checkers.environment.choices import choices_from_seed
+from logproof.checkers.search.shrinking import shrink_case
 from logproof.systems.brokers.kafka_install import installed_jars, java
 from logproof.systems.group_coordinator.checked_coordinator import LATE_COMMIT, UNFENCED_COMMIT, CheckedCoordinator
 from logproof.systems.group_coordinator.compaction import Compaction, compactions, load, problem
 from logproof.systems.group_coordinator.consumers import GROUP, OUTDATED_COMMITS, PARTITIONS, TOPIC, Step
 from logproof.systems.group_coordinator.kafka_coordinator import CoordinatorCrash, KafkaCoordinator, Reply
+from logproof.systems.group_coordinator.problem_case import ProblemCase
 from logproof.systems.group_coordinator.search import (
     Plan,
     finding_of,
     perform,
-    problems_of,
+    problems_of_run,
     settle,
-    shrink,
 )
 from logproof.systems.group_coordinator.sessions import EARLY_CLASSIC_REMOVAL, EARLY_MODERN_REMOVAL
 from logproof.systems.group_coordinator.stored_log import load_folder
@@ -152,12 +154,12 @@ def test_a_group_that_returns_to_the_classic_protocol_needs_no_removed_tombstone
 
 
 def test_random_runs_show_only_what_is_known(coordinator: CheckedCoordinator) -> None:
-    found = [problem for seed in range(SEEDS) for problem in problems_of(coordinator, seed)]
+    found = [problem for seed in range(SEEDS) for problem in problems_of_run(coordinator, choices_from_seed(seed))]
     known = {"early-upgrade", "missed-upgrade", "unloadable-offsets", "G13"}
     assert {problem.finding or problem.kind for problem in found} == known | {NEW_KIND}
     for finding, steps in ("early-upgrade", 2), ("G13", 5):
         first = next(problem for problem in found if problem.finding == finding)
-        assert len(shrink(coordinator, first).plan.steps) == steps
+        assert len(shrink_case(ProblemCase(coordinator, first)).plan.steps) == steps
 
 
 Tamper = Callable[[CheckedCoordinator, Mapping[str, Any]], dict[str, Any]]
@@ -249,7 +251,8 @@ def test_an_exception_at_an_outdated_commit_is_reported(coordinator, monkeypatch
 
     request = KafkaCoordinator.request
     monkeypatch.setattr(KafkaCoordinator, "request", crash_at_former_members)
-    assert any("NullPointerException" in problem.reason for problem in problems_of(coordinator, 0))
+    problems = problems_of_run(coordinator, choices_from_seed(0))
+    assert any("NullPointerException" in problem.reason for problem in problems)
 
 
 def heartbeats_of(*consumers):
@@ -262,7 +265,7 @@ def test_a_leftover_timer_removes_members_that_send_heartbeats(coordinator, rest
     rebalance_begins = (*heartbeats_of(0, 1) * 4, ("heartbeat", 2), ("heartbeat", 2))
     restarts = ((restart, 0), *heartbeats_of(0, 1, 2) * 5, (restart, 0), *heartbeats_of(0, 1, 2) * 9)
     perform(coordinator, Plan((True, False, False), (False, False, False), (*rebalance_begins, *restarts)))
-    assert {finding_of(problem) for problem in coordinator.problems if problem == EARLY_CLASSIC_REMOVAL} == findings
+    assert {finding_of(problem) for problem in coordinator.problems if EARLY_CLASSIC_REMOVAL in problem} == findings
 
 
 def test_a_coordinator_with_a_fast_clock_removes_members_too_early(coordinator, monkeypatch):

@@ -2,13 +2,13 @@
 
 from dataclasses import replace
 from functools import partial
-from itertools import islice
 
 import pytest
 
 from logproof.checkers.assignors.groups import with_topic_size
 from logproof.checkers.assignors.injected_bugs import void_claims_are_kept
-from logproof.checkers.assignors.samples import odd_groups
+from logproof.checkers.assignors.samples import draw_group_with_missing_topics, draw_odd_group
+from logproof.checkers.environment.choices import choices_from_seed
 from logproof.model.group.assignors.assignment import Assignment, AssignorFault, Group
 from logproof.model.group.assignors.catalogue import ASSIGNORS
 from logproof.model.group.assignors.java_hash_order import in_coordinator_order
@@ -59,8 +59,8 @@ def assert_same_result(name, group, theirs):
 @pytest.mark.real
 def test_the_assignors_run_in_lock_step(kafka_build, request):
     """With --rewrite-scenarios, it records the trace again."""
-    groups = list(islice(odd_groups(outlines=400, seed=0), GROUPS))
-    assert len(groups) == GROUPS
+    draws = draw_odd_group, draw_group_with_missing_topics, draw_odd_group
+    groups = [draws[seed % len(draws)](choices_from_seed(seed)) for seed in range(GROUPS)]
     trace = []
     with KafkaAssignors(kafka_build) as kafka:
         for number, drawn in enumerate(groups):

@@ -3,23 +3,26 @@
 import pytest
 
 from logproof.checkers.search.subject import Outcome
+from logproof.model.protocol import Error
 from logproof.reports.gallery import FOLDER
+from logproof.systems.group_coordinator import subject
 from logproof.systems.group_coordinator.checked_coordinator import Cases
-from logproof.systems.group_coordinator.search import CoordinatorViolation, Plan
+from logproof.systems.group_coordinator.search import CoordinatorViolation, Plan, finding_of
+from logproof.systems.group_coordinator.sessions import Sessions
 from logproof.systems.kafka_classes import parts
 from logproof.systems.kafka_classes.search import Search
 
 
 def test_each_fault_of_a_run_is_counted_once():
-    unloadable = Outcome(parts.LOADS.violated("no group"), reached=frozenset({"missed-upgrade"}))
+    unloadable = Outcome(subject.LOADS.violated("no group"), reached=frozenset({"missed-upgrade"}))
     outcomes = [
-        Outcome(parts.RIGHT_EPOCH.violated("another epoch")),
-        Outcome(parts.FOLLOWS_SPEC.violated("two owners")),
+        Outcome(subject.RIGHT_EPOCH.violated("another epoch")),
+        Outcome(subject.FOLLOWS_SPEC.violated("two owners")),
         unloadable,
         unloadable,
     ]
     search = Search(parts.list_parts(FOLDER)["groups"])
-    search.run_seeds(lambda _: outcomes, range(3), must_stop=lambda: False)
+    search.run_seeds(lambda _: Outcome().with_violations(outcomes), range(3), must_stop=lambda: False)
     assert search.totals.runs == 3
     assert {fault.property: count for fault, count in search.counts.items()} == {
         "epochs_follow_the_spec": 3,
@@ -31,14 +34,14 @@ def test_each_fault_of_a_run_is_counted_once():
 @pytest.mark.parametrize(
     ("difference", "broken"),
     [
-        ("epoch is 5, where 6 would be right", parts.RIGHT_EPOCH),
-        ("epoch is 7, where 6 would be right", parts.RIGHT_EPOCH),
-        ("members[0].epoch is 5, where 6 would be right", parts.FOLLOWS_SPEC),
+        ("epoch is 5, where 6 would be right", subject.RIGHT_EPOCH),
+        ("epoch is 7, where 6 would be right", subject.RIGHT_EPOCH),
+        ("members[0].epoch is 5, where 6 would be right", subject.FOLLOWS_SPEC),
     ],
 )
 def test_only_the_epoch_of_a_group_has_a_property_of_its_own(difference, broken):
     problem = CoordinatorViolation(f"KIP-848 is violated: {difference}", Plan((), (), ()))
-    assert parts.property_of(problem) == broken
+    assert subject.property_of(problem) == broken
 
 
 @pytest.mark.parametrize(("modern", "finding"), [((True, False), "leftover-timer"), ((False, False), None)])
@@ -48,4 +51,12 @@ def test_a_late_timer_is_known_only_in_a_group_that_can_have_been_upgraded(moder
 
 
 def test_a_run_of_groups_counts_only_what_it_has_examined():
-    assert parts.count_by_property(Cases(requests=3)) == {parts.THROWS_NOTHING: 3}
+    assert subject.count_by_property(Cases(requests=3)) == {subject.THROWS_NOTHING: 3}
+
+
+@pytest.mark.parametrize(("was_upgraded_in_rebalance", "finding"), [(True, "leftover-timer"), (False, None)])
+def test_an_early_removal_is_known_only_after_an_upgrade_during_a_rebalance(was_upgraded_in_rebalance, finding):
+    sessions = Sessions()
+    sessions.was_upgraded_in_rebalance = was_upgraded_in_rebalance
+    sessions.renew({"memberId": "a"}, is_in_classic_group=True)
+    assert finding_of(sessions.problem_of("a", Error.UNKNOWN_MEMBER_ID)) == finding

@@ -1,0 +1,69 @@
+"""The assignors of the reference in random groups and histories, which are drawn and played as for a user's assignor.
+
+Our assignors are those of Apache Kafka, with their faults. So these runs leave out what is known to break a promise:
+- A member that was removed from the group returns without claims, and no two members claim one partition.
+- Cooperative sticky may need a third round.
+- The sticky assignors may depend on the order of members whose ids have the same bucket in Java's HashMap.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from functools import partial
+from typing import Final
+
+from logproof.checkers.assignors.histories import draw_history
+from logproof.checkers.assignors.injected_bugs import BUGS, with_faults_as_errors
+from logproof.checkers.assignors.player import Player
+from logproof.checkers.assignors.promises import ALWAYS, GUARANTEES_OF_RULES, RULES, Rule, revoked_first
+from logproof.checkers.assignors.samples import draw_odd_group
+from logproof.checkers.assignors.subject import Subject, Traits
+from logproof.checkers.environment.choices import Choices
+from logproof.checkers.search.subject import Outcome
+from logproof.model.group.assignors.catalogue import CATALOGUE
+from logproof.model.group.settings import Protocol
+
+RULES_OF_PROMISES: Final[Mapping[str, str]] = {
+    "even_by_topic": "balanced-per-topic",
+    "even_where_equal": "balanced-if-equal",
+    "stays_put": "sticky",
+    "any_order": "order-independent",
+    "no_handover_while_owned": "revoked-first",
+}
+"""The rule of `logproof assignor` that stands for a promise in the catalogue of assignors."""
+ODDITIES: Final = ("subscriptions", "owners", "static", "racks", "twins", "names")
+ASSIGNOR_GUARANTEES: Final = frozenset(GUARANTEES_OF_RULES.values())
+ASSIGNOR_BUGS: Final = tuple(dict.fromkeys(bug.name for bug in BUGS if bug.name != "void_claims_are_kept"))
+"""In these runs, no member claims a partition that does not exist."""
+
+
+def run_odd_group(choices: Choices, bug: str | None) -> Outcome:
+    player = draw_player(choices, bug)
+    return player.play_group(draw_odd_group(choices, ODDITIES), tuple(player.properties))
+
+
+def run_history(choices: Choices, bug: str | None) -> Outcome:
+    player = draw_player(choices, bug)
+    return player.play_history(draw_history(choices), tuple(player.properties))
+
+
+def draw_player(choices: Choices, bug: str | None) -> Player:
+    """One of the assignors with its rules. It has the bug if that bug is meant for it."""
+    name = choices.pick(tuple(CATALOGUE), "assignor")
+    entry = CATALOGUE[name]
+    assign = entry.assign
+    for injectable in BUGS:
+        if (injectable.name, injectable.assignor) == (bug, name):
+            assign = partial(injectable.wrapper, entry.assign)
+    is_cooperative = entry.protocol is Protocol.COOPERATIVE
+    traits = Traits(is_cooperative, keeps_claims=False, claims_unsubscribed=False)
+    return Player(Subject(name, partial(with_faults_as_errors, assign), traits), rules_of(name))
+
+
+def rules_of(name: str) -> dict[str, Rule]:
+    entry = CATALOGUE[name]
+    names = [*ALWAYS, *(RULES_OF_PROMISES[promise] for promise in entry.promises if promise in RULES_OF_PROMISES)]
+    if entry.is_sticky and "order-independent" in names:
+        names.remove("order-independent")
+    rules = {**RULES, "revoked-first": revoked_first}
+    return {rule: rules[rule] for rule in names}

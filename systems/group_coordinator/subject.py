@@ -1,0 +1,88 @@
+"""The group coordinator as a subject of the search engine. `logproof groups` and `verify --kafka` play these runs."""
+
+from __future__ import annotations
+
+from functools import cache
+from typing import Final
+
+from logproof.checkers.environment.choices import Choices
+from logproof.checkers.results.violation import Property
+from logproof.checkers.search.shrinking import shrink_case
+from logproof.checkers.search.story import number_steps
+from logproof.checkers.search.subject import Outcome
+from logproof.systems.group_coordinator.checked_coordinator import (
+    LATE_COMMIT,
+    UNFENCED_COMMIT,
+    Cases,
+    CheckedCoordinator,
+)
+from logproof.systems.group_coordinator.problem_case import ProblemCase
+from logproof.systems.group_coordinator.search import UNSETTLED, CoordinatorViolation, problems_of_run
+from logproof.systems.group_coordinator.sessions import (
+    EARLY_CLASSIC_REMOVAL,
+    EARLY_MODERN_REMOVAL,
+    REMOVAL_AFTER_UPGRADE,
+)
+
+FOLLOWS_SPEC: Final = Property("GRP-1", "groups_follow_the_spec", "each step of a group is one that the spec allows")
+RIGHT_EPOCH: Final = Property("GRP-1", "epochs_follow_the_spec", "a group has the epoch that the spec gives it")
+LOADS: Final = Property("GRP-4", "logs_give_the_same_group", "a new coordinator gets the group from any compacted log")
+SETTLES: Final = Property("GRP-5", "groups_settle", "without disturbances, each partition gets one owner")
+THROWS_NOTHING: Final = Property("GRP-5", "the_coordinator_responds", "no request makes the coordinator throw")
+KEEPS_MEMBERS: Final = Property("GRP-5", "live_members_stay", "no member is removed before its timeout")
+FENCES_COMMITS: Final = Property("OFF-1", "only_owners_commit", "a member commits only for partitions that it has")
+OTHER_EPOCH: Final = ": epoch is "
+"""How the spec refuses the epoch of a group."""
+
+
+def run_consumers(coordinator: CheckedCoordinator, choices: Choices) -> Outcome:
+    """One run, with all its violations."""
+    coordinator.cases = Cases()
+    problems = list(problems_of_run(coordinator, choices))
+    failures = [outcome_of(ProblemCase(coordinator, problem)) for problem in problems]
+    return Outcome(examined=count_by_property(coordinator.cases)).with_violations(failures)
+
+
+def outcome_of(case: ProblemCase) -> Outcome:
+    """The outcome of a problem. It has reached the finding that explains it, and its story has the fewest steps."""
+    problem = case.problem
+    return Outcome(
+        violation=property_of(problem).violated(problem.reason),
+        reached=frozenset(filter(None, [problem.finding])),
+        story=cache(lambda: number_steps(list(shrink_case(case).problem.describe()))),
+        case=case,
+    )
+
+
+def case_in(outcome: Outcome) -> ProblemCase:
+    """The case of an outcome with a violation."""
+    assert isinstance(outcome.case, ProblemCase)
+    return outcome.case
+
+
+def count_by_property(cases: Cases) -> dict[Property, int]:
+    """The properties that a run of groups has examined, and how often."""
+    counts = {
+        FOLLOWS_SPEC: cases.compared_steps,
+        RIGHT_EPOCH: cases.compared_steps,
+        LOADS: cases.loaded_logs,
+        SETTLES: cases.settled_groups,
+        THROWS_NOTHING: cases.requests,
+        KEEPS_MEMBERS: cases.timely_heartbeats,
+        FENCES_COMMITS: cases.commits,
+    }
+    return {rule: count for rule, count in counts.items() if count}
+
+
+def property_of(problem: CoordinatorViolation) -> Property:
+    if problem.compaction is not None:
+        return LOADS
+    if problem.reason.startswith(UNSETTLED):
+        return SETTLES
+    if problem.reason in {EARLY_CLASSIC_REMOVAL, EARLY_MODERN_REMOVAL, REMOVAL_AFTER_UPGRADE}:
+        return KEEPS_MEMBERS
+    if "Exception" in problem.reason:
+        return THROWS_NOTHING
+    if OTHER_EPOCH in problem.reason:
+        return RIGHT_EPOCH
+    return FENCES_COMMITS if problem.reason in {LATE_COMMIT, UNFENCED_COMMIT} else FOLLOWS_SPEC

@@ -1,0 +1,64 @@
+"""The assignors are subjects of the engine: seeds find each injected bug, and a run is shrunk, saved and replayed."""
+
+import pytest
+
+from logproof.checkers.assignors.player import Player
+from logproof.checkers.assignors.promises import RULES
+from logproof.checkers.assignors.subject import Subject
+from logproof.checkers.fuzzers.catalogue import FUZZERS
+from logproof.checkers.search.seeds import run_seeds
+from logproof.cli.main import main
+from logproof.model.group.assignors.assignment import Group, Member, Topic, TopicPartition
+from logproof.model.group.assignors.catalogue import ASSIGNORS
+
+BROKEN = {
+    "stale_partition_counts": {"ASSIGN-1"},
+    "newest_member_ignored": {"ASSIGN-1", "ASSIGN-2", "ASSIGN-4"},
+    "owners_ignored": {"ASSIGN-3", "ASSIGN-5"},
+    "members_in_join_order": {"ASSIGN-4"},
+}
+
+
+@pytest.mark.parametrize("fuzzer", ["assignor-groups", "assignor-histories"])
+@pytest.mark.parametrize("bug", BROKEN)
+def test_each_bug_is_found(fuzzer, bug):
+    assert FUZZERS[fuzzer].bugs == tuple(BROKEN)
+    assert run_seeds(FUZZERS[fuzzer].with_bug(bug), range(60)).failure.violation.guarantee in BROKEN[bug]
+
+
+@pytest.mark.slow
+def test_a_failing_group_is_shrunk_saved_and_replayed(tmp_path, capsys):
+    path = str(tmp_path / "run.json")
+    assert (
+        main(
+            [
+                "simulate",
+                "fuzzer",
+                "assignor-groups",
+                "--seeds",
+                "60",
+                "--bug",
+                "stale_partition_counts",
+                "--save",
+                path,
+            ]
+        )
+        == 1
+    )
+    capsys.readouterr()
+    assert main(["replay", path]) == 1
+    assert "the group rebalances: t0:2; m8 wants t0; m9 wants t0" in capsys.readouterr().out
+
+
+@pytest.mark.parametrize(("second_owner", "is_violated"), [("m9", True), ("m7", False)])
+def test_sticky_depends_on_the_order_of_members_whose_ids_share_a_bucket(second_owner, is_violated):
+    """Only one of two owners may keep both of its partitions. That is the first one in Java's HashMap."""
+    partitions = [TopicPartition("t0", number) for number in range(4)]
+    members = (
+        Member("m11", ("t0",), tuple(partitions[:2]), generation=1),
+        Member(second_owner, ("t0",), tuple(partitions[2:]), generation=1),
+        Member("m8", ("t0",)),
+    )
+    player = Player(Subject("sticky", ASSIGNORS["sticky"]), RULES)
+    outcome = player.play_group(Group(members, (Topic("t0", 4),)), ["order-independent"])
+    assert (outcome.violation is not None) == is_violated
