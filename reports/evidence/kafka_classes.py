@@ -204,7 +204,7 @@ class KafkaVerdicts:
 
     def result_of_fault(self, search: Search, fault: Fault) -> Result:
         told = self.told.get((search.part.name, fault), Told((), self.command))
-        violation = str(search.shortest[fault].violation)
+        violation = str(search.shortest(fault).violation)
         is_expected = self.is_expected(fault)
         outcome = CheckOutcome(
             "violated",

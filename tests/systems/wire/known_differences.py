@@ -159,7 +159,7 @@ KNOWN = (
     ),
     # another legal choice; docs/reference/differences.md says why
     Known(
-        r'DescribeTransactions .transaction_states.(transaction_state: "Empty" there, "Complete\w+" here'
+        r'(Describe|List)Transactions .transaction_states.(transaction_state: "Empty" there, "Complete\w+" here'
         r'|transaction_start_time: -1 there, "now" here)',
         "a repeated InitProducerId writes the state Empty there",
         diverges=True,
