@@ -34,12 +34,14 @@ def with_bug(settings, bug, group_max_size):
     )
 
 
-def served_cluster(folder, bug=None, group_max_size=100, **security):
+def served_cluster(folder, bug=None, group_max_size=100, transaction_version=2, **security):
     """It is not checked by the specs, which would see a bug first."""
     correct = live_cluster.settings_of_model
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(live_cluster, "settings_of_model", lambda *given: with_bug(correct(*given), bug, group_max_size))
-        patch.setattr(kafka_cluster, "Control", lambda settings, **_options: Control(2, settings, is_checked=False))
+        patch.setattr(
+            kafka_cluster, "Control", lambda settings, **_: Control(transaction_version, settings, is_checked=False)
+        )
         cluster = kafka_cluster.KafkaCluster(folder / "history", SETTINGS, **security)
     cluster._listeners.intercept = pass_through
     return cluster

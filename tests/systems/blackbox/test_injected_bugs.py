@@ -119,7 +119,8 @@ def test_logs_that_diverge_in_two_elections_are_told_apart(tmp_path, bug, rule):
 @pytest.mark.parametrize("bug", SHOWN)
 def test_an_injected_bug_fails_its_guarantee(tmp_path, bug):
     size = 2 if bug == "returning_member_needs_room" else 100
-    with Runner(ServedNodes(tmp_path, bug, group_max_size=size)) as runner:
+    version = 1 if bug == "timeout_keeps_epoch" else 2  # with version 2, every abort raises the epoch
+    with Runner(ServedNodes(tmp_path, bug, group_max_size=size, transaction_version=version)) as runner:
         assert SHOWN[bug].split()[-1] in violated(runner, SHOWN[bug].split()[0])
 
 
