@@ -11,6 +11,7 @@ from __future__ import annotations
 from bisect import bisect_right
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
+from operator import attrgetter
 from typing import Final, NamedTuple
 
 from logproof.checkers.refinement.services.logs import Call, Fold, Logs, ReplicaLog, Report
@@ -42,6 +43,7 @@ MESSAGE_BYTES_MAX: Final = (1 << 20) + 12
 """The default of max.message.bytes."""
 CRC_AT: Final = 17
 """From this byte on, a batch is in the log as its producer has sent it, unless it has the leader's timestamp."""
+SEQUENCES_OF: Final = attrgetter("producer_id", "producer_epoch", "base_sequence", "last_offset_delta")
 MALFORMED: Final = frozenset({Error.INVALID_RECORD, Error.CORRUPT_MESSAGE, Error.INVALID_TXN_STATE})
 
 BATCH_LIMIT = Property("LOG-1", "batches_keep_their_limit", "no batch exceeds max.message.bytes", "service")
@@ -156,6 +158,15 @@ def is_stored_as(data: bytes, stored: EncodedBatch) -> bool:
     header = stored.header
     is_same = (sent.producer, sent.is_transactional) == (decode(stored.data).producer, header.is_transactional)
     return is_same and stored.data[HEADER_BYTES:] == data[HEADER_BYTES:]
+
+
+def has_sequences_of(data: bytes, stored: EncodedBatch) -> bool:
+    """Whether a batch has the producer and the sequence numbers of a stored one.
+
+    A broker knows a retry by these alone. If a client sends other records with them, that is the client's fault.
+    """
+    sent = EncodedBatch.of(data).header
+    return sent.base_sequence >= 0 and sent.producer_id >= 0 and SEQUENCES_OF(sent) == SEQUENCES_OF(stored.header)
 
 
 class RecordRules:
@@ -282,7 +293,8 @@ class RecordRules:
         replica = log.replica
         batch = log.batch_at(result.base_offset)
         if batch is None or ACKNOWLEDGED.fails_if(
-            batch.header.base_offset != result.base_offset or not is_stored_as(data, batch)
+            batch.header.base_offset != result.base_offset
+            or not (is_stored_as(data, batch) or has_sequences_of(data, batch))
         ):
             self.report(ACKNOWLEDGED, f"a batch is not at its acknowledged offset {result.base_offset}")
         elif TIMESTAMPS.fails_if(result.log_append_time not in times_of(log, batch.header)):
