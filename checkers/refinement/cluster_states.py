@@ -602,7 +602,10 @@ class PartitionStates(PartitionObserver, Journal):
         if not isinstance(response, FetchResponse):
             prefix = whole.prefix(log.start_offset)
             self.crossings[follower] = Crossing(prefix, (), log.start_offset, begins_anew=True)
-            stage = state.NOTHING if log.start_offset <= offset <= log.end_offset else state.RESPONSE
+            # A follower at the start of the log lacks nothing afterwards, but it forgets its producers.
+            may_start_over = offset == log.start_offset and follower not in self.replicas[leader].state.isr
+            is_outside = not log.start_offset <= offset <= log.end_offset
+            stage = state.RESPONSE if is_outside or may_start_over else state.NOTHING
             end = len(prefix.ends)
             return GapResponse("leader_answer_out_of_range", (end,), stage, epoch=NONE, end_offset=end)
         first = bisect_right(log.batches, offset, key=lambda batch: batch.header.next_offset)
@@ -672,6 +675,8 @@ class PartitionStates(PartitionObserver, Journal):
         """The log of a follower that has crossed a gap. A batch that it lacks, or should not have, has no id."""
         whole = self.whole[follower]
         whole.become(crossing.prefix, crossing.log_start_offset, len(crossing.batches))
+        if crossing.begins_anew and whole.ends:
+            whole.has_missed_batches = True
         log = whole.log
         entries = self.held_entries(follower)
         missing = len(whole.ends) - len(entries) // ENTRY_COLUMNS

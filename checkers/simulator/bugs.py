@@ -60,6 +60,7 @@ PROFILES: Final[Mapping[str, Profile]] = {
     "retry_acknowledged_at_log_end": "cluster",
     "fetch_beyond_high_watermark": "cluster",
     "retention_beyond_high_watermark": "cluster",
+    "removed_epoch_ends_at_log_start": "cluster",
 }
 """The way to draw runs that shows each bug soonest."""
 

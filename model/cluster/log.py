@@ -117,6 +117,10 @@ class Log:
             return self.epochs[next_index - 1], end_offset
         return (epoch if self.start_offset else NO_EPOCH), end_offset
 
+    def has_removed(self, epoch: int) -> bool:
+        """Whether the log starts after all records of an epoch and of earlier ones. Then `end_of_epoch` is a guess."""
+        return self.start_offset > 0 and bisect_right(self.epochs, epoch) == 0
+
     # -- the end of the log
 
     def append(self, batch: EncodedBatch) -> None:

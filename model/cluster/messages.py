@@ -52,7 +52,7 @@ class DivergingResponse(Struct, frozen=True, gc=False):
 
 
 class OutOfRangeResponse(Struct, frozen=True, gc=False):
-    """The leader's log does not have the offset."""
+    """The leader's log does not have the offset, or can't tell whether the follower's log is right up to there."""
 
     request: FetchRequest
     log_start_offset: int

@@ -242,6 +242,8 @@ class Replica:
                 if self.switches.diverging_fetch_counts:
                     self.followers[request.follower].log_end_offset = request.offset
                 return DivergingResponse(request, epoch, end, self.high_watermark)
+            if self.may_diverge_before_start(request) and not self.switches.removed_epoch_ends_at_log_start:
+                return OutOfRangeResponse(request, log.start_offset)
         progress = self.followers[request.follower]
         offset = request.offset
         end = log.end_offset
@@ -260,6 +262,15 @@ class Replica:
         if offset == end and self.settings.replica_fetch_wait_max_ms is not None:
             return ParkedFetch(request, self.number, now + self.settings.replica_fetch_wait_max_ms)
         return self.respond(request)
+
+    def may_diverge_before_start(self, request: FetchRequest) -> bool:
+        """Whether a follower may have other records than the committed ones where the leader has removed its own.
+
+        The leader has no epoch left to compare, so the follower must start over. Otherwise it could keep a batch that
+        was never committed, and as a later leader take a retry of that batch for a duplicate. A member of the ISR is
+        known to have the committed records, and keeps what it knows of their producers.
+        """
+        return self.log.has_removed(request.last_epoch) and request.follower not in self.maximal_isr()
 
     def respond(self, request: FetchRequest) -> FetchResponse:
         """The response to a fetch that the broker has counted: as many batches as fit."""

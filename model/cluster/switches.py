@@ -36,6 +36,8 @@ class Switches:
     """The high watermark is that of the most advanced member of the ISR instead of the least advanced one."""
     follower_state_kept_by_returning_leader: bool = False
     """A returning leader keeps what it knew of its followers, even if others led in between (Apache Kafka to 4.4)."""
+    removed_epoch_ends_at_log_start: bool = False
+    """A leader that has removed a follower's last epoch trusts that log up to its own start (Apache Kafka 4.4)."""
 
     truncate_to_own_high_watermark: bool = False
     """A follower truncates its log to its own high watermark when the leader changes (before KIP-101)."""

@@ -201,7 +201,7 @@ def leader_answer_across_gap(s: State, leader: int, follower: int, offset: int, 
 
 @action(leader=REPLICA, follower=REPLICA, start=OFFSET)
 def leader_answer_out_of_range(s: State, leader: int, follower: int, start: int) -> bool:
-    """A leader does not have the offset of a fetch, and does not count it. The follower goes on at the log's start."""
+    """A leader lacks the offset or the epoch of a fetch, and does not count it. The follower goes on at its start."""
     if not is_asked(s, leader, follower) or start > s.replicas[leader].log_end_offset:
         return False
     send_prefix(s, leader, follower, start)

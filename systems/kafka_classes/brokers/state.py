@@ -55,7 +55,7 @@ class Response(Struct, frozen=True):
     id: int
     error: str
     offset: int = -1
-    """The offset of a produced record, or the last stable offset of a fetch."""
+    """The offset of a produced record, the last stable offset of a fetch, or the low watermark of a deletion."""
     producer_id: int = -1
     epoch: int = -1
     aborted: tuple[tuple[int, int], ...] = ()

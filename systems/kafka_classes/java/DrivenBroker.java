@@ -240,15 +240,14 @@ class DrivenBroker implements AlterPartitionManager {
         switch (request.get("api").asText()) {
             case "Produce" -> produce(request, respond);
             case "Fetch" -> readCommitted(respond);
+            case "DeleteRecords" -> deleteRecords(request.get("offset").asLong(), respond);
             default -> transactions.handle(request, respond);
         }
     }
 
     private void produce(JsonNode request, Consumer<Map<String, Object>> respond) {
-        SimpleRecord record = new SimpleRecord(driver.now, Utils.utf8(request.get("value").asText()));
         int version = request.path("version").asInt();
-        MemoryRecords batch = version == 0 ? MemoryRecords.withRecords(Compression.NONE, record) : MemoryRecords.withTransactionalRecords(
-            Compression.NONE, request.get("producer_id").asLong(), (short) request.get("epoch").asInt(), request.get("sequence").asInt(), record);
+        MemoryRecords batch = batchOf(request);
         TopicIdPartition partition = new TopicIdPartition(driver.replication.getTopicId(PARTITION.topic()), PARTITION);
         replicas.handleProduceAppend(30_000, (short) request.path("acks").asInt(-1), false, DrivenTransactions.TRANSACTIONAL_ID,
             CollectionConverters.asScala(Map.of(partition, batch)), results -> {
@@ -257,6 +256,29 @@ class DrivenBroker implements AlterPartitionManager {
                 return BoxedUnit.UNIT;
             }, stats -> BoxedUnit.UNIT, RequestLocal.noCaching(),
             version == 2 ? TransactionSupportedOperation.ADD_PARTITION : TransactionSupportedOperation.GENERIC_ERROR_SUPPORTED);
+    }
+
+    /** A batch with one record. It is transactional if the request has a version, and idempotent if it has only a producer. */
+    private MemoryRecords batchOf(JsonNode request) {
+        SimpleRecord record = new SimpleRecord(driver.now, Utils.utf8(request.get("value").asText()));
+        if (!request.has("producer_id")) {
+            return MemoryRecords.withRecords(Compression.NONE, record);
+        }
+        long producerId = request.get("producer_id").asLong();
+        short producerEpoch = (short) request.get("epoch").asInt();
+        int sequence = request.get("sequence").asInt();
+        if (request.has("version")) {
+            return MemoryRecords.withTransactionalRecords(Compression.NONE, producerId, producerEpoch, sequence, record);
+        }
+        return MemoryRecords.withIdempotentRecords(Compression.NONE, producerId, producerEpoch, sequence, record);
+    }
+
+    private void deleteRecords(long offset, Consumer<Map<String, Object>> respond) {
+        replicas.deleteRecords(30_000, CollectionConverters.asScala(Map.<TopicPartition, Object>of(PARTITION, offset)), results -> {
+            var result = results.apply(PARTITION);
+            respond.accept(Map.of("error", Errors.forCode(result.errorCode()).name(), "offset", result.lowWatermark()));
+            return BoxedUnit.UNIT;
+        }, false);
     }
 
     /** What a consumer with read_committed is told of the whole log. */
@@ -378,7 +400,7 @@ class DrivenBroker implements AlterPartitionManager {
     private List<Object> knowledge() {
         List<Object> known = new ArrayList<>(List.of(this, isRunning, metadataOffset, isrResponses));
         if (isRunning) {
-            logs.allLogs().forEach(log -> known.add(List.of(log, log.logEndOffset(), log.highWatermark(), log.latestEpoch())));
+            logs.allLogs().forEach(log -> known.add(List.of(log, log.logStartOffset(), log.logEndOffset(), log.highWatermark(), log.latestEpoch())));
         }
         return known;
     }

@@ -1,4 +1,4 @@
-"""Seeds at which a check once accused the correct reference."""
+"""Seeds at which a check once accused the correct reference, or found a fault in it."""
 
 import pytest
 
@@ -8,6 +8,7 @@ from logproof.checkers.search.seeds import run_seeds
 SEEDS = {
     "an orphaned group begins to rebalance, and is taken to have read everything": ("groups", 771_018),
     "a member joins with partitions, which no broker lets it do": ("group-requests", 771_033),
+    "a follower keeps a batch that diverges below its leader's log start": ("stray-requests", 880_317),
 }
 
 

@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 import pytest
 
 from logproof.checkers.fuzzers.bugs import all_bugs
 from logproof.checkers.fuzzers.harm import is_harm
 from logproof.checkers.host.files.json_input import parse_json
 from logproof.checkers.simulator.bugs import KNOWN_RUNS, PROFILES
+from logproof.checkers.simulator.checks.brokers_alone import BROKER_CHECKS
 from logproof.checkers.simulator.plan import Plan
 from logproof.checkers.simulator.reproduce import Search, Stage
 from logproof.checkers.simulator.saved.file import known_run
@@ -88,4 +91,7 @@ def test_the_same_events_are_right_without_the_bug(bug: str) -> None:
     assert system != plan.system
     has_timers = not (isinstance(system, System) and system.cluster.one_step_per_event)  # or else it can't heal
     stages = tuple(Stage) if has_timers else (Stage.AT_AN_EVENT, Stage.IN_HISTORIES)
-    assert Search(missing=saved.missing, stages=stages).reproduce(Plan(system, plan.steps)) is None
+    search = Search(missing=saved.missing, stages=stages)
+    if saved.search.checks == BROKER_CHECKS:  # an outside client has no history
+        search = replace(saved.search, name="")
+    assert search.reproduce(Plan(system, plan.steps)) is None

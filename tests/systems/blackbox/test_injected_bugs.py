@@ -53,6 +53,7 @@ MISSED = {
         "unclean_election_fills_isr"
     ),
     "retention while a follower lags": "retention_beyond_high_watermark",
+    "a deletion while a follower diverges, and then a retry": "removed_epoch_ends_at_log_start",
     "another write while a retry waits; without one, it times out": "retry_acknowledged_at_log_end",
     "a leader that misses elections": "follower_state_kept_by_returning_leader follower_state_kept_on_readd",
     "a fetch that is held back across elections": (

@@ -77,6 +77,51 @@ def test_a_follower_fetches_again_after_a_truncation_that_removes_only_an_epoch(
         assert [entry.value for entry in cluster.state.replicas[0].log] == ["r1", "r2"]
 
 
+class ClusterWithDeletions(Cluster):
+    """Compares no logs, since a state also has the deleted records that are still in a segment."""
+
+    def check_logs(self):
+        pass
+
+    def check_leader(self):
+        pass
+
+    def elect_incomplete_candidate(self):
+        pass
+
+
+@pytest.mark.real
+@pytest.mark.parametrize(("deletes", "offset", "log"), [(False, 1, ["other", "retried"]), (True, 0, ["retried"])])
+def test_after_a_deletion_kafka_acknowledges_a_retry_at_the_offset_of_another_record(kafka_build, deletes, offset, log):
+    """The bug `removed_epoch_ends_at_log_start`. Without the deletion, the former leader truncates its log."""
+    retried = {"value": "retried", "producer_id": 7, "epoch": 0, "sequence": 0}
+    with KafkaBrokers(kafka_build) as jvm:
+        cluster = ClusterWithDeletions(jvm, announce=print)
+        rounds = AimedRun(cluster, produce_records(), aims=())
+        cluster.create_topic(TOPIC, (0, 1, 2))
+        rounds.settle()
+        cluster.request(0, "Produce", **retried)
+        cluster.stop(0)  # before a follower has fetched the batch
+        rounds.play(10)
+        other = cluster.request(cluster.leader(), "Produce", value="other")
+        rounds.play(10)
+        assert (cluster.responses[other].error, cluster.responses[other].offset) == ("NONE", 0)
+        if deletes:
+            cluster.request(cluster.leader(), "DeleteRecords", offset=1)
+        cluster.restart(0)
+        cluster.unfence(0)
+        rounds.play(10)
+        cluster.elect(TOPIC, 0)
+        rounds.play(10)
+        cluster.acknowledged.clear()  # or else the response ends the run as a violation
+        retry = cluster.request(0, "Produce", **retried)
+        rounds.play(10)
+        assert (cluster.responses[retry].error, cluster.responses[retry].offset) == ("NONE", offset)
+        assert {response.error for response in cluster.responses.values()} == {"NONE"}
+        assert [entry.value for entry in cluster.state.replicas[0].log] == log
+        assert ("retried" in [entry.value for entry in cluster.state.replicas[1].log]) != deletes
+
+
 def test_a_producer_that_must_commit_gives_no_record_up():
     producer = TransactionalProducer(version=2, choices=SimpleNamespace(flag=lambda _: True))
     producer.only_commits = True

@@ -1,0 +1,82 @@
+"""A leader that has deleted its records can't compare a follower's epochs with its own. Retries must still be right."""
+
+import pytest
+
+from logproof.model import protocol
+from logproof.model.cluster import events
+from logproof.model.cluster.settings import DiskSettings, Settings
+from logproof.model.cluster.switches import Switches
+from logproof.model.log.records.batch import Batch, Producer, encode
+from logproof.model.log.records.record import Record
+from logproof.model.outside_events import OutsideRequest
+from tests.checkers.simulator.driving import by_hand
+
+pytestmark = pytest.mark.slow
+TOPIC = protocol.Topic(replication_factor=2, min_insync_replicas=1)
+STORAGES = pytest.mark.parametrize("disk", [None, DiskSettings()], ids=["memory", "disk"])
+PAUSE_MS = 150
+
+
+def produce(broker, correlation_id, producer_id=7, value=b"0"):
+    """The first batch of an idempotent producer."""
+    batch = encode(Batch(0, [Record(0, 0, b"k", value)], producer=Producer(producer_id, 0, 0)))
+    return OutsideRequest.of(broker, correlation_id, protocol.ProduceRequest(protocol.ACKS_ALL, 100, ((0, batch),)))
+
+
+OTHER_BATCH = produce(1, 2, producer_id=8, value=b"1")
+DELETION = OutsideRequest.of(1, 3, protocol.DeleteRecordsRequest((protocol.DeletePartition(0, 1),), timeout_ms=100))
+FENCING = events.Fence(0), events.ReadMetadata(1, 1)
+"""Broker 1 leads alone. Broker 0 has not heard of that."""
+RETRY_AT_THE_FORMER_LEADER = [events.Elect(0, 0)], [produce(0, 4)]
+NEVER_COMMITTED = [*FENCING, produce(0, 1), OTHER_BATCH, DELETION], *RETRY_AT_THE_FORMER_LEADER
+COMMITTED = [produce(0, 1)], [events.Elect(0, 1)]
+
+
+def play(rounds, disk=None, **bugs):
+    """Broker 0 leads first. The events of a round happen at once, and then the cluster goes on by itself."""
+    simulation = by_hand(Settings(brokers=2, topics=(TOPIC,), disk=disk, switches=Switches(**bugs)))
+    simulation.run_for(PAUSE_MS)
+    for round_events in rounds:
+        for event in round_events:
+            assert simulation.perform(event), event
+        simulation.run_for(PAUSE_MS)
+    return simulation
+
+
+def last_offset(simulation):
+    (result,) = simulation.deployment.responses[-1].response.partitions
+    assert not result.error
+    return result.base_offset
+
+
+@STORAGES
+def test_a_retry_of_a_batch_that_was_never_committed_is_appended(disk):
+    simulation = play(NEVER_COMMITTED, disk)
+    assert simulation.violation is None
+    assert last_offset(simulation) == 1
+
+
+@STORAGES
+def test_with_kafkas_rule_the_retry_gets_the_offset_of_another_batch(disk):
+    simulation = play(NEVER_COMMITTED, disk, removed_epoch_ends_at_log_start=True)
+    assert simulation.violation.property == "acknowledged_offsets_are_right"
+    assert last_offset(simulation) == 0
+
+
+@STORAGES
+def test_a_member_of_the_isr_keeps_its_producers(disk):
+    simulation = play((*COMMITTED, [OTHER_BATCH, DELETION], *RETRY_AT_THE_FORMER_LEADER), disk)
+    assert simulation.violation is None
+    assert last_offset(simulation) == 0
+
+
+def test_a_follower_that_starts_over_forgets_the_producers_of_deleted_batches():
+    simulation = play((*COMMITTED, [*FENCING, OTHER_BATCH, DELETION], *RETRY_AT_THE_FORMER_LEADER))
+    assert simulation.violation is None
+    assert last_offset(simulation) == 2
+
+
+def test_other_records_with_the_same_sequence_numbers_are_a_retry_to_a_broker():
+    simulation = play(([produce(0, 1)], [produce(0, 2, value=b"other")]))
+    assert simulation.violation is None
+    assert last_offset(simulation) == 0
