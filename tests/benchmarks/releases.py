@@ -7,7 +7,6 @@ import pytest
 from tests.tree import ROOT
 
 RELEASE_0_3 = "3793b38"
-RELEASE_0_4 = "5818e63c"
 RELEASE_0_5 = "53927d07"
 
 
