@@ -14,6 +14,7 @@ from logproof.checkers.results.violation import Property, Violation, count_exami
 from logproof.checkers.simulator.checks import convergence
 from logproof.checkers.simulator.checks.check import Check
 from logproof.checkers.simulator.links import both_ways, draw_order
+from logproof.checkers.simulator.orphans import ORPHANED
 from logproof.checkers.simulator.run import Role, Run
 from logproof.checkers.simulator.scheduler import LATENCY_MS_MAX
 from logproof.model.client.events import CreateTopic, DeleteTopic, GrowTopic, Vanish
@@ -125,7 +126,7 @@ class ClusterHealing:
 
     def find_orphaned_groups(self) -> list[str]:
         run = self.run
-        return [group.group_id for group in run.system.cluster.groups if convergence.is_orphaned(run, group)]
+        return [group.group_id for group in run.system.cluster.groups if convergence.find_orphans(run, group)]
 
     def find_expected_stalls(self) -> dict[str, str]:
         """What has not converged and need not, with the faults that explain it."""
@@ -133,7 +134,7 @@ class ClusterHealing:
         stalled = convergence.find_stalled(self.run)
         orphaned = self.find_orphaned_groups()
         of_partitions = {f"the convergence of {run.ledger.places[number]}": why for number, why in stalled.items()}
-        return of_partitions | {f"the convergence of group {name}": convergence.ORPHANED for name in orphaned}
+        return of_partitions | {f"the convergence of group {name}": ORPHANED for name in orphaned}
 
 
 # ---------------------------------------------------------------------------------------------------- controllers alone

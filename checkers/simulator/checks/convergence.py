@@ -23,17 +23,16 @@ from logproof.checkers.simulator.ledger import COORDINATOR_AND_OUTPUT_TOPICS
 from logproof.checkers.simulator.run import Run
 from logproof.model.client.applications import Consumer
 from logproof.model.client.classic_member import ClassicMember, Stage
-from logproof.model.client.events import Close, RestartClient
 from logproof.model.client.fetcher import FetchState
 from logproof.model.client.group_member import GroupMember
 from logproof.model.cluster.controller import candidates
 from logproof.model.cluster.events import FailDisk, Readd, Restart
 from logproof.model.cluster.partition import Partition
 from logproof.model.deployment import Deployment, System
-from logproof.model.group.assignors.by_sets import all_of, subscribed
+from logproof.model.group.assignors.by_sets import Topics, all_of, subscribed
 from logproof.model.group.coordinator.classic_group import ClassicGroup
 from logproof.model.group.coordinator.generations import State
-from logproof.model.group.partitions import partitions_of
+from logproof.model.group.partitions import PartitionSet, partitions_of
 from logproof.model.group.settings import Settings as GroupSettings
 from logproof.model.protocol import OFFSETS_TOPIC
 
@@ -46,10 +45,6 @@ CLIENTS = Property("REP-8", "clients_finish", "each send has an outcome, and con
 OWNER = Property("GRP-5", "partitions_have_owners", "each partition gets an owner in time", "convergence")
 COORDINATOR = Property("GRP-4", "groups_have_coordinators", "each group gets a coordinator", "convergence")
 PROCESSED = Property("GRP-5", "groups_catch_up", "a group processes every record", "convergence")
-ORPHANED: Final = "a static member has restarted before it could join again, so nobody gets a partition"
-"""When a cooperative group moves a partition, its old owner must join again after giving it up. So must a leader that
-hears of new partitions. If that is a static member which restarts instead, the new process gets the old assignment
-without a rebalance, and knows nothing of the partition. This is how Apache Kafka 4.4 works."""
 ELECTIONS: Final = 10
 """How many elections of the quorum may fail in a row, by chance."""
 REBALANCES: Final = 4
@@ -192,11 +187,11 @@ def group_pending(run: Run, group: GroupSettings, stalled: Collection[int]) -> V
     owners = {
         partition: member for member in members_of(run.deployment, group) for partition in partitions_of(member.owned)
     }
-    wanted = list(partitions_of(all_of(subscribed(cluster.metadata.topics, group.topics))))
+    subscription = all_of(subscribed(cluster.metadata.topics, group.topics))
+    wanted = list(partitions_of(subscription & ~find_orphans(run, group)))
     for partition in wanted:
         if OWNER.fails_if(partition not in owners):
-            violation = OWNER.violated("it has no owner", replace(run.ledger.places[partition], group=name))
-            return None if is_orphaned(run, group) else violation
+            return OWNER.violated("it has no owner", replace(run.ledger.places[partition], group=name))
     if COORDINATOR.fails_if(cluster.active_coordinator(name) is None):
         return COORDINATOR.violated("it has no coordinator", Place(group=name))
     available = [partition for partition in wanted if partition not in stalled]
@@ -211,34 +206,29 @@ def group_pending(run: Run, group: GroupSettings, stalled: Collection[int]) -> V
     return None
 
 
-def is_orphaned(run: Run, settings: GroupSettings) -> bool:
-    """Whether a partition has no owner, although nothing is wrong. See `ORPHANED`."""
+def find_orphans(run: Run, settings: GroupSettings) -> PartitionSet:
+    """The partitions that are assigned to nobody, although nothing is wrong. See `orphans`."""
     system = run.deployment
     coordinator = system.cluster.active_coordinator(settings.group_id)
     group = coordinator and coordinator.groups[settings.group_id].group
     if not isinstance(group, ClassicGroup) or group.state is not State.STABLE:
-        return False
+        return 0
     topics = subscribed(system.cluster.metadata.topics, settings.topics)
-    members = [
-        member for member in members_of(system, settings) if isinstance(member, ClassicMember) and not member.is_closed
-    ]
-    if any(
-        member.instance is None
-        or member.stage is not Stage.STABLE
-        or member.must_rejoin
-        or member.rejoin_needed
-        or member.revoking
-        for member in members
-    ):
-        return False  # they may still join again
-    if any(member.topics() != topics or member.have_topics_changed() for member in members):
-        return False
-    assigned = 0  # a bit for each partition
+    members = (member for member in members_of(system, settings) if not member.is_closed)
+    if any(may_join_again(member, topics) for member in members):
+        return 0
+    unassigned = all_of(topics)
     for member in group.members.values():
-        assigned |= member.assignment
-    clients = {member.client for member in members}
-    restarts = (event for event, _ in run.events if isinstance(event, RestartClient | Close))
-    return bool(all_of(topics) & ~assigned) and any(event.client in clients for event in restarts)
+        unassigned &= ~member.assignment
+    return unassigned & run.orphans.groups[settings.group_id].forgotten_in(group)
+
+
+def may_join_again(member: GroupMember, topics: Topics) -> bool:
+    """Whether a member has a reason to begin a rebalance, or may get one when it hears of all topics."""
+    if not isinstance(member, ClassicMember):
+        return False
+    is_busy = member.stage is not Stage.STABLE or member.must_rejoin or member.rejoin_needed or member.revoking
+    return bool(is_busy) or member.topics() != topics or member.have_topics_changed()
 
 
 # ----------------------------------------------------------------------------------------------------------------- time
