@@ -62,7 +62,8 @@ class Replay:
     """Takes steps in a run. The messages and timers that they cause wait until a later step delivers them."""
 
     def __init__(self, run: Run, perform: Callable[[Event, int], bool] | None = None) -> None:
-        """`perform` carries out each single event, in place of the scheduler."""
+        """`perform` carries out each single event, in place of the scheduler. Any exception ends the run."""
+        run.scheduler.caught = Exception
         self.run = run
         self.perform = perform or run.scheduler.perform_at
         self.effects = run.scheduler.shell.effects

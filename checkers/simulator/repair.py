@@ -29,7 +29,7 @@ CAUSES_OF_ELECTIONS: Final = events.CheckSessions, events.Fence, events.ShutDown
 ELECTIONS_MAX: Final = 4
 """Brokers change places after so many of the causes of elections in a plan."""
 CRASHES: Final = AssertionError, LookupError
-"""What a system with a bug may raise in a plan that nobody has tried."""
+"""What a check may raise if the system has a bug, in a plan that nobody has tried."""
 
 T = TypeVar("T")
 

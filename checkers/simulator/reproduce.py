@@ -8,6 +8,7 @@ from enum import IntEnum
 from typing import Final
 
 from logproof.checkers.results.violation import Violation
+from logproof.checkers.simulator.exceptions import origin_of
 from logproof.checkers.simulator.plan import Plan, Replay
 from logproof.checkers.simulator.scenario import ALL_CHECKS, WITHOUT_SPECS, Checks, Scenario
 from logproof.checkers.simulator.simulation import Simulation
@@ -52,6 +53,8 @@ class Search:
     stages: tuple[Stage, ...] = tuple(Stage)
     checks: Checks = ALL_CHECKS
     healing_events: int | None = None
+    origin: str = ""
+    """If the violation is an exception, this can say which one is wanted; see `origin_of`."""
 
     def reproduce(self, plan: Plan) -> Failure | None:
         """Perform the steps that are possible. If the violation shows at an event, the plan ends there."""
@@ -64,14 +67,16 @@ class Search:
                 break
         for stage in self.stages:
             found = self.violations_at(simulation, replay, stage)
-            wanted = (violation for violation in found if self.name in ("", violation.property))
-            if violation := next(wanted, None):
+            if violation := next(filter(self.is_wanted, found), None):
                 steps = replay.steps
                 if stage is Stage.AT_AN_EVENT:
                     failing_step = bisect_left(replay.ends, violation.event)
                     steps = steps[: failing_step + 1]
                 return Failure(replace(plan, steps=tuple(steps)), violation, stage, simulation)
         return None
+
+    def is_wanted(self, violation: Violation) -> bool:
+        return self.name in ("", violation.property) and self.origin in ("", origin_of(violation))
 
     def violations_at(self, simulation: Simulation, replay: Replay, stage: Stage) -> list[Violation]:
         """All violations that show at a stage."""

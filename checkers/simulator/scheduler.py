@@ -54,8 +54,13 @@ class Scheduler:
         """The time in ms since the start."""
         self.events: list[TimedEvent] = []
         """The events that were possible, with their clock readings."""
-        self.error: ValueError | None = None
-        """The error with which a log has refused what its broker did. It ends the run: an earlier step was wrong."""
+        self.error: Exception | None = None
+        """The exception that has ended the run. Usually an earlier step was wrong."""
+        self.caught: type[Exception] = ValueError
+        """The exceptions that end the run, and don't reach the caller. A log refuses a wrong step with a ValueError.
+
+        A caller that goes on to ask for the violations of the run catches all.
+        """
         self.fates: tuple[int, ...] = PROMPT
         self.timeout_ms = 20
         """How long a node waits for a lost message."""
@@ -127,7 +132,7 @@ class Scheduler:
                 return False
             if self.check_step is not None:
                 self.check_step(event)
-        except ValueError as error:
+        except self.caught as error:
             self.error = error
             self._heap.clear()
             self.shell.effects.clear()

@@ -21,6 +21,7 @@ from msgspec import structs
 from logproof.checkers.results.violation import Violation
 from logproof.checkers.search.shrinking import SavableCase, in_rounds, shrink_case, until_better
 from logproof.checkers.simulator.checks.brokers_alone import BROKER_CHECKS
+from logproof.checkers.simulator.exceptions import origin_of
 from logproof.checkers.simulator.options import SHRINK_BUDGET
 from logproof.checkers.simulator.plan import Plan, Replay, Settles, Step
 from logproof.checkers.simulator.reproduce import HEALING_EVENTS, Failure, Search, Stage, checks_for
@@ -79,6 +80,7 @@ class EventsCase(SavableCase):
     @classmethod
     def of(cls, plan: Plan, violation: Violation, checks: Checks = ()) -> EventsCase:
         search = Search(violation.property, violation.missing, checks=checks or checks_for(violation.check))
+        search = replace(search, origin=origin_of(violation))
         if checks == BROKER_CHECKS:  # the clients of such a run need not converge
             search = replace(search, stages=(Stage.AT_AN_EVENT,))
         return cls(plan, search)
@@ -88,7 +90,7 @@ class EventsCase(SavableCase):
             return self.play_first()
         try:
             failure = self.quick_search.reproduce(self.plan)
-        except (AssertionError, LookupError):  # a system with a bug may crash in other plans, which is another failure
+        except (AssertionError, LookupError):  # a check may crash in other plans, which is another failure
             return None
         return None if failure is None else self.cut_to(failure)
 

@@ -19,6 +19,7 @@ from logproof.checkers.simulator.actions import Action, At
 from logproof.checkers.simulator.checks.check import Check, combine
 from logproof.checkers.simulator.coverage import coverage_of_run
 from logproof.checkers.simulator.disks import storage_of
+from logproof.checkers.simulator.exceptions import violation_from
 from logproof.checkers.simulator.healing import ClusterHealing, QuorumHealing
 from logproof.checkers.simulator.history.clients import client_entries, read_all
 from logproof.checkers.simulator.history.recorder import Recorder
@@ -173,6 +174,7 @@ class Simulation:
 
     def run(self) -> Simulation:
         """Run the whole scenario: its events under faults, and then the healing. It ends at the first violation."""
+        self.scheduler.caught = Exception
         times = [action.when.times for action in self._actions]
 
         def is_over() -> bool:
@@ -236,9 +238,15 @@ class Simulation:
         return self.scheduler.error is not None or (self.wanted in names if self.wanted else bool(names))
 
     def has_failed(self) -> bool:
-        """Whether a spec or a rule has found something so far."""
+        """Whether a spec or a rule has found something so far, or the model has raised an exception."""
         self._check_journals(is_last=True)
-        return bool(self._refused or self.state.violations)
+        return bool(self._refused or self.state.violations or self.find_exception())
+
+    def find_exception(self) -> Violation | None:
+        """The exception of the model that has ended the run, if one has."""
+        error = self.scheduler.error
+        violation = None if error is None else violation_from(error)
+        return violation and replace(violation, event=len(self.events))
 
     def _is_idle(self) -> bool:
         """Whether the cluster had not started when the faults ended, or has not by now."""
@@ -260,6 +268,9 @@ class Simulation:
         """All that has been found, the earliest first, and without the details of refused steps."""
         self._check_journals(is_last=True)
         violations = [*(violation for _, violation in self._refused.values()), *self.state.violations.values()]
+        if exception := self.find_exception():
+            # The exception has cut its event short, so a journal may lack the last change.
+            violations = [*(violation for violation in violations if violation.check != "journal"), exception]
         violations = [*sorted(violations, key=lambda violation: violation.event), *self._final_violations]
         if not violations and self.scheduler.error is not None:
             raise self.scheduler.error

@@ -78,13 +78,19 @@ class OutsideClient:
     def run(self, send_round: Callable[[], None], rounds: int) -> Outcome:
         """Send rounds of requests under the faults of the run, and then end the faults."""
         simulation = self.simulation
+        simulation.scheduler.caught = Exception
         with count_examined() as examined:
-            for _ in range(rounds):
-                send_round()
-            simulation.state.is_healed = True
-            simulation.scheduler.fates = PROMPT
-            simulation.end_faults()
-            own_violation = self.check_service()
+            own_violation = None
+            try:
+                for _ in range(rounds):
+                    send_round()
+                simulation.state.is_healed = True
+                simulation.scheduler.fates = PROMPT
+                simulation.end_faults()
+                own_violation = self.check_service()
+            except Exception:
+                if simulation.scheduler.error is None:  # otherwise the run had ended before, and that is the cause
+                    raise
             outcome = outcome_of(simulation, next(self.violations_of_brokers(), own_violation), examined)
         counted = {rule: count for rule, count in examined.items() if rule.name not in NEED_CORRECT_CLIENTS}
         return replace(outcome, examined=counted)
@@ -93,7 +99,7 @@ class OutsideClient:
         for violation in self.simulation.violations:
             if violation.property not in NEED_CORRECT_CLIENTS:
                 yield self.simulation.explain(violation)
-        if self.simulation.scheduler.error is not None:
+        if self.simulation.scheduler.error is not None:  # a check has raised it, or else the caller has stopped
             raise self.simulation.scheduler.error
 
     def check_service(self) -> Violation | None:

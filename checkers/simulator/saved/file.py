@@ -87,16 +87,20 @@ class SavedRun(NamedTuple):
         plan = Plan(system, tuple(map(read_step, fields["events"].items())))
         if not requires_all_steps:
             return plan
-        simulation = Simulation(Scenario(system, checks=()))
-        replay = Replay(simulation.state)
+        replay = Replay(Simulation(Scenario(system, checks=())).state)
         for place, step in zip(fields["events"].items(), plan.steps, strict=True):
-            try:
-                is_possible = simulation.scheduler.error is not None or replay.take(step)
-            except (LookupError, TypeError, AttributeError, AssertionError):
-                is_possible = False
-            if not is_possible:
+            if not replay.take(step):
                 place.refuse(IMPOSSIBLE)
+            if (error := replay.run.scheduler.error) is not None:
+                # The event may name something that doesn't exist. But a run may also end in an exception.
+                if not isinstance(error, ValueError) and not self.ends_in_violation(plan, len(replay.steps)):
+                    place.refuse(IMPOSSIBLE)
+                break
         return plan
+
+    def ends_in_violation(self, plan: Plan, possible_steps: int) -> bool:
+        """Whether all steps of a plan have been taken, and show the violation of the file."""
+        return possible_steps == len(plan) and self.search.reproduce(plan) is not None
 
     @property
     def search(self) -> Search:

@@ -1,0 +1,33 @@
+"""An exception of the model as a violation. A failed assertion is one: the model has met an impossible event."""
+
+from __future__ import annotations
+
+from traceback import walk_tb
+from typing import Final
+
+from logproof.checkers.results.violation import Property, Violation
+
+NO_EXCEPTION = Property("REP-8", "nodes_raise_no_exception", "a node handles each event without an exception")
+MODEL: Final = "logproof.model."
+CHECKERS: Final = "logproof.checkers."
+
+
+def violation_from(error: Exception) -> Violation | None:
+    """The violation if the model has raised an exception. None if a check has, also one that the model has called.
+
+    Its text is like "KeyError in Broker.follow (model/cluster/broker.py:197): 3".
+    """
+    for frame, line in reversed(list(walk_tb(error.__traceback__))):
+        module = frame.f_globals.get("__name__", "")
+        if module.startswith(CHECKERS):
+            return None
+        if module.startswith(MODEL):
+            file = f"{module.removeprefix('logproof.').replace('.', '/')}.py"
+            origin = f"{type(error).__name__} in {frame.f_code.co_qualname} ({file}:{line})"
+            return NO_EXCEPTION.violated(f"{origin}: {error}" if str(error) else origin)
+    return None
+
+
+def origin_of(violation: Violation) -> str:
+    """The type of a violation's exception, and where it was raised. It is empty for any other violation."""
+    return violation.found.partition(": ")[0] if violation.property == NO_EXCEPTION.name else ""

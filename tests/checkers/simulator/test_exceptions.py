@@ -1,0 +1,64 @@
+"""An exception of the model ends a run with a violation, which is shrunk, told and saved like any other."""
+
+import pytest
+
+from logproof.checkers.fuzzers.catalogue import FUZZERS
+from logproof.checkers.host.files.json_input import parse_json
+from logproof.checkers.search.report import report_failure
+from logproof.checkers.search.seeds import run_seeds
+from logproof.checkers.simulator.checks.replicas import Replicas
+from logproof.checkers.simulator.exceptions import NO_EXCEPTION
+from logproof.checkers.simulator.saved.file import read_run
+from logproof.model.cluster import replica
+
+pytestmark = pytest.mark.slow
+SHRINK_BUDGET = 20_000
+
+
+def break_the_model(monkeypatch, statement):
+    """Let a follower run a statement when it gets records. The function belongs to the model's module."""
+    functions = {}
+    source = f"def take_batches(self, response):\n    if response.batches:\n        {statement}"
+    exec(source, vars(replica), functions)  # noqa: S102 - a fixed text
+    monkeypatch.setattr(replica.Replica, "take_batches", functions["take_batches"])
+
+
+def first_failure(name):
+    fuzzer = FUZZERS[name].with_bug()
+    return fuzzer, run_seeds(fuzzer, range(3)).failure
+
+
+@pytest.mark.parametrize(
+    ("name", "statement", "found"),
+    [
+        (
+            "replication",
+            "assert False, 'impossible'",
+            "AssertionError in take_batches (model/cluster/replica.py:3): imp",
+        ),
+        ("group-requests", "_, _ = 1", "TypeError in take_batches (model/cluster/replica.py:3): cannot unpack"),
+    ],
+)
+def test_an_exception_of_the_model_has_a_story_and_a_file(monkeypatch, tmp_path, name, statement, found):
+    break_the_model(monkeypatch, statement)
+    shrunk = report_failure(*first_failure(name), SHRINK_BUDGET)
+    assert shrunk.violation.property == NO_EXCEPTION.name
+    assert shrunk.violation.found.startswith(found)
+    assert any("take_batches" in line for line in shrunk.story)
+    path = tmp_path / "run.json"
+    shrunk.save(path)
+    saved = read_run(parse_json(path.read_bytes(), path.name))
+    assert saved.replay().violation == shrunk.violation
+    monkeypatch.undo()
+    assert saved.replay() is None
+
+
+def test_an_exception_of_a_check_is_no_violation(monkeypatch):
+    monkeypatch.setattr(Replicas, "check_members", None)
+    with pytest.raises(TypeError, match="not callable"):
+        first_failure("replication")
+
+
+def test_a_coordinator_that_crashes_after_a_violation_does_not_hide_it():
+    totals = run_seeds(FUZZERS["group-requests"].with_bug("former_coordinator_stays"), [1_046_762_154])
+    assert totals.failure.violation.guarantee == "GRP-4"
