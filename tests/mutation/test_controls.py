@@ -176,6 +176,14 @@ BY_COORDINATOR_REQUESTS = {
     ),
 }  # fmt: skip
 IN_COMPONENTS = {
+    "a controller keeps the ELR when that is switched off": (
+        "cluster/controller.py", "if is_enabled or not self.metadata.has_elr or", "if True or",
+        "elections", "leaders_have_acknowledged_records",
+    ),
+    "the members of an ELR that is switched off don't join an empty ISR": (
+        "cluster/controller.py", "            if state.elr\n        )\n        return *changes, ElrF",
+        "            if state.isr\n        )\n        return *changes, ElrF", "elections", "partitions_get_a_leader",
+    ),
     "a truncation leaves the file of the leader epochs as it is": (
         "log/leader_epochs.py", "self._replace(kept)", "self._entries = kept", "log-reads", "epochs in the file",
     ),

@@ -65,6 +65,8 @@ class ElectionsDriver:
                 if not has_pursued and (candidate := world.find_incomplete_candidate()):
                     has_pursued = True
                     self.leave_only(candidate)
+        if ElectionsDriver.switch_elr not in left_out:
+            self.disable_elr_in_use()
         self.crash_too_few_candidates()
         self.heal()
 
@@ -82,6 +84,25 @@ class ElectionsDriver:
             elif broker is not survivor:
                 world.expire_session(broker)
             world.check_leaders()
+
+    def disable_elr_in_use(self) -> None:
+        """The operator may switch the ELR off while it has members, which random events seldom do.
+
+        If the controller keeps these members, that shows when one has lost its records, or after a snapshot.
+        """
+        world = self.world
+        partition = next((partition for partition in world.state.partitions if partition.elr), None)
+        if partition is None or not world.state.has_elr or not self.choices.flag("the ELR is switched off at last"):
+            return
+        member = world.brokers[min(partition.elr)]
+        self.switch_elr(member, 0, 0)
+        if partition.isr:
+            self.bring_back(member)
+            world.crash(member)
+            self.bring_back(member)
+            if candidate := world.find_incomplete_candidate():
+                self.leave_only(candidate)
+        self.fail_over(member, 0, 0)
 
     def crash_too_few_candidates(self) -> None:
         """If a partition must survive as many crashes as it has candidates for leader, let these crash."""
