@@ -9,9 +9,10 @@ from functools import lru_cache, partial
 from math import inf
 from typing import Final
 
-from logproof.checkers.assignors.exhaustive import format_assignment, format_group
+from logproof.checkers.assignors.exhaustive import format_assignment
 from logproof.checkers.assignors.histories import History, LivingGroup
 from logproof.checkers.assignors.promises import ALWAYS, Rebalance, Rule, property_of
+from logproof.checkers.assignors.quality import format_partition
 from logproof.checkers.assignors.refutation_case import RefutationCase, cases_in
 from logproof.checkers.assignors.result import Refutation
 from logproof.checkers.assignors.shrinking import members_and_partitions
@@ -29,7 +30,7 @@ from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.violation import Property
 from logproof.checkers.search.story import number_steps
 from logproof.checkers.search.subject import Outcome
-from logproof.model.group.assignors.assignment import Assignment, Group
+from logproof.model.group.assignors.assignment import Assignment, Group, Member, Topic
 
 DEATHS_OF_SEARCH: Final = 4
 """A search ends when the assignor has died this often. A timeout or a lack of memory counts as this many deaths."""
@@ -122,5 +123,24 @@ class Player:
 
 def story_of(assignor: str, refutation: Refutation) -> list[str]:
     """The events before the last rebalance, the group, and what the assignor makes of it."""
+    group = refutation.group
+    before = refutation.story or tuple(map(describe_topic, group.topics))
     rounds = (f"{assignor} assigns {format_assignment(assignment)}" for assignment in refutation.rounds)
-    return number_steps([*refutation.story, f"the group rebalances: {format_group(refutation.group)}", *rounds])
+    return number_steps([*before, *map(describe_member, group.members), *rounds])
+
+
+def describe_topic(topic: Topic) -> str:
+    racks = f", in the racks {' '.join(map('+'.join, topic.racks))}" if topic.racks else ""
+    return f"{topic.name} has {quantity(topic.partitions, 'partition')}{racks}"
+
+
+def describe_member(member: Member) -> str:
+    """All that the assignor knows of a member."""
+    facts = [f"{member.id} rebalances with a subscription to {' and '.join(member.topics)}"]
+    if member.instance is not None:
+        facts.append(f"is static as {member.instance}")
+    if member.rack is not None:
+        facts.append(f"is in rack {member.rack}")
+    if member.owned:
+        facts.append(f"claims {' '.join(map(format_partition, member.owned))} from generation {member.generation}")
+    return "; it ".join(facts)

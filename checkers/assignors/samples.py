@@ -12,8 +12,23 @@ from logproof.model.group.assignors.assignment import Group, Member, Topic, Topi
 T = TypeVar("T")
 RACKS: Final = ("x", "y", "z")
 MISSING_TOPIC: Final = "t99"
-ODDITIES: Final = ("subscriptions", "owners", "outdated", "double", "static", "racks", "twins", "names")
-"""What a group may have or not. A further oddity is `missing`: some topics or partitions don't exist."""
+ODDITIES: Final = (
+    "subscriptions",
+    "strays",
+    "owners",
+    "outdated",
+    "double",
+    "static",
+    "racks",
+    "crowded",
+    "twins",
+    "names",
+)
+"""What a group may have or not. With `subscriptions`, any member may read fewer topics, with `strays` only a few do.
+With `crowded`, most members that have a rack have the same one.
+
+A further oddity is `missing`: some topics or partitions don't exist.
+"""
 TOPIC_NAMES: Final = ("orders", "orders-1", "Orders.v2", "_t10", "_t9")
 MEMBER_COUNTS: Final = (2, 3, 3, 3, 4, 4, 5, 6, 7, 8, 11, 12)
 PARTITION_COUNTS: Final = (1, 1, 2, 2, 3, 4, 5, 6, 7, 12)
@@ -84,7 +99,7 @@ def with_claims(
     outline: Outline, members: list[Member], partitions: list[TopicPartition], choices: Choices
 ) -> tuple[Member, ...]:
     """The members, with the claims of these partitions that the oddities of an outline ask for."""
-    generation = choices.pick((3, 10, 70_000), "generation")
+    generation = choices.pick((6, 10, 70_000), "generation")
     # The first few members share all partitions. The others are newcomers.
     owner_count = choices.between(1, outline.members, "owners")
     owners = [choices.choose(owner_count, "owner") for _ in partitions]
@@ -99,7 +114,7 @@ def with_claims(
             owned = tuple(partition for partition, owner in zip(partitions, owners, strict=True) if owner == index)
         else:
             continue
-        age = choices.between(1, 2, "missed generations") if is_outdated else 0
+        age = choices.pick((1, 2, 5), "missed generations") if is_outdated else 0
         claimants[index] = replace(member, owned=owned, generation=generation - age)
     return tuple(claimants)
 
@@ -120,16 +135,22 @@ def draw_member(outline: Outline, number: int, topics: tuple[Topic, ...], choice
     subscription = shuffled([topic.name for topic in topics], choices, "next topic")
     if "missing" in outline.oddities and choices.happens("deleted topic", once_in=5):
         subscription.insert(0, MISSING_TOPIC)
-    if "subscriptions" in outline.oddities:
+    is_stray = "strays" in outline.oddities and choices.happens("stray member", once_in=8)
+    if is_stray or "subscriptions" in outline.oddities:
         subscription = subscription[: choices.between(1, len(subscription), "subscribed topics")]
-    member_id = f"m{number + 8}"
-    if "names" in outline.oddities:
-        member_id = f"consumer-{number}-{choices.choose(1 << 32, 'member id'):08x}"
+    member_id = draw_real_id(number, choices) if "names" in outline.oddities else f"m{number + 8}"
     is_static = "static" in outline.oddities and choices.flag("static member")
     has_rack = "racks" in outline.oddities and not choices.happens("member without a rack", once_in=20)
+    rack_weights = {"x": 10 if "crowded" in outline.oddities else 1, "y": 1, "z": 1}
     return Member(
         member_id,
         tuple(subscription),
         instance=f"i{outline.members - number}" if is_static else None,
-        rack=choices.pick(RACKS, "rack of a member") if has_rack else None,
+        rack=choices.pick_by_weight(rack_weights, "rack of a member") if has_rack else None,
     )
+
+
+def draw_real_id(number: int, choices: Choices) -> str:
+    """A client id and a UUID, as a coordinator joins them. Several members may have the same client id."""
+    client = choices.pick((number, 1), "client id")
+    return f"consumer-app-{client}-{choices.choose(1 << 32, 'UUID'):08x}-0000-4000-8000-{number:012x}"

@@ -52,6 +52,7 @@ GROUPS_MIN: Final = 100
 """A search that its time limit ends before this many groups has no verdict."""
 DEATHS_MAX: Final = 20
 """Shrinking ends when the assignor has died this often."""
+PROOF_SECONDS_MIN: Final = 1.0
 CONSTANTS_WORK: Final = 150_000
 """The partitions of all groups whose sizes come from the constants of a function."""
 SHRINK_WORK: Final = 100_000
@@ -140,6 +141,8 @@ class Search:
         self._player = Player(self._subject, rules)
         self._is_complete = False
         """Whether the stages before `mix_versions` have run without being stopped by deaths."""
+        self._is_cut_short = False
+        """Whether the time limit has ended a stage."""
         self._constants: list[int] = []
 
     def allow(self, seconds: float) -> None:
@@ -150,8 +153,10 @@ class Search:
         """Let Z3 try, and run its counterexamples on plain values."""
         if self._subject.prove is None or self._player.deaths >= DEATHS_OF_SEARCH:
             return
-        attempt = self._subject.prove(list(self.result.rules), self._subject.traits)
+        seconds = max(self._player.deadline - now(), PROOF_SECONDS_MIN)
+        attempt = self._subject.prove(list(self.result.rules), self._subject.traits, seconds)
         self.result.notes += attempt.notes
+        self._is_cut_short |= now() > self._player.deadline
         self._constants = attempt.numbers
         for name, sizes in attempt.sizes.items():
             self.result.rules[name].proved = sizes
@@ -282,13 +287,20 @@ class Search:
             rule.gap = rule.gap or gap
             if not rule.gap and not rule.groups:
                 rule.gap = "it applied to none of the groups"
+        if self._is_cut_short:
+            result.notes.append(
+                "The time limit has cut the search short. With more --max-seconds, it tries more groups."
+            )
         if "sticky" in result.rules and result.rules["sticky"].verdict == "holds":
             result.notes.append("Groups with racks are exempt from sticky, even if they rebalance unchanged.")
         return result
 
     def _while_allowed(self, items: Iterable[T]) -> Iterator[T]:
         for item in items:
-            if self._player.deaths >= DEATHS_OF_SEARCH or now() > self._player.deadline:
+            if self._player.deaths >= DEATHS_OF_SEARCH:
+                return
+            if now() > self._player.deadline:
+                self._is_cut_short = True
                 return
             yield item
 

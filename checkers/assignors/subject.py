@@ -63,12 +63,12 @@ class ProofAttempt:
 
 @dataclass(frozen=True, slots=True)
 class Subject:
-    """An assignor. `assign` raises AssignorError or UnplayableGroup. `prove` takes the names of rules."""
+    """An assignor. `assign` raises AssignorError or UnplayableGroup. `prove` gets names of rules, and seconds."""
 
     name: str
     assign: Assignor
     traits: Traits = Traits()
-    prove: Callable[[Sequence[str], Traits], ProofAttempt] | None = None
+    prove: Callable[[Sequence[str], Traits, float], ProofAttempt] | None = None
     reset: Callable[[], object] | None = None
     """Makes the assignor forget all earlier calls."""
     assumptions: tuple[str, ...] = ()

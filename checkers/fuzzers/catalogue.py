@@ -221,7 +221,7 @@ TABLE: Final = (
     of_component("placement", "replicas on racks, and records on partitions",
                  Seeds(9, 99, 200, 2000), PlacementDriver, control="racks_ignored"),
     of_assignors("assignor-groups", "each assignor in groups of up to 12 members",
-                 Seeds(30, 100, 300, 6000), run_odd_group, control="stale_partition_counts"),
+                 Seeds(30, 200, 1000, 20000), run_odd_group, control="stale_partition_counts"),
     of_assignors("assignor-histories", "each assignor while members join, leave and stall",
                  Seeds(15, 30, 100, 2000), run_history, control="owners_ignored"),
 )

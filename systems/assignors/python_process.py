@@ -92,13 +92,16 @@ class PythonProcess:
         assert response.assignment is not None
         return response.assignment
 
-    def prove(self, rules: Sequence[str], traits: Traits) -> ProofAttempt:
+    def prove(self, rules: Sequence[str], traits: Traits, seconds: float) -> ProofAttempt:
         """Run Z3. The child is replaced afterwards, since the function may have kept symbolic values."""
         request = Request(
             self._patience, rules=tuple(rules), is_cooperative=bool(traits.is_cooperative), factor=self._factor
         )
         try:
-            return self._exchange(request, worker.LOAD_SECONDS * self._factor).attempt or ProofAttempt()
+            return (
+                self._exchange(request, min(worker.LOAD_SECONDS * self._factor, round(seconds, 1))).attempt
+                or ProofAttempt()
+            )
         except AssignorError as error:
             return ProofAttempt(notes=[f"Z3 stops: on unknown values, {error}."])
         finally:

@@ -1,7 +1,8 @@
 """The assignors of the reference in random groups and histories, which are drawn and played as for a user's assignor.
 
 Our assignors are those of Apache Kafka, with their faults. So these runs leave out what is known to break a promise:
-- A member that was removed from the group returns without claims, and no two members claim one partition.
+- In a history, a member that was removed from the group returns without claims.
+- Only groups with equal subscriptions have outdated claims, and these groups are held only to the rules of ownership.
 - Cooperative sticky may need a third round.
 - The sticky assignors may depend on the order of members whose ids have the same bucket in Java's HashMap.
 """
@@ -9,6 +10,7 @@ Our assignors are those of Apache Kafka, with their faults. So these runs leave 
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import replace
 from functools import partial
 from typing import Final
 
@@ -16,7 +18,7 @@ from logproof.checkers.assignors.histories import draw_history
 from logproof.checkers.assignors.injected_bugs import BUGS, with_faults_as_errors
 from logproof.checkers.assignors.player import Player
 from logproof.checkers.assignors.promises import ALWAYS, GUARANTEES_OF_RULES, RULES, Rule, revoked_first
-from logproof.checkers.assignors.samples import draw_odd_group
+from logproof.checkers.assignors.samples import draw_odd_group, draw_outline, fill_in
 from logproof.checkers.assignors.subject import Subject, Traits
 from logproof.checkers.environment.choices import Choices
 from logproof.checkers.search.subject import Outcome
@@ -31,7 +33,7 @@ RULES_OF_PROMISES: Final[Mapping[str, str]] = {
     "no_handover_while_owned": "revoked-first",
 }
 """The rule of `logproof assignor` that stands for a promise in the catalogue of assignors."""
-ODDITIES: Final = ("subscriptions", "owners", "static", "racks", "twins", "names")
+ODDITIES: Final = ("subscriptions", "strays", "owners", "static", "racks", "twins", "names")
 ASSIGNOR_GUARANTEES: Final = frozenset(GUARANTEES_OF_RULES.values())
 ASSIGNOR_BUGS: Final = tuple(dict.fromkeys(bug.name for bug in BUGS if bug.name != "void_claims_are_kept"))
 """In these runs, no member claims a partition that does not exist."""
@@ -39,7 +41,12 @@ ASSIGNOR_BUGS: Final = tuple(dict.fromkeys(bug.name for bug in BUGS if bug.name 
 
 def run_odd_group(choices: Choices, bug: str | None) -> Outcome:
     player = draw_player(choices, bug)
-    return player.play_group(draw_odd_group(choices, ODDITIES), tuple(player.properties))
+    # With KIP-848, the coordinator knows the owners itself.
+    reads_claims = CATALOGUE[player.subject.name].protocol is not Protocol.CONSUMER
+    if not (reads_claims and choices.happens("outdated claims", once_in=3)):
+        return player.play_group(draw_odd_group(choices, ODDITIES), tuple(player.properties))
+    outline = replace(draw_outline(choices, oddities=()), oddities=frozenset({"owners", "outdated"}))
+    return player.play_group(fill_in(outline, choices), [name for name in player.properties if name == "revoked-first"])
 
 
 def run_history(choices: Choices, bug: str | None) -> Outcome:
@@ -63,7 +70,7 @@ def draw_player(choices: Choices, bug: str | None) -> Player:
 def rules_of(name: str) -> dict[str, Rule]:
     entry = CATALOGUE[name]
     names = [*ALWAYS, *(RULES_OF_PROMISES[promise] for promise in entry.promises if promise in RULES_OF_PROMISES)]
-    if entry.is_sticky and "order-independent" in names:
-        names.remove("order-independent")
+    if entry.is_sticky:
+        names = [*(rule for rule in names if rule != "order-independent"), "balanced-overall"]
     rules = {**RULES, "revoked-first": revoked_first}
     return {rule: rules[rule] for rule in names}

@@ -17,7 +17,7 @@ from logproof.checkers.assignors.optimum import optimum
 from logproof.checkers.assignors.plain_function import PlainFunction
 from logproof.checkers.assignors.plain_group import from_plain, to_plain
 from logproof.checkers.assignors.promises import ALWAYS, Rebalance, balanced_overall, rules_for, sticky
-from logproof.checkers.assignors.samples import draw_group_with_missing_topics, draw_large_group
+from logproof.checkers.assignors.samples import draw_group_with_missing_topics, draw_large_group, draw_odd_group
 from logproof.checkers.assignors.search import Search, check_groups
 from logproof.checkers.assignors.subject import AssignorTimeout, ProofAttempt, Subject, Traits
 from logproof.checkers.environment.choices import choices_from_seed
@@ -171,3 +171,35 @@ def test_the_third_round_of_cooperative_sticky_is_told_by_a_history():
     rule = search.finish().rules["cooperative"]
     assert not rule.smallest.is_reached
     assert len(rule.reached.rounds) == 3
+
+
+def test_z3_gets_only_the_time_of_its_stage():
+    limits = []
+
+    def prove(_rules, _traits, seconds):
+        limits.append(seconds)
+        return ProofAttempt()
+
+    search = Search(Subject("it", ASSIGNORS["range"], prove=prove), (), rules_for(["valid"]))
+    search.allow(5)
+    search.prove()
+    assert 0 < limits[0] <= 5
+
+
+@pytest.mark.parametrize(("seconds", "is_noted"), [(-1, True), (1000, False)])
+def test_a_search_that_its_time_limit_cuts_short_says_so(seconds, is_noted):
+    search = Search(Subject("it", ASSIGNORS["range"]), (), rules_for(["valid"]))
+    search.allow(seconds)
+    search.sample("group", typical_groups())
+    assert any("time limit" in note for note in search.finish().notes) == is_noted
+
+
+def test_members_with_one_client_id_are_among_the_odd_groups():
+    def sorts_by_client_id(topics, members):
+        ids = sorted(members, key=lambda member: member[:-37] or member)
+        numbered = functions.modulo(topics, {f"{ids.index(name):02}": member for name, member in members.items()})
+        return {ids[int(number)]: partitions for number, partitions in numbered.items()}
+
+    search = Search(Subject("it", PlainFunction(sorts_by_client_id)), (), rules_for(["order-independent"]))
+    search.sample_at_random("group", draw_odd_group, range(20))
+    assert search.finish().rules["order-independent"].verdict == "violated"

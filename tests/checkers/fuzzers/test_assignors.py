@@ -2,7 +2,7 @@
 
 import pytest
 
-from logproof.checkers.assignors.player import Player
+from logproof.checkers.assignors.player import Player, describe_member
 from logproof.checkers.assignors.promises import RULES
 from logproof.checkers.assignors.subject import Subject
 from logproof.checkers.fuzzers.catalogue import FUZZERS
@@ -47,7 +47,22 @@ def test_a_failing_group_is_shrunk_saved_and_replayed(tmp_path, capsys):
     )
     capsys.readouterr()
     assert main(["replay", path]) == 1
-    assert "the group rebalances: t0:2; m8 wants t0; m9 wants t0" in capsys.readouterr().out
+    story = [line.strip() for line in capsys.readouterr().out.splitlines()[-5:]]
+    assert story == [
+        "4 steps:",
+        "1  t0 has 2 partitions",
+        "2  m8 rebalances with a subscription to t0",
+        "3  m9 rebalances with a subscription to t0",
+        "4  range assigns m8=t0-0 m9=none",
+    ]
+
+
+def test_a_story_has_all_that_the_assignor_knows_of_a_member():
+    member = Member("a", ("t0", "t1"), (TopicPartition("t0", 1),), generation=4, instance="i1", rack="x")
+    assert describe_member(member) == (
+        "a rebalances with a subscription to t0 and t1; it is static as i1; it is in rack x; "
+        "it claims t0-1 from generation 4"
+    )
 
 
 @pytest.mark.parametrize(("second_owner", "is_violated"), [("m9", True), ("m7", False)])
