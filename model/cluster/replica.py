@@ -367,6 +367,10 @@ class Replica:
         if self.switches.undefined_epoch_uses_high_watermark and response.epoch < response.request.last_epoch:
             self.truncate(self.high_watermark)
             return
+        if self.log.start_offset == self.log.end_offset <= response.end_offset:
+            # An unclean election has lost what this log has removed. No truncation would take its last epoch away.
+            self.start_at(self.log.end_offset)
+            return
         epoch, end = self.log.end_of_epoch(response.epoch)
         self.truncate(min(end, response.end_offset) if epoch == response.epoch else end)
         self.skips_lookup = self.switches.single_round_lookup

@@ -52,6 +52,8 @@ class Logs:
 
     def __init__(self) -> None:
         """The cluster is set once it exists."""
+        self.unclean = set[PartitionId]()
+        """The partitions that had an unclean election."""
         self.journals: dict[PartitionId, PartitionStates] = {}
 
     def at(self, broker: int, partition: PartitionId | None) -> ReplicaLog | None:

@@ -57,6 +57,9 @@ class Services(Check):
         if self.run.ledger.is_running and isinstance(partition.observer, PartitionStates):
             self.logs.journals[partition.id] = partition.observer
 
+    def elect_uncleanly(self, partition: Partition) -> None:
+        self.logs.unclean.add(partition.id)
+
     def append(self, partition: Partition, batch: EncodedBatch) -> None:
         """Check a batch."""
         self.where = None, partition.id

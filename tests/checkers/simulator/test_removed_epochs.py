@@ -1,5 +1,7 @@
 """A leader that has deleted its records can't compare a follower's epochs with its own. Retries must still be right."""
 
+from dataclasses import replace
+
 import pytest
 
 from logproof.model import protocol
@@ -13,6 +15,7 @@ from tests.checkers.simulator.driving import by_hand
 
 pytestmark = pytest.mark.slow
 TOPIC = protocol.Topic(replication_factor=2, min_insync_replicas=1)
+UNCLEAN_TOPIC = replace(TOPIC, unclean_leader_election_enable=True)
 STORAGES = pytest.mark.parametrize("disk", [None, DiskSettings()], ids=["memory", "disk"])
 PAUSE_MS = 150
 
@@ -32,9 +35,9 @@ NEVER_COMMITTED = [*FENCING, produce(0, 1), OTHER_BATCH, DELETION], *RETRY_AT_TH
 COMMITTED = [produce(0, 1)], [events.Elect(0, 1)]
 
 
-def play(rounds, disk=None, **bugs):
+def play(rounds, disk=None, topic=TOPIC, **bugs):
     """Broker 0 leads first. The events of a round happen at once, and then the cluster goes on by itself."""
-    simulation = by_hand(Settings(brokers=2, topics=(TOPIC,), disk=disk, switches=Switches(**bugs)))
+    simulation = by_hand(Settings(brokers=2, topics=(topic,), disk=disk, switches=Switches(**bugs)))
     simulation.run_for(PAUSE_MS)
     for round_events in rounds:
         for event in round_events:
@@ -74,6 +77,25 @@ def test_a_follower_that_starts_over_forgets_the_producers_of_deleted_batches():
     simulation = play((*COMMITTED, [*FENCING, OTHER_BATCH, DELETION], *RETRY_AT_THE_FORMER_LEADER))
     assert simulation.violation is None
     assert last_offset(simulation) == 2
+
+
+UNCLEAN_ELECTION = events.Fence(1), events.Unfence(0), events.ElectUncleanly(0, 0)
+LOST_AFTER_THE_DELETION = *FENCING, produce(0, 1), OTHER_BATCH, DELETION
+
+
+@STORAGES
+def test_an_empty_follower_whose_deleted_records_were_lost_in_an_unclean_election_returns_to_the_isr(disk):
+    simulation = play([[*LOST_AFTER_THE_DELETION, *UNCLEAN_ELECTION], []], disk, UNCLEAN_TOPIC)
+    assert simulation.violation is None
+    assert simulation.cluster.partitions[0].state.isr == {0, 1}
+
+
+@STORAGES
+def test_the_retry_of_a_deleted_batch_that_an_unclean_election_has_lost_is_no_violation(disk):
+    later_batch = produce(1, 5, producer_id=9, value=b"2")
+    retry = produce(1, 6, producer_id=8, value=b"1")
+    rounds = [*LOST_AFTER_THE_DELETION, later_batch, *UNCLEAN_ELECTION], [], [events.Elect(0, 1)], [retry]
+    assert play(rounds, disk, UNCLEAN_TOPIC).violation is None
 
 
 def test_other_records_with_the_same_sequence_numbers_are_a_retry_to_a_broker():
