@@ -240,9 +240,9 @@ class Simulation:
     def has_failed(self) -> bool:
         """Whether a spec or a rule has found something so far, or the model has raised an exception."""
         self._check_journals(is_last=True)
-        return bool(self._refused or self.state.violations or self.find_exception())
+        return bool(self._refused or self.state.violations or self._find_exception())
 
-    def find_exception(self) -> Violation | None:
+    def _find_exception(self) -> Violation | None:
         """The exception of the model that has ended the run, if one has."""
         error = self.scheduler.error
         violation = None if error is None else violation_from(error)
@@ -268,7 +268,7 @@ class Simulation:
         """All that has been found, the earliest first, and without the details of refused steps."""
         self._check_journals(is_last=True)
         violations = [*(violation for _, violation in self._refused.values()), *self.state.violations.values()]
-        if exception := self.find_exception():
+        if exception := self._find_exception():
             # The exception has cut its event short, so a journal may lack the last change.
             violations = [*(violation for violation in violations if violation.check != "journal"), exception]
         violations = [*sorted(violations, key=lambda violation: violation.event), *self._final_violations]
