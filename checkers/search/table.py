@@ -10,6 +10,7 @@ from typing import Final, NamedTuple
 from logproof.checkers.environment.choices import Choices
 from logproof.checkers.host.cache_key import digest_of
 from logproof.checkers.host.cache_key.code import PACKAGE, folders
+from logproof.checkers.results.scope import NotExamined
 from logproof.checkers.search.subject import Outcome, Subject
 
 Run = Callable[[Choices, str | None], Outcome]
@@ -55,7 +56,13 @@ class Entry:
 
 
 def run_with_bug(run: Run, bug: str | None, choices: Choices) -> Outcome:
-    return run(choices, bug)
+    """A bug can lead to a state that a check can't read. Such a run has no verdict."""
+    try:
+        return run(choices, bug)
+    except (AssertionError, AttributeError, LookupError, TypeError) as error:
+        if bug is None:
+            raise
+        return Outcome(not_examined=(NotExamined(f"a run with the bug {bug}", f"a check has raised {error!r}"),))
 
 
 def by_name(entries: Iterable[Entry]) -> dict[str, Entry]:

@@ -13,6 +13,7 @@ from logproof.checkers.refinement.spec_checker import SpecChecker
 from logproof.checkers.results.violation import PropertyViolated, count_examined
 from logproof.checkers.search.story import number_steps
 from logproof.checkers.search.subject import Outcome
+from logproof.checkers.simulator.exceptions import violation_from
 from logproof.checkers.simulator.story.model_calls import ModelCalls
 
 STEPS_TRACED: Final = 2
@@ -35,11 +36,21 @@ class Driver(Protocol):
         """Take all steps. Raises PropertyViolated."""
 
 
+def take_steps(create: Callable[[Harness], Driver], harness: Harness) -> None:
+    """Run a driver. Raises PropertyViolated, also for an exception of the model."""
+    try:
+        create(harness).run()
+    except Exception as error:
+        if (violation := violation_from(error)) is None:
+            raise
+        raise PropertyViolated(violation) from error
+
+
 def run_driver(create: Callable[[Harness], Driver], choices: Choices, bug: str | None) -> Outcome:
     steps: list[object] = []
     with count_examined() as examined:
         try:
-            create(Harness(choices, bug, steps.append)).run()
+            take_steps(create, Harness(choices, bug, steps.append))
         except PropertyViolated as error:
             failed = FailedDriver(create, choices.record, bug, steps)
             return Outcome(
@@ -76,7 +87,7 @@ class FailedDriver:
         numbers = count(1)
         harness = Harness(choices_from_record(self.record), self.bug, lambda _step: begin_step(next(numbers)))
         with suppress(PropertyViolated):
-            self.create(harness).run()
+            take_steps(self.create, harness)
 
     def build_story(self) -> list[str]:
         """All steps, and the functions that handle the last ones."""

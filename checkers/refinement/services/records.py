@@ -60,6 +60,7 @@ ONLY_GAPS = Property("TXN-1", "only_gaps_are_refused", "a batch is out of sequen
 COMMITTED = Property("REP-1", "responses_follow_commits", "acks=all confirms only what is committed", "service")
 REFUSALS = Property("LOG-9", "refusals_have_causes", "an error fits the state of the replica", "service")
 ACKNOWLEDGED = Property("LOG-1", "acknowledged_offsets_are_right", "a batch is where its response says", "service")
+AS_SENT = Property("LOG-1", "batches_are_stored_as_sent", "an acknowledged batch is stored unchanged", "service")
 STORED = Property("LOG-1", "failed_writes_are_not_confirmed", "only what is in the log is confirmed", "service")
 MIN_ISR = Property("REP-6", "enough_replicas_acknowledge", "acks=all needs min.insync.replicas", "service")
 LEADER_EPOCH = Property(
@@ -163,7 +164,7 @@ def is_stored_as(data: bytes, stored: EncodedBatch) -> bool:
 def has_sequences_of(data: bytes, stored: EncodedBatch) -> bool:
     """Whether a batch has the producer and the sequence numbers of a stored one.
 
-    A broker knows a retry by these alone. If a client sends other records with them, that is the client's fault.
+    A broker knows a retry by these alone. So `AS_SENT` holds only if no client sends other records with them.
     """
     sent = EncodedBatch.of(data).header
     return sent.base_sequence >= 0 and sent.producer_id >= 0 and SEQUENCES_OF(sent) == SEQUENCES_OF(stored.header)
@@ -300,6 +301,8 @@ class RecordRules:
             or not (is_stored_as(data, batch) or has_sequences_of(data, batch))
         ):
             self.report(ACKNOWLEDGED, f"a batch is not at its acknowledged offset {result.base_offset}")
+        elif AS_SENT.fails_if(not is_stored_as(data, batch)):
+            self.report(AS_SENT, f"offset {result.base_offset} has the batch's sequence numbers, but other bytes")
         elif TIMESTAMPS.fails_if(result.log_append_time not in times_of(log, batch.header)):
             self.report(TIMESTAMPS, "a response misstates the timestamp of its batch")
         elif is_replicated and COMMITTED.fails_if(

@@ -9,6 +9,7 @@ from dataclasses import replace
 from typing import Final
 
 from logproof.checkers.refinement.groups.follower import GroupFollower
+from logproof.checkers.refinement.services.records import AS_SENT
 from logproof.checkers.simulator.checks import deadlines, replicas, transactions
 from logproof.checkers.simulator.checks.check import Check
 from logproof.checkers.simulator.checks.services import Services
@@ -20,6 +21,7 @@ OWN_GROUP: Final = "z"
 NEED_CORRECT_CLIENTS: Final = frozenset(
     rule.name
     for rule in (
+        AS_SENT,
         transactions.FENCEABLE,
         transactions.KNOWN,
         transactions.ATOMIC,

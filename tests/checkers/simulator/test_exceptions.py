@@ -59,6 +59,18 @@ def test_an_exception_of_a_check_is_no_violation(monkeypatch):
         first_failure("replication")
 
 
+def test_with_an_injected_bug_an_exception_of_a_check_leaves_no_verdict(monkeypatch):
+    monkeypatch.setattr(Replicas, "check_members", None)
+    assert run_seeds(FUZZERS["replication"].with_bug("kip_101_lookup"), [0]).verdict == "unknown"
+
+
+def test_an_exception_of_a_component_has_a_story(monkeypatch):
+    break_the_model(monkeypatch, "assert False")
+    _, failure = first_failure("replicas")
+    assert failure.violation.property == NO_EXCEPTION.name
+    assert any("take_batches" in line for line in failure.outcome.story())
+
+
 def test_a_coordinator_that_crashes_after_a_violation_does_not_hide_it():
     totals = run_seeds(FUZZERS["group-requests"].with_bug("former_coordinator_stays"), [1_046_762_154])
     assert totals.failure.violation.guarantee == "GRP-4"

@@ -4,6 +4,7 @@ from dataclasses import replace
 
 import pytest
 
+from logproof.checkers.simulator.checks.brokers_alone import NEED_CORRECT_CLIENTS
 from logproof.model import protocol
 from logproof.model.cluster import events
 from logproof.model.cluster.settings import DiskSettings, Settings
@@ -100,5 +101,6 @@ def test_the_retry_of_a_deleted_batch_that_an_unclean_election_has_lost_is_no_vi
 
 def test_other_records_with_the_same_sequence_numbers_are_a_retry_to_a_broker():
     simulation = play(([produce(0, 1)], [produce(0, 2, value=b"other")]))
-    assert simulation.violation is None
+    assert [violation.property for violation in simulation.violations] == ["batches_are_stored_as_sent"]
+    assert "batches_are_stored_as_sent" in NEED_CORRECT_CLIENTS  # so the broker is not blamed
     assert last_offset(simulation) == 0
