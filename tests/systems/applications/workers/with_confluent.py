@@ -160,4 +160,7 @@ def skips_after_ten_tries(is_fixed):
 
 
 if __name__ == "__main__":
-    globals()[sys.argv[1]](sys.argv[2:] == ["fixed"])
+    try:
+        globals()[sys.argv[1]](sys.argv[2:] == ["fixed"])
+    finally:
+        signal.alarm(5)  # after an exception, a process with a consumer of KIP-848 sometimes hangs in its exit
