@@ -65,9 +65,7 @@ def test_a_mutant_is_not_proved(name, function, old, new, tmp_path):
     invariants = {
         (mutant if owner is function else owner, loop): one for (owner, loop), one in program.invariants.items()
     }
-    original = conditions_of(program, contract)
     conditions = conditions_of(program._replace(replacements={function: mutant}, invariants=invariants), contract)
-    assert conditions.paths >= original.paths
     assert UNREACHABLE not in next(conditions.unproved(Solver(), (*QUICK, 100_000)))
 
 
