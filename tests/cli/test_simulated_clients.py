@@ -49,7 +49,7 @@ def test_messages_that_a_leader_alone_has_acknowledged_can_be_gone(tmp_path: Pat
     ("arguments", "message"),
     [
         (("--set", "acks=2"), "--set acks=2: must be 0, 1, all"),
-        (("--bug", "none"), "--bug none: choose from retry_acknowledged_at_log_end, "),
+        (("--bug", "none"), "--bug none: choose from removed_epoch_ends_at_log_start, "),
         (("--set", "linger_ms=3"), "--set linger_ms: unknown setting; choose from clients, "),
         (("--bug", "one_batch_remembered", "--set", "clients=3"), "with a bug of clients, --set has only acks"),
         (("--bug", "one_batch_remembered", "--set", "members=3"), "for a group, choose from "),
