@@ -13,7 +13,7 @@ from logproof.checkers.history.accounting.ledger import LINE_MASK, Offsets, Rese
 from logproof.checkers.history.accounting.moves import Moves
 from logproof.checkers.history.accounting.ranges import NO_RANGES, Ranges
 from logproof.checkers.history.accounting.repeats import last_commit_before
-from logproof.checkers.history.grouping import Ints
+from logproof.checkers.history.grouping import Bools, Ints
 from logproof.checkers.history.history import NONE
 
 
@@ -37,11 +37,24 @@ def skipped_on_resuming(fates: Fates) -> Ranges:
         may_be_shared=np.ones(len(run), bool),
     )
     if fates.settings.partial:
-        # If only one member is recorded, others may have had the partition between the commit and its assignment.
-        is_after_assignment = (moves.after & LINE_MASK) > runs.assigned_at[run]
-        is_own = (commits.client[commit] == moves.client) & is_after_assignment
-        moves = moves.where(is_own | readers.has_recorded_peers[moves.client])
+        moves = moves.where(~_may_follow_unrecorded_member(fates, run, commit))
     return fates.skips.never_given(readers.unexplained_moves(moves)) - fates.skips.missed
+
+
+def _may_follow_unrecorded_member(fates: Fates, run: Ints, commit: Ints) -> Bools:
+    """Whether the only recorded member of a group got a partition back, which others may have read in the meantime.
+
+    The offset must stem from that member's earlier assignment. An offset that another process has fetched does not.
+    """
+    readers = fates.readers
+    runs = fates.runs
+    is_before_assignment = (readers.commits.place[commit] & LINE_MASK) <= runs.assigned_at[run]
+    is_own = readers.commits.client[commit] == runs.client[run]
+    has_read_before = runs.follows[run]
+    # Asynchronous commits of a member are recorded as those of another process.
+    is_of_member = np.where(readers.is_fetched[commit], is_own & has_read_before, is_own | has_read_before)
+    may_follow: Bools = is_before_assignment & is_of_member & ~readers.has_recorded_peers[runs.client[run]]
+    return may_follow
 
 
 def _first_runs(fates: Fates) -> Ints:

@@ -106,6 +106,7 @@ def delete_below(offset):
         (ASSIGNED + FETCH + poll("a", 2) + delete_below(2), 2, 2),
         (HAND_OVER + poll("b", 2), 2, 2),
         (HAND_OVER + ASSIGNED + poll("a", 2), 2, 0),
+        (HAND_OVER + call("admin", "fetch", ["t-0"], {"t-0": 1}, group="g") + ASSIGNED + poll("a", 2), 2, 2),
         (HAND_OVER + poll("b", 1) + ASSIGNED + poll("a", 2), 0, 0),
     ],
 )
@@ -113,6 +114,16 @@ def test_a_group_that_resumes_beyond_an_acknowledged_message_does_not_hold(check
     other_group = [event | {"group": "other"} for event in poll("z", 0, 1, 2)]
     recording = sends(3) + other_group + events
     assert (check(recording)[0], check(recording, "--partial")[0]) == (whole, partial)
+
+
+@pytest.mark.parametrize(("process", "function"), [("a", "fetch"), ("admin", "fetch"), ("admin", "commit")])
+@pytest.mark.parametrize(("before", "after"), [([], []), (ASSIGNED, []), ([], ASSIGNED), ([], SUBSCRIBE)])
+def test_the_committed_offset_counts_whoever_has_recorded_it(check, process, function, before, after):
+    committed = call(process, function, ["t-0"] if function == "fetch" else {"t-0": 1}, {"t-0": 1}, group="g")
+    events = sends(3) + before + committed + after
+    assert check(events + poll("a", 1), "--partial")[0] == 0
+    code, output = check(events + poll("a", 2), "--partial")
+    assert (code, "beyond the group's committed offset" in output) == (2, True), output
 
 
 @pytest.mark.parametrize(("end", "code"), [(41, 1), (42, 0)])
