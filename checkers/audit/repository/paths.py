@@ -9,7 +9,10 @@ from typing import Final
 
 SUFFIXES: Final = (".yml", ".yaml", ".tf", ".properties", ".sh")
 RENDERED_BYTES_MAX: Final = 64 << 20
-TERRAFORM_JSON: Final = re.compile(r'\s*\{\s*"format_version"')
+TERRAFORM_JSON: Final = re.compile(
+    r'(?s:\s*\{(?:\s*"format_version"|.*?"(?:planned_values|resource_changes|resource_drift|root_module)"\s*:))'
+)
+"""Terraform prints `format_version` first, but tools such as `jq --sort-keys` change the order."""
 RENDERED: Final = re.compile(rf'{TERRAFORM_JSON.pattern}|(?ms:.*?(^|[{{,]\s*")(apiVersion|services)"?:)')
 """The output of terraform show -json, of helm template or kustomize build, or of docker compose config."""
 LOG_DIRECTORY_FILE: Final = re.compile(r"[0-9]{20}[.-].*|meta\.properties|[a-z-]+-checkpoint|partition\.metadata")

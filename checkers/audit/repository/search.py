@@ -40,7 +40,7 @@ from logproof.checkers.audit.repository.overlays import with_overlays
 from logproof.checkers.audit.repository.paths import RENDERED_BYTES_MAX, TERRAFORM_JSON
 from logproof.checkers.audit.repository.rendering import helm_advice
 from logproof.checkers.audit.repository.scripts import read_script
-from logproof.checkers.audit.repository.terraform_json import read_terraform_json
+from logproof.checkers.audit.repository.terraform_json import PLAN_NAME, damage_of_plan, read_terraform_json
 from logproof.checkers.audit.repository.yaml_declarations import YamlFile, clusters_in
 from logproof.checkers.audit.settings.client_files import read_client_file
 from logproof.checkers.audit.settings.client_versions import (
@@ -202,7 +202,7 @@ class Repository:
             reason = str(error).removeprefix(str(path)).lstrip(":, ")
             if has_settings and not str(error).startswith(str(path)):  # such as another file of its Terraform module
                 self._skip(path, f"it depends on a file that must be repaired: {error}")
-            elif has_settings:
+            elif has_settings or PLAN_NAME.fullmatch(path.name):
                 self._skip(path, f"{reason}; if it does not matter, use --exclude {quote(str(path))}")
             else:
                 self._skip(path, reason, "it is data or generated code")
@@ -233,6 +233,9 @@ class Repository:
             return
         suffix = path.suffix.lower()
         text = read_text(path, RENDERED_BYTES_MAX).replace("\r\n", "\n").replace("\r", "\n")
+        if suffix == ".json" and (damage := damage_of_plan(path, COMMENT.sub("", text))):
+            self._leftovers.gaps[str(path)] = damage
+            return
         if not may_matter(path, text) or not may_matter(path, text := COMMENT.sub("", text)):
             return
         if TERRAFORM_JSON.match(text) and '"terraform_version"' in text:

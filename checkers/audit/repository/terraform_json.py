@@ -9,18 +9,36 @@ import json
 import re
 from collections.abc import Iterator
 from pathlib import Path
+from shlex import quote
 from typing import Any, Final
 
 from logproof.checkers.audit.repository import msk
 from logproof.checkers.audit.repository.declarations import Declaration, DeclaredTopic, UnreadDeployment
 from logproof.checkers.audit.repository.leftovers import Leftovers
 from logproof.checkers.audit.repository.mentions import BROKER_CHART, KAFKA_MENTION
+from logproof.checkers.audit.repository.paths import TERRAFORM_JSON
 from logproof.checkers.audit.repository.terraform_resources import MANAGED, RESOURCES, is_unread_resource
 from logproof.checkers.audit.settings.cluster import MIN_ISR, REPLICAS, UNCLEAN
 from logproof.checkers.audit.settings.properties import Property, parse_properties
 from logproof.checkers.results.verdict import UserError
 
 UNKNOWN: Final = "(known after apply)"
+PLAN_NAME: Final = re.compile(r"(?i)(?:.*[._-])?(?:tf)?plan(?:[._-].*)?\.json")
+
+
+def damage_of_plan(path: Path, text: str) -> str | None:
+    """What is wrong with a file that has the name or the keys of a plan, but is no JSON.
+
+    `terraform show -json PLAN > plan.json` leaves such a file if it fails. What is missing may be about Kafka.
+    """
+    if not (PLAN_NAME.fullmatch(path.name) or TERRAFORM_JSON.match(text)):
+        return None
+    try:
+        json.loads(text)
+    except (ValueError, RecursionError):
+        damage = "it is not the whole output of terraform show -json" if text.strip() else "it is empty"
+        return f"{damage}; write the plan again, or if it is none, use --exclude {quote(str(path))}"
+    return None
 
 
 def read_terraform_json(text: str, name: str, leftovers: Leftovers) -> list[Declaration]:

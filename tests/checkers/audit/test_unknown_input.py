@@ -4,6 +4,7 @@
 
 import io
 import json
+from itertools import permutations
 
 import pytest
 import yaml
@@ -76,6 +77,32 @@ def configuration(**call):
 )
 def test_only_complete_input_holds(audit, text, code):
     assert audit({"k.yml": KAFKA, "out.txt": text}, "out.txt")[0] == code
+
+
+@pytest.mark.parametrize(
+    ("name", "text", "code"),
+    [
+        ("plan.json", "", 2),
+        ("prod.tfplan.json", "\n", 2),
+        ("plan-prod.json", "Error: no such file", 2),
+        ("tfplan.json", "PK\3\4\0", 2),
+        ("out.json", plan(BUCKET)[:-20], 2),
+        ("planets.json", "", 0),
+        ("plan.json", '{"price": 5}', 0),
+    ],
+)
+def test_a_damaged_plan_counts_although_it_does_not_mention_kafka(audit, name, text, code):
+    actual, output = audit({"k.yml": KAFKA, name: text})
+    assert (actual, name in output) == (code, code == 2), output
+    assert audit({}, "--exclude", name)[0] == 0
+
+
+@pytest.mark.parametrize("named", [(), ("out.json",)])
+def test_the_keys_of_a_plan_may_have_any_order(audit, named):
+    topic = BUCKET | {"type": "kafka_topic", "values": {"name": "t", "replication_factor": 1}}
+    members = json.loads(plan(topic, terraform_version="1.9.0")).items()
+    results = {audit({"k.yml": KAFKA, "out.json": json.dumps(dict(order))}, *named) for order in permutations(members)}
+    assert [code for code, _ in results] == [1]
 
 
 @pytest.mark.parametrize(("settings", "code"), [("", 1), (SAFE, 0)])
