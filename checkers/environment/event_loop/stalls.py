@@ -15,6 +15,8 @@ BLOCKED_SHARE: Final = 0.1
 """Without statistics of the scheduler, a process that has used less than this share of a second counts as blocked."""
 IMPORT_SHARE: Final = 0.1
 """Imports may take long, so their time counts only with this share."""
+POLLING_ROUNDS: Final = 1000
+"""Threads count as polling once they have woken so often during one wait of the main thread."""
 
 
 class StallClock:
@@ -45,6 +47,21 @@ class StallClock:
         else:
             self._seconds += seconds
         return self._seconds >= STALL_SECONDS
+
+
+class PollingClock:
+    """Counts the CPU time in which background threads wake again and again, while the main thread gets no turn."""
+
+    def __init__(self) -> None:
+        self._rounds = 0
+        self._cpu_seconds_at_start = 0.0
+
+    def is_too_long(self) -> bool:
+        """Call this after each round of the threads."""
+        self._rounds += 1
+        if self._rounds == POLLING_ROUNDS:
+            self._cpu_seconds_at_start = time.process_time()
+        return self._rounds > POLLING_ROUNDS and time.process_time() - self._cpu_seconds_at_start >= STALL_SECONDS
 
 
 def seconds_in_run_queue(thread: Thread) -> float | None:

@@ -20,7 +20,7 @@ from typing import Any, Final
 
 from logproof.checkers.environment.event_loop.escapes import WATCHED, escape, watching
 from logproof.checkers.environment.event_loop.places import calling_line, is_users_frame
-from logproof.checkers.environment.event_loop.stalls import StallClock
+from logproof.checkers.environment.event_loop.stalls import STALL_SECONDS, PollingClock, StallClock
 from logproof.checkers.environment.event_loop.world import PAUSES, NoVerdict, World
 
 SLICES: Final = (inf, inf, inf, inf, 1, 2, 3, 4, 5, 6, 8, 12, 20, 50)
@@ -185,7 +185,10 @@ class Threads:
             self.running.wait(deadline, condition)
             return
         world = self.world
+        polling = PollingClock()
         while not condition() and world.now < deadline:
+            if self.alive and polling.is_too_long():
+                world.give_up(f"its threads have polled for {STALL_SECONDS} s, in which the main thread got no turn")
             self._notice_conditions()
             wake_at = min((thread.wake_at for thread in self.alive if self._may_run(thread)), default=inf)
             if wake_at > world.now:

@@ -237,6 +237,30 @@ async def test_a_condition_that_was_made_at_import_wakes_its_waiter():
     assert await asyncio.gather(asyncio.to_thread(consume), asyncio.to_thread(produce)) == [1, None]
 
 
+POLLING = """
+import asyncio, contextlib, pytest, queue, time
+
+def poll():
+    while True:
+        with contextlib.suppress(queue.Empty):
+            {line}
+
+@pytest.mark.interleave
+async def test_it():
+    await asyncio.wait_for(asyncio.to_thread(poll), {timeout})
+"""
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("line", "timeout"), [("queue.Queue().get(timeout=0.001)", None), ("time.sleep(0)", 3600)])
+def test_a_thread_that_polls_for_ever_is_stopped_at_the_limit(pytester, monkeypatch, line, timeout):
+    monkeypatch.setattr(stalls, "STALL_SECONDS", 1)
+    pytester.makepyfile(test_it=POLLING.format(line=line, timeout=timeout))
+    result = pytester.runpytest(*OPTIONS)
+    result.assert_outcomes(failed=1)
+    result.stdout.fnmatch_lines(["*no verdict: its threads have polled*", "*Thread-1 waits at test_it.py*"])
+
+
 CTRL_C = """
 import asyncio, os, pytest, select, signal, time
 
