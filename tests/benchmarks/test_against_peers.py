@@ -23,6 +23,7 @@ from statistics import median
 import pytest
 
 from logproof.checkers.host.clock import now
+from tests.benchmarks.releases import clone
 
 SHAPES = Path(__file__).with_name("shapes")
 ROOT = SHAPES.parents[2]
@@ -39,6 +40,7 @@ TURNS = 5
 """The gain from threads is the median of so many turns, since a shared host changes its speed within seconds."""
 RELEASE = "5e26a40"
 PROGRAM = (sys.executable, "-m", "logproof.cli.program", "explore")
+PROGRAM_OF_RELEASE = (sys.executable, "-m", "logproof.reports.cli.program", "explore")
 DISTINCT = r"([\d,]+) distinct states"
 
 
@@ -104,9 +106,8 @@ def explorer(shape, folder, *options):
 
 def release(shape, folder):
     if not (folder / "release").exists():
-        build(folder, "git", "clone", "--no-checkout", ROOT, "release")
-        build(folder / "release", "git", "checkout", RELEASE)
-    command = [needed("env"), f"PYTHONPATH={folder / 'release'}", *PROGRAM, *SPECS[shape], "--no-symmetry"]
+        clone(RELEASE, folder / "release")
+    command = [needed("env"), f"PYTHONPATH={folder / 'release'}", *PROGRAM_OF_RELEASE, *SPECS[shape], "--no-symmetry"]
     subprocess.run([*command, "--max-states", "1"], cwd=folder, check=False, capture_output=True)  # noqa: S603
     return measure(command, DISTINCT, folder)
 
