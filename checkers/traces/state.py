@@ -75,10 +75,11 @@ class RecordValue:
 
 
 class ArrayValue(dict[int, Any]):
-    """An array. The dict has the elements that were used."""
+    """An array. The dict has the elements that were used, apart from those that `pack_records` has put aside."""
 
-    __slots__ = ("_place",)
+    __slots__ = ("_packed", "_place")
     _place: Place
+    _packed: dict[int, tuple[int, ...]] | None
 
     def __missing__(self, index: int) -> Any:
         place = self._place
@@ -88,6 +89,8 @@ class ArrayValue(dict[int, Any]):
             raise NoElement(f"index {index} is outside {show_path(place.path)}, which has {len(self)} elements")
         index = int(index)
         element = new_value(place.layout.parts[ANY_INDEX], (*place.path, index), place.writes, place.containers)
+        if self._packed and index in self._packed:
+            element.__dict__.update(zip(place.layout.element.parts, self._packed.pop(index), strict=True))
         set_cell(self, index, element)
         return element
 
@@ -192,6 +195,7 @@ def new_value(
     if kind == "array":
         array = ArrayValue()
         array._place = Place(layout, path, array, writes, containers)
+        array._packed = None
         return array
     record = RecordValue()
     if kind != "record":
@@ -205,7 +209,26 @@ def new_value(
 
 
 def used_indexes(first: ArrayValue, second: ArrayValue) -> list[int]:
-    return sorted({*dict.keys(first), *dict.keys(second)})
+    return sorted({*dict.keys(first), *dict.keys(second), *(first._packed or ()), *(second._packed or ())})
+
+
+def pack_records(state: RecordValue) -> None:
+    """Save memory: keep each record of scalars in the arrays of a state as a tuple, until it is used again.
+
+    Nothing may refer to these records any more, so the log of writes must be empty.
+    """
+    assert not log_of(state)
+    for name, layout in layout_at(state).parts.items():
+        if layout.kind != "array" or layout.element.kind != "record":
+            continue
+        if any(part.kind != "scalar" for part in layout.element.parts.values()):
+            continue
+        array = getattr(state, name)
+        array._packed = array._packed or {}
+        for index, record in array.items():
+            array._packed[index] = tuple([record.__dict__[field] for field in layout.element.parts])
+            del record._place  # this cycle would keep the record until the next garbage collection
+        array.clear()
 
 
 def assign(target: Any, value: Any) -> None:

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+from array import array
 from bisect import bisect_left
 from collections import defaultdict
+from collections.abc import Iterator
 from typing import ClassVar, NamedTuple
 
 from logproof.checkers.traces.contracts.watcher import Handlers, Parameters, Watcher
@@ -19,6 +21,27 @@ class Acknowledged(NamedTuple):
     record: str
 
 
+class AcknowledgedRecords:
+    """The acknowledged records of a producer, in the order of their sends. Columns save an object for each record."""
+
+    def __init__(self) -> None:
+        self._sequences = array("q")
+        self._offsets: list[int] = []
+        self._records: list[str] = []
+
+    def neighbours_of(self, new: Acknowledged) -> Iterator[Acknowledged]:
+        """The nearest records that were sent before and after a new one."""
+        index = bisect_left(self._sequences, new.sequence)
+        near = slice(max(index - 1, 0), index + 1)
+        return map(Acknowledged, self._sequences[near], self._offsets[near], self._records[near])
+
+    def add(self, new: Acknowledged) -> None:
+        index = bisect_left(self._sequences, new.sequence)
+        self._sequences.insert(index, new.sequence)
+        self._offsets.insert(index, new.offset)
+        self._records.insert(index, new.record)
+
+
 class ProducerOrder(Watcher):
     """The acknowledged records of a producer are in the order of their sends, however many were in flight.
 
@@ -32,7 +55,7 @@ class ProducerOrder(Watcher):
     def begin(self) -> None:
         self._counts: dict[str, int] = defaultdict(int)
         self._pending: dict[str, tuple[str, int] | None] = {}
-        self._acknowledged: dict[str, list[Acknowledged]] = defaultdict(list)
+        self._acknowledged: dict[str, AcknowledgedRecords] = defaultdict(AcknowledgedRecords)
 
     def handlers(self) -> Handlers:
         return {"send": self._send, "acknowledge": self._acknowledge}
@@ -55,8 +78,7 @@ class ProducerOrder(Watcher):
         producer, sequence = sent
         known = self._acknowledged[producer]
         new = Acknowledged(sequence, step["offset"], record)
-        index = bisect_left(known, new)
-        for neighbour in known[max(index - 1, 0) : index + 1]:
+        for neighbour in known.neighbours_of(new):
             first, second = sorted((neighbour, new))
             if first.offset > second.offset:
                 self.report(
@@ -65,7 +87,7 @@ class ProducerOrder(Watcher):
                     f"but their offsets are {first.offset} and {second.offset}",
                 )
                 return
-        known.insert(index, new)
+        known.add(new)
 
 
 class ConsumerOrder(Watcher):

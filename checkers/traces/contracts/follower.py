@@ -18,11 +18,13 @@ from logproof.checkers.traces.logged_steps import BadValue, LoggedStep, Translat
 from logproof.checkers.traces.machine import Action, Machine
 from logproof.checkers.traces.results import Mismatch
 from logproof.checkers.traces.search import Failure, Node, Obstacle, is_in_range
+from logproof.checkers.traces.state import pack_records
 from logproof.checkers.traces.wording import listed
 from logproof.specs.contract_rules import Rule
 from logproof.specs.language.instance import Instance
 
 UNBOUNDED: Final = 1 << 60
+STEPS_BETWEEN_PACKINGS: Final = 10_000
 ID_BOUNDS: Final = {"replicas": "replica", "members": "member", "partitions": "partition"}
 WITHOUT_EFFECT: Final = frozenset({Rule.ONE_RECORD_PER_OFFSET, Rule.REPLICAS_AGREE})
 """A step that breaks one of these contradicts what is known, and is left out. Any other has happened all the same."""
@@ -45,6 +47,7 @@ class Follower:
                     f"{bound} is set to {given[bound]}, but the trace has {len(ids)}: {listed(sorted(ids))}"
                 )
         self.compared_fields = 0
+        self._steps = 0
         self._findings = findings
         self._machine = Machine(self.spec, instance.variant, self.bounds, checks_properties=False)
         self._machine.attempt(self._machine.initial, ())
@@ -70,6 +73,9 @@ class Follower:
             if first_difference(machine.state, step.expected) is not None:
                 self._findings.stop_at(self._explain(step, Obstacle.DIFFERENCE))
         machine.writes.clear()
+        self._steps += 1
+        if self._steps % STEPS_BETWEEN_PACKINGS == 0:
+            pack_records(machine.state)
 
     def _force(self, action: Action, step: LoggedStep) -> None:
         """Report each rule that a step breaks, and then let the step take effect if it can."""

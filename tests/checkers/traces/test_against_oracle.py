@@ -8,7 +8,7 @@ from random import Random  # noqa: TID251 - always with a seed
 import pytest
 
 import logproof
-from logproof.checkers.traces.contracts import catalogue
+from logproof.checkers.traces.contracts import catalogue, follower
 from logproof.checkers.traces.contracts.catalogue import CONTRACTS
 from logproof.checkers.traces.contracts.follower import ID_BOUNDS
 from logproof.checkers.traces.fitting import id_counts
@@ -100,6 +100,7 @@ def test_fitted_bounds_give_the_verdict_of_bounds_that_are_large_enough(seeds):
 def test_a_contract_is_followed_as_far_as_it_is_searched(monkeypatch, contract, seeds):
     """The search evaluates all properties, and the follower none. A size that is set makes the check search."""
     monkeypatch.setattr(catalogue, "CONTRACTS", [replace(contract, watchers=())])
+    monkeypatch.setattr(follower, "STEPS_BETWEEN_PACKINGS", 2)
     instance = at(contract.spec)
     oracle = Oracle(instance)
     ids = {name: value for name, value in instance.bounds.items() if name in ID_BOUNDS}
