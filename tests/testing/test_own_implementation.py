@@ -32,7 +32,14 @@ def test_each_test_finds_a_bug_and_tells_of_faults_and_messages(tmp_path, monkey
     assert "waits at" not in output
 
 
-@pytest.mark.parametrize("seeds", [pytest.param(2, marks=pytest.mark.slow), pytest.param(300, marks=pytest.mark.deep)])
+@pytest.mark.parametrize(
+    "seeds",
+    [
+        pytest.param(2, marks=pytest.mark.slow),
+        pytest.param(20, marks=pytest.mark.deep),
+        pytest.param(300, marks=pytest.mark.deep),
+    ],
+)
 def test_without_the_bugs_it_passes(tmp_path, monkeypatch, seeds):
     assert "2 passed" in run_example(tmp_path, monkeypatch, f"--interleave-seeds={seeds}", is_fixed=True)
 

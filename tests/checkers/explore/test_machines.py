@@ -17,6 +17,7 @@ from logproof.checkers.explore.search.state_store import OutOfMemory, Store
 from logproof.checkers.results.verdict import Verdict, Violated
 from logproof.specs.language import Eventually, contains
 from tests.checkers.explore.machines import FAIRNESS, ROWS, SPEC, Table, at_goal, drawn, triggered
+from tests.seed_blocks import deep_blocks
 
 MEMORY = 1 << 24
 PROPERTIES = ("not_bad", "allowed")
@@ -88,9 +89,7 @@ def wrong_liveness(table: Table) -> list[str]:
     return wrong
 
 
-@pytest.mark.parametrize(
-    "seeds", [pytest.param(range(40), id="40"), pytest.param(range(40, 2_000), id="1960", marks=pytest.mark.deep)]
-)
+@pytest.mark.parametrize("seeds", [pytest.param(range(40), id="40"), *deep_blocks(range(40, 2_000), 240)])
 @pytest.mark.parametrize("tasks", [1, 8])
 @pytest.mark.slow
 def test_the_explorer_says_of_random_specs_what_is_true(
@@ -101,7 +100,7 @@ def test_the_explorer_says_of_random_specs_what_is_true(
     assert {seed: wrong for seed in seeds[tasks % 2 :: 2] if (wrong := problems(seed))} == {}
 
 
-@pytest.mark.parametrize("seeds", [range(30), pytest.param(range(30, 2_000), marks=pytest.mark.deep)], ids=len)
+@pytest.mark.parametrize("seeds", [range(30), *deep_blocks(range(30, 2_000), 240)], ids=len)
 @pytest.mark.slow
 def test_thin_levels_in_machine_code_find_the_same(monkeypatch, seeds):
     monkeypatch.setattr(search_module, "THIN_DEPTH_MIN", -1)
@@ -130,7 +129,7 @@ def test_a_search_on_disk_finds_the_same(monkeypatch, tmp_path, seeds):
 CONSTRAINED = replace(SPEC, constraints=(triggered,))
 
 
-@pytest.mark.parametrize("seeds", [range(40), pytest.param(range(40, 2_000), marks=pytest.mark.deep)], ids=len)
+@pytest.mark.parametrize("seeds", [range(40), *deep_blocks(range(40, 2_000), 240)], ids=len)
 @pytest.mark.slow
 def test_a_state_outside_a_constraint_is_checked_but_not_counted_or_expanded(seeds):
     for whole in map(drawn, seeds):
@@ -176,7 +175,7 @@ def liveness_when_cut_off(whole):
             yield name, "unknown" if is_vacuous or undecided & whole.bad else "holds"
 
 
-@pytest.mark.parametrize("seeds", [range(40), pytest.param(range(40, 2_000), marks=pytest.mark.deep)], ids=len)
+@pytest.mark.parametrize("seeds", [range(40), *deep_blocks(range(40, 2_000), 240)], ids=len)
 @pytest.mark.slow
 def test_a_state_outside_a_constraint_gives_neither_a_false_lasso_nor_a_pass(seeds):
     met = set()

@@ -185,6 +185,6 @@ def test_no_verdict_is_wrong_on_an_object_that_can_do_more() -> None:
 
 
 @pytest.mark.deep
-@pytest.mark.parametrize("seed", [2])
+@pytest.mark.parametrize("seed", range(2, 10))
 def test_no_verdict_of_thousands_is_wrong_on_an_object_that_can_do_more(seed: int) -> None:
-    check_register_that_doubles(count_verdicts(seed, 4_000))
+    check_register_that_doubles(count_verdicts(seed, 500))

@@ -16,7 +16,7 @@ from logproof.checkers.results.verdict import UserError
 from tests.checkers.history.malformed import TEXTS, TOKENS, Edit, apply_edits, check, pack, read_bytes
 
 INPUTS = 200_000
-PARTS = 2
+PARTS = 20
 SEED = 20_240_917
 
 

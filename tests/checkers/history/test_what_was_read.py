@@ -13,6 +13,7 @@ from logproof.reports.history_verdict.json_form import losses_in
 from tests.checkers.history.accounting.renderings import FORMS, record
 from tests.checkers.history.accounting.world import DEFECTS, World
 from tests.checkers.history.anomalies.test_plain_rules import Chaos
+from tests.seed_blocks import deep_blocks
 
 RECORDED = Path(__file__).parent / "tool_output" / "recorded"
 UNRELATED = {
@@ -76,7 +77,7 @@ def assert_unchanged(files, folder, **options):
         assert findings([folder / name, *files], **options) == expected, name
 
 
-@pytest.mark.parametrize("seeds", [range(12), pytest.param(range(12, 200), marks=pytest.mark.deep)], ids=str)
+@pytest.mark.parametrize("seeds", [range(12), *deep_blocks(range(12, 200), 12)], ids=str)
 @pytest.mark.slow
 def test_an_unrelated_file_changes_no_finding_of_a_wild_history(tmp_path, seeds):
     for seed in seeds:
@@ -85,7 +86,7 @@ def test_an_unrelated_file_changes_no_finding_of_a_wild_history(tmp_path, seeds)
         assert_unchanged([tmp_path / "wild"], tmp_path)
 
 
-@pytest.mark.parametrize("seeds", [range(10), pytest.param(range(10, 200), marks=pytest.mark.deep)], ids=str)
+@pytest.mark.parametrize("seeds", [range(10), *deep_blocks(range(10, 200), 12)], ids=str)
 @pytest.mark.slow
 def test_neither_an_unrelated_file_nor_the_order_changes_a_finding_of_a_run(tmp_path, seeds):
     for seed in seeds:

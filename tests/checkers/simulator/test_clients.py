@@ -22,9 +22,10 @@ from logproof.model.client.fetcher import ConsumedRecord
 from logproof.model.client.producer_batch import Delivery, SendOutcome
 from logproof.model.protocol import Error
 from tests.checkers.simulator.driving import shrunk
+from tests.seed_blocks import deep_blocks
 
 
-@pytest.mark.parametrize("seeds", [range(6), pytest.param(range(400, 500), marks=pytest.mark.deep)], ids=str)
+@pytest.mark.parametrize("seeds", [range(6), *deep_blocks(range(400, 500), 20)], ids=str)
 @pytest.mark.slow
 def test_nobody_warns_of_a_cluster_without_bugs(seeds: range) -> None:
     wrong, records = {}, 0

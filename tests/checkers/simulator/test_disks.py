@@ -30,6 +30,7 @@ from logproof.model.deployment import System
 from logproof.model.metadata import PartitionState
 from logproof.model.protocol import Topic
 from tests.checkers.simulator.driving import by_hand
+from tests.seed_blocks import deep_blocks
 
 SMALL = DiskSettings(segment_bytes=3 * BATCH_BYTES, flush_interval_messages=5)
 
@@ -73,7 +74,7 @@ def random_plan(seed: int, bug: str | None = None, events: int = 500) -> Plan:
     return simulation.plan
 
 
-@pytest.mark.parametrize("seeds", [range(6), pytest.param(range(6, 150), marks=pytest.mark.deep)], ids=str)
+@pytest.mark.parametrize("seeds", [range(6), *deep_blocks(range(6, 150), 24)], ids=str)
 @pytest.mark.slow
 def test_both_storages_lead_to_the_same_logs_high_watermarks_and_verdicts(
     seeds: range, monkeypatch: pytest.MonkeyPatch

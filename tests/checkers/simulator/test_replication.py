@@ -22,6 +22,7 @@ from logproof.model.cluster import events as e
 from logproof.model.cluster.settings import Settings
 from logproof.model.cluster.switches import Switches
 from tests.checkers.simulator.driving import by_hand, first_failure, shrunk
+from tests.seed_blocks import deep_blocks
 
 ACTION_THAT_SHOWS = {
     "append_below_min_isr": "leader_append",
@@ -54,7 +55,7 @@ ACTION_THAT_SHOWS = {
 
 @pytest.mark.parametrize(
     "seeds",
-    [pytest.param(range(12), id="12 seeds"), pytest.param(range(1000, 1200), id="200 seeds", marks=pytest.mark.deep)],
+    [pytest.param(range(12), id="12 seeds"), *deep_blocks(range(1000, 1200), 40)],
 )
 @pytest.mark.slow
 def test_the_spec_allows_every_step_and_the_cluster_converges(seeds: range) -> None:

@@ -7,6 +7,7 @@ import pytest
 from logproof.checkers.simulator.bugs import KNOWN_RUNS, PARTS, PROFILES
 from tests.checkers.traces.reference_runs import judge, run_of_bug, run_of_seed
 from tests.checkers.traces.short_traces import broken_rules
+from tests.seed_blocks import deep_blocks
 
 AREAS = "LOG", "REP", "GRP", "OFF"
 LIVENESS = "REP-8", "GRP-5"
@@ -87,13 +88,13 @@ def test_each_safety_bug_is_caught_or_has_a_reason():
     print(f"\nthe contracts catch {len(bugs - explained)} of {len(bugs)} bugs")
 
 
-@pytest.mark.parametrize("seeds", [pytest.param(2, marks=pytest.mark.slow), pytest.param(334, marks=pytest.mark.deep)])
+@pytest.mark.parametrize("seeds", [pytest.param(range(2), marks=pytest.mark.slow), *deep_blocks(range(334), 22)])
 @pytest.mark.parametrize(
     ("profile", "clause"), [("cluster", "LOG-1.final"), ("replication", "REP-3"), ("groups", "GRP-1.owner")]
 )
 def test_runs_without_a_bug_raise_no_alarm(profile, clause, seeds):
     examined = set()
-    for seed in range(seeds):
+    for seed in seeds:
         simulation = run_of_seed(profile, seed)
         result = judge(simulation)
         assert (simulation.scheduler.error, broken_rules(result)) == (None, []), seed

@@ -16,6 +16,12 @@ TOOLS = {"pom.xml": "mvn", "go.mod": "go", "package.json": "npm", "requirements.
 EXACTLY_ONCE = "--output out --promise exactly-once"
 AHEAD, REFUSED = "it commits before the write is acknowledged", "it ignores that the brokers have refused a write"
 PROGRAMS = {
+    "sarama leader": (
+        "--output out",
+        "lost",
+        ["it writes with acks=1, so a write is acknowledged when only the leader has it"],
+    ),
+    "sarama": ("--output out", "holds", None),
     "kafka-streams copy": ("--output out", "holds", None),
     "kafka-streams filter": ("--output out --expect baseline", "holds", None),
     "kafka-streams total processing.guarantee=exactly_once_v2": (
@@ -34,12 +40,6 @@ PROGRAMS = {
     "franz-go sync": ("--output out", "holds", None),
     "franz-go transactions": (EXACTLY_ONCE, "holds", None),
     "franz-go async 10s": ("--output out", "lost", [AHEAD]),
-    "sarama": ("--output out", "holds", None),
-    "sarama leader": (
-        "--output out",
-        "lost",
-        ["it writes with acks=1, so a write is acknowledged when only the leader has it"],
-    ),
     "kafkajs": ("--output out", "holds", None),
     "kafkajs unawaited": ("--output out", "lost", [AHEAD, REFUSED]),
     "bytewax": ("--output out", "lost", None),

@@ -19,14 +19,14 @@ LARGE, REFUSAL = Fault("large batch", FETCH), Fault("refuse", Point("Produce", 2
 TASK = with_input(Task(("in",), ("out",), ("at-least-once",)), None)
 SAME_RECORDS = with_input(Task(("in",), ("out",), ("at-least-once",)), [("", b"one"), ("", b"two")])
 MISTAKES = {
-    "closes_its_consumer": ([REFUSAL], ["is stuck", "its consumer has stopped", "--health-check"]),
-    "moves_idle_partitions": ([Fault("idle partition", FETCH)], ["beyond what it was served"]),
-    "commits_in_each_task": ([LARGE, Fault("slow leader", WRITE, seconds=3)], ["of 30 messages", "out of order"]),
-    "drops_the_rest": ([LARGE, Fault("terminate before", WRITE)], ["of 30 messages are lost", "at shutdown"]),
     "inserts_once": (
         [Fault("kill before", Point("OffsetCommit", 1))],
         ['a crash loop of 6 starts at the message {"id": ', "exits with 1: FileExistsError", "idempotent"],
     ),
+    "closes_its_consumer": ([REFUSAL], ["is stuck", "its consumer has stopped", "--health-check"]),
+    "moves_idle_partitions": ([Fault("idle partition", FETCH)], ["beyond what it was served"]),
+    "commits_in_each_task": ([LARGE, Fault("slow leader", WRITE, seconds=3)], ["of 30 messages", "out of order"]),
+    "drops_the_rest": ([LARGE, Fault("terminate before", WRITE)], ["of 30 messages are lost", "at shutdown"]),
     "keeps_its_producer": (
         [REFUSAL],
         ["writes were refused with OUT_OF_ORDER_SEQ", "}; refused with OUT_OF_ORDER_SEQ"],

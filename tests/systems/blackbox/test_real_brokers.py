@@ -37,7 +37,7 @@ def violations(found):
     return {it["property"]: it["script"] for check in checks for it in check["violations"]}
 
 
-@pytest.mark.parametrize(("version", "nodes"), [("3.9.1", 1), (VERSION, 1), (VERSION, 3)])
+@pytest.mark.parametrize(("version", "nodes"), [(VERSION, 1), ("3.9.1", 1), (VERSION, 3)])
 def test_apache_kafka_shows_only_its_known_findings(tmp_path, version, nodes):
     jars = or_skip(installed_jars, version)
     voters = ",".join(f"{n}@node-{n}:{{controller_port_{n}}}" for n in range(nodes))

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Callable
 from dataclasses import replace
 from pathlib import Path
@@ -22,6 +21,7 @@ from logproof.specs.language import Refinement, SpecError
 from logproof.specs.language.instance import at
 from tests.checkers.compiler.translation import meanings
 from tests.checkers.compiler.translation.differential import Compiled, differences, plain, symbolic_differences
+from tests.seed_blocks import deep_blocks
 
 INSTANCE = at(replace(meanings.SPEC, reachable=tuple(meanings.MEANINGS)))
 EVEN, WIDE = 100, (1 << 61) - 1
@@ -172,20 +172,15 @@ def test_an_error_injected_in_the_translation_is_seen(
 
 @pytest.mark.deep
 @pytest.mark.parametrize("wide", [EVEN, 20_000, WIDE])
-def test_a_thousand_random_functions_mean_the_same(wide: int, tmp_path: Path) -> None:
-    total: Counter[str] = Counter()
-    for first in range(0, 1000, 100):
-        found = differences(tmp_path, range(first, first + 100), 40, wide=wide, compiled=False)
-        assert found.found == []
-        total += found.runs
-    for first in range(0, 120, 30):
-        found = differences(tmp_path, range(first, first + 30), 60, wide=wide)
-        assert found.found == []
-        total += found.runs
+@pytest.mark.parametrize("part", range(10))
+def test_a_thousand_random_functions_mean_the_same(wide: int, part: int, tmp_path: Path) -> None:
+    translated = differences(tmp_path, range(100 * part, 100 * (part + 1)), 40, wide=wide, compiled=False)
+    compiled = differences(tmp_path, range(12 * part, 12 * (part + 1)), 60, wide=wide)
+    assert (translated.found, compiled.found) == ([], [])
+    total = translated.runs + compiled.runs
     assert total["returned"] > total["overflow"]
 
 
-@pytest.mark.deep
-def test_hundreds_of_random_functions_mean_the_same_symbolically(tmp_path: Path) -> None:
-    for first in range(0, 300, 60):
-        assert symbolic_differences(tmp_path, range(first, first + 60), 12).found == []
+@pytest.mark.parametrize("seeds", deep_blocks(range(300), 20))
+def test_hundreds_of_random_functions_mean_the_same_symbolically(seeds: range, tmp_path: Path) -> None:
+    assert symbolic_differences(tmp_path, seeds, 12).found == []

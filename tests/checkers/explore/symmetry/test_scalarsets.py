@@ -54,6 +54,7 @@ from logproof.specs.language.instance import BoundAction, Instance, at
 from logproof.specs.language.schema import value_at
 from tests.checkers.explore.random_specs import random_spec
 from tests.checkers.explore.symmetry.ids_in_code import ALIKE, APART, NODE, Town
+from tests.seed_blocks import deep_blocks
 from tests.specs import lamport_mutex
 
 FINDING = "finding"
@@ -160,9 +161,9 @@ def test_ids_that_are_renamed_are_treated_alike(tmp_path: Path) -> None:
     assert wrong_verdicts(QUICK, tmp_path) == []
 
 
-@pytest.mark.deep
-def test_ids_that_are_renamed_are_treated_alike_in_many_specs(tmp_path: Path) -> None:
-    assert wrong_verdicts(DEEP, tmp_path) == []
+@pytest.mark.parametrize("seeds", deep_blocks(DEEP, 50))
+def test_ids_that_are_renamed_are_treated_alike_in_many_specs(seeds: range, tmp_path: Path) -> None:
+    assert wrong_verdicts(seeds, tmp_path) == []
 
 
 # ----------------------------------------------------------------------------------------------------- each rule alone

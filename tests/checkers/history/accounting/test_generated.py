@@ -11,11 +11,9 @@ import logproof
 from logproof.checkers.results.verdict import UserError
 from tests.checkers.history.accounting.renderings import FORMS, record
 from tests.checkers.history.accounting.world import DEFECTS, World
+from tests.seed_blocks import deep_blocks
 
-DEEP = [
-    pytest.param(range(first, first + 1000), marks=pytest.mark.deep, id=f"from {first}")
-    for first in range(1000, 3000, 1000)
-]
+DEEP = deep_blocks(range(1000, 3000), 250)
 NOT_IN_WINDOW = ("no topic or partition is called", "--id id: no message", "no group app reads")
 
 

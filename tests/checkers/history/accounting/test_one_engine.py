@@ -14,13 +14,10 @@ from tests.checkers.history.accounting.test_rules import ALL, SENT, assign, call
 from tests.checkers.history.anomalies.plain_rules import PlainRules
 from tests.checkers.history.anomalies.test_plain_rules import Chaos
 from tests.checkers.history.histories import events
+from tests.seed_blocks import deep_blocks
 
 MESSAGE, STEP = ("key", "offset", "value", "count"), ("key", "values", "delta", "skipped")
 UNRELATED = events(*send("z", key="other-0"), *reader(1, 0, key="other-0", values="z"))
-
-
-def deep_blocks(seeds):
-    return [pytest.param(range(first, first + 100), marks=pytest.mark.deep) for first in range(0, seeds, 100)]
 
 
 def write(folder, *files):
@@ -44,7 +41,7 @@ def summary(anomalies, history):
     } | {"lost_write": Counter((each["key"], each["value"]) for each in anomalies.get("lost_write", ()))}
 
 
-@pytest.mark.parametrize("seeds", [(31, 32, 33, 341), *deep_blocks(400)], ids=str)
+@pytest.mark.parametrize("seeds", [(31, 32, 33, 341), *deep_blocks(range(400), 100)], ids=str)
 @pytest.mark.slow
 def test_a_history_that_is_split_by_process_keeps_jepsens_results(tmp_path, seeds):
     seen = set()
@@ -127,7 +124,7 @@ class Small:
         return {name: count for name, count in found.items() if count and not (partial and name == "unseen")}
 
 
-@pytest.mark.parametrize("seeds", [range(28, 48), *deep_blocks(600)], ids=str)
+@pytest.mark.parametrize("seeds", [range(28, 48), *deep_blocks(range(600), 100)], ids=str)
 @pytest.mark.slow
 def test_repeated_payloads_get_the_same_findings_in_every_form(tmp_path, seeds):
     seen = set()

@@ -31,6 +31,7 @@ from tests.checkers.history.consistency.worlds import (
     random_world,
     without,
 )
+from tests.seed_blocks import deep_blocks
 
 X0, X1 = Send("x", 0, 0), Send("x", 1, 1)
 Y0 = Send("y", 0, 0)
@@ -139,10 +140,9 @@ def test_levels_equal_their_definitions_in_all_worlds_of_three_operations() -> N
     assert [] == disagreements(list(map(overlapping, worlds)))
 
 
-@pytest.mark.deep
-def test_levels_equal_their_definitions_in_many_random_worlds() -> None:
-    for start in range(10_000, 25_000, 5000):
-        assert [] == disagreements([random_world(np.random.default_rng(seed)) for seed in range(start, start + 5000)])
+@pytest.mark.parametrize("seeds", deep_blocks(range(10_000, 25_000), 1500))
+def test_levels_equal_their_definitions_in_many_random_worlds(seeds: range) -> None:
+    assert [] == disagreements([random_world(np.random.default_rng(seed)) for seed in seeds])
 
 
 def test_a_level_implies_what_the_levels_below_it_imply() -> None:

@@ -12,6 +12,7 @@ from logproof.checkers.prove.logic.smt_lib import script_of
 from logproof.checkers.prove.logic.solving import GLANCE, USUAL, Solver
 from logproof.checkers.prove.logic.templates import Templates
 from logproof.checkers.prove.logic.terms import BOOL, INT, ZERO, Lambda, Sort, Symbol, and_, forall, less, not_, plus
+from tests.seed_blocks import deep_blocks
 
 SIZE = Symbol("size", INT)
 NODE = Sort("node", SIZE())
@@ -122,7 +123,7 @@ class RandomTerms:
     [
         range(4),
         pytest.param(range(4, 14), marks=pytest.mark.slow),
-        pytest.param(range(14, 400), marks=pytest.mark.deep),
+        *deep_blocks(range(14, 400), 32),
     ],
 )
 def test_formulas_that_are_true_in_a_structure_are_never_refuted(seeds):

@@ -15,6 +15,7 @@ from logproof.checkers.prove.logic.solving import Solver
 from logproof.checkers.prove.programs import interpreter
 from logproof.checkers.prove.programs.interpreter import Program
 from logproof.checkers.prove.programs.verification import Contract, conditions_of
+from tests.seed_blocks import deep_blocks
 
 HEAD = """
 from collections import deque
@@ -140,20 +141,18 @@ def compare(statements, file):
     return "exact" if is_proved(function, lambda value: terms.equal(value, expected)) else "unknown"
 
 
-@pytest.mark.parametrize(
-    "programs", [pytest.param(60, marks=pytest.mark.slow), pytest.param(1000, marks=pytest.mark.deep)]
-)
-def test_nothing_is_proved_that_python_contradicts(programs, tmp_path):
+@pytest.mark.parametrize("seeds", [pytest.param(range(60), marks=pytest.mark.slow), *deep_blocks(range(1000), 200)])
+def test_nothing_is_proved_that_python_contradicts(seeds, tmp_path):
     outcomes = Counter()
-    for seed in range(programs):
+    for seed in seeds:
         choices = choices_from_seed(seed)
         symbols = ["STATEMENT"] * (1 + seed % 2) + ["CHANGE"]
         statements = [expand(symbol, choices) for symbol in symbols]
         outcome = compare(statements, tmp_path / f"program_{seed}.py")
         assert outcome != "wrong", statements
         outcomes[outcome] += 1
-    assert outcomes["exact"] > programs // 8
-    assert outcomes["error"] > programs // 8
+    assert outcomes["exact"] > len(seeds) // 8
+    assert outcomes["error"] > len(seeds) // 8
 
 
 @pytest.mark.parametrize("statements", TRAPS, ids="; ".join)

@@ -133,7 +133,7 @@ def test_every_spec_runs_alike_on_hundreds_of_states(name: str) -> None:
 
 
 @pytest.mark.deep
-@pytest.mark.parametrize("name", FORMS)
+@pytest.mark.parametrize("name", sorted(FORMS))
 def test_what_is_proved_runs_alike_on_hundreds_of_states(name: str) -> None:
     form = FORMS[name]
     instance = at(form.spec, **form.bounds)

@@ -180,7 +180,7 @@ def test_replication_is_proved_in_bit_vectors_too() -> None:
 
 
 @pytest.mark.deep
-@pytest.mark.parametrize("numbers", NUMBERS)
+@pytest.mark.parametrize("numbers", [BITS, "integers"])
 def test_no_run_of_eight_steps_of_replication_loses_what_is_committed(numbers: Numbers) -> None:
     small = at(find_spec("replication"), replicas=2, log_size=1, max_records=2, max_leader_epoch=1)
     found = k_induction(small, SafetyProperties((strong_isr,)), 8, numbers)

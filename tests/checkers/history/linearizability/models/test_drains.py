@@ -133,10 +133,10 @@ def test_verdicts_on_drained_queues_are_never_wrong(name: str) -> None:
 
 
 @pytest.mark.deep
-@pytest.mark.parametrize("seed", [2])
+@pytest.mark.parametrize("seed", range(2, 7))
 @pytest.mark.parametrize("name", QUEUES)
 def test_verdicts_on_thousands_of_drained_queues_are_never_wrong(name: str, seed: int) -> None:
-    check(count_verdicts(name, seed, 3_000))
+    check(count_verdicts(name, seed, 600))
 
 
 def call(f: str, requested: Any = None, reported: Any = None) -> list[tuple[Any, ...]]:
