@@ -15,6 +15,9 @@ from logproof.model.log.indexes.time_index import TimestampOffset
 from logproof.model.log.partition_log import Isolation, OffsetOutOfRange, PartitionLog
 from logproof.model.log.records.batch import peek_header, records
 
+EARLIER_OFFSETS = 100
+"""How many offsets before the start of the log are asked for their epochs."""
+
 
 def transactions(batches: Iterable[bytes]) -> Iterator[tuple[int, int | None]]:
     """The first offset of each transaction, and the offset of its marker, if there is one."""
@@ -110,11 +113,11 @@ def read_epochs(subject: FailingLog) -> None:
     log = subject.log
     log_end = subject.expected.end
     starts = {entry.epoch: entry.start_offset for entry in log.epochs.entries}
-    for epoch in range(-1, subject.writer.epoch + 2):  # one beyond the valid epochs on either side
+    for epoch in range(subject.first_epoch - 1, subject.writer.epoch + 2):  # one beyond the valid epochs on either side
         result = log.end_offset_for_epoch(epoch)
         actual = None if result is None else (result.epoch, result.end_offset)
         require_equal(f"the end of epoch {epoch}", actual, end_of_epoch(starts, epoch, log_end))
-    for offset in range(log_end + 1):
+    for offset in range(max(subject.expected.start - EARLIER_OFFSETS, 0), log_end + 1):
         latest = max((epoch for epoch, start in starts.items() if start <= offset), default=None)
         require_equal(f"the epoch of offset {offset}", log.epochs.epoch_of(offset), latest)
 

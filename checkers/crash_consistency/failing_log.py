@@ -12,10 +12,11 @@ from dataclasses import replace
 from logproof.checkers.crash_consistency.expected_log import Allowed, ExpectedLog, outcome_when_idle
 from logproof.checkers.crash_consistency.oracle import log_after_crash, problem_of
 from logproof.checkers.crash_consistency.recovered_log import Recovery, contents
-from logproof.checkers.crash_consistency.workload import PendingOperation, Writer
+from logproof.checkers.crash_consistency.workload import DurableState, PendingOperation, Writer
 from logproof.checkers.environment.choices import Choices
 from logproof.checkers.environment.disk.disk import Crashed, SimulatedDisk
 from logproof.checkers.environment.disk.medium import Journal, Medium, NameOrder
+from logproof.checkers.environment.scale import INT32, INT64, Scale
 from logproof.model.log.config import CleanupPolicy, LogConfig, LogSwitches
 from logproof.model.log.disk.checkpoints import CLEANER, RECOVERY_POINT, OffsetCheckpoint
 from logproof.model.log.disk.disk import DiskError, ReadFailed
@@ -59,6 +60,16 @@ def generate_config(choices: Choices) -> LogConfig:
     )
 
 
+def enlarge_config(config: LogConfig, choices: Choices) -> LogConfig:
+    """Settings that keep hundreds of batches, in many small segments or in one with large indexes."""
+    config = replace(config, retention_bytes=1 << 14, retention_ms=None)
+    if choices.in_turn((0, 0, 1), "one large segment"):
+        return replace(
+            config, segment_bytes=1 << 15, segment_ms=1 << 20, segment_index_bytes=1 << 14, index_interval_bytes=0
+        )
+    return config
+
+
 def compare_checkpoints(disk: SimulatedDisk, log: PartitionLog) -> None:
     """Read the files that a recovery would repair for now, although they do harm once the log has grown past them."""
     stored_epochs = LeaderEpochs(disk, log.directory).entries
@@ -72,18 +83,25 @@ def compare_checkpoints(disk: SimulatedDisk, log: PartitionLog) -> None:
 class FailingLog:
     """A log on a disk that fails. The methods without parameters are operations of a program. All raise Mismatch."""
 
-    def __init__(self, choices: Choices, switches: LogSwitches) -> None:
+    def __init__(self, choices: Choices, switches: LogSwitches, scale: Scale) -> None:
         """Open an empty log."""
         journal = choices.pick(tuple(Journal), "journal")
         order = choices.pick(tuple(NameOrder), "order of names")
         self.choices = choices
         sector_bytes = choices.pick((64, 512), "bytes of a sector")
         self.disk = SimulatedDisk(Medium(sector_bytes, journal, order), choices)
-        self.recovery = Recovery("orders-0", replace(generate_config(choices), switches=switches), now=1_000)
+        config = replace(generate_config(choices), switches=switches)
+        if scale.is_crowded:
+            config = enlarge_config(config, choices)
+        self.recovery = Recovery("orders-0", config, now=max(scale.first_ms(approach=300), 1_000))
         self.recoveries = 0
         self.compared: tuple[SimulatedDisk, int] | None = None
         """The disk that `compare_files` has last read, and how many operations it had by then."""
-        self.writer = Writer(self.disk, self.recovery)
+        self.first_epoch = scale.first("leader epoch", INT32, approach=2)
+        self.first_offset = scale.first("offset", INT64, approach=30)
+        self.writer = Writer(self.disk, self.recovery, DurableState(epoch=self.first_epoch))
+        if self.first_offset:
+            self.do(self.writer.truncate_fully_to(self.first_offset))
 
     @property
     def log(self) -> PartitionLog:

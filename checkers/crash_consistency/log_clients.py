@@ -13,7 +13,7 @@ from typing import Final
 
 from logproof.checkers.crash_consistency.expected_log import ExpectedProducer
 from logproof.checkers.crash_consistency.failing_log import FailingLog, require_equal, require_refusal
-from logproof.checkers.crash_consistency.workload import Writer
+from logproof.checkers.environment.scale import INT16, INT32, Scale
 from logproof.model.log.partition_log import Appended, LogStopped
 from logproof.model.log.producers import state
 from logproof.model.log.records.batch import (
@@ -34,28 +34,39 @@ from logproof.model.log.validation import InvalidRecord, StaleLeaderEpoch, Unexp
 
 IDEMPOTENT = 0, 2
 TRANSACTIONAL = 3, 4, 5
-"""The ids of the producers."""
+"""The places of the producers among their ids."""
 KEYS: Final = b"key0", b"", b"\0\0\0\0", b"\0\0\0\1"
 """An empty key is a key, too. The last two are also the keys of the markers, which must not supersede them."""
 SEQUENCES: Final = 1 << 31
 """How many sequence numbers there are. After the last one comes 0."""
-COORDINATOR_EPOCH: Final = 1
-
-
-def known_producers(writer: Writer) -> Iterator[ExpectedProducer]:
-    """The expected state of each producer that a log must know."""
-    return filter(None, map(writer.producer, (*IDEMPOTENT, *TRANSACTIONAL)))
 
 
 class LogClients:
     """The writers of a log. The methods without parameters are operations of a program. All raise Mismatch."""
 
-    def __init__(self, subject: FailingLog) -> None:
+    def __init__(self, subject: FailingLog, scale: Scale) -> None:
         """No producer has sent anything."""
         self.subject = subject
         self.choices = subject.choices
         self.truncated_at = 0
         """The highest offset at which the log was truncated, and has read its producers from a snapshot."""
+        ids = scale.producer_ids(max(TRANSACTIONAL) + 1)
+        self.idempotent = [ids[place] for place in IDEMPOTENT]
+        self.transactional = [ids[place] for place in TRANSACTIONAL]
+        self.first_epoch = scale.first("producer epoch", INT16, approach=2)
+        self.coordinator_epoch = 1 + scale.first("coordinator epoch", INT32, approach=2)
+
+    def known_producers(self) -> Iterator[ExpectedProducer]:
+        """The expected state of each of the usual producers that the log must know."""
+        return filter(None, map(self.subject.writer.producer, (*self.idempotent, *self.transactional)))
+
+    def append_for_stranger(self, number: int) -> None:
+        """Append the only batch of a further producer, with a key of its own."""
+        writer = self.subject.writer
+        writer.now += 1
+        producer = Producer(self.transactional[-1] + 1 + number, self.first_epoch, base_sequence=0)
+        data = encode(Batch(0, [Record(0, writer.now, b"%d" % number, b"")], producer=producer))
+        self.subject.do(writer.append_as_leader(data))
 
     def next_batch(self, producer_id: int | None) -> Batch:
         """The next batch of a producer, or one without a producer. Its records are not in the order of their times."""
@@ -71,7 +82,9 @@ class LogClients:
             records[-1] = Record(len(records) - 1, records[-1].timestamp, records[-1].key, value=None)
         producer = None if producer_id is None else self.next_producer_fields(producer_id)
         codec = Compression.ZSTD if choices.happens("compression", once_in=5) else Compression.NONE
-        return Batch(0, records, producer=producer, compression=codec, is_transactional=producer_id in TRANSACTIONAL)
+        return Batch(
+            0, records, producer=producer, compression=codec, is_transactional=producer_id in self.transactional
+        )
 
     def next_producer_fields(self, producer_id: int) -> Producer:
         """The epoch and sequence number of a producer's next batch. An unknown one may begin at any sequence number."""
@@ -79,14 +92,15 @@ class LogClients:
         current = writer.producer(producer_id)
         if current is None:
             first_sequence = self.choices.pick((0, SEQUENCES - 3), "first sequence number")
-            return Producer(producer_id, epoch=0, base_sequence=first_sequence)
+            return Producer(producer_id, self.first_epoch, base_sequence=first_sequence)
         if current.transaction_start is None and self.choices.happens("a new producer epoch", once_in=8):
             return Producer(producer_id, current.epoch + 1, base_sequence=0)
         return Producer(producer_id, current.epoch, writer.next_sequence(producer_id) % SEQUENCES)
 
-    def marker(self, producer_id: int, epoch: int, coordinator_epoch: int = COORDINATOR_EPOCH) -> Batch:
+    def marker(self, producer_id: int, epoch: int, *, is_stale: bool = False) -> Batch:
         """A marker of either kind."""
         kind = self.choices.pick((ControlType.COMMIT, ControlType.ABORT), "outcome")
+        coordinator_epoch = self.coordinator_epoch - 1 if is_stale else self.coordinator_epoch
         record = Record(0, self.subject.writer.now, *encode_control(EndTransaction(kind, coordinator_epoch)))
         producer = Producer(producer_id, epoch, NO_SEQUENCE)
         return Batch(0, [record], producer=producer, is_transactional=True, is_control=True)
@@ -129,15 +143,15 @@ class LogClients:
 
     def produce(self) -> None:
         """Some batches of any producer."""
-        producer_id = self.choices.pick((None, *IDEMPOTENT, *TRANSACTIONAL), "producer")
+        producer_id = self.choices.pick((None, *self.idempotent, *self.transactional), "producer")
         for _ in range(self.choices.pick((1, 1, 2, 4), "batches")):
             self.append(self.next_batch(producer_id))
 
     def end_transaction(self) -> None:
         """Append a marker. Only the first transactional producer's has the next epoch, as in version 2."""
-        producer_id = self.choices.pick(TRANSACTIONAL, "producer")
+        producer_id = self.choices.pick(self.transactional, "producer")
         if (producer := self.subject.writer.producer(producer_id)) is not None:
-            epoch = producer.epoch + 1 if producer_id == TRANSACTIONAL[0] else producer.epoch
+            epoch = producer.epoch + 1 if producer_id == self.transactional[0] else producer.epoch
             self.append(self.marker(producer_id, epoch))
 
     def fetch(self) -> None:
@@ -166,7 +180,7 @@ class LogClients:
         """Send again each batch that the log must remember: the last five, or only the last one from a snapshot."""
         writer = self.subject.writer
         snapshot_offset = max(writer.opened_at, self.truncated_at)
-        for producer in known_producers(writer):
+        for producer in self.known_producers():
             last_offsets = [offset for _, offset in producer.batches]
             remembered = {offset for offset in last_offsets if offset >= snapshot_offset or offset == last_offsets[-1]}
             for data in writer.expected.appended_batches:
@@ -179,7 +193,7 @@ class LogClients:
     def send_out_of_turn(self) -> None:
         """Batches and markers of known producers that skip records, are fenced, or leave their transactions."""
         writer = self.subject.writer
-        for producer in known_producers(writer):
+        for producer in self.known_producers():
             batch = self.next_batch(producer.id)
             sequence = writer.next_sequence(producer.id) % SEQUENCES
 
@@ -206,7 +220,7 @@ class LogClients:
                 header.is_control and header.producer_id == producer.id and header.base_offset >= writer.opened_at
                 for header in headers
             ):
-                stale_marker = encode(self.marker(producer.id, producer.epoch + 1, COORDINATOR_EPOCH - 1))
+                stale_marker = encode(self.marker(producer.id, producer.epoch + 1, is_stale=True))
                 self.refuse("a marker of a former coordinator", state.CoordinatorFenced, stale_marker)
 
     def send_invalid(self) -> None:

@@ -17,6 +17,7 @@ from logproof.checkers.crash_consistency.expected_compaction import Cleanings
 from logproof.checkers.crash_consistency.failing_log import FailingLog, Mismatch, require_equal, require_refusal
 from logproof.checkers.crash_consistency.log_clients import LogClients
 from logproof.checkers.environment.choices import Choices
+from logproof.checkers.environment.scale import Scale
 from logproof.model.log.config import LogSwitches
 from logproof.model.log.disk.checkpoints import CLEANER, OffsetCheckpoint
 from logproof.model.log.partition_log import OffsetOutOfRange
@@ -35,12 +36,22 @@ READS: Final = (
 class Program:
     """A log with all that can be done to it. The methods without parameters are operations."""
 
-    def __init__(self, choices: Choices, switches: LogSwitches) -> None:
+    def __init__(self, choices: Choices, switches: LogSwitches, scale: Scale) -> None:
         """The log is empty."""
         self.choices = choices
-        self.subject = FailingLog(choices, switches)
-        self.clients = LogClients(self.subject)
+        self.subject = FailingLog(choices, switches, scale)
+        self.clients = LogClients(self.subject, scale)
         self.cleanings = Cleanings(self.subject)
+
+    def fill(self, producers: int) -> None:
+        """Append a batch for each of many producers, in many leader epochs, after some of the usual batches."""
+        for number in range(producers):
+            if number % 32 == 0:
+                self.clients.produce()
+                self.clients.end_transaction()
+            if number % 2:
+                self.elect()
+            self.clients.append_for_stranger(number)
 
     def operations(self, focus: Focus) -> Sequence[Operation]:
         """The operations of a program, each as often as it is likely."""

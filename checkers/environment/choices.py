@@ -108,6 +108,10 @@ class Choices:
         """Choose some of the items, in their order. The first alternative is to choose none."""
         return [item for item in items if self.flag(f"{what} {item}")]
 
+    def in_turn(self, turns: Sequence[int], what: str) -> int:
+        """Choose one of the numbers in `turns`, which count from 0. Consecutive seeds take them in turn."""
+        return self.choose(max(turns) + 1, what)
+
     def seed(self) -> int:
         """Choose the seed of a simulation. Choices from a seed give that one, so that a run keeps its number."""
         return self.choose(COUNT_MAX, "seed")
@@ -141,6 +145,11 @@ class _RandomChoices(Choices):
         super().__init__(generator)
         self._below = generator.below
         self._seed = seed % COUNT_MAX
+
+    def in_turn(self, turns: Sequence[int], what: str) -> int:
+        taken = turns[self._seed % len(turns)]
+        self._taken.append((what, max(turns) + 1, taken))
+        return taken
 
     def seed(self) -> int:
         self._taken.append(("seed", COUNT_MAX, self._seed))

@@ -10,6 +10,7 @@ from typing import Final
 from logproof.checkers.crash_consistency.random_programs import Focus
 from logproof.checkers.fuzzers.brokers.client_driver import ClientsDriver
 from logproof.checkers.fuzzers.brokers.driver import BrokersDriver
+from logproof.checkers.fuzzers.cluster.aged_clusters import run_aged_cluster
 from logproof.checkers.fuzzers.cluster.aimed_faults import aim_faults, aim_one_fault
 from logproof.checkers.fuzzers.cluster.applications import lose_a_broker, run_profile
 from logproof.checkers.fuzzers.cluster.group_requests import send_group_requests
@@ -124,8 +125,10 @@ TABLE: Final = (
                Seeds(0, 2, 2, 600), aim_one_fault, control="high_watermark_is_furthest"),
     of_cluster("held-messages", "messages that arrive in the next transaction or generation",
                Seeds(0, 6, 12, 300), hold_messages, control="late_confirmation_counts"),
-    of_cluster("large-clusters", "many partitions, members, producers or segments; large offsets and clocks",
-               Seeds(0, 9, 16, 180), run_large_cluster, control="answered_before_commit"),
+    of_cluster("large-clusters", "many partitions, members, producers or segments",
+               Seeds(0, 8, 16, 130), run_large_cluster, control="answered_before_commit"),
+    of_cluster("aged-clusters", "offsets, epochs, ids and clocks that begin near powers of two",
+               Seeds(0, 9, 18, 360), run_aged_cluster, control="fetch_beyond_high_watermark"),
     of_cluster("lost-broker", "clients go on after a broker is gone for good",
                Seeds(0, 16, 16, 160), lose_a_broker, control="fetch_beyond_high_watermark"),
     of_cluster("stray-requests", "odd and wrong requests during a run",
@@ -233,7 +236,7 @@ TABLE: Final = (
     of_component("placement", "replicas on racks, and records on partitions",
                  Seeds(9, 99, 200, 2000), PlacementDriver, control="racks_ignored",
                  examines="PART-2 PART-4"),
-    of_assignors("assignor-groups", "each assignor in groups of up to 12 members",
+    of_assignors("assignor-groups", "each assignor in groups with racks, claims and other subscriptions",
                  Seeds(30, 200, 1000, 20000), run_odd_group, control="stale_partition_counts"),
     of_assignors("assignor-histories", "each assignor while members join, leave and stall",
                  Seeds(15, 30, 100, 2000), run_history, control="owners_ignored"),

@@ -13,8 +13,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from logproof.checkers.refinement.groups.single_step import Ids
-from logproof.model.group.partitions import partitions_of
+from logproof.model.group.partitions import set_of
 from logproof.model.protocol import NO_PRODUCER_ID, AddPartitionsToTxnRequest, EndTxnRequest, Error
 from logproof.model.transactions.metadata import Decision, State, TransactionMetadata
 from logproof.model.transactions.observer import Change
@@ -25,8 +24,8 @@ from logproof.specs.transactions import coordinator_rules as rules
 
 FIELDS: Final = "state", "producer_id", "epoch", "last_epoch", "previous_id", "next_id", "partitions"
 """The fields of `TransactionMetadata` that the spec's `Metadata` has."""
-PARTITIONS_MAX = 60
-PRODUCER_ID_MAX = 1 << 30
+PARTITIONS_MAX = 4
+PRODUCER_ID_MAX = 16
 ERRORS: Final = {
     rules.OK: Error.NONE,
     rules.WRITTEN: Error.NONE,
@@ -39,7 +38,7 @@ ERRORS: Final = {
 
 @cache
 def instance_for(max_epoch: int, variant: str) -> Instance:
-    """The spec, with room for the ids and partitions of a run."""
+    """The spec, with room for the ids and partitions that `renumber` leaves."""
     spec = coordinator.SPEC
     bounds = {"partitions": PARTITIONS_MAX, "max_epoch": max_epoch, "max_producer_id": PRODUCER_ID_MAX}
     return Instance(spec, {bound.name: bound.default for bound in spec.bounds} | bounds, variants(spec)[variant])
@@ -68,29 +67,49 @@ def apply_rule(instance: Instance, spec_coordinator: rules.Coordinator, change: 
     return ERRORS[response]
 
 
-def renumber_partitions(change: Change) -> Change:
-    """Number the partitions from 0 on. Their ids grow without end where topics are deleted and created."""
+def renumber(change: Change) -> Change:
+    """The same decision with the few small ids that the spec has room for.
+
+    A rule treats all partitions alike but the one that is added. So the others count as one if the old record and the
+    new record agree on them.
+    """
     request = change.request
     error, record = change.decision
-    added = request.partition if isinstance(request, AddPartitionsToTxnRequest) else None
-    ids = Ids((*partitions_of(change.old.partitions | (record.partitions if record else 0)), added))
+    old = change.old
+    new = record or old
+    added = 1 << request.partition if isinstance(request, AddPartitionsToTxnRequest) else 0
+    others = old.partitions & new.partitions, old.partitions & ~new.partitions, new.partitions & ~old.partitions
+    kinds = added, *(partitions & ~added for partitions in others)
+    numbers = {NO_PRODUCER_ID: NO_PRODUCER_ID}
 
-    def renumber(metadata: TransactionMetadata) -> TransactionMetadata:
-        return replace(metadata, partitions=ids.set_of(partitions_of(metadata.partitions)))
+    def number_of(producer_id: int) -> int:
+        return numbers.setdefault(producer_id, len(numbers))
 
+    def renumbered(metadata: TransactionMetadata) -> TransactionMetadata:
+        return replace(
+            metadata,
+            producer_id=number_of(metadata.producer_id),
+            previous_id=number_of(metadata.previous_id),
+            next_id=number_of(metadata.next_id),
+            partitions=set_of(number for number, kind in enumerate(kinds) if kind & metadata.partitions),
+        )
+
+    if request is not None:
+        producer_id, epoch = request.producer
+        request = replace(request, producer=(number_of(producer_id), epoch))
     if isinstance(request, AddPartitionsToTxnRequest):
-        request = replace(request, partition=ids[added])
-    decision = Decision(error, None if record is None else renumber(record))
-    return change._replace(old=renumber(change.old), request=request, decision=decision)
+        request = replace(request, partition=0)
+    decision = Decision(error, None if record is None else renumbered(record))
+    return change._replace(old=renumbered(old), request=request, decision=decision)
 
 
 def objection_to(change: Change, version: int, max_epoch: int) -> str:
     """How a decision differs from the spec's; empty if it does not. Any producer id may be the next one.
 
-    `version` is that of the cluster. Raises TooLarge for a transaction with more partitions than the spec can have.
+    `version` is that of the cluster.
     """
     variant = FIXED if change.checks_id_mapping else "expired_producer_recovers"
-    change = renumber_partitions(change)
+    change = renumber(change)
     instance = instance_for(max_epoch, variant)
     error, record = change.decision
     state = next(instance.initial_states())

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import asdict, dataclass, field, replace
+from os.path import commonprefix
 from typing import Final, Literal
 
 CheckKind = Literal["spec", "journal", "rule", "service", "clients", "convergence", "time", "schedule"]
@@ -31,6 +32,8 @@ class Place:
 
 
 NOWHERE: Final = Place()
+VALUE_CHARACTERS_MAX: Final = 2000
+EXCERPT_CHARACTERS: Final = 200
 
 
 @dataclass(frozen=True, slots=True)
@@ -126,7 +129,17 @@ class Property:
         """Count a case. Raises PropertyViolated, with both values, unless they are equal."""
         self.count()
         if found != right:
-            raise PropertyViolated(self.violated(f"{what}: {found}, where {right} would be right"))
+            raise PropertyViolated(self.violated(f"{what}: {describe_difference(found, right)}"))
+
+
+def describe_difference(found: object, right: object) -> str:
+    """Both values. Of long ones, only the parts around their first difference."""
+    texts = f"{found}", f"{right}"
+    if max(map(len, texts)) <= VALUE_CHARACTERS_MAX:
+        return f"{found}, where {right} would be right"
+    start = max(len(commonprefix(texts)) - EXCERPT_CHARACTERS // 2, 0)  # noqa: RUF071 - they are no paths
+    found_part, right_part = (text[start : start + EXCERPT_CHARACTERS] for text in texts)
+    return f"from character {start:,} on, {found_part} ..., where {right_part} ... would be right"
 
 
 class PropertyViolated(Exception):

@@ -8,7 +8,7 @@ from typing import Final
 
 from logproof.checkers.refinement.cluster_states import PartitionStates
 from logproof.checkers.refinement.groups.coordinator_checker import CoordinatorChecker
-from logproof.checkers.refinement.groups.single_step import SIZES, TooLarge
+from logproof.checkers.refinement.groups.single_step import SIZES
 from logproof.checkers.refinement.partition_resumption import settled_offset
 from logproof.checkers.refinement.partition_spec import RECORDS
 from logproof.checkers.refinement.spec_checker import SpecChecker
@@ -35,16 +35,10 @@ class Decisions(TransactionObserver):
         self.settings = settings
         self.wrong = wrong
         self.count = 0
-        self.was_too_large = False
 
     def decide(self, change: Change) -> None:
         """The spec must decide the same."""
-        try:
-            problem = objection_to(change, self.settings.version, self.settings.max_epoch)
-        except TooLarge:
-            self.was_too_large = True
-            return
-        if problem:
+        if problem := objection_to(change, self.settings.version, self.settings.max_epoch):
             self.wrong.append(f"transactional id {change.transactional_id!r}: {problem}")
         else:
             self.count += 1
@@ -205,6 +199,4 @@ class LiveCheckers(Observer):
             if (why := partition.states.stopped or partition.why_unchecked)
         ]
         reasons += (f"group {name!r}: it had more than {SIZES[-1]} members or partitions" for name in large_groups)
-        if self.decisions.was_too_large:
-            reasons.append(f"a transaction with more than {SIZES[-1]} partitions")
         return reasons

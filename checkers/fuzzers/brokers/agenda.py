@@ -22,9 +22,9 @@ class Appointment(NamedTuple):
 class Agenda:
     """The coming events, sorted by time. No clock drifts or jumps."""
 
-    def __init__(self, choices: Choices) -> None:
+    def __init__(self, choices: Choices, now: int) -> None:
         self.choices = choices
-        self.now = 0
+        self.now = now
         self.appointments: list[Appointment] = []
         self.cut: tuple[int, str] | None = None
         """The broker that is cut off, and from whom: the "brokers" or the "controller"."""

@@ -6,6 +6,7 @@ from dataclasses import replace
 from typing import Final
 
 from logproof.checkers.environment.choices import Choices
+from logproof.checkers.fuzzers.aging import age_cluster
 from logproof.checkers.fuzzers.brokers.agenda import Agenda
 from logproof.checkers.fuzzers.brokers.client_duties import AWAITS, ClientDuties, awaited
 from logproof.checkers.fuzzers.brokers.duties import Duties
@@ -101,7 +102,8 @@ class ClientsDriver:
         self.system = Deployment(draw_system(self.choices))
         self.cluster = self.system.cluster
         self.sender = self.system.senders[0]
-        self.agenda = Agenda(self.choices)
+        age_cluster(self.cluster, harness.scale)
+        self.agenda = Agenda(self.choices, harness.scale.first_ms(approach=200))
         self.duties = ClientDuties(Duties(self.cluster, self.agenda))
         self.is_in_doubt = False
         """Whether a record of the current producer has had an unknown outcome."""

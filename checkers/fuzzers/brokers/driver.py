@@ -6,6 +6,7 @@ from dataclasses import replace
 from itertools import count, permutations
 from typing import Final
 
+from logproof.checkers.fuzzers.aging import age_cluster
 from logproof.checkers.fuzzers.brokers.agenda import Agenda
 from logproof.checkers.fuzzers.brokers.duties import STOPS, Duties, check_files
 from logproof.checkers.fuzzers.brokers.lookups import check_lookup
@@ -25,6 +26,8 @@ from logproof.model.log.records.record import Record
 from logproof.model.protocol import ACKS_ALL, OFFSETS_TOPIC, Request, RequestId, Topic
 
 BROKERS: Final = range(3)
+REQUEST_CHARACTERS: Final = 600
+"""How much of a request a story shows."""
 ROUNDS: Final = 50
 TIMEOUTS_MS: Final = 30, 5, 12
 
@@ -36,6 +39,7 @@ class BrokersDriver:
         choices = harness.choices
         self.choices = choices
         self.announce = harness.announce
+        self.scale = harness.scale
         self.topic = Topic(unclean_leader_election_enable=choices.flag("unclean elections"))
         self.settings = Settings(
             topics=(self.topic,),
@@ -43,7 +47,9 @@ class BrokersDriver:
             offsets_topic=Topic(
                 OFFSETS_TOPIC, partitions=1, replication_factor=2, min_insync_replicas=1, is_compacted=True
             ),
-            disk=DiskSettings(segment_bytes=300) if choices.happens("logs on disks", once_in=3) else None,
+            disk=DiskSettings(segment_bytes=300 + self.scale.room_for_padding)
+            if choices.happens("logs on disks", once_in=3)
+            else None,
             replica_lag_time_max_ms=24,
             replica_fetch_backoff_ms=7,
             replica_fetch_wait_max_ms=choices.pick((15, 15, None), "wait of a fetch in ms"),
@@ -56,7 +62,9 @@ class BrokersDriver:
             switches=bugs_of(harness.bug).cluster,
         )
         self.cluster = Cluster(self.settings, storage=storage_of(self.settings.disk))
-        self.agenda = Agenda(choices)
+        age_cluster(self.cluster, harness.scale)
+        self.first_ms = harness.scale.first_ms(approach=200)
+        self.agenda = Agenda(choices, self.first_ms)
         self.duties = Duties(self.cluster, self.agenda)
         self.reactions = Reactions(self.cluster)
         self.pending: dict[RequestId, PendingRequest] = {}
@@ -109,7 +117,7 @@ class BrokersDriver:
             pending.check(None, self.agenda.now)
 
     def send(self, number: int, request: Request) -> None:
-        self.announce(f"{self.agenda.now} ms: broker {number} gets {request}")
+        self.announce(f"{self.agenda.now} ms: broker {number} gets {request!s:.{REQUEST_CHARACTERS}}")
         broker = self.cluster.brokers[number]
         request_id = RequestId(CLIENT, next(self.correlation_ids))
         has_stopped = broker.has_stopped
@@ -142,7 +150,10 @@ class BrokersDriver:
     def produce(self) -> None:
         partition, broker = self.choose_replica()
         keys = self.choices.pick(((b"a",), (b"b",), (b"a", b"b")), "keys")
-        batch = encode(Batch(0, [Record(offset, self.agenda.now, key, b"") for offset, key in enumerate(keys)]))
+        values = self.scale.padding(), b""
+        batch = encode(
+            Batch(0, [Record(offset, self.agenda.now, key, values[offset]) for offset, key in enumerate(keys)])
+        )
         acks = self.choices.pick((ACKS_ALL, ACKS_ALL, 1, 0), "acks")
         timeout_ms = self.choices.pick(TIMEOUTS_MS, "timeout")
         self.send(broker, protocol.ProduceRequest(acks, timeout_ms, ((partition, batch),)))
@@ -162,7 +173,7 @@ class BrokersDriver:
 
     def list_offsets(self) -> None:
         partition, broker = self.choose_replica()
-        past_ms = self.choices.between(0, self.agenda.now, "time in ms")
+        past_ms = self.choices.between(self.first_ms, self.agenda.now, "time in ms")
         timestamp = self.choices.one_of(0, past_ms, protocol.EARLIEST, protocol.LATEST)
         self.send(broker, protocol.ListOffsetsRequest((protocol.OffsetQuery(partition, timestamp),)))
 

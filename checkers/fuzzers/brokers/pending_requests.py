@@ -6,6 +6,7 @@ Source: DelayedProduce, DelayedFetch and DelayedDeleteRecords of Apache Kafka; K
 from __future__ import annotations
 
 from dataclasses import dataclass
+from itertools import accumulate
 
 from logproof.checkers.results.violation import Property
 from logproof.model import protocol
@@ -61,7 +62,9 @@ def fetch_result(broker: Broker, request: protocol.FetchRequest) -> Fetched:
         return Fetched(Error.NONE, b"", high_watermark, start_offset, preferred_read_replica=follower)
     readable = range(part.fetch_offset, high_watermark)
     batches = [batch.data for batch in replica.log.batches if batch.header.last_offset in readable]
-    return Fetched(Error.NONE, b"".join(batches[: broker.context.fetch_batches_max]), high_watermark, start_offset)
+    fitting = sum(size <= part.partition_max_bytes for size in accumulate(map(len, batches)))
+    count = min(max(fitting, 1), broker.context.fetch_batches_max)  # the first batch may have any size
+    return Fetched(Error.NONE, b"".join(batches[:count]), high_watermark, start_offset)
 
 
 @dataclass(slots=True)

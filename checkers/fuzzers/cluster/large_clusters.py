@@ -1,8 +1,8 @@
 """Runs of a cluster that is large in one dimension, under the usual workload, operations and faults.
 
 A bug may need a ninth partition, an offset above 65,535, or a clock beyond 32 bits. Each size is drawn just above a
-power of two, and the clock begins just below one. The compiled specs have no room for such sizes, so these runs lack
-the specs, and the rules that read a partition's log from the journal of its spec.
+power of two, and the clock begins just below one. The specs of replication and of the quorum follow these runs.
+Those of clients and groups have no room for such sizes.
 """
 
 from __future__ import annotations
@@ -12,7 +12,8 @@ from dataclasses import replace
 from typing import Final
 
 from logproof.checkers.environment.choices import Choices
-from logproof.checkers.fuzzers.cluster.applications import CHECKS, run_to_the_end
+from logproof.checkers.fuzzers.cluster.aged_clusters import CHECKS_FOR_ANY_SIZE
+from logproof.checkers.fuzzers.cluster.applications import run_to_the_end
 from logproof.checkers.search.subject import Outcome
 from logproof.checkers.simulator.actions import Action, Every, Leader
 from logproof.checkers.simulator.bugs import Bugs, Profile, bugs_of
@@ -20,13 +21,12 @@ from logproof.checkers.simulator.disks import BATCH_BYTES
 from logproof.checkers.simulator.faults.operations import ElectLeader
 from logproof.checkers.simulator.options import RunOptions, Size
 from logproof.checkers.simulator.profiles import draw_scenario
-from logproof.checkers.simulator.scenario import SPECS, Scenario
+from logproof.checkers.simulator.scenario import Scenario
 from logproof.checkers.simulator.simulation import Simulation
 from logproof.checkers.simulator.workload import Send, Write
 from logproof.model.cluster.settings import DiskSettings
 from logproof.model.deployment import System
 
-CHECKS_WITHOUT_SPECS: Final = tuple(check for check in CHECKS if check not in SPECS)
 PLAIN: Final = Size(topics=1, partitions=1, groups=0, brokers=3, transactions=0, share_groups=0)
 CLOCK_LIMITS_MS: Final = 1 << 31, 1 << 32, 1 << 41
 """The last one is the size of today's Unix time."""
@@ -34,6 +34,14 @@ EVENTS: Final = 4000
 WARM_UP_MS: Final = 700
 """Nodes have no faults before this time, so that the faults meet a state that is large already."""
 LARGE_BATCH_BYTES: Final = 1 << 20
+
+
+def with_large_batches(system: System) -> System:
+    producer = replace(system.producers[0], batch_size=LARGE_BATCH_BYTES, buffer_memory=8 * LARGE_BATCH_BYTES)
+    topics = tuple(replace(topic, configs=()) for topic in system.cluster.topics)
+    groups = tuple(replace(group, max_poll_records=1 << 14) for group in system.cluster.groups)
+    cluster = replace(system.cluster, topics=topics, groups=groups)
+    return replace(system, cluster=cluster, producers=(producer,) * len(system.producers))
 
 
 class Enlarger:
@@ -48,7 +56,7 @@ class Enlarger:
         return power_of_two + self.choices.between(1, 4, "more than a power of two")
 
     def draw(self, profile: Profile, size: Size = PLAIN, events: int = EVENTS) -> tuple[Scenario, System]:
-        scenario = draw_scenario(self.seed, RunOptions(profile, self.bugs, size=size), CHECKS_WITHOUT_SPECS)
+        scenario = draw_scenario(self.seed, RunOptions(profile, self.bugs, size=size), CHECKS_FOR_ANY_SIZE)
         assert isinstance(scenario.system, System)
         cluster = scenario.system.cluster
         disk = cluster.disk and replace(cluster.disk, segment_bytes=LARGE_BATCH_BYTES)  # any batch must fit a segment
@@ -84,6 +92,33 @@ class Enlarger:
         cluster = replace(system.cluster, groups=groups)
         return replace(scenario, system=replace(system, cluster=cluster, consumers=consumers))
 
+    def groups(self) -> Scenario:
+        scenario, _ = self.draw("groups", PLAIN._replace(groups=self.above(16)))
+        return scenario
+
+    def brokers(self) -> Scenario:
+        count = self.above(32)
+        scenario, system = self.draw("cluster", PLAIN._replace(partitions=count), 3 * EVENTS)
+        return replace(scenario, system=replace(system, cluster=replace(system.cluster, brokers=count)))
+
+    def transactional_ids(self) -> Scenario:
+        count = self.above(8)
+        version = self.choices.between(1, 2, "version of transactions")
+        scenario, system = self.draw("transactions", PLAIN._replace(partitions=count, transactions=version), 2 * EVENTS)
+        processors = tuple(f"app-{number}" for number in range(count))
+        return replace(scenario, system=replace(system, processors=processors, processor_versions=()))
+
+    def shared_records(self) -> Scenario:
+        """Many members work off a backlog, so that many records are locked, or acknowledged out of order."""
+        scenario, system = self.draw("share_groups", PLAIN._replace(share_groups=1))
+        assert system.cluster.share is not None
+        share = replace(system.cluster.share, max_poll_records=self.above(128))
+        system = replace(
+            system, cluster=replace(system.cluster, share=share), share_members=system.share_members[:1] * self.above(8)
+        )
+        backlog = Send("t", self.above(512), when=Every(50, times=8, from_ms=WARM_UP_MS))
+        return replace(scenario, system=with_large_batches(system), workload=(backlog, Send("t", when=Every(20))))
+
     def producers(self) -> Scenario:
         scenario, system = self.draw("cluster", events=3 * EVENTS)
         producer = replace(system.producers[0], metadata_max_age_ms=1000)
@@ -97,13 +132,8 @@ class Enlarger:
     def batches(self) -> Scenario:
         """A few batches of many thousand records, between the usual ones."""
         scenario, system = self.draw("cluster", PLAIN._replace(groups=1), EVENTS // 2)
-        producer = replace(system.producers[0], batch_size=LARGE_BATCH_BYTES, buffer_memory=8 * LARGE_BATCH_BYTES)
-        topics = tuple(replace(topic, configs=()) for topic in system.cluster.topics)
-        groups = tuple(replace(group, max_poll_records=1 << 14) for group in system.cluster.groups)
-        cluster = replace(system.cluster, topics=topics, groups=groups)
-        system = replace(system, cluster=cluster, producers=(producer,) * len(system.producers))
         large = Send("t", self.above(1 << 15), when=Every(1, times=2, from_ms=WARM_UP_MS))
-        return replace(scenario, system=system, workload=(large, Send("t", when=Every(20))))
+        return replace(scenario, system=with_large_batches(system), workload=(large, Send("t", when=Every(20))))
 
     def segments(self) -> Scenario:
         scenario, system = self.draw("cluster")
@@ -129,6 +159,10 @@ DIMENSIONS: Final[tuple[Callable[[Enlarger], Scenario], ...]] = (
     Enlarger.replicated_partitions,
     Enlarger.partitions_of_a_transaction,
     Enlarger.batches,
+    Enlarger.shared_records,
+    Enlarger.groups,
+    Enlarger.brokers,
+    Enlarger.transactional_ids,
 )
 """What is large in a run, by its seed."""
 

@@ -9,7 +9,7 @@ Our assignors are those of Apache Kafka, with their faults. So these runs leave 
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from typing import Final
@@ -18,9 +18,10 @@ from logproof.checkers.assignors.histories import draw_history
 from logproof.checkers.assignors.injected_bugs import BUGS, with_faults_as_errors
 from logproof.checkers.assignors.player import Player
 from logproof.checkers.assignors.promises import ALWAYS, GUARANTEES_OF_RULES, RULES, Rule, revoked_first
-from logproof.checkers.assignors.samples import draw_odd_group, draw_outline, fill_in
+from logproof.checkers.assignors.samples import Outline, draw_outline, fill_in
 from logproof.checkers.assignors.subject import Subject, Traits
 from logproof.checkers.environment.choices import Choices
+from logproof.checkers.environment.scale import Scale
 from logproof.checkers.results.excuses import excuses
 from logproof.checkers.search.subject import Outcome
 from logproof.model.group.assignors.catalogue import CATALOGUE
@@ -43,12 +44,20 @@ ASSIGNOR_BUGS: Final = tuple(dict.fromkeys(bug.name for bug in BUGS if bug.name 
 
 def run_odd_group(choices: Choices, bug: str | None) -> Outcome:
     player = draw_player(choices, bug)
+    scale = Scale(choices)
     # With KIP-848, the coordinator knows the owners itself.
     reads_claims = CATALOGUE[player.subject.name].protocol is not Protocol.CONSUMER
     if not excuses(assumptions.CURRENT_CLAIMS, reads_claims and choices.happens("outdated claims", once_in=3)):
-        return player.play_group(draw_odd_group(choices, ODDITIES), tuple(player.properties))
-    outline = replace(draw_outline(choices, oddities=()), oddities=frozenset({"owners", "outdated"}))
+        return player.play_group(fill_in(draw_scaled_outline(scale, ODDITIES), choices), tuple(player.properties))
+    outline = replace(draw_scaled_outline(scale, oddities=()), oddities=frozenset({"owners", "outdated"}))
     return player.play_group(fill_in(outline, choices), [name for name in player.properties if name == "revoked-first"])
+
+
+def draw_scaled_outline(scale: Scale, oddities: Sequence[str]) -> Outline:
+    outline = draw_outline(scale.choices, oddities)
+    first, *others = outline.partitions
+    members = scale.count("members of a group", outline.members, above=32)
+    return replace(outline, members=members, partitions=(scale.count("partitions", first, above=128), *others))
 
 
 def run_history(choices: Choices, bug: str | None) -> Outcome:

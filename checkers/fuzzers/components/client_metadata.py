@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
+from logproof.checkers.environment.scale import INT32
 from logproof.checkers.fuzzers.components.faulty_parts import (
     METADATA_FORGOTTEN,
 )
@@ -25,11 +26,13 @@ class MetadataDriver:
         self.choices = harness.choices
         self.announce = harness.announce
         self.forgets = harness.bug == METADATA_FORGOTTEN
+        self.partitions = harness.scale.count("partitions", 1, above=1024)
+        self.first_epoch = harness.scale.first("leader epoch", INT32, approach=2)
 
     def draw_versions(self) -> Iterator[TopicMetadata]:
         """The topic after each change."""
-        partition_ids = [0]
-        epochs = {0: 0}
+        partition_ids = list(range(self.partitions))
+        epochs = dict.fromkeys(partition_ids, self.first_epoch)
         for _ in range(CHANGES):
             change = self.choices.pick(("elect", "grow", "create"), "change")
             if change == "elect":

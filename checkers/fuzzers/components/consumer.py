@@ -22,11 +22,12 @@ from logproof.model.log.records.control import ControlType, EndTransaction, enco
 from logproof.model.log.records.record import Record
 from logproof.model.protocol import NO_EPOCH, NO_LEADER, NO_OFFSET, Error, Fetched, FoundOffset, Leader
 
-PARTITIONS: Final = 2
 BROKERS: Final = 3
 FOLLOWER: Final = BROKERS
 """The preferred read replica: one more broker, which never leads."""
 STEPS: Final = 150
+EPOCH_BITS: Final = 30
+"""The spec has no room for higher leader epochs."""
 LEADER_ERRORS: Final = Error.NOT_LEADER_OR_FOLLOWER, Error.FENCED_LEADER_EPOCH, Error.UNKNOWN_LEADER_EPOCH
 FETCH_ERRORS: Final = *LEADER_ERRORS, Error.OFFSET_OUT_OF_RANGE, Error.OFFSET_OUT_OF_RANGE
 
@@ -49,8 +50,14 @@ class ConsumerDriver:
             switches=bugs_of(harness.bug).consumer,
         )
         self.fetcher = Fetcher(settings, ClientMetadata())
-        self.now = 0
-        self.journal = ConsumerStates()
+        scale = harness.scale
+        self.now = scale.first_ms(approach=200)
+        self.partitions = scale.count("partitions", 2, above=16)
+        self.batches_max = scale.count("batches of a fetch", 5, above=128)
+        self.producer_ids = scale.producer_ids(scale.count("producers", 3, above=32))
+        self.first_offset = scale.first_offset()
+        self.first_epoch = scale.first("leader epoch", EPOCH_BITS)
+        self.journal = ConsumerStates(first_offset=self.first_offset)
         self.fetcher.observer = self.journal
         self.under_way: list[tuple[int, ReadRequest]] = []
         self.followers: dict[int, tuple[int, int]] = {}
@@ -95,11 +102,11 @@ class ConsumerDriver:
 
     def assign(self) -> None:
         """The consumer gets a partition, with a committed offset or not."""
-        partition = self.choices.choose(PARTITIONS, "partition")
+        partition = self.choices.choose(self.partitions, "partition")
         choices = self.choices
-        offset = choices.pick((NO_OFFSET, 0, 7), "committed offset")
+        offset = choices.pick((NO_OFFSET, self.first_offset, self.first_offset + 7), "committed offset")
         self.announce(f"it gets partition {partition}, with the committed offset {offset}")
-        epoch = choices.between(NO_EPOCH, 2, "its epoch") if offset > 0 else NO_EPOCH
+        epoch = self.first_epoch + choices.between(NO_EPOCH, 2, "its epoch") if offset > 0 else NO_EPOCH
         self.fetcher.add(partition, offset, epoch)
         self.followers.pop(partition, None)
         self.elect(partition)
@@ -107,9 +114,9 @@ class ConsumerDriver:
     def elect(self, partition: int | None = None) -> None:
         """The consumer hears of a leader, which may be an old one."""
         if partition is None:
-            partition = self.choices.choose(PARTITIONS, "partition")
+            partition = self.choices.choose(self.partitions, "partition")
         if (position := self.fetcher.positions.get(partition)) is not None:
-            epoch = position.leader.epoch + self.choices.between(-1, 2, "epochs")
+            epoch = max(position.leader.epoch, self.first_epoch - 1) + self.choices.between(-1, 2, "epochs")
             leader = Leader(self.choices.choose(BROKERS, "leader"), epoch)
             self.announce(f"it hears that partition {partition} has {leader}")
             position.update_leader(leader)
@@ -117,7 +124,7 @@ class ConsumerDriver:
 
     def take_records(self) -> None:
         """The application polls. It gets nothing of a paused partition."""
-        paused = self.choices.choose(PARTITIONS + 1, "paused partition")  # the last number pauses none
+        paused = self.choices.choose(self.partitions + 1, "paused partition")  # the last number pauses none
         self.announce(f"the application polls, and partition {paused} is paused")
         taken = self.fetcher.take_records(self.choices.between(1, 4, "records"), paused=1 << paused)
         APART.require(all(records.partition != paused for records in taken), "it reads the paused partition")
@@ -151,35 +158,39 @@ class ConsumerDriver:
             return Fetched(error) if is_fetch else FoundOffset(error)
         if not isinstance(query, protocol.FetchPartition):
             offset = max(self.fetcher.positions[query.partition].offset + choices.between(-2, 1, "offsets"), 0)
-            return FoundOffset(Error.NONE, offset, choices.between(NO_EPOCH, query.current_leader_epoch, "epoch"))
+            return FoundOffset(Error.NONE, offset, self.epoch_up_to(query.current_leader_epoch))
         if choices.happens("a follower is named", once_in=6):
             self.followers[query.partition] = FOLLOWER, self.now + self.fetcher.settings.metadata_max_age_ms
             return Fetched(Error.NONE, preferred_read_replica=FOLLOWER)
         first_offset = max(query.fetch_offset + choices.between(-1, 1, "offsets"), 0)
         return self.some_batches(first_offset, query.current_leader_epoch)
 
+    def epoch_up_to(self, last_epoch: int) -> int:
+        return self.choices.between(min(self.first_epoch - 1, last_epoch), last_epoch, "epoch")
+
     def some_batches(self, offset: int, last_epoch: int) -> Fetched:
-        """Plain batches, and those of the transactions of two producers with their markers."""
+        """Plain batches, and those of the transactions of several producers with their markers."""
         epoch = max(last_epoch - 2, 0)
         data = b""
         aborted: list[tuple[int, int]] = []
         will_abort: dict[int, bool] = {}  # for each producer with an open transaction
-        for _ in range(self.choices.choose(6, "batches")):
-            producer = self.choices.choose(3, "producer")  # producer 0 has no transactions
+        for _ in range(self.choices.between(0, self.batches_max, "batches")):
+            producer = self.choices.pick(self.producer_ids, "producer")
+            is_transactional = producer != self.producer_ids[0]
             records = [Record(offset + number, 0, b"k", b"%d" % self.now) for number in range(2)]
             is_marker = producer in will_abort and self.choices.flag("a marker")
             if is_marker:
                 outcome = ControlType.ABORT if will_abort.pop(producer) else ControlType.COMMIT
                 end = EndTransaction(outcome, coordinator_epoch=0)
                 records = [Record(offset, 0, *encode_control(end))]
-            elif producer and producer not in will_abort:
+            elif is_transactional and producer not in will_abort:
                 will_abort[producer] = self.choices.flag("aborted")
                 if will_abort[producer]:
                     aborted.append((producer, offset))
             sender = batch.Producer(producer, epoch=0, base_sequence=0)
             epoch = min(epoch + self.choices.choose(2, "epochs"), last_epoch)
             data += batch.encode(
-                batch.Batch(offset, records, epoch, sender, is_transactional=producer > 0, is_control=is_marker)
+                batch.Batch(offset, records, epoch, sender, is_transactional=is_transactional, is_control=is_marker)
             )
             offset += len(records)
         return Fetched(Error.NONE, data, high_watermark=offset, log_start_offset=0, aborted_transactions=tuple(aborted))

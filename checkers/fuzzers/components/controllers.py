@@ -7,6 +7,7 @@ from collections.abc import Iterable, Iterator
 from functools import partial
 from typing import Final, NamedTuple
 
+from logproof.checkers.fuzzers.aging import age_quorum
 from logproof.checkers.fuzzers.components.harness import Harness
 from logproof.checkers.fuzzers.components.quorum_network import QuorumNetwork
 from logproof.checkers.results.violation import Property
@@ -62,6 +63,7 @@ class ControllersDriver:
         settings = Settings(len(BROKERS), quorum=self.network.settings, switches=bugs_of(harness.bug).cluster)
         metadata = Metadata(broker_epochs=[0] * len(BROKERS))
         self.controllers = ControllerQuorum(settings, metadata, self.take_effect, self.network.effects, Observer())
+        age_quorum(self.controllers.quorum, self.network.first_epoch, offset=0)
         self.nodes = self.controllers.quorum.nodes
         self.causes: list[Event] = []
         """The cause of each decision. The value of a decision's entry in the log is an index into this list."""

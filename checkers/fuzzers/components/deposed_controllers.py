@@ -7,6 +7,9 @@ from __future__ import annotations
 
 from typing import Final
 
+from msgspec import structs
+
+from logproof.checkers.environment.scale import INT32
 from logproof.checkers.fuzzers.components.harness import Harness
 from logproof.checkers.results.violation import Property
 from logproof.checkers.simulator.bugs import bugs_of
@@ -29,12 +32,20 @@ class DeposedControllersDriver:
         self.choices = harness.choices
         self.announce = harness.announce
         self.active = Controller(Metadata(broker_epochs=[0] * len(BROKERS)), bugs_of(harness.bug).cluster)
+        self.first_epoch = harness.scale.first("partition epoch", INT32)
         self.versions = [self.active.metadata.copy()]
 
     def run(self) -> None:
         self.commit(
             self.active.create_topic(Topic("t", partitions=1, replication_factor=len(BROKERS), min_insync_replicas=1))
         )
+        for metadata in self.active.metadata, self.versions[-1]:
+            state = metadata.partitions[PARTITION]
+            metadata.partitions[PARTITION] = structs.replace(
+                state,
+                leader_epoch=state.leader_epoch + self.first_epoch,
+                partition_epoch=state.partition_epoch + self.first_epoch,
+            )
         for _ in range(STEPS):
             broker = self.choices.pick(BROKERS, "broker")
             self.announce(f"the active controller elects, fences or unfences broker {broker}")

@@ -9,6 +9,7 @@ from collections.abc import Callable, Mapping
 from itertools import count
 from typing import Final
 
+from logproof.checkers.environment.scale import INT32
 from logproof.checkers.fuzzers.components.harness import Harness
 from logproof.checkers.fuzzers.components.member_duties import MemberDuties
 from logproof.checkers.results.violation import Property
@@ -138,8 +139,12 @@ class MemberDriver:
         choices = harness.choices
         self.choices = choices
         self.announce = harness.announce
-        self.now = 0
-        self.numbers = count(1)
+        scale = harness.scale
+        self.now = scale.first_ms(approach=600)
+        self.numbers = count(1 + scale.first("committed offset", bits=52, approach=100))
+        """Gives offsets, correlation ids, and ranges of member ids."""
+        self.first_partition = scale.first_partition()
+        self.partitions = scale.count("partitions", 3, above=128)
         self.settings = Settings(
             choices.pick(list(Protocol), "protocol"),
             heartbeat_interval_ms=2,
@@ -155,7 +160,7 @@ class MemberDriver:
         self.refuses_commits = choices.happens("commits fail until it is calm", once_in=3)
         """Then a revocation lasts, and so meets the next rebalance, a close or its timeout."""
         self.is_calm = False
-        self.generation = 0
+        self.generation = scale.first("generation", INT32)
         self.target = 0
         """The member's partitions, as the coordinator has them."""
         self.start_member()
@@ -166,7 +171,11 @@ class MemberDriver:
         first_id = IDS_PER_PROCESS * next(self.numbers)
         identity = Identity(CLIENT, range(first_id, first_id + IDS_PER_PROCESS - 1), self.instance)
         fetcher = Fetcher(ConsumerSettings(), ClientMetadata())
-        fetcher.metadata.topics |= {"u": (1,), "t": (0, 2)} if "u" in self.settings.topics else {"t": (0, 1, 2)}
+        first, second, *rest = range(self.first_partition, self.first_partition + self.partitions)
+        has_two_topics = "u" in self.settings.topics
+        fetcher.metadata.topics |= (
+            {"u": (second,), "t": (first, *rest)} if has_two_topics else {"t": (first, second, *rest)}
+        )
         self.rules = MemberRules()
         self.member: GroupMember = kind(identity, self.settings, self.rules, fetcher)
         self.duties = MemberDuties(self.member)
@@ -269,7 +278,7 @@ class MemberDriver:
     def grow_topic(self) -> None:
         self.announce("the topic gets another partition")
         topics = self.member.fetcher.metadata.topics
-        new_partition = sum(map(len, topics.values()))
+        new_partition = self.first_partition + sum(map(len, topics.values()))
         topics["t"] = *topics["t"], new_partition
 
     def fetch(self) -> None:
@@ -284,7 +293,8 @@ class MemberDriver:
         if self.target and self.choices.flag("one partition less"):
             self.target = set_of(listed(self.target)[1:])
         else:
-            self.target = self.choices.pick((0b0, 0b1, 0b11, 0b110, 0b111), "partitions")
+            whole = set_of(range(self.partitions))
+            self.target = self.choices.pick((0b0, 0b1, 0b11, whole - 0b1, whole), "partitions") << self.first_partition
         self.announce(f"a rebalance begins, which gives it {listed(self.target)}")
         self.is_rebalancing = True
 

@@ -5,10 +5,12 @@ from __future__ import annotations
 from collections.abc import Callable
 from contextlib import ExitStack, suppress
 from dataclasses import dataclass
+from functools import cached_property
 from itertools import count
 from typing import Final, Protocol
 
 from logproof.checkers.environment.choices import Choices, Record, choices_from_record
+from logproof.checkers.environment.scale import Scale
 from logproof.checkers.refinement.spec_checker import SpecChecker
 from logproof.checkers.results.violation import PropertyViolated, count_examined
 from logproof.checkers.search.story import number_steps
@@ -19,7 +21,7 @@ from logproof.checkers.simulator.story.model_calls import ModelCalls
 STEPS_TRACED: Final = 2
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True)
 class Harness:
     """What a driver gets."""
 
@@ -27,6 +29,10 @@ class Harness:
     bug: str | None
     announce: Callable[[object], None]
     """Takes the next step for the story, just before the component does it."""
+
+    @cached_property
+    def scale(self) -> Scale:
+        return Scale(self.choices, self.announce)
 
 
 class Driver(Protocol):
@@ -48,9 +54,10 @@ def take_steps(create: Callable[[Harness], Driver], harness: Harness) -> None:
 
 def run_driver(create: Callable[[Harness], Driver], choices: Choices, bug: str | None) -> Outcome:
     steps: list[object] = []
+    harness = Harness(choices, bug, steps.append)
     with count_examined() as examined:
         try:
-            take_steps(create, Harness(choices, bug, steps.append))
+            take_steps(create, harness)
         except PropertyViolated as error:
             failed = FailedDriver(create, choices.record, bug, steps)
             return Outcome(
@@ -61,7 +68,7 @@ def run_driver(create: Callable[[Harness], Driver], choices: Choices, bug: str |
                 repeat=failed.repeat,
                 retrace=failed.retrace,
             )
-    return Outcome(None, examined)
+    return Outcome(None, examined, sizes=harness.scale.sizes)
 
 
 @dataclass(frozen=True, slots=True)

@@ -8,8 +8,10 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Collection, Iterable, Sequence
 from functools import partial
+from string import ascii_lowercase
 from typing import Final
 
+from logproof.checkers.environment.scale import INT32
 from logproof.checkers.fuzzers.components.faulty_parts import (
     RACKS_IGNORED,
 )
@@ -27,6 +29,7 @@ POSSIBLE = Property("PART-4", "impossible_placements_are_refused", "a placement 
 STICKY = Property("PART-2.sticky", "partitioners_switch_when_due", "a partitioner stays until its batch is complete")
 WEIGHTS = Property("PART-2", "short_queues_are_preferred", "a partition is as likely as its queue is short")
 BATCH_BYTES: Final = 4
+REPLICAS_MAX: Final = 18
 FIRST_BROKER: Final = 10
 PARTITIONS: Final = 3
 
@@ -44,11 +47,13 @@ class PlacementDriver:
         self.choices = harness.choices
         self.announce = harness.announce
         self.ignores_racks = harness.bug == RACKS_IGNORED
-        names = "abc"[: self.choices.between(1, 3, "racks")]
-        brokers = range(self.choices.between(1, 6, "brokers"))
+        scale = harness.scale
+        names = ascii_lowercase[: scale.count("racks", self.choices.between(1, 3, "racks"), above=8)]
+        first = scale.first("broker id", INT32)
+        brokers = range(first, first + scale.count("brokers", self.choices.between(1, 6, "brokers"), above=128))
         self.racks = {FIRST_BROKER + broker: self.choices.pick(names, "rack") for broker in brokers}
         """The rack of each broker."""
-        self.replication_factor = self.choices.between(0, len(self.racks) + 1, "replication factor")
+        self.replication_factor = self.choices.between(0, min(len(self.racks) + 1, REPLICAS_MAX), "replication factor")
         self.fenced = {broker for broker in self.racks if self.choices.happens("a broker is fenced", once_in=4)}
 
     def run(self) -> None:

@@ -9,6 +9,7 @@ from collections import Counter
 from collections.abc import Callable, Sequence
 from typing import Final
 
+from logproof.checkers.environment.scale import INT32, INT64
 from logproof.checkers.fuzzers.components.harness import Harness, follow_spec
 from logproof.checkers.fuzzers.components.producer_duties import ProducerDuties
 from logproof.checkers.refinement.clients.producer_states import ProducerStates
@@ -23,7 +24,6 @@ from logproof.model.log.records.record import Record
 from logproof.model.protocol import Error, Leader, Produced
 from logproof.specs.transactions.producer import SEQUENCES
 
-PARTITIONS: Final = 2
 BROKERS: Final = 3
 BUFFER_BYTES: Final = 1 << 20
 STEPS: Final = 150
@@ -48,8 +48,13 @@ class ProducerDriver:
         choices = harness.choices
         self.choices = choices
         self.announce = harness.announce
+        scale = harness.scale
+        self.partitions = scale.count("partitions", 2, above=16)
+        self.burst = scale.count("records of a batch", 0, above=1024)
+        """How many records the application now and then sends at once."""
+        self.first_offset = scale.first_offset(approach=1000)
         settings = ProducerSettings(
-            batch_size=choices.pick((1, 130), "batch size"),
+            batch_size=16 * self.burst + choices.pick((1, 130), "batch size"),
             linger_ms=choices.pick((0, 5), "linger in ms"),
             max_in_flight_requests=choices.pick((5, 5, 2), "requests in flight"),
             request_timeout_ms=100,
@@ -61,21 +66,21 @@ class ProducerDriver:
             first_sequence=choices.one_of(0, SEQUENCES - choices.between(1, 9, "numbers left")),
             switches=bugs_of(harness.bug).producer,
         )
-        self.producer = Producer(producer_id=0, settings=settings)
+        self.producer = Producer(producer_id=scale.first("producer id", INT64), settings=settings)
         self.duties = ProducerDuties(self.producer)
-        self.now = 0
+        self.now = scale.first_ms(approach=300)
         self.tickets = 0
         """How many records the application has sent. A record's ticket is its number."""
         self.journal = ProducerStates(self.producer)
-        self.leaders = [Leader(broker=0, epoch=-1)] * PARTITIONS
+        self.leaders = [Leader(broker=0, epoch=scale.first("leader epoch", INT32) - 1)] * self.partitions
         self.all_sent: list[Sending] = []
         self.offsets: dict[int, int] = {}
         """The offset that a response has given each record."""
-        self.last_sent = [-1] * PARTITIONS
+        self.last_sent = [-1] * self.partitions
         """The highest ticket that was sent to each partition, or -1."""
         self.failures_once_in = choices.pick((2, 4, 10), "responses from one error to the next")
         self.steps: Sequence[Callable[[], None]] = (*(self.send, self.respond) * 4, self.wait, self.elect, self.cut)
-        for partition in range(PARTITIONS):
+        for partition in range(self.partitions):
             self.elect(partition)
 
     def run(self) -> None:
@@ -111,18 +116,24 @@ class ProducerDriver:
 
     def was_sent(self, tickets: list[int]) -> bool:
         """Whether a batch with just these records was sent before."""
-        return any(tickets_of(sent) == tickets for sent in self.all_sent)
+        return any(tickets_of(sent) == tickets for sent in reversed(self.all_sent))
 
     def send(self) -> None:
         """The application sends some records."""
         for _ in range(self.choices.between(1, 3, "records")):
-            record = Record(0, self.now, None, b"%d" % self.tickets)
-            partition = self.choices.choose(PARTITIONS, "partition")
+            partition = self.choices.choose(self.partitions, "partition")
             self.announce(f"the application sends record {self.tickets} to partition {partition}")
-            self.producer.send(partition, self.tickets, record)
-            self.tickets += 1
+            self.send_record(partition)
+            if self.burst and self.choices.happens("a burst", once_in=30):
+                self.announce(f"the application sends {self.burst} more records to that partition")
+                for _ in range(self.burst):
+                    self.send_record(partition)
         self.duties.wake_ms = None
         self.wait(duration_ms=1)
+
+    def send_record(self, partition: int) -> None:
+        self.producer.send(partition, self.tickets, Record(0, self.now, None, b"%d" % self.tickets))
+        self.tickets += 1
 
     def wait(self, duration_ms: int | None = None) -> None:
         """Time passes."""
@@ -141,7 +152,7 @@ class ProducerDriver:
         sent = awaited[0] if self.choices.flag("in order") else self.choices.pick(awaited, "request")
         if error is None and self.choices.happens("an error", once_in=self.failures_once_in):
             error = self.choices.pick(PRODUCE_ERRORS, "error")
-        base_offset = 100 * sent.number  # so far apart that no two batches overlap
+        base_offset = self.first_offset + (100 + 2 * self.burst) * sent.number  # no two batches overlap
         if not error and sent.number in self.producer.requests:
             self.offsets.update((ticket, offset) for offset, ticket in enumerate(tickets_of(sent), base_offset))
         self.announce(f"the batch {tickets_of(sent)} gets {(error or Error.NONE).name}")
@@ -156,7 +167,7 @@ class ProducerDriver:
     def elect(self, partition: int | None = None) -> None:
         """The producer hears of a new leader, and then of the old one again."""
         if partition is None:
-            partition = self.choices.choose(PARTITIONS, "partition")
+            partition = self.choices.choose(self.partitions, "partition")
         old = self.leaders[partition]
         self.leaders[partition] = Leader(self.choices.choose(BROKERS, "leader"), old.epoch + 1)
         self.announce(f"partition {partition} has {self.leaders[partition]}")

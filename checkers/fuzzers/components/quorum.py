@@ -14,6 +14,7 @@ from typing import Final
 
 from msgspec import structs
 
+from logproof.checkers.fuzzers.aging import age_quorum
 from logproof.checkers.fuzzers.components.conventions import SLACK, note_convention
 from logproof.checkers.fuzzers.components.harness import Harness
 from logproof.checkers.fuzzers.components.quorum_network import QuorumNetwork
@@ -154,6 +155,7 @@ class QuorumDriver:
         self.network = QuorumNetwork(harness)
         self.settings = self.network.settings
         self.quorum = Quorum(self.settings, Observer(), self.network.effects)
+        age_quorum(self.quorum, self.network.first_epoch, harness.scale.first_offset(approach=6))
         self.nodes = self.quorum.nodes
         self.terms = {number: Term(start_offset=0) for number in self.nodes}
         self.lost_elections = Counter[int]()

@@ -7,6 +7,7 @@ from heapq import heapify, heappop, heappush
 from itertools import count
 from typing import Final, NamedTuple
 
+from logproof.checkers.environment.scale import INT32
 from logproof.checkers.fuzzers.components.harness import Harness
 from logproof.checkers.simulator.bugs import bugs_of
 from logproof.model.events import CONTROLLER, Effect, Event, Timer
@@ -33,7 +34,9 @@ class QuorumNetwork:
         choices = harness.choices
         self.choices = choices
         self.announce = harness.announce
-        nodes = choices.between(3, 5, "nodes")
+        scale = harness.scale
+        nodes = scale.count("controllers", choices.between(3, 5, "nodes"), above=6)
+        self.first_epoch = scale.first("quorum epoch", INT32, approach=3)
         self.settings = Settings(
             nodes,
             voters=choices.pick((1, 2, 3, nodes, nodes), "voters"),
@@ -46,7 +49,7 @@ class QuorumNetwork:
             seed=choices.seed(),
             switches=bugs_of(harness.bug).quorum,
         )
-        self.now = 0
+        self.now = scale.first_ms(approach=500)
         self.effects: list[Effect] = []
         self.numbers = range(CONTROLLER, CONTROLLER + nodes)
         self.order = count()

@@ -13,6 +13,8 @@ from itertools import pairwise, takewhile
 from typing import Final, NamedTuple
 
 from logproof.checkers.environment.choices import Choices
+from logproof.checkers.environment.scale import Scale
+from logproof.checkers.fuzzers.aging import age_cluster
 from logproof.checkers.fuzzers.components.harness import Harness
 from logproof.checkers.refinement.services.records import SEQUENCES, Producers
 from logproof.checkers.results.violation import Property
@@ -44,9 +46,6 @@ READS = Property("TXN-3", "replicas_show_what_is_committed", "read_committed fol
 BROKERS: Final = range(3)
 PARTITION: Final = 0
 STEPS: Final = 120
-PRODUCERS: Final = range(4)
-IDEMPOTENT: Final = 0
-"""The id of the producer without transactions."""
 NO_PRODUCERS: Final = Producers()
 
 
@@ -87,7 +86,7 @@ def last_batches(log: Log) -> dict[int, tuple[int, int]]:
     return by_producer
 
 
-def draw_settings(choices: Choices, bugs: Bugs) -> Settings:
+def draw_settings(choices: Choices, bugs: Bugs, scale: Scale) -> Settings:
     is_compacted = not choices.happens("retention", once_in=3)
     topic = Topic(
         min_insync_replicas=1,
@@ -97,11 +96,13 @@ def draw_settings(choices: Choices, bugs: Bugs) -> Settings:
         delete_retention_ms=choices.pick((0, 0, 30), "life of tombstones in ms"),
         min_compaction_lag_ms=choices.pick((0, 0, 25), "lag of compaction in ms") if is_compacted else 0,
     )
-    has_disks = choices.happens("logs on disks", once_in=4)
+    has_disks = choices.happens("logs on disks", once_in=2 if scale.is_crowded else 4)
     return Settings(
         len(BROKERS),
         (topic,),
-        disk=DiskSettings(choices.pick((250, 600), "bytes of a segment")) if has_disks else None,
+        disk=DiskSettings(scale.room_for_padding + choices.pick((250, 600), "bytes of a segment"))
+        if has_disks
+        else None,
         fetch_size=choices.pick((50, 2), "batches of a fetch"),
         first_sequence=choices.pick((0, SEQUENCES - 4), "first sequence number"),
         switches=bugs.cluster,
@@ -115,11 +116,15 @@ class ReplicasDriver:
     def __init__(self, harness: Harness) -> None:
         self.choices = harness.choices
         self.announce = harness.announce
-        self.settings = draw_settings(self.choices, bugs_of(harness.bug))
+        self.scale = harness.scale
+        self.settings = draw_settings(self.choices, bugs_of(harness.bug), self.scale)
         self.topic = self.settings.topics[0]
         self.cluster = Cluster(self.settings, storage=storage_of(self.settings.disk))
         self.partition = self.cluster.partitions[PARTITION]
-        self.now = 0
+        age_cluster(self.cluster, harness.scale)
+        self.now = harness.scale.first_ms(approach=300)
+        self.producer_ids = harness.scale.producer_ids(harness.scale.count("producers", 4, above=32))
+        """The first producer has no transactions."""
         self.history: list[EncodedBatch] = []
         """The leader's batches as they were appended."""
         self.received: dict[int, list[EncodedBatch]] = {number: [] for number in BROKERS}
@@ -189,20 +194,24 @@ class ReplicasDriver:
             marker = Record(0, self.now, *encode_control(end))
             producer = Producer(number, epoch + one_of(0, 1), NO_SEQUENCE)
             return Batch(0, [marker], producer=producer, is_transactional=True, is_control=True)
-        sequence = self.settings.first_sequence if number == IDEMPOTENT else 0
+        is_transactional = number != self.producer_ids[0]
+        sequence = 0 if is_transactional else self.settings.first_sequence
         if latest and not latest[-1].is_control:
             sequence = (latest[-1].base_sequence + latest[-1].record_count) % SEQUENCES
         value = b"%d" % self.now
         pairs = [(one_of(b"a", b"b", b"c", b"d"), one_of(value, value, None)) for _ in range(one_of(1, 1, 2))]
+        padding = self.scale.padding()
         self.announce(f"{self.now} ms: producer {number} writes {pairs}")
+        if padding:
+            pairs[0] = pairs[0][0], value + padding
         new_records = [Record(offset, self.now, *pair) for offset, pair in enumerate(pairs)]
-        return Batch(0, new_records, producer=Producer(number, epoch, sequence), is_transactional=number != IDEMPOTENT)
+        return Batch(0, new_records, producer=Producer(number, epoch, sequence), is_transactional=is_transactional)
 
     def write(self) -> None:
         leader = self.leader
         for _ in range(self.choices.between(1, 3, "batches")):
             producers = self.producers_of(self.history)
-            producer_id = self.choices.pick([*PRODUCERS, *producers.open, *producers.open], "producer")
+            producer_id = self.choices.pick([*self.producer_ids, *producers.open, *producers.open], "producer")
             batch = EncodedBatch.of(encode(self.next_batch(producer_id, producers)))
             if not batch.header.is_control and self.received[leader.number] == self.history:
                 error = leader.producers.check(batch.header, self.settings.first_sequence)

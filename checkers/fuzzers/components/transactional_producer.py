@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from typing import Final
 
+from logproof.checkers.environment.scale import INT16, INT64
 from logproof.checkers.fuzzers.components.conventions import note_convention
 from logproof.checkers.fuzzers.components.harness import Harness
 from logproof.checkers.results.violation import Property
@@ -28,7 +29,6 @@ GOES_ON = Property("TXN-6", "producers_go_on", "a producer soon sends its next r
 
 REACTS = Property("TXN-6", "producers_react_to_errors", "a producer repeats, aborts or ends, as each error asks")
 SEQUENCES = Property("TXN-1", "aborts_leave_no_gap", "after an abort, a producer has a new epoch or the next sequence")
-PARTITIONS: Final = 0, 1
 GROUP: Final = "g"
 UNCLEAR_RESULTS: Final = None, Error.NOT_COORDINATOR, Error.COORDINATOR_NOT_AVAILABLE
 """After no response, and after these errors, a request may have taken effect."""
@@ -52,14 +52,18 @@ class TransactionalProducerDriver:
     def __init__(self, harness: Harness) -> None:
         self.choices = harness.choices
         self.announce = harness.announce
-        self.now = 0
+        scale = harness.scale
+        self.now = scale.first_ms(approach=1000)
+        first_partition = scale.first_partition()
+        self.partitions = range(first_partition, first_partition + 2)
+        self.records_max = scale.count("records of a transaction", 3, above=256)
         self.version = self.choices.between(1, 2, "version of transactions")
         switches = bugs_of(harness.bug).transactions
         self.settings = TransactionSettings(self.version, request_timeout_ms=100, retry_backoff_ms=2, switches=switches)
         self.client = NetworkClient(CLIENT, brokers=3, effects=[], timeout_ms=100, max_age_ms=100)
-        self.client.metadata.leaders = {partition: Leader(partition, epoch=0) for partition in PARTITIONS}
+        self.client.metadata.leaders = {partition: Leader(partition % 2, epoch=0) for partition in self.partitions}
         self.producer = self.start_producer()
-        self.id_and_epoch = 0, 0
+        self.id_and_epoch = scale.first("producer id", INT64), scale.first("producer epoch", INT16)
         self.coordinators: dict[type[Request], int] = {}
         """The broker that each kind of FindCoordinator has named last. No broker is named twice."""
         self.next_sequences = Counter[tuple[int, int]]()
@@ -119,7 +123,9 @@ class TransactionalProducerDriver:
         offsets = protocol.OffsetCommitRequest(
             member_id=0, instance_id=None, generation=1, offsets=(position,), group_id=GROUP
         )
-        values = tuple((one_of(*PARTITIONS), b"%d %d" % (self.now, number)) for number in range(one_of(1, 3)))
+        values = tuple(
+            (one_of(*self.partitions), b"%d %d" % (self.now, number)) for number in range(one_of(1, self.records_max))
+        )
         self.transaction = Transaction(values, one_of(None, offsets, offsets))
         self.confirmed = set()
         self.end_results = []
@@ -243,8 +249,8 @@ class TransactionalProducerDriver:
             self.confirmed.add(request.group_id)
         elif isinstance(request, protocol.InitTransactionsRequest) or self.version == 2:
             # The only other request is EndTxn, which raises the epoch with version 2.
-            _, epoch = self.id_and_epoch
-            self.id_and_epoch = 0, epoch + 1
+            producer_id, epoch = self.id_and_epoch
+            self.id_and_epoch = producer_id, epoch + 1
 
     def response_to(self, request: Request, error: Error) -> Response:
         if isinstance(request, protocol.TransactionalProduceRequest):

@@ -38,7 +38,9 @@ class ElectionsDriver:
         """Without another controller, it drives the reference with the harness's bug."""
         self.choices = harness.choices
         self.announce = harness.announce
-        controller = controller or ReferenceController(*filter(None, [harness.bug]))
+        if controller is None:
+            others = harness.scale.count("partitions", 0, above=1024)
+            controller = ReferenceController(*filter(None, [harness.bug]), other_partitions=others)
         self.world = World(controller, BROKERS, harness.announce)
         self.partitions = self.choices.between(1, 2, "partitions")
 

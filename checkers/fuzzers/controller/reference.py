@@ -23,7 +23,9 @@ CONTROLLER_BUGS: Final = tuple(field.name for field in fields(ControllerSwitches
 class ReferenceController:
     """Our controller, with some injected bugs."""
 
-    def __init__(self, *bugs: str) -> None:
+    def __init__(self, *bugs: str, other_partitions: int = 0) -> None:
+        """The brokers also have `other_partitions` of an older topic, which its state leaves out."""
+        self.other_partitions = other_partitions
         self.bugs = ControllerSwitches(**dict.fromkeys(bugs, True))
         self.begin(brokers=0)
 
@@ -32,6 +34,10 @@ class ReferenceController:
         self.controller = Controller(self.metadata, bugs=self.bugs, elects_uncleanly_at_once=True)
         self.topics: list[tuple[PartitionId, ...]] = []
         """The partitions of each topic that was created."""
+        if brokers and self.other_partitions:
+            records = self.controller.create_topic(Topic("older", self.other_partitions, brokers, 1))
+            assert not isinstance(records, Error)
+            self.metadata.replay(records)
 
     def perform(self, call: calls.AnyCall) -> calls.State:
         try:
@@ -97,7 +103,7 @@ class ReferenceController:
 
     def state(self, error: Error, exception: str | None = None) -> calls.State:
         metadata = self.metadata
-        states = list(metadata.partitions.values())
+        states = [metadata.partitions[partition] for partition in metadata.topics.get(TOPIC, ())]
         return calls.State(
             error.name,
             exception,

@@ -8,6 +8,7 @@ from typing import Final
 
 from msgspec import structs
 
+from logproof.checkers.environment.scale import INT32, INT64
 from logproof.checkers.fuzzers.components.conventions import note_convention
 from logproof.checkers.fuzzers.components.harness import Harness
 from logproof.checkers.fuzzers.coordinators.expected_classic_group import ExpectedClassicGroup
@@ -18,7 +19,7 @@ from logproof.model import protocol
 from logproof.model.group.coordinator.classic_group import ClassicGroup
 from logproof.model.group.coordinator.generations import ClassicGroupObserver, State
 from logproof.model.group.coordinator.outbox import Outbox
-from logproof.model.group.coordinator.records import Record
+from logproof.model.group.coordinator.records import Key, Kind, Record
 from logproof.model.group.settings import Protocol, Settings
 from logproof.model.protocol import NO_GENERATION, NO_MEMBER, Error, GroupRequest, JoinGroupRequest, RequestId, Response
 
@@ -50,9 +51,13 @@ class ClassicGroupDriver:
     def __init__(self, harness: Harness) -> None:
         self.choices = harness.choices
         self.announce = harness.announce
+        scale = harness.scale
+        self.crowd = scale.count("members of a group", 0, above=256)
+        """How many members join at the start."""
+        self.first_partition = scale.first_partition()
         self.settings = Settings(
             self.choices.pick((Protocol.EAGER, Protocol.COOPERATIVE), "protocol"),
-            group_max_size=self.choices.pick((9, 3, 2), "group.max.size"),
+            group_max_size=self.crowd + self.choices.pick((9, 3, 2), "group.max.size"),
             session_timeout_ms=20,
             max_poll_interval_ms=12,
             group_initial_rebalance_delay_ms=self.choices.pick((0, 4), "initial delay"),
@@ -64,11 +69,19 @@ class ClassicGroupDriver:
         self.replicating: list[tuple[int, Callable[[int], None]]] = []
         """The generations whose assignments are written, and what the group does once they are committed."""
         self.past: list[GroupRequest] = []
-        self.numbers = count()
+        self.numbers = count(scale.first("member id", INT64))
+        self.expected.now = scale.first_ms(approach=60)
+        self.expected.generations_begun = scale.first("generation", INT32)
+        if self.expected.generations_begun:
+            self.records.append(Record(Key(Kind.GENERATION), self.expected.generations_begun))
+            self.fail_over()
 
     def run(self) -> None:
         weights = {self.continue_member: 14, self.start_member: 3, self.repeat: 3, self.wait: 5, self.replicate: 3}
         weights[self.fail_over] = 1
+        if self.crowd:
+            weights[self.settle_crowd] = 1
+            self.settle_crowd()
         for _ in range(STEPS):
             self.choices.pick_by_weight(weights, "step")()
             self.compare(MEMBERS)
@@ -124,7 +137,7 @@ class ClassicGroupDriver:
             spare=next(self.numbers) if member_id == NO_MEMBER else member_id,
             instance_id=instance,
             generation=generation,
-            owned=one_of(0, 0, 1),
+            owned=one_of(0, 0, 1) << self.first_partition,
             user_data=protocol.UserData(generation, one_of(0, 1)),
             timeouts_ms=one_of(None, None, (30, 6), (8, 16)),
             topics=one_of(None, ("u",)),
@@ -135,6 +148,32 @@ class ClassicGroupDriver:
 
     def start_member(self) -> None:
         self.send(self.join_request(NO_MEMBER, self.choices.pick((None, None, 0, 1), "instance id"), NO_GENERATION))
+
+    def settle_crowd(self) -> None:
+        """The group fills up, all members join and sync, and the group may get another coordinator."""
+        expected = self.expected
+        for _ in range(self.crowd - len(expected.members)):
+            self.join_crowd(NO_MEMBER, instance=None)
+        for member_id in list(expected.promised_ids):
+            self.join_crowd(member_id, instance=None)
+        for member_id, member in list(expected.members.items()):
+            if member.parked is None and expected.state is State.PREPARING_REBALANCE:
+                self.join_crowd(member_id, member.claim.instance)
+        while expected.state is State.PREPARING_REBALANCE:
+            self.wait()
+        assignments = {member_id: 1 << index for index, member_id in enumerate(expected.members)}
+        for member_id, member in list(expected.members.items()):
+            assigned = assignments if member_id == expected.leader else None
+            self.send(protocol.SyncGroupRequest(member_id, member.claim.instance, expected.generation, assigned))
+        self.compare(MEMBERS)
+        while self.replicating:
+            self.replicate()
+        self.compare(MEMBERS)
+        if self.choices.flag("another coordinator for the crowd"):
+            self.fail_over()
+
+    def join_crowd(self, member_id: int, instance: int | None) -> None:
+        self.send(structs.replace(self.join_request(member_id, instance, self.expected.generation), timeouts_ms=None))
 
     def continue_member(self) -> None:
         """Most members send what the state of the group asks for."""
@@ -153,7 +192,9 @@ class ClassicGroupDriver:
         if kind == "join":
             self.send(self.join_request(*identity))
         elif kind == "sync":
-            assignments = {other: self.choices.one_of(0b001, 0b010, 0b100) for other in expected.members}
+            assignments = {
+                other: self.choices.one_of(0b001, 0b010, 0b100) << self.first_partition for other in expected.members
+            }
             self.send(protocol.SyncGroupRequest(*identity, self.choices.one_of(assignments, assignments, {}, None)))
         elif kind == "commit":
             sender = self.choices.one_of(identity, (NO_MEMBER, None, NO_GENERATION))

@@ -12,6 +12,7 @@ from dataclasses import dataclass, field
 from itertools import count
 from typing import Final
 
+from logproof.checkers.environment.scale import INT32, INT64
 from logproof.checkers.fuzzers.components.conventions import note_convention
 from logproof.checkers.fuzzers.components.harness import Harness
 from logproof.checkers.fuzzers.coordinators.stored_records import read_while_compacted
@@ -22,7 +23,7 @@ from logproof.model import protocol
 from logproof.model.events import NEVER
 from logproof.model.group.coordinator.consumer_group import ConsumerGroup, ConsumerGroupObserver
 from logproof.model.group.coordinator.outbox import Outbox
-from logproof.model.group.coordinator.records import Key, Record
+from logproof.model.group.coordinator.records import Key, Kind, Record
 from logproof.model.group.partitions import partitions_of, set_of
 from logproof.model.group.settings import Protocol, Settings
 from logproof.model.protocol import JOINS, LEAVES, LEAVES_FOR_A_WHILE, NO_GENERATION, NO_MEMBER, Error, RequestId
@@ -79,30 +80,42 @@ class ConsumerGroupDriver:
     def __init__(self, harness: Harness) -> None:
         self.choices = harness.choices
         self.announce = harness.announce
+        scale = harness.scale
+        self.crowd = scale.count("members of a group", 0, above=64)
+        """How many members join at the start."""
+        first_partition = scale.first_partition()
+        self.partitions = range(first_partition, first_partition + scale.count("partitions", 3, above=256))
         self.settings = Settings(
             Protocol.CONSUMER,
             self.choices.pick(("server-uniform", "server-range"), "assignor"),
-            group_max_size=self.choices.pick((4, 2), "group.max.size"),
+            group_max_size=self.crowd + self.choices.pick((4, 2), "group.max.size"),
             session_timeout_ms=SESSION_MS,
             max_poll_interval_ms=REBALANCE_MS,
             switches=bugs_of(harness.bug).group,
         )
-        self.topics: dict[str, tuple[int, ...]] = {"t": (0, 1, 2)}
+        self.topics: dict[str, tuple[int, ...]] = {"t": tuple(self.partitions)}
         self.group = ConsumerGroup(self.settings, Outbox(), ConsumerGroupObserver(), self.topics)
         self.members: dict[int, ExpectedMember] = {}
         self.has_changed = False
         """Whether the present step must begin an epoch."""
-        self.now = 0
+        self.now = scale.first_ms(approach=60)
         self.empty_since_ms = 0
         self.records: list[Record] = []
         self.latest: dict[Key, object] = {}
         """The value of the last record of each key."""
         self.past: list[Heartbeat] = []
-        self.numbers = count()
+        self.numbers = count(scale.first("member id", INT64))
+        if epoch := scale.first("group epoch", INT32):
+            self.records += Record(Key(Kind.GROUP_EPOCH), epoch), Record(Key(Kind.TARGET_EPOCH), epoch)
+            self.latest.update(self.records)
+            self.fail_over()
 
     def run(self) -> None:
         weights = {self.continue_member: 12, self.start_member: 3, self.repeat: 2, self.use_offsets: 4, self.wait: 4}
         weights |= {self.change_topics: 1, self.fail_over: 1}
+        if self.crowd:
+            weights[self.settle_crowd] = 1
+            self.settle_crowd()
         for _ in range(STEPS):
             epoch = self.group.epoch
             self.has_changed = False
@@ -146,6 +159,7 @@ class ConsumerGroupDriver:
             self.reconcile(member, self.group.target.get(request.member_id, 0), request.owned)
             expected = HeartbeatResponse(error, member.epoch, member.assigned)
         RESPONSES.require_equal("the responses", self.group.outbox.responses, [(REQUEST_ID, expected)])
+        self.group.outbox.responses.clear()
         if not error and request.member_epoch >= JOINS:
             self.check_target(old_target)
 
@@ -206,9 +220,9 @@ class ConsumerGroupDriver:
     def check_target(self, old_target: int | None) -> None:
         """`old_target` has the partitions of all members before the heartbeat, unless the assignor had yet to run."""
         subscribed = 0
+        partitions_by_topic = {name: set_of(partitions) for name, partitions in self.topics.items()}
         for number, member in self.members.items():
-            topics = member.topics or ("t",)
-            readable = set_of(partition for name in topics for partition in self.topics.get(name, ()))
+            readable = sum(partitions_by_topic.get(name, 0) for name in member.topics or ("t",))
             TARGET.require(
                 not self.group.target[number] & ~readable, f"member {number} is to get a topic that it lacks"
             )
@@ -242,6 +256,14 @@ class ConsumerGroupDriver:
         timeout_ms = self.choices.one_of(None, 5)
         self.send(Heartbeat(member_id, instance, JOINS, owned=0, topics=topics, rebalance_timeout_ms=timeout_ms))
 
+    def settle_crowd(self) -> None:
+        """The group fills up, and each member reports what it was last assigned."""
+        for _ in range(self.crowd - len(self.members)):
+            self.send(Heartbeat(next(self.numbers), None, JOINS, owned=0))
+        for member_id, member in list(self.members.items()):
+            self.send(Heartbeat(member_id, member.instance, member.epoch, member.assigned, member.topics))
+        self.compare()
+
     def continue_member(self) -> None:
         if not self.members:
             self.start_member()
@@ -253,7 +275,7 @@ class ConsumerGroupDriver:
             leaves = LEAVES if member.instance is None else LEAVES_FOR_A_WHILE
             other_epochs = member.previous_epoch, member.previous_epoch, leaves, leaves, JOINS, epoch + 1
             epoch = one_of(*other_epochs)
-        owned = one_of(member.assigned, member.assigned, member.assigned | member.revoking, 0, 0b111)
+        owned = one_of(member.assigned, member.assigned, member.assigned | member.revoking, 0, set_of(self.partitions))
         topics = self.choose_topics() if self.choices.happens("another subscription", once_in=12) else member.topics
         rebalance_timeout_ms = one_of(None, None, None, 7)
         self.send(Heartbeat(member_id, member.instance, epoch, owned, topics, rebalance_timeout_ms))
@@ -268,7 +290,10 @@ class ConsumerGroupDriver:
         epoch = self.choices.one_of(NO_GENERATION, 0)
         if member is not None:
             epoch = self.choices.one_of(member.epoch, member.epoch - 1, member.previous_epoch, member.epoch + 1, epoch)
-        partitions = self.choices.one_of((0,), (1,), (2,), (0, 1))
+        first, second, third = self.partitions[-3:]
+        partitions = self.choices.one_of((first,), (second,), (third,), (first, second))
+        if self.crowd and member is not None and member.assigned and self.choices.flag("its own partitions"):
+            partitions = tuple(partitions_of(member.assigned))
         instance = None if member is None or self.choices.happens("no instance id", once_in=8) else member.instance
         offsets = tuple(protocol.PartitionOffset(partition, offset=0) for partition in partitions)
         commit = protocol.OffsetCommitRequest(member_id, instance, epoch, offsets)
@@ -294,7 +319,7 @@ class ConsumerGroupDriver:
             self.remove(member_id)
 
     def change_topics(self) -> None:
-        self.topics["u"] = self.choices.one_of((3,), (3, 4), (5,))
+        self.topics["u"] = tuple(self.partitions.stop + index for index in self.choices.one_of((0,), (0, 1), (2,)))
         self.announce(f"topic u has the partitions {self.topics['u']}")
 
     def fail_over(self) -> None:

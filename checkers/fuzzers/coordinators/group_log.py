@@ -27,9 +27,9 @@ class GroupLog:
 
     def __init__(self, log: LeaderLog) -> None:
         self.log = log
-        self.position = 0
-        self.groups = {0: Groups()}
-        self.staged: dict[int, Staged] = {0: frozenset()}
+        self.position = log.start_offset
+        self.groups = {self.position: Groups()}
+        self.staged: dict[int, Staged] = {self.position: frozenset()}
         """`groups` and `staged` have the state after each batch, by the end offset of that batch."""
 
     def catch_up(self) -> None:

@@ -11,6 +11,7 @@ from typing import Final, NamedTuple
 
 from msgspec import structs
 
+from logproof.checkers.environment.scale import INT32, INT64
 from logproof.checkers.fuzzers.components.harness import Harness
 from logproof.checkers.fuzzers.coordinators.group_log import GroupLog
 from logproof.checkers.fuzzers.coordinators.leader_log import LeaderLog
@@ -22,7 +23,9 @@ from logproof.model import protocol
 from logproof.model.group.coordinator.consumer_group import ConsumerGroup
 from logproof.model.group.coordinator.coordinator import RETRY_MS, Coordinator, Group, GroupCoordinatorObserver
 from logproof.model.group.coordinator.generations import State
-from logproof.model.group.coordinator.records import CONSUMER_GROUP_KINDS, Kind
+from logproof.model.group.coordinator.log import encode_batch
+from logproof.model.group.coordinator.records import CONSUMER_GROUP_KINDS, Key, Kind
+from logproof.model.group.coordinator.records import Record as GroupRecord
 from logproof.model.group.coordinator.staged_offsets import StagingSwitches
 from logproof.model.group.partitions import set_of
 from logproof.model.group.settings import Protocol, Settings
@@ -76,17 +79,23 @@ class GroupOffsetsDriver:
         self.settings = replace(self.defaults, is_removed_when_empty=self.choices.flag("it is removed when empty"))
         if self.choices.flag("the protocol of KIP-848"):
             self.settings = replace(self.settings, protocol=Protocol.CONSUMER, assignor="server-uniform")
-        self.metadata = Metadata(broker_epochs=[0])
-        self.create_topic("t")
+        scale = harness.scale
+        self.metadata = Metadata(broker_epochs=[0], next_partition=scale.first_partition())
+        self.create_topic("t", scale.count("partitions", 1, above=256))
         self.create_topic("unread")
-        self.log = LeaderLog()
+        self.log = LeaderLog(scale.first_offset())
         self.awaited: dict[RequestId, Awaited] = {}
-        self.numbers = count()
-        self.now = 0
+        self.numbers = count(scale.first("committed offset", INT64, approach=30))
+        self.now = scale.first_ms(approach=2 * RETENTION_MS)
+        self.leader_epoch = LEADER_EPOCH + scale.first("leader epoch", INT32)
+        self.producer_ids = scale.producer_ids(2)
+        self.crowd = [f"group-{number}" for number in range(scale.count("groups", 0, above=128))]
+        """Further groups, each of which commits at the start."""
 
-    def create_topic(self, name: str) -> None:
-        state = PartitionState(protocol.Topic(name), index=0, replicas=(0,), isr=frozenset({0}))
-        self.metadata.replay([PartitionRecord(self.metadata.next_partition, state)])
+    def create_topic(self, name: str, partitions: int = 1) -> None:
+        for index in range(partitions):
+            state = PartitionState(protocol.Topic(name), index, replicas=(0,), isr=frozenset({0}))
+            self.metadata.replay([PartitionRecord(self.metadata.next_partition, state)])
 
     @property
     def group(self) -> Group | None:
@@ -94,15 +103,25 @@ class GroupOffsetsDriver:
         return None if hosted is None else hosted.group
 
     def run(self) -> None:
+        if self.log.start_offset:  # compaction never leaves an empty log
+            first_record = GroupRecord(Key(Kind.LEADER_EPOCH), 0)
+            self.log.high_watermark = self.log.append(encode_batch("", (first_record,), self.now))
         self.load()
+        self.commit_for_crowd()
         weights = {self.commit: 5, self.end_transaction: 3, self.fetch: 5, self.delete: 3, self.change_member: 5}
         weights |= {self.replicate: 7, self.wait: 7, self.change_isr: 1, self.recreate_topic: 1, self.fail_over: 2}
         for _ in range(STEPS):
             if self.choices.happens("another group", once_in=15):
-                self.group_id = self.choices.pick(GROUPS, "group")
+                self.group_id = self.choices.pick((*GROUPS, *self.crowd[:1], *self.crowd[-1:]), "group")
             self.choices.pick_by_weight(weights, "step")()
             self.check_responses()
             self.compare_memory()
+
+    def commit_for_crowd(self) -> None:
+        for group_id in self.crowd:
+            self.group_id = group_id
+            offset = protocol.PartitionOffset(min(self.metadata.partitions), next(self.numbers))
+            self.send(protocol.OffsetCommitRequest(NO_MEMBER, None, NO_GENERATION, (offset,)))
 
     def check_responses(self) -> None:
         for request_id, response in self.coordinator.take_responses():
@@ -182,18 +201,18 @@ class GroupOffsetsDriver:
         return one_of(member_id, member_id, NO_MEMBER), one_of(generation, generation, NO_GENERATION)
 
     def choose_partitions(self) -> tuple[int, ...]:
-        read, unread = self.metadata.partitions
-        return self.choices.one_of((read,), (unread,), (read, unread))
+        *read, unread = self.metadata.partitions
+        return self.choices.one_of((read[-1],), (unread,), (*read, unread))
 
     def commit(self) -> None:
         member_id, generation = self.choose_member()
         partitions = self.choose_partitions()
         offsets = tuple(
-            protocol.PartitionOffset(partition, next(self.numbers), LEADER_EPOCH) for partition in partitions
+            protocol.PartitionOffset(partition, next(self.numbers), self.leader_epoch) for partition in partitions
         )
         texts = tuple(self.choices.one_of("", "text") for _ in offsets)
         if self.choices.happens("a transaction", once_in=3):
-            producer_id = self.choices.one_of(0, 1)
+            producer_id = self.choices.one_of(*self.producer_ids)
             producer_epoch = 0
             self.send(
                 protocol.TxnOffsetCommitRequest(
@@ -313,7 +332,7 @@ class GroupOffsetsDriver:
     # -- the log
 
     def end_transaction(self) -> None:
-        producer = Producer(self.choices.one_of(0, 1), epoch=0, base_sequence=NO_SEQUENCE)
+        producer = Producer(self.choices.one_of(*self.producer_ids), epoch=0, base_sequence=NO_SEQUENCE)
         outcome = self.choices.one_of(ControlType.COMMIT, ControlType.ABORT)
         self.announce(f"the log gets a marker for producer {producer.id}: {outcome.name}")
         record = Record(0, self.now, *encode_control(EndTransaction(outcome, coordinator_epoch=0)))

@@ -17,15 +17,16 @@ MIN_ISR = Property(
 class LeaderLog:
     """A `CoordinatorLog` in a list."""
 
-    def __init__(self) -> None:
+    def __init__(self, start_offset: int = 0) -> None:
+        self.start_offset = start_offset
         self.partition_id = 0
         self.batches: list[EncodedBatch] = []
-        self.high_watermark = 0
+        self.high_watermark = start_offset
         self.is_writable = True
 
     @property
     def end_offset(self) -> int:
-        return self.batches[-1].header.next_offset if self.batches else 0
+        return self.batches[-1].header.next_offset if self.batches else self.start_offset
 
     def read(self, offset: int, count: int, end_offset: int | None = None) -> Sequence[EncodedBatch]:
         end = self.end_offset if end_offset is None else end_offset

@@ -10,6 +10,9 @@ from __future__ import annotations
 from itertools import count
 from typing import Final, NamedTuple
 
+from msgspec import json
+
+from logproof.checkers.environment.scale import INT32
 from logproof.checkers.fuzzers.components.conventions import SLACK, note_convention
 from logproof.checkers.fuzzers.components.harness import Harness
 from logproof.checkers.fuzzers.coordinators.leader_log import MIN_ISR, LeaderLog
@@ -19,7 +22,9 @@ from logproof.checkers.simulator.bugs import bugs_of
 from logproof.checkers.simulator.checks.transactions import DECIDED, LOADED
 from logproof.model import protocol
 from logproof.model.events import NEVER
-from logproof.model.group.partitions import partitions_of
+from logproof.model.group.partitions import partitions_of, set_of
+from logproof.model.log.records.batch import Batch, encode
+from logproof.model.log.records.record import Record
 from logproof.model.protocol import NO_EPOCH, NO_PRODUCER_ID, Error, RequestId, TransactionRequest, TransactionResponse
 from logproof.model.transactions.coordinator import TransactionCoordinator, decode_records
 from logproof.model.transactions.metadata import DEAD, Decision, Rules, State, TransactionMetadata
@@ -33,6 +38,9 @@ MARKERS = Property(
 )
 NAME: Final = "app"
 STEPS: Final = 80
+SLOW_MARKERS: Final = 2
+FIRST_EPOCHS: Final = 0, 126, 254, 32_762
+"""Where the epochs of an aged run begin. It has up to five more, and Kafka's last one is 32,767."""
 
 
 class Write(NamedTuple):
@@ -65,33 +73,54 @@ class TransactionCoordinatorDriver:
     def __init__(self, harness: Harness) -> None:
         self.choices = harness.choices
         self.announce = harness.announce
+        scale = harness.scale
+        first_epoch = scale.choices.pick(FIRST_EPOCHS, "first producer epoch") if scale.is_aged else 0
+        scale.note("producer epoch", first_epoch)
         self.settings = TransactionSettings(
             version=self.choices.pick((2, 2, 1), "transaction.version"),
             transaction_timeout_ms=10,
             transactional_id_expiration_ms=30,
             retry_backoff_ms=2,
-            max_epoch=self.choices.pick((3, 5), "last epoch"),
+            max_epoch=first_epoch + self.choices.pick((3, 5), "last epoch"),
             switches=bugs_of(harness.bug).transactions,
         )
-        self.numbers = count()
-        self.rules = Rules(self.settings, self.numbers.__next__)
-        self.log = LeaderLog()
+        self.numbers = count(scale.first("coordinator epoch", INT32))
+        self.rules = Rules(self.settings, iter(scale.producer_ids(STEPS * STEPS)).__next__)
+        self.log = LeaderLog(scale.first_offset())
+        first_partition = scale.first_partition()
+        self.partitions = range(first_partition, first_partition + scale.count("partitions", 2, above=256))
         self.decisions = Decisions()
         self.producers = [(NO_PRODUCER_ID, NO_EPOCH)]
         """Each producer id and epoch that the transactional id has had."""
         self.responses: list[tuple[RequestId, TransactionResponse]] = []
-        self.now = 0
+        self.now = scale.first_ms(approach=40)
+        if scale.is_aged:
+            self.store_open_transaction(NAME, first_epoch, self.partitions[:-1], timeout_ms=20)
+        for number in range(scale.count("transactional ids", 0, above=256)):
+            self.store_open_transaction(f"other-{number}", 0, self.partitions[:1], timeout_ms=NEVER)
         self.load()
 
+    def store_open_transaction(self, name: str, epoch: int, partitions: range, timeout_ms: int) -> None:
+        """Write what an earlier coordinator has left."""
+        record = TransactionMetadata(
+            State.ONGOING, self.rules.new_producer_id(), epoch, partitions=set_of(partitions), timeout_ms=timeout_ms
+        )
+        self.announce(f"the log has {name}: {record}")
+        stored = Record(0, self.now, name.encode(), json.encode(record))
+        self.log.high_watermark = self.log.append(encode(Batch(0, [stored])))
+
     def load(self) -> None:
-        records = [record for batch in self.log.batches for _, record in decode_records(batch.data)]
+        records = {name: record for batch in self.log.batches for name, record in decode_records(batch.data)}
         self.coordinator = TransactionCoordinator(next(self.numbers), self.log, self.rules, self.decisions, self.now)
         self.is_loading = True
         self.since_ms = self.now
         """From when the timeout of the transaction, or the expiration of the id, counts."""
         self.failed_ms: int | None = None
         """When a write or a marker last failed. The coordinator backs off then."""
-        self.adopt(records[-1] if records else DEAD)
+        self.adopt(records.pop(NAME, DEAD))
+        if records:
+            others = {name: entry.current for name, entry in self.coordinator.entries.items() if name != NAME}
+            LOADED.require(others == records, f"it does not have the {len(records)} other transactional ids of its log")
 
     def adopt(self, record: TransactionMetadata) -> None:
         """Make a committed record the expected state of the transactional id."""
@@ -148,7 +177,7 @@ class TransactionCoordinatorDriver:
     def wake_ms(self) -> int:
         """When the coordinator wants to work next."""
         coordinator = self.coordinator
-        return max(min(map(coordinator.due_ms, coordinator.entries.values()), default=NEVER), self.now)
+        return max(min((NEVER, *map(coordinator.due_ms, coordinator.entries.values()))), self.now)
 
     def work(self) -> None:
         """The coordinator may work as soon as something is due, and must when its longest backoff is over."""
@@ -205,7 +234,7 @@ class TransactionCoordinatorDriver:
         if self.choices.flag("EndTxn"):
             return protocol.EndTxnRequest(NAME, producer, self.choices.flag("commit"), version=version)
         only_verifies = self.choices.happens("only a verification", once_in=4)
-        partition = one_of(0, 1)
+        partition = one_of(*self.partitions[-2:])
         return protocol.AddPartitionsToTxnRequest(NAME, producer, partition, only_verifies, version=version)
 
     def send(self) -> None:
@@ -254,6 +283,11 @@ class TransactionCoordinatorDriver:
             self.adopt(record)
 
     def confirm_marker(self) -> None:
+        """Of many markers, all but the last few are written at once."""
+        while len(self.unconfirmed) > SLOW_MARKERS:
+            partition = self.unconfirmed.pop(self.choices.choose(len(self.unconfirmed), "written marker"))
+            self.announce(f"the marker for partition {partition} is written")
+            self.coordinator.note_marker(NAME, partition, self.now, is_written=True)
         if self.unconfirmed:
             partition = self.unconfirmed.pop()
             has_failed = self.choices.happens("a marker fails", once_in=4)

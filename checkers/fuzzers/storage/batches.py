@@ -10,6 +10,7 @@ from typing import Final
 import cramjam
 
 from logproof.checkers.crash_consistency.batches import random_batch
+from logproof.checkers.environment.scale import INT64
 from logproof.checkers.fuzzers.components.faulty_parts import (
     reader_under_test,
 )
@@ -45,16 +46,28 @@ class BatchesDriver:
         self.choices = harness.choices
         self.announce = harness.announce
         self.decompress = reader_under_test(harness, decompress, CompressionError)
+        self.least_length = harness.scale.count("bytes of a batch", 0, above=1 << 20)
+        self.least_records = harness.scale.count("records of a batch", 0, above=1 << 16)
+        self.base_offset = harness.scale.first("offset", INT64, approach=1000)
 
     def run(self) -> None:
         for codec in Compression:
-            length = self.choices.pick(LENGTHS, "length")
+            length = self.least_length + self.choices.pick(LENGTHS, "length")
             value = self.choices.one_of(bytes(length), shake_128().digest(length))
             self.try_codec(codec, value)
             self.try_batch(random_batch(self.choices, codec), value)
+        if self.least_records:
+            self.try_many_records()
         for batch in INVALID_BATCHES:
             self.announce(f"write {batch}")
             LIMITS.require_equal("the batch", result_or_refusal(InvalidBatch, encode, batch), REFUSED)
+
+    def try_many_records(self) -> None:
+        """The deltas of offsets and timestamps need ever longer varints."""
+        records = [Record(self.base_offset + delta, delta**3, None, None) for delta in range(self.least_records)]
+        self.announce(f"write a batch of {len(records)} records")
+        read = batches.records(encode(Batch(self.base_offset, records)))
+        ROUND_TRIP.require(list(read) == records, "its records are others")
 
     def try_codec(self, codec: Compression, value: bytes) -> None:
         self.announce(f"compress {len(value)} bytes with {codec.name}, and decompress them")

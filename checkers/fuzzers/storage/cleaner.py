@@ -45,8 +45,11 @@ class CleanerDriver:
     def __init__(self, harness: Harness) -> None:
         self.choices = harness.choices
         self.announce = harness.announce
+        scale = harness.scale
+        self.crowd = scale.count("keys", 0, above=1024)
+        """How many keys the first batch has."""
         self.config = LogConfig(
-            segment_bytes=self.choices.between(160, 400, "bytes of a segment"),
+            segment_bytes=32 * self.crowd + self.choices.between(160, 400, "bytes of a segment"),
             index_interval_bytes=0,
             cleanup_policy=CleanupPolicy.COMPACT,
             delete_retention_ms=DELETE_RETENTION_MS,
@@ -56,11 +59,16 @@ class CleanerDriver:
         self.disk = SimulatedDisk()
         self.log = PartitionLog.open(self.disk, DIRECTORY, self.config, now=0)
         self.appended: list[bytes] = []
-        self.first_dirty = 0
-        self.now = 0
+        self.first_dirty = scale.first_offset()
+        self.now = scale.first_ms(approach=20)
+        self.producer_ids = scale.producer_ids(2)
+        if self.first_dirty:
+            self.log.truncate_fully_and_start_at(self.first_dirty, self.now)
         self.clock_offset_ms = self.choices.pick((0, FAR_FUTURE_MS), "ms that the cleaner's clock is ahead")
 
     def run(self) -> None:
+        if self.crowd:
+            self.append(Batch(0, [Record(offset, self.now, b"%d" % offset, b"v") for offset in range(self.crowd)]))
         for _ in range(ROUNDS):
             for _ in range(self.choices.between(0, 6, "batches")):
                 self.append(self.next_batch())
@@ -75,7 +83,7 @@ class CleanerDriver:
         if self.choices.happens("an unknown control record", once_in=20):
             return Batch(0, [Record(0, self.now, OTHER_CONTROL_KEY, b"")], is_control=True)
         new_records = [self.next_record(offset) for offset in range(self.choices.one_of(1, 1, 3))]
-        producer_id = self.choices.pick((None, 0, 0, 1), "producer")
+        producer_id = self.choices.pick((None, self.producer_ids[0], *self.producer_ids), "producer")
         if producer_id is None:
             return Batch(0, new_records)
         producers = {producer.id: producer for producer in producers_of(self.appended)}
@@ -93,6 +101,8 @@ class CleanerDriver:
         one_of = self.choices.one_of
         timestamp = self.now + one_of(0, 1)
         key = one_of(b"a", b"b", b"c", b"d", None)
+        if self.crowd and self.choices.flag("a key of the first batch"):
+            key = b"%d" % self.choices.choose(self.crowd, "key")
         value = one_of(b"v", b"v", None)
         return Record(offset, timestamp, key, value)
 
@@ -139,8 +149,10 @@ class CleanerDriver:
 
     def clean(self, now: int) -> None:
         log = self.log
-        keys_max = self.choices.pick((9, 9, 1, 2, 3), "keys of the map")
-        elsewhere = self.choices.one_of(None, self.choices.between(0, log.log_end_offset, "cleaned elsewhere"))
+        keys_max = self.crowd + self.choices.pick((9, 9, 1, 2, 3), "keys of the map")
+        elsewhere = self.choices.one_of(
+            None, self.choices.between(log.log_start_offset, log.log_end_offset, "cleaned elsewhere")
+        )
         expected = ExpectedCleaning(
             batches=contents(log).batches,
             aborted=self.aborted_batches(),

@@ -8,6 +8,7 @@ from __future__ import annotations
 from typing import Final
 
 from logproof.checkers.crash_consistency.plain_batches import Malformed, Reader
+from logproof.checkers.environment.scale import INT32
 from logproof.checkers.fuzzers.components.faulty_parts import (
     reader_under_test,
 )
@@ -74,10 +75,11 @@ class ControlRecordsDriver:
         self.choices = harness.choices
         self.announce = harness.announce
         self.decode_control = reader_under_test(harness, decode_control, CorruptBatch)
+        self.first_number = harness.scale.first("coordinator epoch", INT32, approach=200)
 
     def generate(self) -> EndTransaction | LeaderChange:
         kind = self.choices.one_of(*ControlType, ControlType.LEADER_CHANGE)
-        number = self.choices.between(0, 300, "epoch or leader")
+        number = self.first_number + self.choices.between(0, 300, "epoch or leader")
         if kind is not ControlType.LEADER_CHANGE:
             return EndTransaction(kind, number)
         version = self.choices.one_of(0, 1)

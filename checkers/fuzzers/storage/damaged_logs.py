@@ -140,7 +140,7 @@ def responses_of(log: PartitionLog) -> dict[str, object]:
     """The results of all reads of a log."""
     end = log.log_end_offset
     aborted = log.aborted_transactions(0, end)
-    reads = (log.read(start, bytes_max=1) for start in range(end))
+    reads = (log.read(start, bytes_max=1) for start in range(log.log_start_offset, end))
     return {
         "the reads by offset": [[peek_header(data).base_offset for data in batches] for batches in reads],
         "the reads by time": [log.offset_for_time(timestamp) for timestamp in range(BATCHES + 5)],
@@ -165,11 +165,15 @@ class DamagedLogDriver:
         self.disk = SimulatedDisk()
         self.log = PartitionLog.open(self.disk, DIRECTORY, self.config, now=0)
         self.was_closed = self.choices.flag("a clean shutdown")
+        self.batches = harness.scale.count("batches of a log", BATCHES, above=64)
+        self.producer_ids = harness.scale.producer_ids(2)
+        if first_offset := harness.scale.first_offset():
+            self.log.truncate_fully_and_start_at(first_offset, now=0)
 
     def run(self) -> None:
-        self.announce(f"write {BATCHES} batches")
+        self.announce(f"write {self.batches} batches")
         epoch = 0
-        for number in range(BATCHES):
+        for number in range(self.batches):
             epoch += self.choices.one_of(0, 0, 0, 1, 2)
             self.log.append_as_leader(encode(self.next_batch(number)), epoch, now=0)
         self.log.flush()
@@ -215,7 +219,7 @@ class DamagedLogDriver:
     def next_batch(self, number: int) -> Batch:
         timestamp = number + self.choices.between(0, 4, "timestamp")
         records = [Record(offset, timestamp, b"k", b"v") for offset in range(self.choices.one_of(1, 2))]
-        producer_id = self.choices.one_of(None, 0, 1)
+        producer_id = self.choices.one_of(None, *self.producer_ids)
         if producer_id is None:
             return Batch(0, records)
         entry = self.log.producers.entries.get(producer_id)

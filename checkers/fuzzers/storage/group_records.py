@@ -11,7 +11,7 @@ from typing import Any, Final
 from uuid import UUID
 
 from logproof.checkers.crash_consistency.plain_batches import Malformed, Reader
-from logproof.checkers.environment.choices import Choices
+from logproof.checkers.environment.scale import Scale
 from logproof.checkers.fuzzers.components.faulty_parts import (
     reader_under_test,
 )
@@ -40,18 +40,25 @@ NUMBERS: Final = 1 << PARTITIONS
 """How many sets of partitions there are, and so how many members and epochs."""
 
 
-def generate(choices: Choices, kind: fields.Type, form: Format) -> Any:
+def generate(scale: Scale, kind: fields.Type, form: Format) -> Any:
     """Any value of a type."""
+    choices = scale.choices
     if may_be_null(kind) and choices.happens("null", once_in=3):
         return None
     if isinstance(kind, fields.OptionalStruct):
         kind = kind.struct
     if isinstance(kind, fields.Struct):
-        return generate_struct(choices, kind, form)
+        return generate_struct(scale, kind, form)
     if isinstance(kind, fields.Array):
-        return [generate(choices, kind.item, form) for _ in range(choices.between(0, 2, "items"))]
+        items = [generate(scale, kind.item, form) for _ in range(choices.between(0, 2, "items"))]
+        return (
+            items * scale.count("items of an array", 1, above=128) if isinstance(kind.item, fields.Integer) else items
+        )
     number = choices.between(0, 3, "value")
-    simple = {fields.Integer: number - 1, fields.Text: "é" * number, fields.Bytes: bytes(number)}
+    if isinstance(kind, fields.Integer):
+        return number - 1 + scale.first("integer field", bits=8 * kind.size - 1)
+    length = number + scale.first("length of a field", bits=12)
+    simple = {fields.Text: "é" * length, fields.Bytes: bytes(length)}
     return simple.get(type(kind), UUID(int=number))
 
 
@@ -64,14 +71,15 @@ def defaults_of(struct: fields.Struct) -> Message:
     return {part.name: part.default for part in parts if part.default is not fields.REQUIRED}
 
 
-def generate_struct(choices: Choices, struct: fields.Struct, form: Format) -> Message:
+def generate_struct(scale: Scale, struct: fields.Struct, form: Format) -> Message:
+    choices = scale.choices
     parts = [part for part in struct.plain if part.since <= form.version <= part.until]
     message = defaults_of(struct)
     if form.is_flexible:
         parts += [struct.tagged[tag] for tag in choices.subset(struct.tagged, "the field with the tag")]
         if choices.happens("a newer field", once_in=5):
             message[fields.UNKNOWN_TAGS] = {UNKNOWN_TAG: b"new"}
-    return message | {part.name: generate(choices, part.type, form) for part in parts}
+    return message | {part.name: generate(scale, part.type, form) for part in parts}
 
 
 def read_value(reader: Reader, kind: fields.Type, form: Format) -> Any:
@@ -135,6 +143,7 @@ class GroupRecordsDriver:
     def __init__(self, harness: Harness) -> None:
         self.choices = harness.choices
         self.announce = harness.announce
+        self.scale = Scale(self.choices, level=harness.scale.level)  # the story shows whole messages
         self.decode = reader_under_test(harness, Definition.decode, CorruptBatch)
         names = simulated_names("g", "t", UUID(int=1), partitions=PARTITIONS, members=NUMBERS)
         self.writer = GroupLogWriter(names, Settings())
@@ -150,7 +159,7 @@ class GroupRecordsDriver:
 
     def try_message(self, definition: Definition) -> None:
         version = self.choices.between(0, definition.version_max, "version")
-        message = generate_struct(self.choices, definition.fields, definition.form(version))
+        message = generate_struct(self.scale, definition.fields, definition.form(version))
         self.announce(f"write version {version} of {definition.name}: {message}")
         data = definition.encode(message, version)
         ROUND_TRIP.require_equal(

@@ -14,6 +14,7 @@ from typing import Final
 import google_crc32c
 
 from logproof.checkers.environment.disk.disk import SimulatedDisk
+from logproof.checkers.environment.scale import INT32
 from logproof.checkers.fuzzers.components.faulty_parts import (
     reader_under_test,
 )
@@ -37,6 +38,7 @@ EPOCHS = Property("REP-4", "leader_epochs_rise", "epochs and their start offsets
 PATH: Final = "index"
 BASE_OFFSET: Final = 2
 INDEX_BYTES: Final = 48
+LARGE_INDEX_BYTES: Final = 1 << 16
 OFFSET_ENTRY: Final = ">ii"
 """Relative offset, position."""
 TIME_ENTRY: Final = ">qi"
@@ -83,6 +85,7 @@ class IndexFilesDriver:
         self.choices = harness.choices
         self.announce = harness.announce
         self.harness = harness
+        self.base_offset = BASE_OFFSET + harness.scale.first_offset()
 
     def run(self) -> None:
         for _ in range(ROUNDS):
@@ -91,6 +94,29 @@ class IndexFilesDriver:
             self.try_transaction_index()
             self.try_snapshot()
             self.try_leader_epochs()
+        if self.harness.scale.is_aged:
+            self.try_large_indexes()
+
+    def try_large_indexes(self) -> None:
+        """Positions and relative offsets of a segment of up to 2 GiB are stored, loaded and found."""
+        scale = self.harness.scale
+        numbers = range(1, 1 + scale.count("entries of an index", 9, above=4096))
+        offset = scale.first("relative offset", INT32, approach=9)
+        position = scale.first("position in a segment", INT32, approach=9)
+        time_ms = scale.first_ms(approach=9)
+        self.announce(f"append {len(numbers)} entries to each index, load them, and look each entry up")
+        offsets = OffsetIndex(self.new_disk(), PATH, self.base_offset, LARGE_INDEX_BYTES)
+        for number in numbers:
+            offsets.append(self.base_offset + offset + number, position + number)
+        self.flush(offsets, pack(OFFSET_ENTRY, [(offset + number, position + number) for number in numbers]))
+        offsets.load()
+        times = TimeIndex(self.new_disk(), PATH, self.base_offset, LARGE_INDEX_BYTES)
+        self.disk.write(PATH, 0, pack(TIME_ENTRY, [(time_ms + number, offset + number) for number in numbers]))
+        times.load()
+        for number in numbers:
+            wanted = self.base_offset + offset + number
+            STORED.require_equal(f"the position of offset {wanted}", offsets.lookup(wanted).position, position + number)
+            STORED.require_equal(f"the offset at {time_ms + number} ms", times.lookup(time_ms + number).offset, wanted)
 
     def draw_variant(self, *entries: Entry) -> list[Entry]:
         """The first entries, of which one number may be a little off."""

@@ -6,6 +6,7 @@ from contextlib import suppress
 from typing import Final
 
 from logproof.checkers.environment.disk.disk import Crashed, SimulatedDisk
+from logproof.checkers.environment.scale import INT32
 from logproof.checkers.fuzzers.components.harness import Harness
 from logproof.checkers.results.violation import Property, PropertyViolated
 from logproof.checkers.simulator.bugs import log_switches
@@ -41,8 +42,12 @@ class DirectoryDriver:
         self.directory.log(PARTITIONS[0], now=0)
         self.written = {PARTITIONS[0]: 0}
         self.flushed = dict(self.written)
+        first_index = harness.scale.first("partition id", INT32)
+        self.crowd = range(first_index, first_index + harness.scale.count("partitions", 0, above=64))
 
     def run(self) -> None:
+        for index in self.crowd:
+            self.append(TopicPartition("crowd", index))
         for _ in range(LIVES):
             for _ in range(self.choices.between(0, 5, "appends")):
                 self.append(self.choices.pick(PARTITIONS, "partition"))

@@ -87,9 +87,13 @@ class LogLimitsDriver:
             switches=log_switches(harness.bug),
         )
         self.disk = SimulatedDisk()
-        self.now = 10
+        self.now = 10 + harness.scale.first_ms(approach=40)
         self.log = PartitionLog.open(self.disk, DIRECTORY, self.config, self.now)
-        self.segments = [ExpectedSegment(0, self.now)]
+        if first_offset := harness.scale.first_offset():
+            self.log.truncate_fully_and_start_at(first_offset, self.now)
+        self.segments = [ExpectedSegment(first_offset, self.now)]
+        for _ in range(harness.scale.count("batches of a log", 0, above=128)):
+            self.append()
 
     def run(self) -> None:
         weights = {self.append: 10, self.apply_retention: 4, self.truncate: 1, self.delete_records: 1, self.restart: 1}

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from functools import partial
 from typing import Final
 
 from logproof.checkers.crash_consistency.failing_log import Mismatch
-from logproof.checkers.crash_consistency.random_programs import Focus, Program
+from logproof.checkers.crash_consistency.random_programs import Focus, Operation, Program
 from logproof.checkers.crash_consistency.truncated_copies import truncate_copy
 from logproof.checkers.fuzzers.components.harness import Harness
 from logproof.checkers.results.violation import Property, PropertyViolated
@@ -43,13 +43,15 @@ class LogDriver:
     def __init__(self, focus: Focus, harness: Harness) -> None:
         self.choices = harness.choices
         self.announce = harness.announce
-        self.program = Program(self.choices, log_switches(harness.bug))
+        self.program = Program(self.choices, log_switches(harness.bug), harness.scale)
+        self.crowd = harness.scale.count("producers", 0, above=256)
         self.operations = self.program.operations(focus)
 
     def run(self) -> None:
         subject = self.program.subject
-        for _ in range(STEPS):
-            operation = self.choices.pick(self.operations, "operation")
+        if self.crowd:
+            self.check(APPENDS, partial(self.program.fill, self.crowd))
+        for operation in self.draw_operations():
             name = operation.__name__
             self.announce(f"{name.replace('_', ' ')}, in a log from {subject.expected.start} to {subject.expected.end}")
             self.check(PROPERTY_OF.get(name, FAULTS), operation, self.program.compare)
@@ -58,6 +60,16 @@ class LogDriver:
             offset = subject.some_offset()
             self.announce(f"truncate a copy of the log to {offset}, and restart it")
             self.check(TRUNCATIONS, partial(truncate_copy, subject, offset))
+
+    def draw_operations(self) -> Iterator[Operation]:
+        """A large log takes long to compare. It meets each operation once, and the one that empties it last."""
+        if not self.crowd:
+            yield from (self.choices.pick(self.operations, "operation") for _ in range(STEPS))
+            return
+        left = [operation for operation in dict.fromkeys(self.operations) if operation != self.program.truncate_fully]
+        while left:
+            yield left.pop(self.choices.choose(len(left), "next operation"))
+        yield self.program.truncate_fully
 
     def check(self, rule: Property, *steps: Callable[[], None]) -> None:
         subject = self.program.subject

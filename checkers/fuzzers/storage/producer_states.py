@@ -7,9 +7,11 @@ Source: KIP-98, KIP-360, KIP-890, KIP-1228.
 
 from __future__ import annotations
 
+from collections import defaultdict
 from dataclasses import dataclass, field
 from typing import Final, NamedTuple
 
+from logproof.checkers.environment.scale import INT16, INT32
 from logproof.checkers.fuzzers.components.harness import Harness
 from logproof.checkers.results.violation import Property
 from logproof.checkers.simulator.bugs import bugs_of
@@ -108,7 +110,7 @@ def identity_of(header: BatchHeader) -> BatchIdentity:
 
 
 class ProducerStatesDriver:
-    """Two producers write to a log in memory."""
+    """Producers write to a log in memory."""
 
     def __init__(self, harness: Harness) -> None:
         self.choices = harness.choices
@@ -116,15 +118,33 @@ class ProducerStatesDriver:
         self.log = Log(bugs_of(harness.bug).state)
         self.appended: list[tuple[BatchHeader, EndTransaction | None]] = []
         self.has_snapshots = False
+        scale = harness.scale
+        self.log.start_at(scale.first_offset())
+        self.producer_ids = scale.producer_ids(scale.count("producers", 2, above=1024))
+        self.first_epoch = scale.first("producer epoch", INT16, approach=2)
+        self.first_coordinator_epoch = scale.first("coordinator epoch", INT32, approach=2)
+        self.is_crowded = scale.is_crowded
 
-    def expected(self, producer_id: int) -> ExpectedProducer:
-        producer = ExpectedProducer()
+    def expected(self) -> defaultdict[int, ExpectedProducer]:
+        producers = defaultdict[int, ExpectedProducer](ExpectedProducer)
         for header, end in self.appended:
-            if header.producer_id == producer_id:
-                producer.add(header, end)
-        return producer
+            producers[header.producer_id].add(header, end)
+        return producers
+
+    def write_for_crowd(self) -> None:
+        self.announce("each producer begins a transaction, and the first half of them abort it")
+        for producer_id in self.producer_ids:
+            producer = Producer(producer_id, self.first_epoch, base_sequence=0)
+            self.append(self.at_end(Batch(0, [Record(0, 0, None, None)], producer=producer, is_transactional=True)))
+        abort = EndTransaction(ControlType.ABORT, self.first_coordinator_epoch)
+        for producer_id in self.producer_ids[: len(self.producer_ids) // 2]:
+            self.append(
+                self.control_batch(producer_id, self.first_epoch, [Record(0, 0, *encode_control(abort))]), abort
+            )
 
     def run(self) -> None:
+        if self.is_crowded:
+            self.write_for_crowd()
         weights = {self.send_batch: 12, self.send_marker: 5, self.fetch_control_batch: 1}
         weights |= {self.restart: 1, self.truncate: 1}
         for _ in range(STEPS):
@@ -133,11 +153,11 @@ class ProducerStatesDriver:
 
     def compare_transactions(self) -> None:
         """Compare the last stable offset at any high watermark, and the aborted transactions of any fetch below it."""
-        producers = self.expected(0), self.expected(1)
+        producers = self.expected().values()
         ended = [transaction for producer in producers for transaction in producer.ended]
 
         # A transaction is unstable while it is open, or while its marker is not replicated.
-        high_watermark = self.choices.between(0, self.log.end_offset, "high watermark")
+        high_watermark = self.choices.between(self.log.start_offset, self.log.end_offset, "high watermark")
         unstable_starts = [
             producer.transaction_start for producer in producers if producer.transaction_start is not None
         ]
@@ -148,7 +168,7 @@ class ProducerStatesDriver:
         STABLE.require_equal(
             f"the stable offset at {high_watermark}", self.log.last_stable_offset(high_watermark), stable
         )
-        self.compare_aborted(ended, self.choices.between(0, stable, "fetch offset"), stable)
+        self.compare_aborted(ended, self.choices.between(self.log.start_offset, stable, "fetch offset"), stable)
 
     def compare_aborted(self, ended: list[Transaction], start: int, end: int) -> None:
         """The log must name just the aborted transactions that overlap a range of offsets."""
@@ -158,14 +178,14 @@ class ProducerStatesDriver:
             if outcome is ControlType.ABORT and first_offset < end and marker_offset >= start
         ]
         actual = sorted(self.log.producers.aborted_between(start, end))
-        STABLE.require_equal(f"the aborted transactions from {start} to {end}", actual, expected)
+        STABLE.require_equal(f"the aborted transactions from {start} to {end}", actual, sorted(expected))
 
     def choose_sender(self) -> Sender:
         """One of the producers, mostly with its current epoch."""
-        producer_id = self.choices.pick((0, 0, 1), "producer")
-        state = self.expected(producer_id)
+        producer_id = self.producer_ids[self.choices.pick((0, 0, -1), "producer")]
+        state = self.expected()[producer_id]
         epoch = state.epoch + self.choices.pick_by_weight({0: 8, 1: 1, -1: 1}, "epochs ahead")
-        return Sender(producer_id, max(epoch, 0), state)
+        return Sender(producer_id, max(epoch, self.first_epoch), state)
 
     def at_end(self, batch: Batch) -> EncodedBatch:
         return EncodedBatch.of(encode(batch)).at(self.log.end_offset, leader_epoch=0)
@@ -214,7 +234,9 @@ class ProducerStatesDriver:
         version = self.choices.between(1, 2, "version of transactions")
         if version == 2 and self.choices.flag("the marker begins an epoch"):
             epoch += 1
-        coordinator_epoch = max(state.coordinator_epoch + self.choices.one_of(0, 0, 1, -1), 0)
+        coordinator_epoch = max(
+            state.coordinator_epoch + self.choices.one_of(0, 0, 1, -1), self.first_coordinator_epoch
+        )
         end = EndTransaction(self.choices.one_of(ControlType.COMMIT, ControlType.ABORT), coordinator_epoch)
         self.announce(f"a marker of version {version} for epoch {epoch} of producer {producer_id}: {end}")
         marker = self.control_batch(producer_id, epoch, [Record(0, 0, *encode_control(end))])
@@ -250,13 +272,13 @@ class ProducerStatesDriver:
 
     def restart(self) -> None:
         self.has_snapshots = True
-        offset = self.choices.pick([0, *self.log.ends], "offset of the snapshot")
+        offset = self.choices.pick([self.log.start_offset, *self.log.ends], "offset of the snapshot")
         self.announce(f"the replica takes a snapshot at offset {offset}, and restarts")
         self.log.keep_producers(offset)
         self.log.reload_producers(takes_snapshot=self.choices.flag("a clean shutdown"))
 
     def truncate(self) -> None:
-        offset = max(self.log.end_offset - self.choices.between(1, 6, "offsets"), 0)
+        offset = max(self.log.end_offset - self.choices.between(1, 6, "offsets"), self.log.start_offset)
         self.announce(f"the log is truncated to offset {offset}")
         self.log.truncate(offset)
         self.appended = [(header, end) for header, end in self.appended if header.next_offset <= offset]

@@ -32,6 +32,8 @@ POSITIONS: Final = 32
 """How many partitions a consumer may read at once."""
 POSITION_COLUMNS: Final = 8
 """The fields of a position in the spec."""
+SHIFTED_OFFSET: Final = 1 << 28
+"""The spec has offsets up to 2^30. It sees the offsets of a run that begins higher as if they began here."""
 CANNOT_SERVE: Final = frozenset(
     (Error.NETWORK_EXCEPTION, Error.NOT_LEADER_OR_FOLLOWER, Error.FENCED_LEADER_EPOCH, Error.OFFSET_OUT_OF_RANGE)
 )
@@ -82,8 +84,10 @@ def visible_records(result: Fetched, offset: int) -> list[ConsumedRecord]:
 class ConsumerStates(PositionObserver, Journal):
     """Writes the journal of the consumers of one application."""
 
-    def __init__(self, events: Sized = ()) -> None:
+    def __init__(self, events: Sized = (), first_offset: int = 0) -> None:
+        """The offsets of the run are near 0, or near `first_offset`."""
         Journal.__init__(self, consumer_oracle(), events)
+        self.shift = first_offset - SHIFTED_OFFSET if first_offset > 2 * SHIFTED_OFFSET else 0
         self.columns = [self.oracle.places["positions", position, "stage"] for position in range(POSITIONS)]
         self.numbers: dict[int, int] = {}
         """The number that each partition has in the spec. When all are taken, the oldest partition is dropped."""
@@ -95,6 +99,9 @@ class ConsumerStates(PositionObserver, Journal):
         self.fetch_offsets: dict[int, int] = {}
         """The offset of each partition's last fetch."""
 
+    def in_spec(self, offset: int) -> int:
+        return offset - self.shift if offset >= self.shift else offset
+
     def write(self, action: str, position: Position, *arguments: int) -> None:
         """Append a step of a position. Its records count only if they are the right ones."""
         partition = position.partition
@@ -104,11 +111,11 @@ class ConsumerStates(PositionObserver, Journal):
         if number is None or self.stopped:
             return
         is_right = not position.buffer or position.buffer == self.next_records[partition]
-        fetched_offset = NONE if fetched is None else fetched.offset
+        fetched_offset = NONE if fetched is None else self.in_spec(fetched.offset)
         fetched_epoch = NONE if fetched is None else fetched.leader_epoch
         values = (
             STAGES[position.state],
-            position.offset,
+            self.in_spec(position.offset),
             position.offset_epoch,
             position.leader.epoch,
             len(position.buffer) if is_right else NONE,
@@ -130,7 +137,7 @@ class ConsumerStates(PositionObserver, Journal):
         self.next_records[partition] = []
         if offset == NO_OFFSET and policy == "earliest":
             offset = 0
-        self.write("assign", position, offset, epoch, policy != "none")
+        self.write("assign", position, self.in_spec(offset), epoch, policy != "none")
 
     def hear_of_leader(self, position: Position, leader: Leader) -> None:
         """The consumer has learned of a leader, which may be older than the one that it knows."""
@@ -143,7 +150,7 @@ class ConsumerStates(PositionObserver, Journal):
         self.is_at_leader[partition] = is_right_broker
         if isinstance(query, FetchPartition):
             stage = spec.FETCHING
-            requested = query.fetch_offset
+            requested = self.in_spec(query.fetch_offset)
             self.fetch_offsets[partition] = query.fetch_offset
             is_right_broker |= broker == self.read_replicas.get(partition)
         elif isinstance(query, EpochQuery):
@@ -171,11 +178,13 @@ class ConsumerStates(PositionObserver, Journal):
                 visible = visible_records(result, self.fetch_offsets[partition])
                 self.next_records[partition] = visible
                 last, _ = batches_in(result.records)[-1]
-                self.write("take_batches", position, len(visible), last.next_offset, last.leader_epoch)
+                self.write("take_batches", position, len(visible), self.in_spec(last.next_offset), last.leader_epoch)
         elif isinstance(query, EpochQuery):
-            self.write("validate", position, query.current_leader_epoch, result.leader_epoch, result.offset)
+            self.write(
+                "validate", position, query.current_leader_epoch, result.leader_epoch, self.in_spec(result.offset)
+            )
         else:
-            self.write("reset", position, result.offset)
+            self.write("reset", position, self.in_spec(result.offset))
 
     def hand_over(self, position: Position, count: int, taken: Sequence[ConsumedRecord]) -> None:
         """The application has asked for this many records.
@@ -187,7 +196,7 @@ class ConsumerStates(PositionObserver, Journal):
         self.next_records[position.partition] = next_records[count:]
         end, epoch = (expected[-1].offset + 1, expected[-1].leader_epoch) if expected else (0, NONE)
         reported_count = len(expected) if list(taken) == expected else len(next_records) + 1
-        self.write("hand_over", position, reported_count, end, epoch)
+        self.write("hand_over", position, reported_count, self.in_spec(end), epoch)
 
     def full_row(self, _reported: Array) -> None:
         """Each step writes the whole position."""

@@ -672,7 +672,7 @@ def is_end_of_epoch(log: ReplicaLog, epoch: int, result: FoundOffset) -> bool:
     In a gap, the replica does not know where epochs end, so any such epoch and any offset in the gap are right.
     """
     whole = log.whole
-    epochs = whole.entries[1::2]  # each batch has its id, and then its epoch
+    epochs = [batch.header.leader_epoch for batch in log.batches_from(0)]
     count = bisect_right(epochs, epoch)
     expected_epoch, expected_end = (epochs[count - 1], whole.ends[count - 1]) if count else (NO_EPOCH, 0)
     if whole.is_in_former_gap(expected_end):

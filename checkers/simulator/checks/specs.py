@@ -55,9 +55,13 @@ class PartitionSpecs(Check):
     def create_partition(self, partition: Partition) -> None:
         """Let another instance of the spec follow a new partition."""
         if self.run.ledger.is_running:
-            states = PartitionStates(partition, self.run.cluster.metadata, self.run.events)
-            self.spec_checkers.append(SpecChecker("cluster", states, place=self.run.ledger.places[partition.id]))
-            self.spec_checkers[-1].ids = {"replica": states.brokers}
+            self.follow(partition)
+
+    def follow(self, partition: Partition, settled_offset: int | None = None) -> PartitionStates:
+        states = PartitionStates(partition, self.run.cluster.metadata, self.run.events, settled_offset)
+        self.spec_checkers.append(SpecChecker("cluster", states, place=self.run.ledger.places[partition.id]))
+        self.spec_checkers[-1].ids = {"replica": states.brokers}
+        return states
 
 
 # ---------------------------------------------------------------------------------------------------------- controllers

@@ -1,0 +1,64 @@
+"""Makes a new cluster look as if it had run for years, and retention had removed all its records."""
+
+from __future__ import annotations
+
+from msgspec import structs
+
+from logproof.checkers.environment.scale import INT32, OFFSET_BITS, Scale
+from logproof.model.cluster.cluster import Cluster
+from logproof.model.cluster.events import ElectFirstLeaders
+from logproof.model.cluster.partition import Partition
+from logproof.model.events import CONTROLLER
+from logproof.model.metadata import PartitionState
+from logproof.model.quorum.log import QuorumLog
+from logproof.model.quorum.quorum import Quorum
+
+
+def age_cluster(cluster: Cluster, scale: Scale) -> int:
+    """Raise the offsets, leader epochs and producer ids before the first event. Returns where the logs start."""
+    # A quorum restores its metadata from a log, which has no epochs.
+    if cluster.settings.quorum is None and (epochs := scale.first("leader epoch", INT32, approach=2)):
+        cluster.perform(ElectFirstLeaders(CONTROLLER))
+        raise_leader_epochs(cluster, epochs)
+    issued = scale.first("producer id", OFFSET_BITS) // len(cluster.brokers)
+    for broker in cluster.brokers:
+        broker.producer_ids_issued += issued
+    if offset := scale.first_offset():
+        for partition in cluster.partitions.values():
+            start_logs_at(partition, offset)
+    return offset
+
+
+def raise_leader_epochs(cluster: Cluster, epochs: int) -> None:
+    """Add to the leader epochs wherever a node has them."""
+
+    def raised(state: PartitionState) -> PartitionState:
+        return structs.replace(state, leader_epoch=state.leader_epoch + epochs)
+
+    controller = cluster.controllers.active(CONTROLLER)
+    assert controller is not None
+    for metadata in cluster.metadata, *(broker.metadata for broker in cluster.brokers):
+        metadata.partitions.update({number: raised(state) for number, state in metadata.partitions.items()})
+    controller.metadata.partitions.update(cluster.metadata.partitions)
+    for partition in cluster.partitions.values():
+        partition.states = list(map(raised, partition.states))
+        for replica in partition.replicas.values():
+            replica.state = raised(replica.state)
+
+
+def start_logs_at(partition: Partition, offset: int) -> None:
+    partition.committed_offset = offset
+    for replica in partition.replicas.values():
+        replica.log.start_at(offset)
+        replica.high_watermark = offset
+
+
+def age_quorum(quorum: Quorum, epoch: int, offset: int) -> None:
+    """Before the first event, give all nodes an epoch, and a snapshot that ends at an offset."""
+    for node in quorum.nodes.values():
+        node.epoch = epoch
+        if offset:
+            snapshot = node.log.snapshot._replace(offset=offset, epoch=epoch, size=offset)
+            node.log = QuorumLog(snapshot, start_offset=offset, start_epoch=epoch, flushed=offset)
+            node.high_watermark = offset
+            node.applied = offset

@@ -1,0 +1,55 @@
+"""The usual runs of a cluster, whose offsets, leader epochs, producer ids and clock begin near powers of two.
+
+The spec of replication numbers batches and epochs by their order, so it follows these runs. The specs of consumers,
+groups and share groups have no room for such numbers.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from dataclasses import replace
+from typing import Final
+
+from logproof.checkers.environment.choices import Choices
+from logproof.checkers.environment.scale import AGED, Scale
+from logproof.checkers.fuzzers.aging import age_cluster
+from logproof.checkers.fuzzers.cluster.applications import CHECKS, profile_of, run_to_the_end
+from logproof.checkers.search.subject import Outcome
+from logproof.checkers.simulator.bugs import bugs_of
+from logproof.checkers.simulator.checks.services import Services
+from logproof.checkers.simulator.checks.specs import PartitionSpecs, QuorumSpec
+from logproof.checkers.simulator.options import RunOptions
+from logproof.checkers.simulator.profiles import draw_scenario
+from logproof.checkers.simulator.scenario import SPECS
+from logproof.checkers.simulator.simulation import Simulation
+from logproof.model.log.records.batch import Batch, encode
+from logproof.model.log.records.encoded_batch import EncodedBatch
+
+CHECKS_FOR_ANY_SIZE: Final = PartitionSpecs, QuorumSpec, *(check for check in CHECKS if check not in SPECS)
+
+
+def run_aged_cluster(choices: Choices, bug: str | None) -> Outcome:
+    seed = choices.seed()
+    beginnings: list[object] = []
+    scale = Scale(choices, beginnings.append, AGED)
+    simulation = Simulation(draw_scenario(seed, RunOptions(profile_of(seed), bugs_of(bug)), CHECKS_FOR_ANY_SIZE), seed)
+    simulation.scheduler.skip(scale.first_ms(approach=500))
+    resume_checks(simulation, age_cluster(simulation.cluster, scale))
+    outcome = run_to_the_end(simulation)
+    return replace(
+        outcome, sizes=Counter(outcome.sizes) | scale.sizes, story=lambda: (*map(str, beginnings), *outcome.story())
+    )
+
+
+def resume_checks(simulation: Simulation, start_offset: int) -> None:
+    """Tell the checks that retention has removed all records before an offset. An empty batch stands for them."""
+    ledger = simulation.state.ledger
+    ledger.first_offset = start_offset
+    specs = simulation.check(PartitionSpecs)
+    specs.spec_checkers.clear()
+    removed = EncodedBatch.of(encode(Batch(0, [], last_offset=0))).at(max(start_offset - 1, 0), leader_epoch=0)
+    for number, partition in simulation.cluster.partitions.items():
+        ledger.ends[number] = start_offset
+        ledger.expired[number] = start_offset
+        specs.follow(partition, start_offset).batches.append(removed)
+        simulation.check(Services).create_partition(partition)
