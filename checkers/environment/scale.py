@@ -10,7 +10,7 @@ from collections import Counter
 from collections.abc import Callable, Sequence
 from typing import Final
 
-from logproof.checkers.environment.choices import Choices, first_alternatives
+from logproof.checkers.environment.choices import Choices
 
 SMALL, AGED, CROWDED = range(3)
 SCALES_BY_SEED: Final = tuple(CROWDED if seed in (11, 15, 19) else (SMALL, AGED)[seed % 2] for seed in range(100))
@@ -40,10 +40,6 @@ class Scale:
         self.announce = announce
         self.level = choices.in_turn(SCALES_BY_SEED, "scale") if level is None else level
         self.sizes = Counter[str]()
-
-    @classmethod
-    def small(cls) -> Scale:
-        return cls(first_alternatives())
 
     @property
     def is_aged(self) -> bool:

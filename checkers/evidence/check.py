@@ -163,6 +163,8 @@ class GuaranteeCheck:
     """Groups of one family import the same modules, so a process that is done with one may go on with the next."""
     roots: tuple[str, ...] = ("model/",)
     """The files or folders with its code. A change in `model/` keeps its result unless they import that module."""
+    is_long: bool = False
+    """Whether it takes so long that it would run alone at the end, unless it starts early."""
     urgency: float = 0.0
     """Above 0 if its runs reach a function that has just changed. The most urgent check runs first."""
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from contextlib import nullcontext
 from functools import partial
+from typing import Final
 
 from logproof.checkers.evidence.check import LEMMA, CheckOutcome, Evidence, GuaranteeCheck
 from logproof.checkers.prove.catalogue import proofs
@@ -12,6 +13,8 @@ from logproof.checkers.prove.induction.parallel import in_this_process
 from logproof.checkers.prove.proof import Proof, ProofResult, carry_out
 from logproof.checkers.results.quantity import quantity
 from logproof.specs.catalogue.guarantees import guarantee_id
+
+LONGEST_QUICK_PROOF: Final = "sticky_any_group"
 
 
 def checks(*, is_deep: bool = False) -> Iterator[GuaranteeCheck]:
@@ -29,6 +32,7 @@ def checks(*, is_deep: bool = False) -> Iterator[GuaranteeCheck]:
                 evidence=evidence_of(proof),
                 run=partial(run_proof, proof, is_deep=is_deep),
                 effort="default" if proof.is_slow else "quick",
+                is_long=proof.is_slow or proof.name == LONGEST_QUICK_PROOF,
             )
 
 

@@ -22,7 +22,7 @@ from logproof.model.deployment import OUTSIDE
 from logproof.model.protocol import DeleteTopicsRequest, Error, RequestId, TopicsResponse
 from logproof.model.quorum import events
 from logproof.model.quorum.node import Node
-from logproof.specs.catalogue.assumptions import REPLICAS_SURVIVE, VOTERS_KEEP_DISKS
+from logproof.specs.catalogue.assumptions import MAJORITY_STAYS, REPLICAS_SURVIVE, VOTERS_KEEP_DISKS
 
 Advance = Callable[[int, Callable[[], bool]], bool]
 """Runs up to this many events, or until a condition holds. Returns False if a check has found something meanwhile."""
@@ -211,9 +211,16 @@ class QuorumHealing:
             return False
 
         run.cut(links)
-        is_stuck = self.advance(events_max, is_over) and can_elect(members) and COMMITS.fails_if(not is_over())
+        is_stuck = (
+            self.advance(events_max, is_over) and not self.is_excused(members) and COMMITS.fails_if(not is_over())
+        )
         run.connect(links)
         return COMMITS.violated("a majority is connected, but commits nothing") if is_stuck else None
+
+    def is_excused(self, connected: Collection[Node]) -> bool:
+        """Whether some nodes that were drawn as a majority can't elect a leader."""
+        has_impostor = any(node.is_impostor for node in self.run.quorum.nodes.values())
+        return excuses(VOTERS_KEEP_DISKS if has_impostor else MAJORITY_STAYS, not can_elect(connected))
 
     def pending(self) -> str:
         """What a healthy quorum would still have to do."""

@@ -47,6 +47,18 @@ VOTERS_KEEP_DISKS: Final = Assumption(
     clauses=("QUO-6",),
     share_max=0.15,
 )
+MAJORITY_STAYS: Final = Assumption(
+    "majority_stays",
+    "The connected nodes remain a majority. A change of the voters that is under way can end that.",
+    clauses=("QUO-6",),
+    share_max=0.15,
+)
+RUNS_FIT_THE_SPECS: Final = Assumption(
+    "runs_fit_the_specs",
+    "The run stays within the bounds of its specs. Otherwise only the other checks see its later steps.",
+    clauses=("REP-1", "REP-3", "REP-4", "REP-6.commit", "REP-7", "QUO-1", "QUO-4", "QUO-5", "GRP-4"),
+    share_max=0.1,
+)
 CLEAN_ELECTIONS: Final = Assumption(
     "clean_elections",
     "The partition has no unclean election. REP-9 says what holds after one.",
@@ -107,8 +119,9 @@ NO_LATE_HEARTBEAT: Final = Assumption(
 )
 NO_LATE_COMMIT: Final = Assumption(
     "no_late_commit",
-    "With KIP-848, no commit arrives after its member has dropped its partitions and has got them again.",
-    clauses=("OFF-1.last",),
+    "With KIP-848, no commit arrives after its member has dropped its partitions and has got them again, also as a "
+    "static member that has restarted.",
+    clauses=("OFF-1.last", "OFF-1.fenced"),
     share_max=0.05,
 )
 NO_LATE_REQUEST_OF_VERSION_1: Final = Assumption(
@@ -137,6 +150,8 @@ ASSUMPTIONS: Final[Mapping[str, Assumption]] = {
     for assumption in (
         REPLICAS_SURVIVE,
         VOTERS_KEEP_DISKS,
+        MAJORITY_STAYS,
+        RUNS_FIT_THE_SPECS,
         CLEAN_ELECTIONS,
         SAFE_PRODUCERS,
         TOPICS_STAY,

@@ -163,7 +163,9 @@ class Rank(NamedTuple):
     """The negative of the urgency."""
     is_unchanged: bool
     effort: int
-    may_examine_nothing: bool
+    can_wait: bool
+    """Whether it has neither random runs nor a long check."""
+    is_short: bool
     is_proof: bool
     seconds: float
 
@@ -171,7 +173,7 @@ class Rank(NamedTuple):
 def groups_of(checks: Sequence[GuaranteeCheck], kept: KeptResults | None) -> list[Group]:
     """The checks that share a process. What has changed comes first, then what is cheap, to show failures early.
 
-    Proofs come last, since most are short, and a deep one can keep several processors busy.
+    Most proofs come last, since they are short, and a deep one can keep several processors busy.
     """
     groups: dict[str, Group] = {}
     for check in checks:
@@ -183,7 +185,8 @@ def groups_of(checks: Sequence[GuaranteeCheck], kept: KeptResults | None) -> lis
             calm=-max(check.urgency for check in group),
             is_unchanged=not has_changed,
             effort=min(EFFORTS.index(check.effort) for check in group),
-            may_examine_nothing=not group[0].may_examine,
+            can_wait=not (group[0].may_examine or group[0].is_long),
+            is_short=not group[0].is_long,
             is_proof=any(evidence.kind == "P" for evidence in group[0].evidence),
             seconds=sum(kept.seconds(check.name) for check in group) if kept else 0.0,
         )

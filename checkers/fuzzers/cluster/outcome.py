@@ -10,6 +10,7 @@ from typing import Final
 from msgspec import structs
 
 from logproof.checkers.fuzzers.cluster import fault_effects
+from logproof.checkers.results.excuses import excuses
 from logproof.checkers.results.scope import NotExamined
 from logproof.checkers.results.violation import Property, Violation
 from logproof.checkers.search.subject import Outcome
@@ -29,6 +30,7 @@ from logproof.checkers.simulator.story import build_story
 from logproof.checkers.simulator.story.last_events import repeat
 from logproof.model import protocol
 from logproof.model.protocol import Error, Request, RequestId, Response
+from logproof.specs.catalogue.assumptions import RUNS_FIT_THE_SPECS
 
 FOLLOWED_SHARE_MIN: Final = 0.95
 UNFOLLOWED: Final = NotExamined("later steps", "a spec has stopped following the run", "the other checks have gone on")
@@ -106,6 +108,7 @@ def outcome_of(simulation: Simulation, violation: Violation | None, examined: Co
     """The outcome of a run that `Traffic` has watched. Call this within the block that counts `examined`."""
     if simulation.state.has_cluster:
         count_shared_assumptions(simulation.state)
+    excuses(RUNS_FIT_THE_SPECS, any(checker.states.stopped for checker in simulation.spec_checkers))
     traffic = simulation.check(Traffic)
     reached = {state.value for state in simulation.state.rare_states.counts}
     reached.update(form_of(*form) for form in traffic.forms)

@@ -38,8 +38,7 @@ RULES_OF_PROMISES: Final[Mapping[str, str]] = {
 """The rule of `logproof assignor` that stands for a promise in the catalogue of assignors."""
 ODDITIES: Final = ("subscriptions", "strays", "owners", "static", "racks", "twins", "names")
 ASSIGNOR_GUARANTEES: Final = frozenset(GUARANTEES_OF_RULES.values())
-ASSIGNOR_BUGS: Final = tuple(dict.fromkeys(bug.name for bug in BUGS if bug.name != "void_claims_are_kept"))
-"""In these runs, no member claims a partition that does not exist."""
+ASSIGNOR_BUGS: Final = tuple(dict.fromkeys(bug.name for bug in BUGS))
 
 
 def run_odd_group(choices: Choices, bug: str | None) -> Outcome:
@@ -47,6 +46,9 @@ def run_odd_group(choices: Choices, bug: str | None) -> Outcome:
     scale = Scale(choices)
     # With KIP-848, the coordinator knows the owners itself.
     reads_claims = CATALOGUE[player.subject.name].protocol is not Protocol.CONSUMER
+    if reads_claims and choices.happens("claims of missing partitions", once_in=6):
+        outline = replace(draw_scaled_outline(scale, oddities=()), oddities=frozenset({"owners", "missing"}))
+        return player.play_group(fill_in(outline, choices), ())
     if not excuses(assumptions.CURRENT_CLAIMS, reads_claims and choices.happens("outdated claims", once_in=3)):
         return player.play_group(fill_in(draw_scaled_outline(scale, ODDITIES), choices), tuple(player.properties))
     outline = replace(draw_scaled_outline(scale, oddities=()), oddities=frozenset({"owners", "outdated"}))

@@ -4,6 +4,7 @@ import pytest
 
 from logproof.checkers.fuzzers.catalogue import FUZZERS
 from logproof.checkers.fuzzers.cluster.fault_effects import COMPACTED, IN_MEMORY
+from logproof.checkers.fuzzers.cluster.large_clusters import DIMENSIONS
 from logproof.checkers.search.seeds import run_seeds
 from logproof.model.cluster.log import Log
 from logproof.model.group.assignors import by_sets
@@ -26,7 +27,7 @@ def test_a_group_that_knows_only_256_partitions_is_found(monkeypatch):
         return {member: owned % (1 << 256) for member, owned in assign(*arguments, **options).items()}
 
     monkeypatch.setattr(by_sets, "run_assignor", forget_the_rest)
-    assert run_seeds(LARGE.with_bug(), [0, 9]).failure.violation.clause == "GRP-5.owned"
+    assert run_seeds(LARGE.with_bug(), [0, len(DIMENSIONS)]).failure.violation.clause == "GRP-5.owned"
 
 
 @pytest.mark.slow
