@@ -22,7 +22,7 @@ BROKEN = {
 @pytest.mark.parametrize("fuzzer", ["assignor-groups", "assignor-histories"])
 @pytest.mark.parametrize("bug", BROKEN)
 def test_each_bug_is_found(fuzzer, bug):
-    assert FUZZERS[fuzzer].bugs == tuple(BROKEN)
+    assert FUZZERS[fuzzer].bugs == (*BROKEN, "void_claims_are_kept")
     assert run_seeds(FUZZERS[fuzzer].with_bug(bug), range(60)).failure.violation.guarantee in BROKEN[bug]
 
 
@@ -77,3 +77,8 @@ def test_sticky_depends_on_the_order_of_members_whose_ids_share_a_bucket(second_
     player = Player(Subject("sticky", ASSIGNORS["sticky"]), RULES)
     outcome = player.play_group(Group(members, (Topic("t0", 4),)), ["order-independent"])
     assert (outcome.violation is not None) == is_violated
+
+
+def test_kept_claims_of_missing_partitions_are_found():
+    failure = run_seeds(FUZZERS["assignor-groups"].with_bug("void_claims_are_kept"), range(200)).failure
+    assert failure.violation.guarantee == "ASSIGN-1"
