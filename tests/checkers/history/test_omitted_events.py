@@ -4,6 +4,7 @@ Under --partial, less evidence never accuses a right run, and more evidence neve
 """
 
 from dataclasses import replace
+from itertools import count
 
 import pytest
 
@@ -12,9 +13,12 @@ from logproof.checkers.history.findings.failure_rule import apply_failure_rule, 
 from logproof.checkers.history.settings import settings_of
 from logproof.checkers.simulator.history.recorder import build_history
 from logproof.cli.recording.group import record_requested_group
+from logproof.model.client.fetcher import Fetcher
+from logproof.model.client.group_member import GroupMember
+from tests.seed_blocks import deep_blocks
 
 KINDS = ("send", "commit", "fetch", "assigned", "revoked", "crash", "poll")
-SEEDS = [pytest.param(range(3), marks=pytest.mark.slow), pytest.param(range(3, 30), marks=pytest.mark.deep)]
+SEEDS = [pytest.param(range(3), marks=pytest.mark.slow), *deep_blocks(range(3, 30), 9)]
 GROUPS = (
     {"partition.assignment.strategy": "range"},
     {"partition.assignment.strategy": "cooperative-sticky"},
@@ -44,10 +48,14 @@ def record(seed, bug=None):
     return events
 
 
-def failures(events, omitted, rule):
+def check_without(events, omitted, rule):
     history = build_history((event for event in events if event["f"] != omitted), "run")
     result = check_history(history, CheckOptions(settings=replace(settings_of(history), partial=True)))
-    return {finding.name for finding in apply_failure_rule(result, parse_failure_rule(rule)).failures}
+    return apply_failure_rule(result, parse_failure_rule(rule))
+
+
+def failures(events, omitted, rule):
+    return {finding.name for finding in check_without(events, omitted, rule).failures}
 
 
 def has_loss(events):
@@ -69,11 +77,54 @@ def test_leaving_events_out_accuses_no_right_run(seeds):
         assert not accusations, seed
 
 
-@pytest.mark.parametrize("seeds", SEEDS)
-def test_adding_events_hides_no_loss(seeds):
-    runs = {seed: record(seed, "commit_of_prefetched_records") for seed in seeds}
+def resume_after_the_committed_offset(monkeypatch):
+    """The client takes the committed offset for that of the last processed record."""
+    add = Fetcher.add
+
+    def add_later(fetcher, partition, offset, epoch):
+        return add(fetcher, partition, offset + 1 if offset > 0 else offset, epoch)
+
+    monkeypatch.setattr(Fetcher, "add", add_later)
+
+
+def change_some_polls(monkeypatch, change):
+    poll = GroupMember.poll
+    numbers = count(1)
+
+    def changed_poll(member, now):
+        polled = poll(member, now)
+        return change(polled) if polled and next(numbers) % 20 == 0 else polled
+
+    monkeypatch.setattr(GroupMember, "poll", changed_poll)
+
+
+def drop_a_poll(monkeypatch):
+    """The positions advance, but the application gets nothing, as when a poll is cancelled."""
+    change_some_polls(monkeypatch, lambda _: [])
+
+
+def drop_a_partition_of_a_poll(monkeypatch):
+    change_some_polls(monkeypatch, lambda polled: polled[1:])
+
+
+def assert_losses_are_found(runs, *, needs_commits=False):
     lossy = {seed: events for seed, events in runs.items() if has_loss(events)}
     assert lossy
     for seed, events in lossy.items():
         for kind in (None, "fetch", "commit", "revoked", "crash"):  # the other kinds are the proof of the loss
-            assert failures(events, kind, "loss"), (seed, kind)
+            allowed = ("violated", "unknown") if needs_commits and kind == "commit" else ("violated",)
+            assert check_without(events, kind, "loss").verdict in allowed, (seed, kind)
+
+
+@pytest.mark.parametrize("seeds", SEEDS)
+def test_adding_events_hides_no_loss(seeds):
+    assert_losses_are_found({seed: record(seed, "commit_of_prefetched_records") for seed in seeds})
+
+
+@pytest.mark.parametrize("seeds", SEEDS)
+@pytest.mark.parametrize("inject", [resume_after_the_committed_offset, drop_a_poll, drop_a_partition_of_a_poll])
+def test_adding_events_hides_no_skip_of_a_client(monkeypatch, inject, seeds):
+    inject(monkeypatch)
+    # Without a later commit, the group may still come back to what it has skipped between two members.
+    needs_commits = inject is resume_after_the_committed_offset
+    assert_losses_are_found({seed: record(seed) for seed in seeds}, needs_commits=needs_commits)
