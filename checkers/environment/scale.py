@@ -87,9 +87,9 @@ class Scale:
         self.note(name, count)
         return count
 
-    def padding(self) -> bytes:
+    def padding(self, *, once_in: int) -> bytes:
         """Mostly nothing. In a crowded run, now and then as many bytes as a batch may have."""
-        if not self.is_crowded or not self.choices.happens("a large value", once_in=12):
+        if not self.is_crowded or not self.choices.happens("a large value", once_in=once_in):
             return b""
         self.announce(f"the next value has {LARGE_VALUE_BYTES} more bytes")
         self.note("bytes of a batch", LARGE_VALUE_BYTES)

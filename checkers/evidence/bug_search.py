@@ -10,7 +10,8 @@ from typing import Final
 from logproof.checkers.evidence.bug_table import injectable_bugs
 from logproof.checkers.evidence.check import CheckOutcome, GuaranteeCheck, simulated
 from logproof.checkers.evidence.subjects import SUBJECTS
-from logproof.checkers.fuzzers.bugs import all_bugs
+from logproof.checkers.fuzzers.bugs import COMPONENT_SEEDS_PER_ROUND, all_bugs
+from logproof.checkers.fuzzers.catalogue import CLUSTER_GUARANTEES
 from logproof.checkers.host.cache_folder import cache_folder
 from logproof.checkers.results.verdict import UserError
 from logproof.checkers.search.report import report_failure
@@ -22,15 +23,20 @@ NEED_ANOTHER_BUG: Final = frozenset({"truncation_below_high_watermark"})
 
 def search_for(bug: str) -> tuple[Subject, FailingRun] | None:
     """The first run that fails with a bug and passes without it, among the seeds that `--deep` gives its fuzzers."""
-    budgets = {name: SUBJECTS[name].seeds.deep for name in injectable_bugs()[bug].fuzzers}
-    runs = [(name, seed) for name, budget in budgets.items() for seed in range(budget)]
-    for name, seed in sorted(runs, key=lambda run: run[1] / budgets[run[0]]):
+    runs = [(name, seed) for name in injectable_bugs()[bug].fuzzers for seed in range(SUBJECTS[name].seeds.deep)]
+    for name, seed in sorted(runs, key=turn_of):
         subject = SUBJECTS[name].with_bug(bug)
         _, failure = run_seed(subject, seed)
         if failure is not None:
             _, failure_without_bug = run_seed(SUBJECTS[name].with_bug(), seed)
             return (subject, failure) if failure_without_bug is None else None
     return None
+
+
+def turn_of(run: tuple[str, int]) -> int:
+    """The order of the runs. It gives a fuzzer of a component about as much time as one of the cluster."""
+    name, seed = run
+    return (seed + 1) * COMPONENT_SEEDS_PER_ROUND if SUBJECTS[name].guarantees == CLUSTER_GUARANTEES else seed
 
 
 def save_run_of(bug: str) -> Path | None:

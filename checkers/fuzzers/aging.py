@@ -11,6 +11,7 @@ from logproof.model.cluster.partition import Partition
 from logproof.model.events import CONTROLLER
 from logproof.model.metadata import PartitionState
 from logproof.model.quorum.log import QuorumLog
+from logproof.model.quorum.messages import Entry
 from logproof.model.quorum.quorum import Quorum
 
 
@@ -62,3 +63,11 @@ def age_quorum(quorum: Quorum, epoch: int, offset: int) -> None:
             node.log = QuorumLog(snapshot, start_offset=offset, start_epoch=epoch, flushed=offset)
             node.high_watermark = offset
             node.applied = offset
+
+
+def fill_quorum(quorum: Quorum, count: int) -> None:
+    """Before the first event, give all nodes the same flushed entries, which none of them has applied yet."""
+    quorum.values += count
+    for node in quorum.nodes.values():
+        node.log.entries += (Entry(node.epoch, value) for value in range(count))
+        node.log.flushed = node.log.end_offset

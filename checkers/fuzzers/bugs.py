@@ -38,7 +38,7 @@ REPAIRS_MAX: Final = 16
 """How many ways to repair the events of a saved run are played."""
 COMPONENT_SEEDS_PER_ROUND: Final = 20
 FUZZERS_OF_PARTS: Final[Mapping[str, tuple[str, ...]]] = {
-    "cluster": ("deposed-controllers", "brokers", "aimed-faults"),
+    "cluster": ("deposed-controllers", "brokers", "replicas", "aimed-faults"),
     "producer": ("producer",),
     "consumer": ("consumer",),
     "state": ("producer-states", "replicas", "transaction-requests"),

@@ -42,6 +42,7 @@ from logproof.checkers.fuzzers.controller.reference import CONTROLLER_BUGS
 from logproof.checkers.fuzzers.coordinators.classic_group import ClassicGroupDriver
 from logproof.checkers.fuzzers.coordinators.consumer_group import ConsumerGroupDriver
 from logproof.checkers.fuzzers.coordinators.group_offsets import GroupOffsetsDriver
+from logproof.checkers.fuzzers.coordinators.share_state import ShareStateDriver
 from logproof.checkers.fuzzers.coordinators.transaction_coordinator import TransactionCoordinatorDriver
 from logproof.checkers.fuzzers.storage.batches import BatchesDriver
 from logproof.checkers.fuzzers.storage.cleaner import CleanerDriver
@@ -174,6 +175,9 @@ TABLE: Final = (
     of_component("transaction-coordinator", "one transactional id with its timers",
                  Seeds(10, 40, 100, 1000), TransactionCoordinatorDriver, control="timeout_keeps_epoch",
                  examines="REP-6 TXN-2 TXN-5 TXN-6"),
+    of_component("share-state", "the locks and acknowledgements of a share group",
+                 Seeds(10, 40, 100, 1000), ShareStateDriver, control="leader_epoch_not_persisted",
+                 examines="REP-6 GRP-6"),
     of_component("producer", "a producer that gets any response",
                  Seeds(10, 50, 100, 1000), ProducerDriver, control="newest_batch_goes_first",
                  examines="TXN-1 TXN-2 CLI-1 CLI-2 CLI-3"),

@@ -176,6 +176,29 @@ BY_COORDINATOR_REQUESTS = {
     ),
 }  # fmt: skip
 IN_COMPONENTS = {
+    "the cleaner looks up only the start of a key": (
+        "log/compaction/offset_map.py", "_latest.get(key, -1)", "_latest.get(key[:256], -1)", "cleaner", "LOG-6",
+    ),
+    "the cleaner merges segments whose offsets don't fit an index": (
+        "log/compaction/cleaner.py", "and end - 1 - segments[0]", "and segments[-1].base_offset - segments[0]",
+        "cleaner", "Segment.append",
+    ),
+    "a fetch names only the first aborted transactions": (
+        "cluster/record_service.py", "aborted_between(offset, end)", "aborted_between(offset, end)[:20]",
+        "replicas", "TXN-3",
+    ),
+    "a controller applies only the start of a long log": (
+        "quorum/replication.py", "for entry in entries:\n            node.state",
+        "for entry in entries[:4096]:\n            node.state", "quorum", "QUO-5",
+    ),
+    "a share coordinator forgets distant acknowledgements": (
+        "share/coordinator.py", "if offset > start)", "if start < offset < start + 2000)", "share-state", "GRP-6",
+    ),
+    "a producer with many partitions forgets sequence numbers": (
+        "client/producer.py", "self.sequences[batch.partition].acknowledge(batch)",
+        "self.sequences[batch.partition].acknowledge(batch); len(self.sequences) > 512 and self.sequences.clear()",
+        "producer", "TXN-1",
+    ),
     "a controller keeps the ELR when that is switched off": (
         "cluster/controller.py", "if is_enabled or not self.metadata.has_elr or", "if True or",
         "elections", "leaders_have_acknowledged_records",

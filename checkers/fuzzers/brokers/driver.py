@@ -150,7 +150,7 @@ class BrokersDriver:
     def produce(self) -> None:
         partition, broker = self.choose_replica()
         keys = self.choices.pick(((b"a",), (b"b",), (b"a", b"b")), "keys")
-        values = self.scale.padding(), b""
+        values = self.scale.padding(once_in=8), b""
         batch = encode(
             Batch(0, [Record(offset, self.agenda.now, key, values[offset]) for offset, key in enumerate(keys)])
         )

@@ -2,7 +2,7 @@
 
 Our assignors are those of Apache Kafka, with their faults. So these runs leave out what is known to break a promise:
 - In a history, a member that was removed from the group returns without claims.
-- Only groups with equal subscriptions have outdated claims, and these groups are held only to the rules of ownership.
+- Only groups with equal subscriptions have outdated or double claims, and are then held only to the rules of ownership.
 - Cooperative sticky may need a third round.
 - The sticky assignors may depend on the order of members whose ids have the same bucket in Java's HashMap.
 """
@@ -17,7 +17,8 @@ from typing import Final
 from logproof.checkers.assignors.histories import draw_history
 from logproof.checkers.assignors.injected_bugs import BUGS, with_faults_as_errors
 from logproof.checkers.assignors.player import Player
-from logproof.checkers.assignors.promises import ALWAYS, GUARANTEES_OF_RULES, RULES, Rule, revoked_first
+from logproof.checkers.assignors.promises import ALWAYS, GUARANTEES_OF_RULES, RULES, Rebalance, Rule, revoked_first
+from logproof.checkers.assignors.quality import format_partition, latest_claimants
 from logproof.checkers.assignors.samples import Outline, draw_outline, fill_in
 from logproof.checkers.assignors.subject import Subject, Traits
 from logproof.checkers.environment.choices import Choices
@@ -51,7 +52,8 @@ def run_odd_group(choices: Choices, bug: str | None) -> Outcome:
         return player.play_group(fill_in(outline, choices), ())
     if not excuses(assumptions.CURRENT_CLAIMS, reads_claims and choices.happens("outdated claims", once_in=3)):
         return player.play_group(fill_in(draw_scaled_outline(scale, ODDITIES), choices), tuple(player.properties))
-    outline = replace(draw_scaled_outline(scale, oddities=()), oddities=frozenset({"owners", "outdated"}))
+    further_claims = choices.pick(("outdated", "double"), "further claims")
+    outline = replace(draw_scaled_outline(scale, oddities=()), oddities=frozenset({"owners", further_claims}))
     return player.play_group(fill_in(outline, choices), [name for name in player.properties if name == "revoked-first"])
 
 
@@ -85,5 +87,16 @@ def rules_of(name: str) -> dict[str, Rule]:
     names = [*ALWAYS, *(RULES_OF_PROMISES[promise] for promise in entry.promises if promise in RULES_OF_PROMISES)]
     if entry.is_sticky:
         names = [*(rule for rule in names if rule != "order-independent"), "balanced-overall"]
-    rules = {**RULES, "revoked-first": revoked_first}
+    rules = {**RULES, "revoked-first": revoked_by_all_claimants}
     return {rule: rules[rule] for rule in names}
+
+
+def revoked_by_all_claimants(rebalance: Rebalance) -> str:
+    """As `revoked_first`. Also, if two members claim a partition from the same generation, neither gets it at once."""
+    group, assignment = rebalance.rounds[0]
+    claimants = latest_claimants(group)
+    for member, partitions in assignment.owned:
+        for partition in partitions:
+            if len(claimants.get(partition, ())) > 1:
+                return f"{member} gets {format_partition(partition)}, which {' and '.join(claimants[partition])} claim"
+    return revoked_first(rebalance)

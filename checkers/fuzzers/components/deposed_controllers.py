@@ -20,6 +20,9 @@ from logproof.model.protocol import Error, Topic
 
 RETRIED = Property("REP-8", "deposed_controllers_say_so", "a controller that knows less refuses nothing for good")
 FENCED = Property("REP-5.isr", "outdated_isr_changes_are_refused", "an ISR change needs the present partition epoch")
+SESSION = Property(
+    "REP-5", "restarted_followers_join_no_isr", "a follower joins the ISR only in the session that has fetched"
+)
 BROKERS: Final = range(3)
 STEPS: Final = 12
 PARTITION: Final = 0
@@ -52,6 +55,32 @@ class DeposedControllersDriver:
             election = self.active.elect(PARTITION, broker)
             self.commit(self.choices.one_of(election, election, self.active.fence(broker), self.active.unfence(broker)))
             self.request_change()
+        self.request_expansion()
+
+    def request_expansion(self) -> None:
+        """A leader adds a follower to the ISR. The follower may restart before the controller gets the request."""
+        metadata = self.active.metadata
+        state = metadata.partitions[PARTITION]
+        outside = sorted(set(BROKERS) - state.isr)
+        if state.leader is None or not outside:
+            return
+        follower = self.choices.pick(outside, "follower")
+        request = AlterPartitionRequest(
+            state.leader,
+            state.isr | {follower},
+            state.leader_epoch,
+            state.partition_epoch,
+            metadata.broker_epochs[follower],
+        )
+        restarts = self.choices.flag("the follower restarts")
+        if restarts:
+            self.announce(f"broker {follower} fetches, and then restarts without its data")
+            self.commit(self.active.fence(follower))
+            self.commit(self.active.register(follower, is_clean=False))
+        self.commit(self.active.unfence(follower))
+        self.announce(f"the active controller gets {request}")
+        decision = self.active.alter_partition(PARTITION, request)
+        SESSION.require_equal("whether it is refused", isinstance(decision, Error), restarts)
 
     def commit(self, decision: Records | Error | None) -> None:
         if decision is not None and not isinstance(decision, Error):

@@ -6,6 +6,7 @@ In a cluster, a timeout or the next rebalance mends what a member has neglected.
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
+from dataclasses import replace
 from itertools import count
 from typing import Final
 
@@ -156,6 +157,8 @@ class MemberDriver:
             topics=choices.pick((("t",), ("t", "u")), "topics"),
             switches=bugs_of(harness.bug).group,
         )
+        if self.settings.protocol is Protocol.EAGER and choices.flag("the sticky assignor"):
+            self.settings = replace(self.settings, assignor="sticky")
         self.instance = choices.pick((None, 1), "instance id")
         self.refuses_commits = choices.happens("commits fail until it is calm", once_in=3)
         """Then a revocation lasts, and so meets the next rebalance, a close or its timeout."""
@@ -181,10 +184,17 @@ class MemberDriver:
         self.duties = MemberDuties(self.member)
         self.rules.is_revocation_overdue = self.duties.is_revocation_overdue
         self.is_rebalancing = False
+        self.has_joined = False
+        self.has_orphans = False
+        """Whether it has taken over as the leader of a generation in which a partition has no owner."""
 
     @property
     def stage(self) -> Stage | None:
         return self.member.stage if isinstance(self.member, ClassicMember) else None
+
+    @property
+    def refusal(self) -> Error | None:
+        return self.member.refusal if isinstance(self.member, ClassicMember) else None
 
     def run(self) -> None:
         weights = {self.respond: 16, self.poll: 16, self.heartbeat: 8, self.rebalance: 4}
@@ -228,6 +238,7 @@ class MemberDriver:
         SETTLES.require_equal("what it owns", listed(member.owned), listed(self.target))
         SETTLES.require_equal("the partitions with a position", sorted(member.positions), listed(self.target))
         SETTLES.require(self.stage in (None, Stage.STABLE), "it joins again and again")
+        SETTLES.require(not self.has_orphans, "it leads, and begins no rebalance for the partitions without an owner")
         if self.settings.auto_commit_interval_ms < CALM_POLLS:
             self.rules.check_committed(member, set_of(member.processed))
         if self.rules.assignments is not None:
@@ -342,7 +353,10 @@ class MemberDriver:
             self.rules.unknown_id = None if request.member_id == protocol.NO_MEMBER else request.member_id
         response = self.response_to(request, error, grants=is_current and not error)
         self.announce(response)
+        refusal_before = self.refusal
         self.duties.respond(correlation_id, response, self.now)
+        if isinstance(request, protocol.HeartbeatRequest) and not is_current and error is not Error.FENCED_INSTANCE_ID:
+            SETTLES.require(self.refusal == refusal_before, "it starts over because of an outdated heartbeat")
         if error is Error.FENCED_INSTANCE_ID and is_current:
             STATIC.require(member.is_closed and not member.owned, "it goes on after FENCED_INSTANCE_ID")
         elif not was_ending:
@@ -413,5 +427,17 @@ class MemberDriver:
             rules.granted = 0
             rules.assignments = None
         itself = protocol.ClaimingMember(member_id, self.instance, request.generation, owned=0)
-        members = (itself,) if self.choices.flag("it leads") else None
-        return protocol.JoinGroupResponse(error, member_id, self.generation, members)
+        members = (itself, *self.draw_rivals()) if self.choices.flag("it leads") else None
+        may_take_over = members is not None and self.instance is not None and not self.has_joined
+        self.has_orphans = may_take_over and not error and self.choices.happens("it takes over", once_in=3)
+        self.has_joined |= not error
+        return protocol.JoinGroupResponse(error, member_id, self.generation, members, 0 if self.has_orphans else None)
+
+    def draw_rivals(self) -> list[protocol.ClaimingMember]:
+        """No other members, or two that remember the same partition from different generations."""
+        if self.settings.assignor != "sticky" or not self.choices.flag("two members remember one partition"):
+            return []
+        remembered = (protocol.UserData(self.generation - age, 1 << self.first_partition) for age in (1, 2))
+        return [
+            protocol.ClaimingMember(number, None, data.generation, 0, data) for number, data in enumerate(remembered)
+        ]

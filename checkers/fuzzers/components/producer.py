@@ -49,7 +49,7 @@ class ProducerDriver:
         self.choices = choices
         self.announce = harness.announce
         scale = harness.scale
-        self.partitions = scale.count("partitions", 2, above=16)
+        self.partitions = scale.count("busy partitions", 2, above=16)
         self.burst = scale.count("records of a batch", 0, above=1024)
         """How many records the application now and then sends at once."""
         self.first_offset = scale.first_offset(approach=1000)
@@ -67,8 +67,10 @@ class ProducerDriver:
             switches=bugs_of(harness.bug).producer,
         )
         self.producer = Producer(producer_id=scale.first("producer id", INT64), settings=settings)
-        self.duties = ProducerDuties(self.producer)
         self.now = scale.first_ms(approach=300)
+        for partition in range(self.partitions, scale.count("partitions", 0, above=1024)):
+            self.write_once(partition)
+        self.duties = ProducerDuties(self.producer)
         self.tickets = 0
         """How many records the application has sent. A record's ticket is its number."""
         self.journal = ProducerStates(self.producer)
@@ -82,6 +84,22 @@ class ProducerDriver:
         self.steps: Sequence[Callable[[], None]] = (*(self.send, self.respond) * 4, self.wait, self.elect, self.cut)
         for partition in range(self.partitions):
             self.elect(partition)
+
+    def write_once(self, partition: int) -> None:
+        """Before the spec begins to follow, a further partition acknowledges one record."""
+        producer = self.producer
+        producer.update_leader(partition, Leader(broker=0, epoch=0))
+        producer.send(partition, 0, Record(0, self.now, None, b""))
+        sent_at_once = producer.poll(self.now, draw=0)
+        self.now += producer.settings.linger_ms
+        for sent in *sent_at_once, *producer.poll(self.now, draw=0):
+            producer.handle_response(sent.number, Produced(Error.NONE, base_offset=0), self.now, draw=0)
+        OUTCOMES.require_equal(
+            f"the outcomes at partition {partition}",
+            [delivery.outcome for delivery in producer.deliveries],
+            [SendOutcome.ACKNOWLEDGED],
+        )
+        producer.deliveries.clear()
 
     def run(self) -> None:
         spec = SpecChecker("producer", self.journal)

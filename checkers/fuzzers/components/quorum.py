@@ -10,11 +10,12 @@ from collections import Counter
 from collections.abc import Iterator, Mapping
 from copy import copy
 from dataclasses import dataclass
+from functools import reduce
 from typing import Final
 
 from msgspec import structs
 
-from logproof.checkers.fuzzers.aging import age_quorum
+from logproof.checkers.fuzzers.aging import age_quorum, fill_quorum
 from logproof.checkers.fuzzers.components.conventions import SLACK, note_convention
 from logproof.checkers.fuzzers.components.harness import Harness
 from logproof.checkers.fuzzers.components.quorum_network import QuorumNetwork
@@ -34,6 +35,7 @@ from logproof.model.quorum.messages import Entry, Fetch, FetchResponse
 from logproof.model.quorum.node import Node, Role
 from logproof.model.quorum.observer import Observer
 from logproof.model.quorum.quorum import Quorum
+from logproof.model.quorum.replication import apply
 
 POSSIBLE = Property("QUO-6", "nodes_do_what_they_can", "a node carries out an event if and only if the rules allow it")
 ROLES = Property("QUO-3", "roles_follow_the_rules", "each event leads to the role and the epoch of KIP-996")
@@ -156,6 +158,7 @@ class QuorumDriver:
         self.settings = self.network.settings
         self.quorum = Quorum(self.settings, Observer(), self.network.effects)
         age_quorum(self.quorum, self.network.first_epoch, harness.scale.first_offset(approach=6))
+        fill_quorum(self.quorum, harness.scale.count("entries of the metadata log", 0, above=8192))
         self.nodes = self.quorum.nodes
         self.terms = {number: Term(start_offset=0) for number in self.nodes}
         self.lost_elections = Counter[int]()
@@ -489,11 +492,15 @@ class QuorumDriver:
             DURABLE.require_equal(
                 "the flushed and the end offset", (log.flushed, log.end_offset), (expected_end, expected_end)
             )
+        if (node.applied, node.state, log.entries) == (old.applied, old.state, old.log.entries):
+            return
         applied = dict(enumerate(log.entries[: node.applied - log.start_offset], log.start_offset))
         first_applied = {offset: self.committed.setdefault(offset, entry) for offset, entry in applied.items()}
         if applied:
             DURABLE.require_equal(f"the committed entries of {node.number}", applied, first_applied)
         # Negative values belong to the quorum's own entries, which state machines ignore.
         values = [entry.value for offset, entry in self.committed.items() if offset < node.applied and entry.value >= 0]
+        entries = (entry for offset, entry in self.committed.items() if offset < node.applied)
+        STATES.require_equal(f"the state of {node.number}", node.state, reduce(apply, entries, 0))
         expected = self.values_of_states.setdefault(node.state, values)
         STATES.require_equal(f"the values behind the state of {node.number}", values, expected)

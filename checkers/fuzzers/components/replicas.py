@@ -16,6 +16,7 @@ from logproof.checkers.environment.choices import Choices
 from logproof.checkers.environment.scale import Scale
 from logproof.checkers.fuzzers.aging import age_cluster
 from logproof.checkers.fuzzers.components.harness import Harness
+from logproof.checkers.refinement.clients.consumer_states import visible_records
 from logproof.checkers.refinement.services.records import SEQUENCES, Producers
 from logproof.checkers.results.violation import Property
 from logproof.checkers.simulator.bugs import Bugs, bugs_of
@@ -33,12 +34,13 @@ from logproof.model.log.records.control import ControlType, EndTransaction, enco
 from logproof.model.log.records.encoded_batch import EncodedBatch
 from logproof.model.log.records.header import NO_SEQUENCE
 from logproof.model.log.records.record import Record
-from logproof.model.protocol import Error, Topic
+from logproof.model.protocol import Error, FetchPartition, FetchRequest, Topic
 
 SOUND = Property("LOG-4", "files_take_every_change", "on a sound disk, no change of a log fails")
 COMPACTED = Property("LOG-6.last", "compaction_leaves_the_last_values", "each key keeps its last value, and only that")
 RETAINED = Property("LOG-7", "replicas_remove_what_is_due", "a replica has just the records from its log start on")
 EPOCHS = Property("REP-4", "leader_epochs_follow_the_batches", "a replica knows where each leader epoch begins")
+MATCHING = Property("REP-4", "followers_drop_what_diverges", "a follower continues only a log that its leader has had")
 RETRIES = Property("TXN-1.once", "replicas_recognise_retries", "a replica knows the last batches of each producer")
 FENCING = Property("TXN-2", "replicas_know_producer_epochs", "a replica knows the epoch of each producer")
 READS = Property("TXN-3", "replicas_show_what_is_committed", "read_committed follows from the markers in the log")
@@ -103,7 +105,7 @@ def draw_settings(choices: Choices, bugs: Bugs, scale: Scale) -> Settings:
         disk=DiskSettings(scale.room_for_padding + choices.pick((250, 600), "bytes of a segment"))
         if has_disks
         else None,
-        fetch_size=choices.pick((50, 2), "batches of a fetch"),
+        fetch_size=50 if scale.is_crowded else choices.pick((50, 2), "batches of a fetch"),
         first_sequence=choices.pick((0, SEQUENCES - 4), "first sequence number"),
         switches=bugs.cluster,
         producer_switches=bugs.state,
@@ -123,7 +125,7 @@ class ReplicasDriver:
         self.partition = self.cluster.partitions[PARTITION]
         age_cluster(self.cluster, harness.scale)
         self.now = harness.scale.first_ms(approach=300)
-        self.producer_ids = harness.scale.producer_ids(harness.scale.count("producers", 4, above=32))
+        self.producer_ids = harness.scale.producer_ids(harness.scale.count("producers", 4, above=64))
         """The first producer has no transactions."""
         self.history: list[EncodedBatch] = []
         """The leader's batches as they were appended."""
@@ -140,10 +142,14 @@ class ReplicasDriver:
     def run(self) -> None:
         weights = {self.write: 3, self.fetch_once: 2, self.clean: 2, self.replicate: 2}
         weights |= {self.pause: 1, self.elect: 1, self.restart: 1}
+        if self.scale.is_crowded:
+            self.nest_transactions()
         for _ in range(STEPS):
             step = self.choices.pick_by_weight(weights, "step")
             self.now += self.choices.pick((1, 10), "time in ms")
             step()
+            if self.choices.happens("a divergence that is deleted", once_in=40):
+                self.overwrite_and_delete()
 
     @property
     def leader(self) -> Replica:
@@ -183,12 +189,12 @@ class ReplicasDriver:
 
     # -- steps
 
-    def next_batch(self, number: int, producers: Producers) -> Batch:
+    def next_batch(self, number: int, producers: Producers, *, must_end: bool) -> Batch:
         """The next batch of a producer, or the marker of its transaction in either version."""
         one_of = self.choices.one_of
         latest = producers.latest.get(number, ())
         epoch = latest[-1].producer_epoch if latest else 0
-        if number in producers.open and self.choices.flag("a marker"):
+        if number in producers.open and (must_end or self.choices.flag("a marker")):
             end = EndTransaction(one_of(ControlType.COMMIT, ControlType.ABORT), self.leader.state.leader_epoch)
             self.announce(f"{self.now} ms: the transaction of producer {number} ends with {end.type.name}")
             marker = Record(0, self.now, *encode_control(end))
@@ -200,7 +206,7 @@ class ReplicasDriver:
             sequence = (latest[-1].base_sequence + latest[-1].record_count) % SEQUENCES
         value = b"%d" % self.now
         pairs = [(one_of(b"a", b"b", b"c", b"d"), one_of(value, value, None)) for _ in range(one_of(1, 1, 2))]
-        padding = self.scale.padding()
+        padding = self.scale.padding(once_in=100)
         self.announce(f"{self.now} ms: producer {number} writes {pairs}")
         if padding:
             pairs[0] = pairs[0][0], value + padding
@@ -208,18 +214,31 @@ class ReplicasDriver:
         return Batch(0, new_records, producer=Producer(number, epoch, sequence), is_transactional=is_transactional)
 
     def write(self) -> None:
-        leader = self.leader
         for _ in range(self.choices.between(1, 3, "batches")):
-            producers = self.producers_of(self.history)
-            producer_id = self.choices.pick([*self.producer_ids, *producers.open, *producers.open], "producer")
-            batch = EncodedBatch.of(encode(self.next_batch(producer_id, producers)))
-            if not batch.header.is_control and self.received[leader.number] == self.history:
-                error = leader.producers.check(batch.header, self.settings.first_sequence)
-                RETRIES.require(error is Error.NONE, f"the leader refuses the next batch with {error.name}")
-            self.partition.append(leader, batch, acks=1)
-            self.history.append(leader.log.batches[-1])
-            self.received[leader.number].append(self.history[-1])
-        self.compare(leader)
+            ongoing = self.producers_of(self.history).open
+            self.append_for(self.choices.pick([*self.producer_ids, *ongoing, *ongoing], "producer"))
+        self.compare(self.leader)
+
+    def append_for(self, producer_id: int, *, must_end: bool = False) -> None:
+        leader = self.leader
+        batch = EncodedBatch.of(
+            encode(self.next_batch(producer_id, self.producers_of(self.history), must_end=must_end))
+        )
+        if not batch.header.is_control and self.received[leader.number] == self.history:
+            error = leader.producers.check(batch.header, self.settings.first_sequence)
+            RETRIES.require(error is Error.NONE, f"the leader refuses the next batch with {error.name}")
+        self.partition.append(leader, batch, acks=1)
+        self.history.append(leader.log.batches[-1])
+        self.received[leader.number].append(self.history[-1])
+
+    def nest_transactions(self) -> None:
+        """All producers begin a transaction, and end them in the reverse order. All of that is replicated."""
+        for producer_id in self.producer_ids:
+            self.append_for(producer_id)
+        for producer_id in reversed(self.producer_ids):
+            self.append_for(producer_id, must_end=True)
+        for _ in range(len(self.history) // self.settings.fetch_size):
+            self.replicate()
 
     def fetch_once(self) -> None:
         self.fetch(self.choices.pick(self.running_followers, "follower"))
@@ -242,6 +261,8 @@ class ReplicasDriver:
             self.received[number].clear()
         self.received[number] = batches_before(log.end_offset, self.received[number])
         if isinstance(response, FetchResponse):
+            is_of_leader = all(batch in self.history for batch in self.received[number][-1:])
+            MATCHING.require(is_of_leader, f"broker {number} goes on after a batch that its leader has never had")
             offsets = {batch.header.base_offset for batch in response.batches}
             self.received[number] += (batch for batch in self.history if batch.header.base_offset in offsets)
             new_start = min(response.log_start_offset, follower.high_watermark)
@@ -268,6 +289,25 @@ class ReplicasDriver:
             self.announce(f"broker {successor.number} is elected, if it is in the ISR")
             self.perform(events.Elect(PARTITION, successor.number))
             self.history = batches_before(self.leader.log.end_offset, self.history)
+
+    def overwrite_and_delete(self) -> None:
+        """A leader is fenced with a batch of its own. Its successor writes at that offset, and deletes that."""
+        old = self.leader
+        self.replicate()
+        if self.topic.is_compacted or self.has_paused_follower or len(self.partition.state.isr) < len(BROKERS):
+            return
+        self.append_for(self.producer_ids[0])
+        self.announce(f"broker {old.number} is fenced")
+        self.perform(events.Fence(old.number))
+        self.history = batches_before(self.leader.log.end_offset, self.history)
+        self.append_for(self.producer_ids[0])
+        for follower in 3 * [follower for follower in self.followers if follower is not old]:
+            self.fetch(follower)
+        self.announce(
+            f"the records before offset {self.leader.high_watermark} are deleted, and broker {old.number} returns"
+        )
+        self.leader.delete_before(self.leader.high_watermark)
+        self.perform(events.Unfence(old.number))
 
     def restart(self) -> None:
         """A follower stops cleanly or not. It loses nothing that is committed."""
@@ -389,6 +429,7 @@ class ReplicasDriver:
         shown = contents(visible)
         one_by_one = contents(batch for single in stable for batch in log.committed_only([single]))
         READS.require_equal("what short reads show", one_by_one, shown)
+        self.compare_fetch(replica, shown)
 
         # These are the records that the leader has appended and no marker has aborted, unless they were cleaned.
         outcomes = self.producers_of(batches_before(replica.high_watermark, self.history))
@@ -401,3 +442,13 @@ class ReplicasDriver:
             RETAINED.require_equal("the records", shown, retained)
         elif replica.high_watermark >= self.partition.committed_offset and end >= self.compacted_to:
             COMPACTED.require_equal("the last values", last_values(shown), last_values(expected))
+
+    def compare_fetch(self, replica: Replica, shown: list[Content]) -> None:
+        """A consumer that skips the aborted transactions of a broker's response gets the same first records."""
+        part = FetchPartition(PARTITION, replica.log.start_offset)
+        request = FetchRequest((part,), max_wait_ms=0, is_read_committed=True)
+        result = self.cluster.brokers[replica.number].records.read(part, request)
+        offsets = [record.offset for record in visible_records(result, offset=0)]
+        READS.require_equal(
+            "the offsets that a consumer takes", offsets, [record.offset for record in shown[: len(offsets)]]
+        )

@@ -34,7 +34,10 @@ TIMES = Property("LOG-5", "cleaned_batches_have_their_times", "a batch has the l
 REBUILT = Property("LOG-6", "cleaned_batches_tell_the_producers", "what is left restores producers and transactions")
 DIRECTORY: Final = "orders-0"
 ROUNDS: Final = 8
+RECORDS_SHOWN: Final = 3
 DELETE_RETENTION_MS: Final = 10
+WIDE_GAP: Final = 1 << 30
+"""Compaction can leave such a gap. Two of them don't fit the indexes of one segment."""
 FAR_FUTURE_MS: Final = 1 << 50
 """A delete horizon that is far from the timestamps makes each record larger."""
 
@@ -48,8 +51,13 @@ class CleanerDriver:
         scale = harness.scale
         self.crowd = scale.count("keys", 0, above=1024)
         """How many keys the first batch has."""
+        self.key_prefix = b"k" * (0 if self.crowd else scale.first("length of keys", bits=17))
+        """Long keys may differ only in their last byte."""
+        self.has_wide_gaps = scale.is_aged and self.choices.flag("wide gaps")
         self.config = LogConfig(
-            segment_bytes=32 * self.crowd + self.choices.between(160, 400, "bytes of a segment"),
+            segment_bytes=32 * self.crowd
+            + 4 * len(self.key_prefix)
+            + self.choices.between(160, 400, "bytes of a segment"),
             index_interval_bytes=0,
             cleanup_policy=CleanupPolicy.COMPACT,
             delete_retention_ms=DELETE_RETENTION_MS,
@@ -104,7 +112,7 @@ class CleanerDriver:
         if self.crowd and self.choices.flag("a key of the first batch"):
             key = b"%d" % self.choices.choose(self.crowd, "key")
         value = one_of(b"v", b"v", None)
-        return Record(offset, timestamp, key, value)
+        return Record(offset, timestamp, key and self.key_prefix + key, value)
 
     def marker_of(self, producer: ExpectedProducer) -> Batch:
         """A marker of either kind, with the producer's epoch or the next one."""
@@ -117,11 +125,15 @@ class CleanerDriver:
         if self.choices.happens("the leader has set a horizon", once_in=4):
             batch = replace(batch, delete_horizon_ms=0)
         data = encode(batch)
-        gap = self.choices.one_of(0, 0, 0, 2)
+        gap = self.choices.one_of(0, 0, 0, WIDE_GAP if self.has_wide_gaps else 2)
         data = set_offset_and_epoch(data, self.log.log_end_offset + gap, leader_epoch=0)
         if self.choices.happens("the time of the append", once_in=6):
             data = set_append_time(data, self.now + 1)
-        self.announce(f"append, from {batch.producer}: {records(data)}")
+        shown = [
+            replace(record, key=record.key and record.key.removeprefix(self.key_prefix))
+            for record in records(data)[:RECORDS_SHOWN]
+        ]
+        self.announce(f"append, from {batch.producer}: {shown}")
         self.log.append_as_follower(data, self.now)
         self.log.advance_high_watermark(self.log.log_end_offset)
         self.appended.append(data)

@@ -1,0 +1,107 @@
+"""Members of a share group acquire and acknowledge the records of one partition, while leader and coordinator change.
+
+Source: KIP-932.
+"""
+
+from __future__ import annotations
+
+from itertools import islice
+from typing import Final
+
+from logproof.checkers.environment.scale import INT32
+from logproof.checkers.fuzzers.components.harness import Harness
+from logproof.checkers.fuzzers.coordinators.leader_log import LeaderLog
+from logproof.checkers.results.violation import Property
+from logproof.checkers.simulator.bugs import bugs_of
+from logproof.model.protocol import Error, RequestId, ShareGroupStateRequest
+from logproof.model.share.coordinator import ShareCoordinator
+from logproof.model.share.share_partition import Lock, SharePartition
+
+FINAL = Property("GRP-6.final", "confirmed_records_stay_done", "no member acquires a record that was confirmed")
+OFFERED = Property("GRP-6.all", "free_records_are_acquired", "a member gets the first records that are free")
+FENCED = Property("GRP-6", "only_the_leader_stores_a_state", "a coordinator serves just the newest leader")
+STEPS: Final = 60
+LOCK_MS: Final = 10
+REQUEST_ID: Final = RequestId(client=0, correlation_id=0)
+
+
+class ShareStateDriver:
+    """Plays the members and the brokers. The coordinator's log commits each record at once."""
+
+    def __init__(self, harness: Harness) -> None:
+        self.choices = harness.choices
+        self.announce = harness.announce
+        scale = harness.scale
+        self.switches = bugs_of(harness.bug).share
+        self.records_max = scale.count("records of a poll", 3, above=4096)
+        self.now = scale.first_ms(approach=20)
+        first_offset = scale.first_offset()
+        self.offsets = range(first_offset, first_offset + 8 * self.records_max)
+        self.log = LeaderLog(first_offset)
+        self.coordinator = ShareCoordinator(0, self.log, self.switches)
+        self.share = SharePartition(scale.first("leader epoch", INT32), self.now)
+        self.confirmed = set[int]()
+        self.held: dict[Lock, tuple[int, ...]] = {}
+        """The offsets of each poll whose lock has not ended."""
+        self.polls = 0
+
+    def run(self) -> None:
+        self.fail_over()
+        self.elect()
+        weights = {self.acquire: 6, self.acknowledge: 5, self.wait: 2, self.elect: 1, self.fail_over: 1}
+        for _ in range(STEPS):
+            self.choices.pick_by_weight(weights, "step")()
+
+    def store(self, leader_epoch: int, acknowledged: tuple[int, ...] = ()) -> None:
+        request = ShareGroupStateRequest("s", 0, leader_epoch, self.offsets.start, acknowledged)
+        error = self.coordinator.handle(REQUEST_ID, request, self.now)
+        expected = Error.NONE if leader_epoch == self.share.leader_epoch else Error.FENCED_LEADER_EPOCH
+        FENCED.require_equal(f"the error for the leader of epoch {leader_epoch}", error.name, expected.name)
+        self.log.high_watermark = self.log.end_offset
+        for _, response in self.coordinator.take_responses():
+            self.share.learn(response.start_offset, response.acknowledged)
+
+    def acquire(self) -> None:
+        self.polls += 1
+        lock = Lock(member=self.polls, end_ms=self.now + LOCK_MS)
+        count = self.choices.between(1, self.records_max, "records")
+        self.announce(f"member {lock.member} asks for {count} records")
+        acquired = self.share.acquire(lock, count, self.offsets.stop, self.now)
+        FINAL.require_equal("the confirmed offsets that it gets", sorted(self.confirmed.intersection(acquired)), [])
+        taken = self.confirmed.union(*self.held.values())
+        free = (offset for offset in self.offsets if offset not in taken)
+        OFFERED.require_equal("the offsets that it gets", acquired, tuple(islice(free, count)))
+        self.held[lock] = acquired
+
+    def acknowledge(self) -> None:
+        if not self.held:
+            return
+        lock = self.choices.pick(list(self.held), "member")
+        offsets = self.held.pop(lock)
+        accepts = not self.choices.happens("a release", once_in=5)
+        self.announce(f"member {lock.member} {'accepts' if accepts else 'releases'} its records")
+        OFFERED.require(self.share.is_held_by(lock.member, offsets), "it has lost them before its lock has ended")
+        if accepts:
+            self.share.hold(offsets)
+            self.store(self.share.leader_epoch, offsets)
+            self.confirmed.update(offsets)
+        self.share.release(offsets)
+
+    def wait(self) -> None:
+        self.now += self.choices.pick((1, LOCK_MS - 1), "time in ms")
+        self.announce(f"the time is {self.now} ms")
+        self.held = {lock: offsets for lock, offsets in self.held.items() if self.now < lock.end_ms}
+
+    def elect(self) -> None:
+        self.announce("another leader reads the state")
+        self.share = SharePartition(self.share.leader_epoch + 1, self.now)
+        self.held.clear()
+        self.store(self.share.leader_epoch)
+
+    def fail_over(self) -> None:
+        self.announce("another coordinator loads the log")
+        self.coordinator = ShareCoordinator(self.coordinator.epoch + 1, self.log, self.switches)
+        self.coordinator.load(len(self.log.batches))
+        if self.log.batches:
+            self.announce("the former leader asks for the state")
+            self.store(self.share.leader_epoch - 1)
