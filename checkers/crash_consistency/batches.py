@@ -27,19 +27,29 @@ Decode = Callable[[bytes], Batch]
 
 
 def wrong_round_trip(run: TrialRun, *, encoder: Encode = encode, decoder: Decode = decode) -> str:
-    """Encode and decode a batch with each codec, and flip some of the bits that its CRC covers."""
+    """Encode and decode a batch with each codec."""
     for codec in Compression:
         batch = random_batch(run.choices, codec)
         run.note(batch)
         data = encoder(batch)
         if (read := decoder(data)) != batch:
             return f"{batch} is read as {read}"
+        run.count(Examined(1, "batch", "of five codecs", plural="batches"))
+    return ""
+
+
+def accepted_flip(run: TrialRun, *, decoder: Decode = decode) -> str:
+    """Encode a batch with each codec, and flip some of the bits that its CRC covers."""
+    for codec in Compression:
+        batch = random_batch(run.choices, codec)
+        run.note(batch)
+        data = encode(batch)
         first_bit = 8 * CRC_AT + run.choices.choose(FLIP_DISTANCE, "first flipped bit")
         bits = range(first_bit, 8 * len(data), FLIP_DISTANCE)
         for bit in bits:
             if not refuses(decoder, flip(data, bit)):
                 return f"bit {bit % 8} of byte {bit // 8} of {data.hex()} may be flipped"
-        run.count(Examined(1, "batch", "of five codecs", plural="batches"), Examined(len(bits), "flipped bit"))
+        run.count(Examined(len(bits), "flipped bit"))
     return ""
 
 

@@ -5,9 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
+import google_crc32c
 import numpy as np
 
-from logproof.checkers.crash_consistency.batches import wrong_round_trip
+from logproof.checkers.crash_consistency.batches import CRC_AT, CRC_BYTES, accepted_flip, wrong_round_trip
 from logproof.checkers.crash_consistency.crash_points import LARGE_SECTORS, SMALL_SECTORS, CrashBounds, crash_points
 from logproof.checkers.crash_consistency.indexes import check_indexes
 from logproof.checkers.crash_consistency.io_errors import ErrorBounds, Fault, error_points
@@ -223,6 +224,16 @@ def headers_are_not_read(run: TrialRun) -> str:
     return wrong_round_trip(run, decoder=decode_without_headers)
 
 
+def crc_is_not_checked(run: TrialRun) -> str:
+    """A reader that takes any CRC for the right one."""
+    return accepted_flip(run, decoder=decode_with_any_crc)
+
+
+def decode_with_any_crc(data: bytes) -> Batch:
+    covered = data[CRC_AT + CRC_BYTES :]
+    return decode(data[:CRC_AT] + google_crc32c.value(covered).to_bytes(CRC_BYTES) + covered)
+
+
 SEEDED_TRIALS = (
     SeededTrial(
         "file-damage",
@@ -256,12 +267,17 @@ SEEDED_TRIALS = (
     ),
     SeededTrial(
         "batch-round-trips",
-        Property(
-            "LOG-8.damage", "batches_round_trip_and_flips_are_refused", "a batch is read as it was written, or refused"
-        ),
+        Property("LOG-8.format", "random_batches_round_trip", "a batch is read as it was written"),
         seeds=20,
         play=wrong_round_trip,
         control=headers_are_not_read,
+    ),
+    SeededTrial(
+        "batch-flips",
+        Property("LOG-8.damage", "flipped_bits_are_refused", "a batch whose CRC does not fit is refused"),
+        seeds=20,
+        play=accepted_flip,
+        control=crc_is_not_checked,
     ),
 )
 

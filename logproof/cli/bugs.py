@@ -48,11 +48,28 @@ def report_of(wanted: str | None) -> Report:
         return Report(lines=lambda: ["\n\n".join(map(explain, matching))], json=lambda: list(map(as_json, matching)))
     # Ids such as R05 may be typed in lower case. A name with an underscore is that of an injected bug.
     name = wanted if wanted in bugs or "_" in wanted else wanted.upper()
+    if name not in bugs and "_" in name and (report := report_of_control(name)):
+        return report
     if name not in bugs:
         sources = sorted({source for bug in bugs.values() for source in bug.sources if SOURCE_ID.fullmatch(source)})
         hint = hint_for(name, [*bugs, *sources], "there is no such bug; `logproof bugs` lists them")
         raise UserError(f"bugs {name}: {hint}")
     return Report(lines=lambda: [explain(bugs[name])], json=lambda: as_json(bugs[name]))
+
+
+def report_of_control(name: str) -> Report | None:
+    """A control that is built into its check, so that no option injects it. None if there is no such control."""
+    from logproof.checkers.evidence.catalogue import all_checks  # noqa: PLC0415 - slow to import
+
+    pieces = (
+        piece for check in all_checks() for piece in check.evidence if name in piece.catches and piece.kind in "SM"
+    )
+    if (piece := next(pieces, None)) is None:
+        return None
+    title = f"A control of {piece.clause}, which {piece.subject}.{piece.property} must catch."
+    command = f"logproof verify {piece.guarantee}"
+    fields = {**asdict(KnownBug(name, title, title, sources=())), "commands": [command]}
+    return Report(lines=lambda: [f"{name}: {title}", "", "To see it, run:", f"  {command}"], json=lambda: fields)
 
 
 def variants_that_show(bug: KnownBug) -> list[str]:

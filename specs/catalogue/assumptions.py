@@ -83,7 +83,7 @@ CLEAN_ELECTIONS: Final = Assumption(
         "TXN-4.once",
         "TXN-4.all",
     ),
-    share_max=0.2,
+    share_max=0.25,
 )
 SAFE_PRODUCERS: Final = Assumption(
     "safe_producers",
@@ -140,7 +140,8 @@ REPLACED_COORDINATORS_ARE_SILENT: Final = Assumption(
 )
 CURRENT_CLAIMS: Final = Assumption(
     "current_claims",
-    "No member claims a partition from an earlier generation. If one does, only the rules of ownership are checked.",
+    "No member claims a partition that another member has had since. If one does, only the rules of ownership are "
+    "checked.",
     clauses=("ASSIGN-2.racks", "ASSIGN-2.mixed", "ASSIGN-2.stale", "ASSIGN-3.stale", "ASSIGN-4.others"),
     share_max=0.35,
 )

@@ -163,7 +163,7 @@ _TABLE = (
     _guarantee(
         "Batches keep their format and detect damage",
         Clause("LOG-8.format", "A record batch has Kafka's format 2, and is read as it was written, with any codec."),
-        Clause("LOG-8.damage", "A batch with a flipped bit is refused."),
+        Clause("LOG-8.damage", "A batch is refused if a bit of its CRC, or of the bytes after the CRC, is flipped."),
         needs="S",
         source="KIP-98; org.apache.kafka.common.record.DefaultRecordBatch; RFC 3720 (CRC-32C)",
     ),

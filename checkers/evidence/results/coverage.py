@@ -49,11 +49,12 @@ class Coverage:
 
     @property
     def overused(self) -> list[Excused]:
-        """The assumptions that have excused more than their share of the runs."""
+        """The assumptions that have excused more than their share of the runs, or all of a few runs."""
         return [
             count
             for count in self.excused
             if count.excused_runs > ASSUMPTIONS[count.assumption].share_max * count.runs + EXCUSED_BY_CHANCE
+            or count.excused_runs == count.runs >= EXCUSED_BY_CHANCE
         ]
 
     @property
@@ -105,7 +106,13 @@ def coverage(
 
 
 def coverage_of(results: Sequence[Result], left_out: Collection[Evidence] = ()) -> tuple[Coverage, ...]:
-    """The evidence that some results give to each guarantee."""
+    """The evidence that some results give to each guarantee.
+
+    Seeds that were left out name no property. They could only have supported the clauses that have a control.
+    """
+    controls = (evidence for result in results if result.outcome.caught for evidence in result.evidence)
+    controlled = {evidence.clause for evidence in controls if evidence.kind == "S"}
+    left_out = [evidence for evidence in left_out if evidence.property or evidence.clause in controlled]
     evidence = dict.fromkeys(evidence for result in results for evidence in result.evidence)
     return tuple(
         replace(

@@ -15,6 +15,7 @@ from logproof.checkers.evidence.results.model_changes import ModelChanges
 from logproof.checkers.evidence.results.runner import Result, run_one
 from logproof.checkers.fuzzers.catalogue import FUZZERS
 from logproof.checkers.host.clock import now
+from logproof.checkers.host.time_limit import TimeIsUp, time_limit
 
 SECONDS_MAX: Final = 20.0
 SECONDS_FOR_AN_EASIER_STORY: Final = 2.0
@@ -37,12 +38,17 @@ def find_first_violation(changes: ModelChanges, guarantees: frozenset[str], seco
     """The result of the first seed that fails, among those of the fuzzers that can examine some guarantees."""
     candidates = list(candidates_for(changes, guarantees))
     deadline = now() + min(seconds_max, SECONDS_MAX)
+    hard_deadline = now() + seconds_max
     fallback = None
     while candidates and now() < deadline:
         candidate = min(candidates, key=lambda fuzzer: fuzzer.seconds / fuzzer.share)
         seed = next(candidate.seeds)
         check = check_of_seeds(candidate.name, range(seed, seed + 1))
-        outcome, seconds = run_one(check.run)
+        try:
+            with time_limit(hard_deadline - now()):
+                outcome, seconds = run_one(check.run)
+        except TimeIsUp:  # the edit may have made a loop endless
+            break
         candidate.seconds += seconds
         if outcome.failing_seed is None:
             continue

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from logproof.checkers.crash_consistency.batches import wrong_round_trip
+from logproof.checkers.crash_consistency.batches import accepted_flip, wrong_round_trip
 from logproof.model.log.records.batch import Batch, CorruptBatch, TimestampType, decode, encode
 from logproof.model.log.records.compression import Compression
 from tests.checkers.search.trials import counts_of, first_problem
@@ -16,7 +16,7 @@ from tests.checkers.search.trials import counts_of, first_problem
 def test_batches_of_every_codec_come_back_and_flipped_bits_are_refused() -> None:
     counts = counts_of(wrong_round_trip, range(2))
     assert counts["batch"] == 10
-    assert counts["flipped bit"] > 500
+    assert counts_of(accepted_flip, range(2))["flipped bit"] > 500
 
 
 def unchecked(data: bytes) -> Batch:
@@ -28,7 +28,7 @@ def unchecked(data: bytes) -> Batch:
 
 
 def test_a_reader_that_checks_no_crc_is_found() -> None:
-    assert first_problem(wrong_round_trip, range(1), decoder=unchecked).endswith("may be flipped")
+    assert first_problem(accepted_flip, range(1), decoder=unchecked).endswith("may be flipped")
 
 
 def test_a_codec_that_loses_a_record_is_found() -> None:

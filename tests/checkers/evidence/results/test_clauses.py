@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from logproof.checkers.evidence.check import CheckOutcome, Evidence, Excused, GuaranteeCheck
+from logproof.checkers.evidence.check import CheckOutcome, Evidence, Excused, GuaranteeCheck, simulated
 from logproof.checkers.evidence.fuzzing import fuzz
 from logproof.checkers.evidence.results.coverage import coverage_of, status_of, verdict_of
 from logproof.checkers.evidence.results.runner import Result
@@ -12,6 +12,7 @@ from logproof.reports.evidence.table import letters_of
 from logproof.reports.evidence.text import report
 from logproof.specs.catalogue.assumptions import ASSUMPTIONS
 from logproof.specs.catalogue.guarantees import CLAUSES
+from tests.command_line import logproof
 
 ALL = "OFF-1.last", "OFF-1.fenced", "OFF-1.kept"
 
@@ -74,3 +75,21 @@ def test_assumptions_name_clauses():
 def test_a_fuzzer_counts_the_runs_that_it_has_excused():
     count = next(count for count in fuzz("elections", range(100)).excused if count.assumption == "replicas_survive")
     assert 0 < count.excused_runs < count.runs <= 100
+
+
+def test_an_assumption_may_not_excuse_all_of_a_few_runs():
+    results = results_for("ESH", *ALL, excused=(Excused("reset_to_earliest", 4, 4),))
+    assert verdict_of(off_1(results), results) == "unknown"
+
+
+@pytest.mark.parametrize(("has_control", "verdict"), [(True, "holds"), (False, "unknown")])
+def test_seeds_that_are_left_out_explain_a_gap_only_if_its_clause_has_a_control(has_control, verdict):
+    _, *controls = results_for("S", ALL[2], has_control=has_control)
+    results = results_for("ESH", *ALL[:2]) + controls
+    covered = next(one for one in coverage_of(results, [simulated(ALL[2], "")]) if one.guarantee.id == "OFF-1")
+    assert verdict_of(covered, results) == verdict
+
+
+def test_bugs_explains_a_control_that_is_built_into_its_check():
+    code, lines = logproof("bugs", "hash_of_the_last_byte")
+    assert (code, lines[-1]) == (0, "  logproof verify PART-2")

@@ -105,3 +105,13 @@ def test_the_first_seeds_are_not_repeated_for_a_model_that_has_passed_them(tmp_p
     changes = changes_after(tmp_path, SOURCE.replace("return 1", "return 3"))
     changes.remember_first_seeds(frozenset({"CLI-1"}))
     assert [changes.needs_first_seeds(frozenset({name})) for name in ("CLI-1", "LOG-6")] == [False, True]
+
+
+def test_a_first_seed_that_never_ends_is_interrupted(tmp_path, monkeypatch):
+    def run_for_ever(_choices, _bug):
+        while True:
+            pass
+
+    changes = changes_after(tmp_path, SOURCE.replace("return 1", "return 3"))
+    monkeypatch.setitem(FUZZERS, "producer", replace(FUZZERS["producer"], run=run_for_ever))
+    assert find_first_violation(changes, frozenset({"CLI-1"}), seconds_max=0.1) is None
