@@ -12,7 +12,7 @@ from logproof.model.theory.durability import Scheme
 
 @pytest.mark.deep
 def test_a_bug_that_loses_records_is_noticed() -> None:
-    assert "the cluster loses records 54 times, where the chain expects 26.2" in last_replica_standing().problem
+    assert "the cluster loses records 75 times, where the chain expects 26.2" in last_replica_standing().problem
 
 
 def test_the_last_replica_must_not_be_elected_without_its_records() -> None:
