@@ -27,7 +27,7 @@ ODDITIES: Final = (
 """What a group may have or not. With `subscriptions`, any member may read fewer topics, with `strays` only a few do.
 With `crowded`, most members that have a rack have the same one.
 
-A further oddity is `missing`: some topics or partitions don't exist.
+Further oddities are `missing`, with which some topics or partitions don't exist, and `unowned`.
 """
 TOPIC_NAMES: Final = ("orders", "orders-1", "Orders.v2", "_t10", "_t9")
 MEMBER_COUNTS: Final = (2, 3, 3, 3, 4, 4, 5, 6, 7, 8, 11, 12)
@@ -103,6 +103,8 @@ def with_claims(
     # The first few members share all partitions. The others are newcomers.
     owner_count = choices.between(1, outline.members, "owners")
     owners = [choices.choose(owner_count, "owner") for _ in partitions]
+    if "unowned" in outline.oddities:
+        owners = [-1 if choices.happens("a partition without an owner", once_in=3) else owner for owner in owners]
 
     claimants = list(members)
     for index, member in enumerate(members):

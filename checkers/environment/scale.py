@@ -65,6 +65,15 @@ class Scale:
     def first_ms(self, approach: int) -> int:
         return self.first("clock in ms", CLOCK_BITS, approach=approach)
 
+    def time_unit_ms(self, longest: int) -> int:
+        """A factor for all durations: 1, or so large that the longest duration is above 2^31 ms, which is 25 days."""
+        if not self.is_aged or not self.choices.flag("long durations"):
+            return 1
+        unit_ms = (3 << 30) // longest
+        self.announce(f"all durations are {unit_ms} times as long")
+        self.note("duration in ms", unit_ms * longest)
+        return unit_ms
+
     def first_offset(self, approach: int = 20) -> int:
         return self.first("offset", OFFSET_BITS, approach=approach)
 

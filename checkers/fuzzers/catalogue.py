@@ -203,7 +203,7 @@ TABLE: Final = (
            Seeds(2, 20, 30, 600), control="any_batch_accepted"),
     of_component("producer-states", "batches and markers of any epoch",
                  Seeds(10, 50, 150, 1500), ProducerStatesDriver, control="one_batch_remembered",
-                 examines="TXN-1 TXN-2 TXN-3"),
+                 examines="REP-4 TXN-1 TXN-2 TXN-3"),
     of_component("cleaner", "cleanings with a small map of keys",
                  Seeds(5, 40, 100, 1000), CleanerDriver, control="tombstones_removed_at_once",
                  examines="LOG-5 LOG-6"),

@@ -30,6 +30,8 @@ Advance = Callable[[int, Callable[[], bool]], bool]
 EVENTS_MAX = 15_000
 EVENTS_PER_PARTITION = 3_000
 QUORUM_EVENTS_MAX = 3_000
+CLIENTS_OF_A_SMALL_RUN: Final = 8
+"""With more clients, the same time takes more events, since each client sends heartbeats and fetches."""
 MEMBERS_LEFT_MIN: Final = 2
 CONTROLLER_REQUEST_ATTEMPTS: Final = 5
 SERVED = Property("REP-8", "healthy_clusters_serve", "without faults, the cluster serves its users", "convergence")
@@ -95,7 +97,8 @@ class ClusterHealing:
             return pending is None or is_late(pending)
 
         run.cut(links)
-        events_max = events_max or EVENTS_MAX + EVENTS_PER_PARTITION * len(run.cluster.partitions)
+        crowding = max(len(run.deployment.clients) // CLIENTS_OF_A_SMALL_RUN, 1)
+        events_max = events_max or crowding * EVENTS_MAX + EVENTS_PER_PARTITION * len(run.cluster.partitions)
         checks_hold = self.advance(events_max, is_over)
         run.connect(links)
         pending = self.pending(missing) if checks_hold else None

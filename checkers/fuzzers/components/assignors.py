@@ -37,7 +37,9 @@ RULES_OF_PROMISES: Final[Mapping[str, str]] = {
     "no_handover_while_owned": "revoked-first",
 }
 """The rule of `logproof assignor` that stands for a promise in the catalogue of assignors."""
-ODDITIES: Final = ("subscriptions", "strays", "owners", "static", "racks", "twins", "names")
+ODDITIES: Final = ("subscriptions", "strays", "owners", "static", "racks", "twins", "names", "unowned")
+MANY_TOPICS: Final = (12,) * 12
+"""With these, t1-10 and t11-0 exist, whose names are alike."""
 ASSIGNOR_GUARANTEES: Final = frozenset(GUARANTEES_OF_RULES.values())
 ASSIGNOR_BUGS: Final = tuple(dict.fromkeys(bug.name for bug in BUGS))
 
@@ -59,6 +61,8 @@ def run_odd_group(choices: Choices, bug: str | None) -> Outcome:
 
 def draw_scaled_outline(scale: Scale, oddities: Sequence[str]) -> Outline:
     outline = draw_outline(scale.choices, oddities)
+    if scale.is_aged and "names" not in outline.oddities and scale.choices.happens("many topics", once_in=8):
+        outline = replace(outline, partitions=MANY_TOPICS)
     first, *others = outline.partitions
     members = scale.count("members of a group", outline.members, above=32)
     return replace(outline, members=members, partitions=(scale.count("partitions", first, above=128), *others))

@@ -54,6 +54,7 @@ class ConsumerDriver:
         self.now = scale.first_ms(approach=200)
         self.partitions = scale.count("partitions", 2, above=16)
         self.batches_max = scale.count("batches of a fetch", 5, above=128)
+        self.batch_records = scale.count("records of a batch", 2, above=16)
         self.producer_ids = scale.producer_ids(scale.count("producers", 3, above=32))
         self.first_offset = scale.first_offset()
         self.first_epoch = scale.first("leader epoch", EPOCH_BITS)
@@ -177,7 +178,7 @@ class ConsumerDriver:
         for _ in range(self.choices.between(0, self.batches_max, "batches")):
             producer = self.choices.pick(self.producer_ids, "producer")
             is_transactional = producer != self.producer_ids[0]
-            records = [Record(offset + number, 0, b"k", b"%d" % self.now) for number in range(2)]
+            records = [Record(offset + number, 0, b"k", b"%d" % self.now) for number in range(self.batch_records)]
             is_marker = producer in will_abort and self.choices.flag("a marker")
             if is_marker:
                 outcome = ControlType.ABORT if will_abort.pop(producer) else ControlType.COMMIT

@@ -69,6 +69,8 @@ class ClassicGroupDriver:
         self.replicating: list[tuple[int, Callable[[int], None]]] = []
         """The generations whose assignments are written, and what the group does once they are committed."""
         self.past: list[GroupRequest] = []
+        first_instance = scale.first("instance id", INT32)
+        self.instances = range(first_instance, first_instance + 2)
         self.numbers = count(scale.first("member id", INT64))
         self.expected.now = scale.first_ms(approach=60)
         self.expected.generations_begun = scale.first("generation", INT32)
@@ -147,7 +149,9 @@ class ClassicGroupDriver:
     # -- steps
 
     def start_member(self) -> None:
-        self.send(self.join_request(NO_MEMBER, self.choices.pick((None, None, 0, 1), "instance id"), NO_GENERATION))
+        self.send(
+            self.join_request(NO_MEMBER, self.choices.pick((None, None, *self.instances), "instance id"), NO_GENERATION)
+        )
 
     def settle_crowd(self) -> None:
         """The group fills up, all members join and sync, and the group may get another coordinator."""

@@ -104,6 +104,8 @@ class ConsumerGroupDriver:
         self.latest: dict[Key, object] = {}
         """The value of the last record of each key."""
         self.past: list[Heartbeat] = []
+        first_instance = scale.first("instance id", INT32)
+        self.instances = range(first_instance, first_instance + 2)
         self.numbers = count(scale.first("member id", INT64))
         if epoch := scale.first("group epoch", INT32):
             self.records += Record(Key(Kind.GROUP_EPOCH), epoch), Record(Key(Kind.TARGET_EPOCH), epoch)
@@ -250,7 +252,7 @@ class ConsumerGroupDriver:
         return self.choices.pick((None, None, None, ("t", "u"), ("u",)), "subscription")
 
     def start_member(self) -> None:
-        instance = self.choices.pick((None, 0, 1), "instance id")
+        instance = self.choices.pick((None, *self.instances), "instance id")
         member_id = next(self.numbers)
         topics = self.choose_topics()
         timeout_ms = self.choices.one_of(None, 5)

@@ -68,18 +68,19 @@ class GroupOffsetsDriver:
         self.announce = harness.announce
         self.bugs = bugs_of(harness.bug)
         self.group_id = self.choices.pick(GROUPS, "group")
+        scale = harness.scale
+        self.unit_ms = scale.time_unit_ms(RETENTION_MS)
         self.defaults = Settings(
-            session_timeout_ms=1000,
-            max_poll_interval_ms=1000,
+            session_timeout_ms=1000 * self.unit_ms,
+            max_poll_interval_ms=1000 * self.unit_ms,
             group_initial_rebalance_delay_ms=0,
-            offsets_retention_ms=RETENTION_MS,
-            offsets_retention_check_interval_ms=CHECK_INTERVAL_MS,
+            offsets_retention_ms=RETENTION_MS * self.unit_ms,
+            offsets_retention_check_interval_ms=CHECK_INTERVAL_MS * self.unit_ms,
             switches=self.bugs.group,
         )
         self.settings = replace(self.defaults, is_removed_when_empty=self.choices.flag("it is removed when empty"))
         if self.choices.flag("the protocol of KIP-848"):
             self.settings = replace(self.settings, protocol=Protocol.CONSUMER, assignor="server-uniform")
-        scale = harness.scale
         self.metadata = Metadata(broker_epochs=[0], next_partition=scale.first_partition())
         self.create_topic("t", scale.count("partitions", 1, above=256))
         self.create_topic("unread")
@@ -155,7 +156,10 @@ class GroupOffsetsDriver:
         GROUP_IN_LOG.require(is_in_log(hosted.group, values), "the group in memory is not that of the log")
         if self.group_id == CONFIGURED_GROUP:
             GROUP_IN_LOG.require_equal("the settings of the group", hosted.settings, self.settings)
-        EXPIRED.require(hosted.expiry_check_ms <= self.now + CHECK_INTERVAL_MS, "the next check for expiry is late")
+        EXPIRED.require(
+            hosted.expiry_check_ms <= self.now + self.settings.offsets_retention_check_interval_ms,
+            "the next check for expiry is late",
+        )
         TIMEOUTS.require(self.coordinator.next_deadline() <= hosted.next_deadline(), "it sleeps through a timeout")
 
     def send(self, request: GroupRequest, *, is_accepted: bool | None = None) -> None:
@@ -275,7 +279,7 @@ class GroupOffsetsDriver:
     # -- time
 
     def wait(self) -> None:
-        end_ms = self.now + self.choices.pick((1, 200, 400, 400), "time in ms")
+        end_ms = self.now + self.unit_ms * self.choices.pick((1, 200, 400, 400), "time in ms")
         self.now = max(self.now, min(end_ms, self.coordinator.next_deadline()))
         self.check_time()
 
@@ -310,16 +314,21 @@ class GroupOffsetsDriver:
     def is_due(self, group: Group, partition: int, committed_ms: int) -> bool:
         """An old offset expires in a group that has long been empty, or in a stable one that does not read it."""
         if group.is_empty:
-            return self.now - max(group.empty_ms, committed_ms) > RETENTION_MS
+            return self.now - max(group.empty_ms, committed_ms) > self.settings.offsets_retention_ms
         is_stable = isinstance(group, ConsumerGroup) or group.state is State.STABLE
         topic = self.metadata.partitions[partition].topic.name
         is_read = any(topic in (member.topics or self.settings.topics) for member in group.members.values())
-        return is_stable and not is_read and self.now - committed_ms > RETENTION_MS
+        return is_stable and not is_read and self.now - committed_ms > self.settings.offsets_retention_ms
 
     def is_unused(self, group: Group) -> bool:
         is_kept = self.group_id == CONFIGURED_GROUP and not self.settings.is_removed_when_empty
         has_staged = self.stored.staged_since(self.group_id, self.log.end_offset)
-        return group.is_empty and self.now - group.empty_ms >= CHECK_INTERVAL_MS and not is_kept and not has_staged
+        return (
+            group.is_empty
+            and self.now - group.empty_ms >= self.settings.offsets_retention_check_interval_ms
+            and not is_kept
+            and not has_staged
+        )
 
     def recreate_topic(self) -> None:
         self.announce("a topic is deleted, and created again")

@@ -14,7 +14,7 @@ from typing import Final
 import google_crc32c
 
 from logproof.checkers.environment.disk.disk import SimulatedDisk
-from logproof.checkers.environment.scale import INT32
+from logproof.checkers.environment.scale import INT16, INT32, INT64, Scale
 from logproof.checkers.fuzzers.components.faulty_parts import (
     reader_under_test,
 )
@@ -76,6 +76,22 @@ def are_aborted_transactions(entries: list[Entry]) -> bool:
 
 def epochs_in(epochs: LeaderEpochs) -> dict[int, int]:
     return {entry.epoch: entry.start_offset for entry in epochs.entries}
+
+
+def draw_aged_producer(scale: Scale) -> Entry:
+    """An entry of a snapshot, whose id is above those of the fixed entries; see `SNAPSHOT_ENTRY`."""
+    delta = scale.first("offset delta", INT32)
+    first_offset = scale.first_offset()
+    return (
+        3 + scale.first("producer id", INT64),
+        scale.first("producer epoch", INT16),
+        scale.first("sequence number", INT32),
+        first_offset + delta,
+        delta,
+        scale.first_ms(approach=1),
+        scale.first("coordinator epoch", INT32),
+        first_offset,
+    )
 
 
 class IndexFilesDriver:
@@ -198,6 +214,8 @@ class IndexFilesDriver:
 
     def try_snapshot(self) -> None:
         producers: list[Entry] = [(1, 2, 7, 9, 3, 50, 4, 6), (2, 1, -1, -1, 0, 60, 5, -1)]
+        if (scale := self.harness.scale).is_aged:
+            producers = [producers[1], draw_aged_producer(scale)]
         entries = producers[: self.choices.between(0, len(producers), "entries")]
         count = len(entries) + self.choices.pick((0, 0, 1, -1), "entries that are only announced")
         body = struct.pack(">i", count) + pack(SNAPSHOT_ENTRY, entries)

@@ -78,11 +78,12 @@ class LogLimitsDriver:
         self.choices = harness.choices
         self.announce = harness.announce
         one_of = self.choices.one_of
+        self.unit_ms = harness.scale.time_unit_ms(longest=2)
         self.config = LogConfig(
             segment_bytes=one_of(2, 4) * BATCH_BYTES - one_of(0, 1),
-            segment_ms=one_of(2, 5),
+            segment_ms=one_of(2, 5) * self.unit_ms,
             retention_bytes=one_of(None, 0, 3 * BATCH_BYTES, 3 * BATCH_BYTES + 1),
-            retention_ms=one_of(None, 2, 6),
+            retention_ms=one_of(None, 2 * self.unit_ms, 6 * self.unit_ms),
             cleanup_policy=self.choices.pick(list(CleanupPolicy), "cleanup.policy"),
             switches=log_switches(harness.bug),
         )
@@ -98,7 +99,7 @@ class LogLimitsDriver:
     def run(self) -> None:
         weights = {self.append: 10, self.apply_retention: 4, self.truncate: 1, self.delete_records: 1, self.restart: 1}
         for _ in range(STEPS):
-            self.now += self.choices.pick((0, 1, 1, 2), "time in ms")
+            self.now += self.unit_ms * self.choices.pick((0, 1, 1, 2), "time in ms")
             self.choices.pick_by_weight(weights, "step")()
             bases = [segment.base_offset for segment in self.log.segments]
             SEGMENTS.require_equal("the segments", bases, [segment.base_offset for segment in self.segments])

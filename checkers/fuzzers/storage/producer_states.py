@@ -29,6 +29,7 @@ FENCES = Property("TXN-2", "just_current_markers_are_taken", "a marker of an old
 STABLE = Property(
     "TXN-3.stable", "transactions_follow_from_the_log", "the stable offset and the aborts are those of a scan"
 )
+EPOCHS = Property("REP-4", "old_epochs_keep_their_ends", "a replica knows where each of many leader epochs ends")
 STEPS: Final = 60
 OTHER_CONTROL_KEY: Final = b"\0\0\0\x63"
 """A type of control record that no version of Kafka has yet."""
@@ -123,6 +124,7 @@ class ProducerStatesDriver:
         self.producer_ids = scale.producer_ids(scale.count("producers", 2, above=1024))
         self.first_epoch = scale.first("producer epoch", INT16, approach=2)
         self.first_coordinator_epoch = scale.first("coordinator epoch", INT32, approach=2)
+        self.leader_epoch = 0
         self.is_crowded = scale.is_crowded
 
     def expected(self) -> defaultdict[int, ExpectedProducer]:
@@ -132,8 +134,11 @@ class ProducerStatesDriver:
         return producers
 
     def write_for_crowd(self) -> None:
-        self.announce("each producer begins a transaction, and the first half of them abort it")
+        self.announce(
+            "each producer begins a transaction in a leader epoch of its own, and the first half of them abort it"
+        )
         for producer_id in self.producer_ids:
+            self.leader_epoch += 1
             producer = Producer(producer_id, self.first_epoch, base_sequence=0)
             self.append(self.at_end(Batch(0, [Record(0, 0, None, None)], producer=producer, is_transactional=True)))
         abort = EndTransaction(ControlType.ABORT, self.first_coordinator_epoch)
@@ -150,6 +155,13 @@ class ProducerStatesDriver:
         for _ in range(STEPS):
             self.choices.pick_by_weight(weights, "step")()
             self.compare_transactions()
+        if self.is_crowded:
+            self.compare_epochs()
+
+    def compare_epochs(self) -> None:
+        ends = {header.leader_epoch: header.next_offset for header in self.log.headers()}
+        for epoch, end in ends.items():
+            EPOCHS.require_equal(f"the end of leader epoch {epoch}", self.log.end_of_epoch(epoch), (epoch, end))
 
     def compare_transactions(self) -> None:
         """Compare the last stable offset at any high watermark, and the aborted transactions of any fetch below it."""
@@ -188,7 +200,7 @@ class ProducerStatesDriver:
         return Sender(producer_id, max(epoch, self.first_epoch), state)
 
     def at_end(self, batch: Batch) -> EncodedBatch:
-        return EncodedBatch.of(encode(batch)).at(self.log.end_offset, leader_epoch=0)
+        return EncodedBatch.of(encode(batch)).at(self.log.end_offset, self.leader_epoch)
 
     def control_batch(self, producer_id: int, epoch: int, records: list[Record]) -> EncodedBatch:
         producer = Producer(producer_id, epoch, NO_SEQUENCE)

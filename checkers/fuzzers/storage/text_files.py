@@ -8,13 +8,14 @@ from __future__ import annotations
 import re
 from typing import Final
 
+from logproof.checkers.environment.disk.disk import SimulatedDisk
 from logproof.checkers.fuzzers.components.faulty_parts import (
     reader_under_test,
 )
 from logproof.checkers.fuzzers.components.harness import Harness
 from logproof.checkers.fuzzers.storage.variants import REFUSED, result_or_refusal, variant_of
 from logproof.checkers.results.violation import Property
-from logproof.model.log.disk.checkpoints import CorruptCheckpoint, parse_offsets
+from logproof.model.log.disk.checkpoints import RECOVERY_POINT, CorruptCheckpoint, OffsetCheckpoint, parse_offsets
 from logproof.model.log.disk.file_names import (
     BadFileName,
     LogFile,
@@ -81,6 +82,18 @@ class TextFilesDriver:
         for _ in range(STEPS):
             self.try_names()
             self.try_checkpoint()
+        self.store_offsets()
+
+    def store_offsets(self) -> None:
+        """A checkpoint keeps the offsets of partitions whose names begin alike."""
+        checkpoint = OffsetCheckpoint(SimulatedDisk(), "", RECOVERY_POINT)
+        expected = {}
+        for _ in range(STEPS):
+            partition = TopicPartition(self.choices.one_of("t", "t1", "t-1"), self.choices.one_of(0, 1, 10, 11, 256))
+            expected[partition] = self.choices.one_of(1, 305, 1 << 32, LONG_MAX)
+            self.announce(f"store the offset {expected[partition]} of {partition.directory}")
+            checkpoint.put(partition, expected[partition])
+            CHECKPOINTS.require_equal("the stored offsets", checkpoint.read(), expected)
 
     def number(self) -> str:
         return self.choices.pick(NUMBERS, "number")

@@ -9,6 +9,7 @@ SEEDS = {
     "an orphaned group begins to rebalance, and is taken to have read everything": ("groups", 771_018),
     "a member joins with partitions, which no broker lets it do": ("group-requests", 771_033),
     "a follower keeps a batch that diverges below its leader's log start": ("stray-requests", 880_317),
+    "a consumer is truncated to the start of an aged log": ("aged-clusters", 71),
 }
 
 
