@@ -31,6 +31,9 @@ STAYS_OUT = Property(
 LEADERS = Property("REP-8.leader", "partitions_get_a_leader", "when all brokers are back, each partition has a leader")
 FULL_ISR = Property("REP-8.isr", "isrs_grow_back", "when all brokers are back, all replicas get into the ISR")
 MOVES = Property("REP-8", "reassignments_reach_their_target", "a reassignment ends with the replicas last asked for")
+KEEPS_ISR = Property(
+    "REP-6", "reassignments_keep_the_isr", "a reassignment does not take the ISR below min.insync.replicas"
+)
 DECIDES = Property("REP-8", "the_controller_decides", "the controller throws no exception at a valid request")
 
 

@@ -12,7 +12,15 @@ from msgspec import structs
 from logproof.checkers.fuzzers.controller import calls
 from logproof.checkers.fuzzers.controller.brokers import Broker, Replica
 from logproof.checkers.fuzzers.controller.calls import AnyCall, ControllerUnderTest, Partition, Replicas, State
-from logproof.checkers.fuzzers.controller.properties import COMPLETE, DECIDES, FENCING, ONE_LEADER, STAYS_OUT, Promise
+from logproof.checkers.fuzzers.controller.properties import (
+    COMPLETE,
+    DECIDES,
+    FENCING,
+    KEEPS_ISR,
+    ONE_LEADER,
+    STAYS_OUT,
+    Promise,
+)
 from logproof.checkers.results.violation import PropertyViolated
 
 
@@ -89,11 +97,21 @@ class World:
             # A reassignment may end with fewer complete replicas than min.insync.replicas (KAFKA-19975).
             candidates = (old.isr | old.elr | new.isr).intersection(new.replicas)
             promise.crashes_max = min(promise.crashes_max, len(candidates) - 1)
+            self.check_completed_move(call, index, old, new)
         if isinstance(call, calls.AlterPartition):
             return
         is_allowed = self.state.allows_unclean or (isinstance(call, calls.Elect) and call.is_unclean)
         for member in new.isr - (old.isr | old.elr):
             promise.note_unclean_election(new.leader_epoch, self.log_of(member, index), is_allowed=is_allowed)
+
+    def check_completed_move(self, call: AnyCall, index: int, old: Partition, new: Partition) -> None:
+        """A reassignment has removed replicas. The ISR may be too small only if that of the old replicas was, too."""
+        is_replaced = isinstance(call, calls.Reassign) and old.adding | old.removing
+        if is_replaced or old.adding & old.removing or not isinstance(call, calls.AlterPartition | calls.Reassign):
+            return
+        in_sync = frozenset(call.isr) if isinstance(call, calls.AlterPartition) else old.isr
+        needed = min(len(in_sync - old.adding), len(new.replicas), self.state.min_isr)
+        KEEPS_ISR.require(len(new.isr) >= needed, f"the reassignment of t-{index} ends with the ISR {sorted(new.isr)}")
 
     def create_topic(self, assignment: tuple[Replicas, ...], min_isr: int) -> None:
         self.call(calls.CreateTopic(assignment, min_isr), f"topic t is created with min.insync.replicas={min_isr}")
