@@ -94,7 +94,8 @@ class Usage(NamedTuple):
 
 CONDITIONS: Final[Mapping[str, tuple[Callable[[Usage], bool], tuple[str, ...]]]] = {
     "replicated topics": (
-        Usage.is_replicated, ("returning-leader", "deaf-broker", "second-reassignment", "deleted-divergence"),
+        Usage.is_replicated,
+        ("returning-leader", "deaf-broker", "second-reassignment", "deleted-divergence", "unsearched-segments"),
     ),
     "eligible leader replicas": (
         lambda usage: bool(usage.cluster.has_elr) and usage.is_replicated(),

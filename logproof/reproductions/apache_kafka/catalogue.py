@@ -22,6 +22,7 @@ from logproof.reproductions.apache_kafka import (
     share_group_start,
     skipped_marker,
     unloadable_offsets,
+    unsearched_segments,
 )
 from logproof.reproductions.apache_kafka.clients import overlooked_truncation, overtaken_batches, suspended_producer
 from logproof.reproductions.apache_kafka.controller import (
@@ -52,6 +53,7 @@ from logproof.reproductions.apache_kafka.reproduction import KafkaReproduction
 REPRODUCTIONS: Mapping[str, KafkaReproduction] = {
     "returning-leader": returning_leader.REPRODUCTION,
     "deleted-divergence": deleted_divergence.REPRODUCTION,
+    "unsearched-segments": unsearched_segments.REPRODUCTION,
     "suspended-producer": suspended_producer.REPRODUCTION,
     "replaced-coordinator": replaced_coordinator.REPRODUCTION,
     "delayed-marker": delayed_marker.REPRODUCTION,
