@@ -266,6 +266,11 @@ public class KafkaCoordinator extends Driver {
                     append(result, request.producerId());
                     respond(sender, TxnOffsetCommitResponseDataJsonConverter.write(result.response(), version));
                 }
+                case "OffsetDelete" -> {
+                    var result = shard.deleteOffsets(context, OffsetDeleteRequestDataJsonConverter.read(data, version));
+                    append(result);
+                    respond(sender, OffsetDeleteResponseDataJsonConverter.write(result.response(), version));
+                }
                 case "DeleteGroups" -> {
                     var result = shard.deleteGroups(context, List.of(data.get("group").asText()));
                     append(result);

@@ -184,7 +184,7 @@ class CheckedCoordinator(KafkaCoordinator):
             self.note_upgrade(before)
         if api == "SyncGroup":
             self.synced.add((data["memberId"], data["generationId"]))
-        if api == "OffsetCommit" and data["memberId"]:
+        if api in {"OffsetCommit", "TxnOffsetCommit"} and data.get("memberId"):
             self.check_commit(data, response)
         self.follow_offsets(api, data, response)
         heartbeat = self.heartbeat(data, response) if is_heartbeat else None
@@ -220,6 +220,10 @@ class CheckedCoordinator(KafkaCoordinator):
     def follow_offsets(self, api: str, data: Mapping[str, Any], response: Mapping[str, Any]) -> None:
         if api in {"OffsetCommit", "TxnOffsetCommit"}:
             self.offsets.note_commit(data, response, self.sessions.now_ms)
+            self.check_offsets(WRONG_OFFSET)
+        elif api == "OffsetDelete":
+            if self.group.is_empty and self.state(GROUP).get("state") != "Stable":  # or else the offset must stay
+                self.offsets.note_deletion(response)
             self.check_offsets(WRONG_OFFSET)
         elif api == "DeleteGroups":
             if not response["errorCode"]:

@@ -93,6 +93,9 @@ class Consumers:
             self.commit_in_transaction(partition=argument)
         elif action in {"commit the transaction", "abort the transaction"}:
             self.coordinator.end_transaction(PRODUCER_ID, commits=action == "commit the transaction")
+        elif action == "delete an offset":
+            topics = [{"name": TOPIC, "partitions": [{"partitionIndex": argument}]}]
+            self.send(None, "OffsetDelete", version=0, data={"topics": topics})
         elif step == OUTDATED_COMMITS:
             self.send_outdated_commits()
         elif action == "delete the group":
@@ -101,8 +104,6 @@ class Consumers:
             self.coordinator.fail_over()
             for consumer in self.consumers:
                 consumer.stop_waiting()
-        elif action == "miss an answer":
-            self.miss_response(argument)
         else:
             self.act(self.consumers[argument], action)
 
@@ -116,6 +117,8 @@ class Consumers:
         elif action == "commit":
             if consumer.owned:
                 self.commit(consumer)
+        elif action == "miss an answer":
+            self.miss_response(consumer.number)
         elif action == "repeat":
             if consumer.sent:
                 api, version, data = consumer.sent.popleft()
@@ -194,12 +197,15 @@ class Consumers:
         topics = [{"name": TOPIC, "topicId": id_text(topic_id(TOPIC)), "partitions": [partition]}]
         self.send(consumer, "OffsetCommit", version=9, data=data | {"topics": topics}, is_awaited=False)
 
-    def commit_in_transaction(self, partition: int) -> None:
-        """Commit a new offset as a producer that names no member."""
+    def commit_in_transaction(self, partition: int, consumer: Consumer | None = None) -> None:
+        """Commit a new offset as a producer, which may name the consumer that it works for (KIP-447)."""
         self.offset += 1
-        producer = {"transactionalId": "id", "producerId": PRODUCER_ID, "producerEpoch": 0}
-        topics = [{"name": TOPIC, "partitions": [self.offset_for(partition)]}]
-        self.send(None, "TxnOffsetCommit", version=2, data=producer | {"topics": topics})
+        topics = [{"name": TOPIC, "topicId": id_text(topic_id(TOPIC)), "partitions": [self.offset_for(partition)]}]
+        data = {"transactionalId": "id", "producerId": PRODUCER_ID, "producerEpoch": 0, "topics": topics}
+        if consumer is not None:
+            epoch = dict.fromkeys(("generationId", "generationIdOrMemberEpoch"), consumer.epoch)  # it was renamed
+            data |= self.identity(consumer) | epoch
+        self.send(None, "TxnOffsetCommit", version=2 if consumer is None else 3, data=data)
 
     def offset_for(self, partition: int) -> dict[str, Any]:
         return {
@@ -213,8 +219,9 @@ class Consumers:
         """For each owner, commit with epoch 0 and as a former member. A classic one also names the last generation."""
         for consumer in self.consumers:
             if consumer.owned:
-                self.commit(replace(consumer, epoch=JOINS, sent=deque()))
-                self.commit(replace(consumer, member="former", instance=None, sent=deque()))
+                for zombie in replace(consumer, epoch=JOINS), replace(consumer, member="former", instance=None):
+                    self.commit(replace(zombie, sent=deque()))
+                    self.commit_in_transaction(consumer.owned[0], zombie)
                 if not consumer.is_modern:
                     self.commit(replace(consumer, epoch=consumer.epoch - 1, sent=deque()))
 

@@ -1,6 +1,6 @@
 """What OffsetFetch must return, by the responses that the group coordinator has given. It never looks at the log.
 
-Source: KIP-211 (expiry), KIP-229 (deleting groups), KIP-447 (offsets in transactions).
+Source: KIP-211 (expiry), KIP-229 (deleting groups), KIP-447 (offsets in transactions), KIP-496 (deleting offsets).
 Left out: that old offsets do expire; that retention counts from when the last member has gone.
 """
 
@@ -24,6 +24,11 @@ class Commit(NamedTuple):
     time_ms: int
 
 
+def accepted_partitions(response: Mapping[str, Any]) -> set[int]:
+    results = (result for topic in response.get("topics", ()) for result in topic["partitions"])
+    return {result["partitionIndex"] for result in results if not result["errorCode"]}
+
+
 class Offsets:
     """The offsets of one group and one topic, by their partitions. At most one transaction is open."""
 
@@ -35,8 +40,7 @@ class Offsets:
 
     def note_commit(self, request: Mapping[str, Any], response: Mapping[str, Any], now_ms: int) -> None:
         """Take an OffsetCommit or a TxnOffsetCommit. Of two commits, the later request wins, not the later marker."""
-        results = (result for topic in response.get("topics", ()) for result in topic["partitions"])
-        accepted = {result["partitionIndex"] for result in results if not result["errorCode"]}
+        accepted = accepted_partitions(response)
         is_transactional = "producerId" in request
         for partition in request["topics"][0]["partitions"]:
             index = partition["partitionIndex"]
@@ -50,6 +54,12 @@ class Offsets:
         if commits:
             self.committed |= self.staged
         self.staged.clear()
+
+    def note_deletion(self, response: Mapping[str, Any]) -> None:
+        """Take the response to an OffsetDelete."""
+        for index in accepted_partitions(response):
+            self.committed.pop(index, None)
+            self.staged.pop(index, None)
 
     def delete(self) -> None:
         self.committed.clear()

@@ -78,6 +78,7 @@ OTHER_STEP_TEXTS = {
     "commit in a transaction": "a producer commits an offset in its transaction",
     "commit the transaction": "the transaction commits",
     "abort the transaction": "the transaction aborts",
+    "delete an offset": "an operator asks to delete an offset",
     "delete the group": "the group is deleted",
     "fail over": "another broker becomes the coordinator",
 }
@@ -201,6 +202,7 @@ def list_episodes(number: int, next_request: str) -> list[list[Step]]:
         [("wait", 200_000)],
         [("fail over", 0)],
         [("commit as nobody", 0)],
+        [("delete an offset", number)],
         [("commit in a transaction", number)],
         [("commit in a transaction", number), ("wait", 50_000)],
         [("commit the transaction", 0)],

@@ -6,6 +6,7 @@ from functools import cache
 from typing import Final
 
 from logproof.checkers.environment.choices import Choices
+from logproof.checkers.refinement.services.groups import GROUP_IN_LOG, OFFSETS_FETCHED, OFFSETS_STAY
 from logproof.checkers.results.violation import Property
 from logproof.checkers.search.shrinking import shrink_case
 from logproof.checkers.search.story import number_steps
@@ -39,20 +40,19 @@ KEEPS_MEMBERS: Final = Property("GRP-5", "live_members_stay", "no member is remo
 FENCES_COMMITS: Final = Property(
     "OFF-1.fenced", "only_owners_commit", "a member commits only for partitions that it has"
 )
-SAME_GROUP: Final = Property("GRP-4", "memory_is_the_log", "a new coordinator has the group that the old one had")
 SYNC_ENDS: Final = Property("GRP-5", "rebalances_end", "a group waits for a SyncGroup only for the rebalance timeout")
 OFFSET_RULES: Final = {
-    WRONG_OFFSET: Property("OFF-1.last", "fetched_offsets_are_committed", "OffsetFetch has the committed offsets"),
+    WRONG_OFFSET: OFFSETS_FETCHED,
     OFFSETS_OF_OTHER_EPOCH: Property("OFF-1", "offsets_follow_the_epoch", "offsets come from the group in the log"),
     LOST_OFFSET: Property("OFF-1.kept", "offsets_survive_fail_overs", "a new coordinator has the committed offsets"),
-    EXPIRED_OFFSET: Property("OFF-3", "offsets_stay", "only old offsets without subscribers expire"),
+    EXPIRED_OFFSET: OFFSETS_STAY,
 }
 OTHER_EPOCH: Final = ": epoch is "
 """How the spec refuses the epoch of a group."""
 RULES_BY_TEXT: Final = {
     **OFFSET_RULES,
     UNSETTLED: SETTLES,
-    OTHER_GROUP: SAME_GROUP,
+    OTHER_GROUP: GROUP_IN_LOG,
     ENDLESS_SYNC: SYNC_ENDS,
     EARLY_CLASSIC_REMOVAL: KEEPS_MEMBERS,
     EARLY_MODERN_REMOVAL: KEEPS_MEMBERS,
@@ -101,7 +101,7 @@ def count_by_property(cases: Cases) -> dict[Property, int]:
         KEEPS_MEMBERS: cases.timely_heartbeats,
         FENCES_COMMITS: cases.commits,
         FENCES_MEMBERS: cases.fenced_heartbeats,
-        SAME_GROUP: cases.fail_overs,
+        GROUP_IN_LOG: cases.fail_overs,
         SYNC_ENDS: cases.awaited_syncs,
         **{rule: cases.fetches[problem] for problem, rule in OFFSET_RULES.items()},
     }

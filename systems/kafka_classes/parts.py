@@ -29,7 +29,12 @@ from logproof.systems.group_coordinator.consumers import PARTITIONS, TOPIC
 from logproof.systems.group_coordinator.subject import run_consumers
 from logproof.systems.kafka_classes.brokers.cluster import KafkaBrokers
 from logproof.systems.kafka_classes.brokers.counterexamples import read_counterexamples
-from logproof.systems.kafka_classes.brokers.runs import BrokersRun, CounterexampleRun, ReplicationRun, TransactionRun
+from logproof.systems.kafka_classes.brokers.runs import (
+    BrokersRun,
+    CounterexampleRun,
+    ReplicationRun,
+    draw_run_of_producers,
+)
 from logproof.systems.kafka_classes.build import KafkaBuild
 from logproof.systems.kafka_classes.controller import KafkaController
 
@@ -46,7 +51,13 @@ FINDINGS_OF_BUGS: Final = {
     "elr_kept_when_disabled": "disabled-elr",
     "directory_index_is_stale": "stale-directory-index",
 }
-FINDINGS_OF_BROKERS: Final = "returning-leader", "deleted-divergence", "delayed-marker", "skipped-marker"
+FINDINGS_OF_BROKERS: Final = (
+    "returning-leader",
+    "deleted-divergence",
+    "unsearched-segments",
+    "delayed-marker",
+    "skipped-marker",
+)
 KNOWN_CAUSES: Final = frozenset({*FINDINGS_OF_BUGS.values(), *groups.KNOWN.values(), *FINDINGS_OF_BROKERS})
 """The findings and known bugs that a run can reach."""
 
@@ -68,7 +79,7 @@ class Part:
 def list_parts(gallery: Path) -> dict[str, Part]:
     """All parts by their names. `gallery` has the counterexamples of the specs."""
     counterexamples = read_counterexamples(gallery)
-    replication = "LOG-1", "LOG-3", "LOG-9", "REP-1", "REP-2", "REP-4", "REP-6", "REP-8"
+    replication = "LOG-1", "LOG-3", "LOG-5", "LOG-9", "REP-1", "REP-2", "REP-4", "REP-6", "REP-8"
     parts = (
         Part(
             "controller",
@@ -101,9 +112,9 @@ def list_parts(gallery: Path) -> dict[str, Part]:
         Part(
             "transactions",
             guarantees=(*replication, "TXN-1", "TXN-2", "TXN-3", "TXN-5", "TXN-6"),
-            runs={"quick": 5, "default": 100, "deep": 3_000},
+            runs={"quick": 10, "default": 200, "deep": 6_000},
             shrinking_runs=30,
-            start=partial(start_brokers, TransactionRun),
+            start=partial(start_brokers, draw_run_of_producers),
         ),
     )
     return {part.name: part for part in parts}

@@ -18,6 +18,7 @@ from logproof.checkers.search.subject import Outcome, Subject
 from logproof.checkers.search.survey import Survey
 from logproof.checkers.search.table import version_of_checks
 from logproof.systems.group_coordinator import consumers
+from logproof.systems.kafka_classes.brokers.logs import FINAL
 from logproof.systems.kafka_classes.build import KafkaBuild
 from logproof.systems.kafka_classes.parts import Part, Run
 
@@ -42,8 +43,10 @@ class Fault(NamedTuple):
         return cls(violation.guarantee, violation.property, min(outcome.reached, default=None))
 
     def broken_guarantees(self) -> tuple[str, ...]:
-        """What the fault breaks. An acknowledged record was committed, so its loss also breaks LOG-1."""
-        return (self.guarantee, "LOG-1") if self.property == COMPLETE.name else (self.guarantee,)
+        """What the fault breaks. A lost record was committed (LOG-1), and consumers could read it (REP-2)."""
+        if self.property == COMPLETE.name:
+            return self.guarantee, "LOG-1", "REP-2"
+        return (self.guarantee, "REP-2") if self.property == FINAL.name else (self.guarantee,)
 
     def is_shown_by(self, outcome: Outcome) -> bool:
         if outcome.violation is None:

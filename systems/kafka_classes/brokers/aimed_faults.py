@@ -137,6 +137,10 @@ class AimedRun:
     def settle(self) -> None:
         """Stop the producer, and go on until nothing happens any more. The cluster must have converged then."""
         self.program = None
+        self.play_until_quiet()
+        self.cluster.check_convergence()
+
+    def play_until_quiet(self) -> None:
         quiet_rounds = 0
         for _ in range(SETTLING_ROUNDS_MAX):
             events = self.cluster.events
@@ -144,7 +148,6 @@ class AimedRun:
             quiet_rounds = quiet_rounds + 1 if self.cluster.events == events + 1 else 0  # the one event is the poll
             if quiet_rounds == QUIET_ROUNDS:
                 break
-        self.cluster.check_convergence()
 
     def play_round(self) -> None:
         cluster = self.cluster

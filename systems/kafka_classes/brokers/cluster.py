@@ -18,16 +18,17 @@ from typing import Final, Self
 import msgspec
 
 from logproof.checkers.fuzzers.controller.calls import Partition, Replicas
+from logproof.checkers.refinement.services.records import LOG_START
 from logproof.checkers.results.violation import Property, PropertyViolated
+from logproof.checkers.simulator.checks.replicas import FORWARD
 from logproof.systems.kafka_classes.brokers.logs import LogChecker
 from logproof.systems.kafka_classes.brokers.markers import MarkerFaults
 from logproof.systems.kafka_classes.brokers.state import CONTROLLER, Entry, Message, Response, State
 from logproof.systems.kafka_classes.build import KafkaBuild
 from logproof.systems.kafka_classes.jvm import SOURCES, Jvm
 
-FORWARD = Property("REP-2.forward", "high_watermark_never_regresses", "a leader's high watermark only rises")
 EQUAL = Property("REP-4", "followers_get_the_leaders_log", "when faults have ended, all replicas have the same log")
-MIN_ISR = Property("REP-6.commit", "commits_need_min_isr", "no high watermark advances below min.insync.replicas")
+MIN_ISR = Property("REP-6.commit", "commits_need_min_isr", "appends and commits need min.insync.replicas")
 CONVERGES = Property("REP-8.isr", "isrs_grow_back", "when faults have ended, there is a leader and the ISR is full")
 NO_EXCEPTION = Property("REP-8", "brokers_throw_nothing", "a broker throws no exception at a valid event")
 
@@ -38,9 +39,10 @@ LAG_MS: Final = 31_000
 """A little more than replica.lag.time.max.ms."""
 RETENTION_MS: Final = 600_000
 TRANSACTION_TIMEOUT_MS: Final = 61_000
+ID_EXPIRATION_MS: Final = 3_601_000
 ALL_RECORDS: Final = 1 << 40
 MEMORY: Final = Path("/dev/shm")  # noqa: S108 - only as the parent of a private temporary folder
-SOURCE_NAMES: Final = "BrokerDriver", "DrivenBroker", "DrivenTransactions", "ControllerDriver"
+SOURCE_NAMES: Final = "BrokerDriver", "DrivenBroker", "DrivenLog", "DrivenTransactions", "ControllerDriver"
 DECODER: Final = msgspec.json.Decoder(State)
 
 
@@ -111,6 +113,8 @@ class Cluster:
             self.announce(f"  the coordinator skips the marker of {TOPIC}-0, which has no leader")
         for broker, replica in state.before_truncation.items():
             self.logs.check_follower(broker, replica)
+            if broker in self.logs.truncations and (truncated := state.replicas[broker]):
+                self.logs.truncations[broker].add(len(truncated.log))
         if state.replicas != before.replicas:
             self.tell_logs(before)
             self.logs.check({broker: replica for broker, replica in enumerate(state.replicas) if replica is not None})
@@ -145,7 +149,7 @@ class Cluster:
         return any(len(state.isr) >= min(self.min_isr, len(state.replicas)) for state in states if state)
 
     def check_leader(self) -> None:
-        leader = self.leader() if self.logs.acknowledged else None
+        leader = self.leader() if self.logs.acknowledged or self.logs.committed else None
         if leader is not None and leader in self.running and self.read_offsets[leader]:
             self.logs.check_elected(leader, self.state.replicas[leader])
 
@@ -260,6 +264,7 @@ class Cluster:
             self.perform("Register", broker=broker, is_clean=broker not in self.crashed)
             self.perform("Start", broker=broker)
             self.crashed.discard(broker)
+            self.logs.truncations.setdefault(broker, set())
             self.running.add(broker)
             self.read_offsets[broker] = 0
             self.read_metadata(broker)
@@ -280,6 +285,11 @@ class Cluster:
         self.perform("Wait", ms=TRANSACTION_TIMEOUT_MS)
         self.perform("CheckTransactions", broker=self.leader(TRANSACTIONS_TOPIC))
 
+    def expire_transactional_ids(self) -> None:
+        self.announce("transactional.id.expiration.ms passes")
+        self.perform("Wait", ms=ID_EXPIRATION_MS)
+        self.perform("CheckTransactions", broker=self.leader(TRANSACTIONS_TOPIC))
+
     # -- the log of the topic
 
     def delete_records(self) -> None:
@@ -289,6 +299,8 @@ class Cluster:
             self.announce(f"broker {leader} is asked to delete the records before offset {replica.high_watermark}")
             self.logs.deletable_end = max(self.logs.deletable_end, replica.high_watermark)
             self.request(leader, "DeleteRecords", offset=replica.high_watermark)
+            if replica.leads and (after := self.state.replicas[leader]):
+                LOG_START.require_equal(f"the log start of broker {leader}", after.log_start, replica.high_watermark)
 
     def roll_segment(self, broker: int) -> None:
         if self.state.replicas[broker]:
@@ -318,7 +330,11 @@ class Cluster:
         self.request_count += 1
         if api == "Produce" and fields.get("acks") != 1:
             self.awaited_values[self.request_count] = str(fields["value"])
+        must_refuse = self.request_count in self.awaited_values and not self.may_know_min_isr(broker)
+        before = self.state.replicas[broker]
         self.perform("Request", broker=broker, api=api, id=self.request_count, **fields)
+        if must_refuse and before and (after := self.state.replicas[broker]):
+            MIN_ISR.require(after.log == before.log, f"broker {broker} appends a record, with too small an ISR")
         return self.request_count
 
     def deliver(self, message: Message) -> None:

@@ -5,11 +5,14 @@ Source: KIP-101 (matching logs), KIP-107 (DeleteRecords), KIP-392 (reads from fo
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Mapping, Sequence
 from itertools import combinations
 
 from logproof.checkers.fuzzers.controller.properties import COMPLETE
-from logproof.checkers.results.violation import Property
+from logproof.checkers.refinement.services.records import REPLICATED
+from logproof.checkers.results.violation import Property, PropertyViolated, Violation
+from logproof.systems.kafka_classes.brokers.listed_offsets import check_lookup, explain_lookup
 from logproof.systems.kafka_classes.brokers.losses import KnownLosses
 from logproof.systems.kafka_classes.brokers.state import Entry, Replica
 
@@ -18,8 +21,7 @@ READABLE = Property("LOG-1.read", "leaders_serve_their_records", "a consumer get
 MATCHING = Property("LOG-3.epoch", "logs_match", "two logs with the same offset and epoch agree up to there")
 START = Property("LOG-7.bound", "logs_start_at_committed_records", "no log starts after its high watermark")
 PREFIX = Property("LOG-9.prefix", "followers_serve_committed_records", "a follower serves only what is committed")
-DECIDED = Property("REP-2", "fetches_return_what_is_decided", "a fetch ends at the high watermark")
-"""Only half of the clause REP-2.safe. If such a record is lost later, a run reports that as a violation of REP-1."""
+ONCE = Property("TXN-1.once", "records_are_appended_once", "a record that is sent again is in the log once")
 
 
 class LogChecker:
@@ -32,6 +34,10 @@ class LogChecker:
         self.deletable_end = 0
         """DeleteRecords or retention may have removed the records before this offset."""
         self.losses = KnownLosses()
+        self.passed_over: dict[str, Violation] = {}
+        """The first violation of each finding that has not ended the run."""
+        self.truncations: dict[int, set[int]] = {}
+        """For each broker that has restarted, the offsets to which it has truncated its log since then."""
         self.finding: str | None = None
         """The finding that explains the violation that was raised."""
 
@@ -57,6 +63,11 @@ class LogChecker:
         missing = self.missing_in(replica)
         found = f"broker {broker} leads without the acknowledged records {', '.join(missing.values())}"
         self.require_none(COMPLETE, list(missing), found)
+        if replica is not None:
+            records = replica.records()
+            kept = (offset for offset in self.committed if offset >= replica.log_start)
+            lost = [offset for offset in kept if records.get(offset) != self.committed[offset]]
+            self.require_none(FINAL, lost, f"broker {broker} leads without the committed records at the offsets {lost}")
 
     def check(self, replicas: Mapping[int, Replica]) -> None:
         self.losses.follow(replicas, self.committed)
@@ -77,13 +88,34 @@ class LogChecker:
         exposed = {offset: entry for offset, entry in replica.records().items() if offset < replica.high_watermark}
         if len(replica.log) > replica.high_watermark:
             early = [value for offset, value in replica.served if offset >= replica.high_watermark]
-            DECIDED.require(not early, f"broker {broker} serves the uncommitted records {', '.join(early)}")
+            REPLICATED.require(not early, f"broker {broker} serves the uncommitted records {', '.join(early)}")
         if exposed:
             self.committed = exposed | self.committed
             replaced = [offset for offset, entry in exposed.items() if self.committed[offset] != entry]
             self.require_none(FINAL, replaced, f"broker {broker} has replaced a committed record")
             right = {offset: entry.value for offset, entry in exposed.items()}
             READABLE.require_equal(f"the records that broker {broker} serves", list(replica.served), [*right.items()])
+        self.check_lookups(broker, replica)
+        if copies := Counter(entry.value for entry in replica.log if entry.producer_id >= 0 and not entry.is_marker):
+            repeated = [value for value, times in copies.items() if times > 1]
+            ONCE.require(not repeated, f"the log of broker {broker} has {', '.join(repeated)} more than once")
+
+    def check_lookups(self, broker: int, replica: Replica) -> None:
+        """A wrong lookup damages nothing. If a finding explains it, the run goes on, and may show something new."""
+        for lookup in replica.lookups:
+            try:
+                check_lookup(broker, replica, lookup)
+            except PropertyViolated as error:
+                finding = explain_lookup(replica, lookup, self.truncations.get(broker, set()))
+                if finding is None:
+                    raise
+                self.passed_over.setdefault(finding, error.violation)
+
+    def raise_passed_over(self) -> None:
+        """End a run that has had several segments."""
+        if self.passed_over:
+            self.finding, violation = self.passed_over.popitem()
+            raise PropertyViolated(violation)
 
     def check_follower(self, broker: int, replica: Replica) -> None:
         if not replica.served:

@@ -7,7 +7,6 @@ Source: TransactionManager of Apache Kafka's producer; KIP-98, KIP-890.
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Generator, Iterator, Sequence
 from itertools import count
 from typing import Final, NamedTuple
@@ -17,7 +16,6 @@ from logproof.checkers.results.violation import Property
 from logproof.systems.kafka_classes.brokers.cluster import TOPIC, TRANSACTIONS_TOPIC
 from logproof.systems.kafka_classes.brokers.state import Entry, Response
 
-ONCE = Property("TXN-1.once", "records_are_appended_once", "a record that is sent again is in the log once")
 ATOMIC = Property(
     "TXN-3.none", "readers_see_the_outcome", "read_committed shows all of a commit, and nothing of an abort"
 )
@@ -120,15 +118,10 @@ class TransactionalProducer:
     def check(self, log: Sequence[Entry], fetched: Response) -> None:
         """Check what a consumer with read_committed gets when all transactions have ended."""
         stable_offset = fetched.offset
-        records = Counter(entry.value for entry in log if not entry.is_marker)
-        repeated = [value for value, times in records.items() if times > 1]
-        ONCE.require(not repeated, f"the log has {', '.join(repeated)} more than once")
         visible = list(visible_records(log[:stable_offset], fetched.aborted))
         aborted = [value for value in visible if value not in self.may_be_visible]
         ATOMIC.require(not aborted, f"a consumer gets {', '.join(aborted)}, whose transaction was aborted")
-        NOTHING_HANGS.require(
-            stable_offset == len(log), f"the last stable offset stays at {stable_offset} of {len(log)}"
-        )
+        check_nothing_hangs(log, fetched)
         served = {value for _, value in fetched.records}.intersection(visible)
         hidden = [value for value in self.committed if value not in served]
         COMMITS_ARE_READ.require(not hidden, f"no consumer gets {', '.join(hidden)}, whose commit was confirmed")
@@ -140,6 +133,10 @@ class TransactionalProducer:
         wrong = (visible - self.may_be_visible) | (set(self.committed) - visible)
         hanging = [fetched.offset] if fetched.offset < len(log) else []
         return [offset for offset, entry in enumerate(stable) if entry.value in wrong] + hanging
+
+
+def check_nothing_hangs(log: Sequence[Entry], fetched: Response) -> None:
+    NOTHING_HANGS.require(fetched.offset == len(log), f"the last stable offset stays at {fetched.offset} of {len(log)}")
 
 
 def visible_records(log: Sequence[Entry], aborted: Sequence[tuple[int, int]]) -> Iterator[str]:

@@ -1,4 +1,4 @@
-"""The three kinds of runs on Apache Kafka's brokers, and which known finding explains a violation."""
+"""The kinds of runs on Apache Kafka's brokers, and which known finding explains a violation."""
 
 from __future__ import annotations
 
@@ -7,6 +7,8 @@ from collections.abc import Callable, Sequence
 from typing import Final
 
 from logproof.checkers.environment.choices import Choices
+from logproof.checkers.fuzzers.components.harness import Harness
+from logproof.checkers.refinement.services.records import LEADER_EPOCH
 from logproof.checkers.results.violation import Property, Violation
 from logproof.systems.kafka_classes.brokers.aimed_faults import (
     REPLICATION_KINDS,
@@ -24,25 +26,30 @@ from logproof.systems.kafka_classes.brokers.cluster import (
 )
 from logproof.systems.kafka_classes.brokers.counterexamples import Counterexample, Player
 from logproof.systems.kafka_classes.brokers.markers import MarkerFaults
+from logproof.systems.kafka_classes.brokers.producer_states import KafkaProducerStates
 from logproof.systems.kafka_classes.brokers.producers import (
     ATOMIC,
     ENDS,
     NOTHING_HANGS,
     TransactionalProducer,
+    check_nothing_hangs,
     produce_records,
 )
+from logproof.systems.kafka_classes.brokers.purge import play_purge
+from logproof.systems.kafka_classes.brokers.requests import Requests
 from logproof.systems.kafka_classes.brokers.state import Entry, Response
 from logproof.systems.kafka_classes.brokers.takeover import Takeover
 from logproof.systems.kafka_classes.brokers.terms import Terms
 
 WRITES = Property("REP-8.writes", "writes_are_acknowledged", "when faults have ended, a write is acknowledged")
-FENCING = Property("REP-5.leader", "old_leader_epochs_are_refused", "a fetch with an outdated leader epoch is refused")
 
 REPLICATION_ROUNDS: Final = 9
 TRANSACTION_ROUNDS: Final = 24
 RECOVERY_ROUNDS: Final = 60
 """In so many rounds without faults, a producer must commit."""
 SERIES_OF_TERMS: Final = 4
+STALLED_STEPS: Final = 4
+"""In so many steps, a follower copies a record, and tells its leader so."""
 
 
 class BrokersRun(ABC):
@@ -73,7 +80,7 @@ class BrokersRun(ABC):
         WRITES.require("last" in cluster.logs.acknowledged.values(), "the last record is not acknowledged")
         if partition.leader_epoch:
             _, fetched = cluster.read_committed(leader_epoch=partition.leader_epoch - 1)
-            FENCING.require(fetched.error != "NONE", "a fetch with the previous leader epoch is served")
+            LEADER_EPOCH.require(fetched.error != "NONE", "a fetch with the previous leader epoch is served")
 
 
 class CounterexampleRun(BrokersRun):
@@ -112,10 +119,28 @@ class ReplicationRun(BrokersRun):
             if self.choices.choose(8, "leaders have short terms"):  # shrinking leads to 0
                 Terms(self.cluster, self.choices, rounds).play()
         self.check_service(rounds)
+        self.check_stalled_follower()
+        self.cluster.logs.raise_passed_over()
+
+    def check_stalled_follower(self) -> None:
+        """A follower that stops fetching holds a write up only until the leader checks its ISR."""
+        cluster = self.cluster
+        leader = cluster.leader()
+        assert leader is not None
+        stalled, follower = (broker for broker in BROKERS if broker != leader)
+        self.announce(f"broker {stalled} stops fetching, and a producer sends a record to broker {leader}")
+        cluster.request(leader, "Produce", value="held")
+        for step in range(2 * STALLED_STEPS):
+            if step == STALLED_STEPS:
+                cluster.check_isr(leader)
+            cluster.poll(follower, holds_fetches_back=True)
+            for message in cluster.state.messages:
+                cluster.deliver(message)
+        WRITES.require("held" in cluster.logs.acknowledged.values(), f"the record still waits for broker {stalled}")
 
 
 class TransactionRun(BrokersRun):
-    """A transactional producer of either version under aimed faults, and then two producers with its id."""
+    """A transactional producer of either version under aimed faults, then a takeover of its id, and a purge."""
 
     def run(self) -> None:
         version = self.choices.pick((2, 1), "transaction version")
@@ -143,14 +168,37 @@ class TransactionRun(BrokersRun):
         log, fetched = cluster.read_committed()
         self.finding = explain_outcomes(producer, log, fetched, cluster.markers)
         producer.check(log, fetched)
+        requests = Requests(rounds, version)
         if self.choices.choose(8, "another producer takes over"):  # shrinking leads to 0
-            Takeover(rounds, self.choices, producer).play()
+            Takeover(requests, self.choices, producer).play()
             producer.check(*cluster.read_committed())
+        if len(cluster.state.partitions[TOPIC].replicas) > 1 and self.choices.choose(8, "records are purged"):
+            play_purge(requests, self.choices)
+            self.check_service(rounds)
+            markers = (offset for offset, entry in cluster.logs.committed.items() if entry.is_marker)
+            self.finding = cluster.logs.losses.explain([max(markers)])
+            check_nothing_hangs(*cluster.read_committed())
 
     def find_finding(self, violation: Violation) -> str | None:
         if violation.property not in {ATOMIC.name, NOTHING_HANGS.name}:
             return super().find_finding(violation)
         return self.finding
+
+
+class ProducerStatesRun(BrokersRun):
+    """Batches and markers of any epoch on a single log."""
+
+    def run(self) -> None:
+        KafkaProducerStates(Harness(self.choices, None, self.announce), self.jvm).run()
+
+    def find_finding(self, _violation: Violation) -> None:
+        return None
+
+
+def draw_run_of_producers(jvm: KafkaBrokers, choices: Choices, announce: Callable[[object], None]) -> BrokersRun:
+    if choices.flag("the run has a single log"):
+        return ProducerStatesRun(jvm, choices, announce)
+    return TransactionRun(jvm, choices, announce)
 
 
 def explain_outcomes(

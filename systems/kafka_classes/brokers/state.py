@@ -19,10 +19,24 @@ class Entry(Struct, frozen=True, array_like=True):
     producer_id: int
     producer_epoch: int = -1
     coordinator_epoch: int = -1
+    timestamp: int = -1
 
     @property
     def is_marker(self) -> bool:
         return self.value in {"COMMIT", "ABORT"}
+
+
+class Lookup(Struct, frozen=True, array_like=True):
+    """A consumer's ListOffsets, and the response."""
+
+    timestamp: int
+    is_read_committed: bool
+    error: str
+    offset: int
+
+    @property
+    def result(self) -> int | str:
+        return self.offset if self.error == "NONE" else self.error
 
 
 class Replica(Struct, frozen=True, array_like=True):
@@ -35,6 +49,11 @@ class Replica(Struct, frozen=True, array_like=True):
     log_start: int = 0
     served: tuple[tuple[int, str], ...] = ()
     """The offsets and values that a consumer gets from this replica, if it reads from the log start on."""
+    stable_offset: int = 0
+    leader_epoch: int = -1
+    lookups: tuple[Lookup, ...] = ()
+    segments: tuple[tuple[int, int], ...] = ()
+    """The base offset and the largest timestamp of each. Only a leader reports its epoch, lookups and segments."""
 
     def records(self) -> dict[int, Entry]:
         """The entries that are not deleted, by their offsets."""

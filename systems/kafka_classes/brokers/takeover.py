@@ -1,8 +1,11 @@
 """Two producers with one transactional id: the second one takes over, and the first one goes on as a zombie.
 
-The epoch may be near its limit, and the verification of the first one's record may be outdated when it arrives.
+The epoch may be near its limit, and the verification of the first one's record may be outdated when it arrives. Between
+the steps, the coordinator may move, or look for transactions and ids whose time is up.
 
 Source: KIP-98, KIP-360, KIP-890.
+Left out: an InitProducerId of the zombie during its successor's transaction, which is the finding fenced-successor;
+the retry of a request for the last epoch, which Kafka 4.4.0 refuses with UNKNOWN_SERVER_ERROR.
 """
 
 from __future__ import annotations
@@ -11,112 +14,122 @@ from typing import Final
 
 from logproof.checkers.environment.choices import Choices
 from logproof.checkers.results.violation import Property
-from logproof.systems.kafka_classes.brokers.aimed_faults import AimedRun
-from logproof.systems.kafka_classes.brokers.cluster import TOPIC, TRANSACTIONS_TOPIC
-from logproof.systems.kafka_classes.brokers.producers import ENDS, RETRIABLE, TIMED_OUT, Request, TransactionalProducer
-from logproof.systems.kafka_classes.brokers.state import Response
+from logproof.checkers.simulator.checks.transactions import FENCED, OUTDATED, REPORTED
+from logproof.systems.kafka_classes.brokers.cluster import TRANSACTIONS_TOPIC
+from logproof.systems.kafka_classes.brokers.producers import TIMED_OUT, TransactionalProducer
+from logproof.systems.kafka_classes.brokers.requests import Identity, Requests, add_partition, end, initialize, record
 
-NO_RECORDS = Property("TXN-2.log", "fenced_producers_write_nothing", "the record of a replaced producer is refused")
-NO_END = Property("TXN-2.end", "old_epochs_change_nothing", "a replaced producer can't begin or end a transaction")
 TIMES_OUT = Property("TXN-6.ends", "transactions_time_out", "an open transaction ends after its timeout")
 
 LAST_EPOCH: Final = 32_766
 """The highest epoch that a producer gets. The next one is kept for the markers that fence it."""
-ATTEMPTS: Final = 3
-Identity = dict[str, object]
+COMPLETION_ROUNDS: Final = 7
+"""In so many rounds, a coordinator replicates its decision, the marker and the completion."""
 
 
 class Takeover:
     """One takeover in a cluster without faults. `outcomes` learns which record was committed."""
 
-    def __init__(self, rounds: AimedRun, choices: Choices, outcomes: TransactionalProducer) -> None:
-        self.rounds = rounds
-        self.cluster = rounds.cluster
+    def __init__(self, requests: Requests, choices: Choices, outcomes: TransactionalProducer) -> None:
+        self.requests = requests
+        self.rounds = requests.rounds
+        self.cluster = requests.cluster
         self.choices = choices
         self.outcomes = outcomes
 
     def play(self) -> None:
         cluster = self.cluster
-        epoch = self.choices.pick((None, LAST_EPOCH, LAST_EPOCH - 1, LAST_EPOCH - 2), "epoch of the first producer")
-        if epoch is not None:
-            cluster.announce(f"earlier producers have used all epochs below {epoch}")
-            cluster.perform("SkipEpochs", broker=cluster.leader(TRANSACTIONS_TOPIC), epoch=epoch - 1)
-        zombie = self.start_producer()
+        requests = self.requests
+        zombie = self.start_first_producer()
         is_late = self.choices.flag("the verification is late")
         if is_late:
             cluster.announce("the coordinator's response to the next verification is delayed")
             cluster.perform("HoldVerifications")
-        self.begin(zombie)
+        requests.begin(zombie)
         if is_late:
-            self.send(record(zombie, "old"))
+            requests.send(record(zombie, "old"))
         else:
-            self.require(record(zombie, "old"))
-        self.abandon(zombie)
-        successor = self.start_producer()
+            requests.require(record(zombie, "old"))
+            self.disturb_coordinator()
+        self.abandon(zombie, is_late=is_late)
+        successor = requests.start_producer()
         if is_late:
             cluster.announce("the delayed response arrives")
             cluster.perform("ReleaseVerifications")
-        self.begin(successor)
-        self.require(record(successor, "new"))
+        requests.begin(successor)
+        requests.require(record(successor, "new"))
+        self.disturb_coordinator()
         self.check_fencing(zombie, sequence=0 if is_late else 1)
-        self.require(end(successor, commits=True))
+        refusal = requests.send(end(zombie, commits=False))
+        OUTDATED.require(refusal.error != "NONE", "an abort is accepted with an outdated epoch")
+        self.finish(successor, commits=True)
         self.outcomes.may_be_visible.add("new")
         self.outcomes.committed.append("new")
+        OUTDATED.require(requests.send(initialize(zombie)).error != "NONE", "the replaced producer gets a new epoch")
 
-    def abandon(self, producer: Identity) -> None:
-        """The first transaction is left to the successor, is aborted, or times out."""
+    def start_first_producer(self) -> Identity:
+        cluster = self.cluster
+        epoch = self.choices.pick((None, LAST_EPOCH, LAST_EPOCH - 1, LAST_EPOCH - 2), "epoch of the first producer")
+        if epoch is not None:
+            cluster.announce(f"earlier producers have used all epochs below {epoch}")
+            cluster.perform("SkipEpochs", broker=cluster.leader(TRANSACTIONS_TOPIC), epoch=epoch - 1)
+        producer = self.requests.start_producer()
+        if not self.choices.happens("the producer asks for its next epoch", once_in=3):
+            return producer
+        cluster.announce("the producer asks for its next epoch")
+        response = self.requests.require(initialize(producer))
+        if response.epoch != LAST_EPOCH:
+            cluster.announce("the producer misses the response, and asks again")
+            response = self.requests.require(initialize(producer))
+        renewed = self.requests.identity_in(response)
+        OUTDATED.require(renewed != producer, "the producer gets its old epoch again")
+        return renewed
+
+    def disturb_coordinator(self) -> None:
+        """Do something that must leave an open transaction as it is."""
+        event = self.choices.pick((None, "election", "timers"), "event at the coordinator")
+        if event == "election":
+            self.rounds.elect_next(TRANSACTIONS_TOPIC, detail=0)
+        elif event == "timers":
+            self.cluster.announce("the coordinator looks for transactions and ids whose time is up")
+            self.cluster.perform("CheckTransactions", broker=self.cluster.leader(TRANSACTIONS_TOPIC))
+        self.rounds.settle()
+
+    def abandon(self, producer: Identity, *, is_late: bool) -> None:
+        """The first transaction is left to the successor, is aborted, or times out. Its id may expire then."""
         ending = self.choices.pick((None, "abort", "timeout"), "end of the first transaction")
         if ending == "abort":
-            self.require(end(producer, commits=False))
+            self.finish(producer, commits=False)
         elif ending == "timeout":
             self.cluster.time_out_transactions()
             self.rounds.settle()
             log, fetched = self.cluster.read_committed()
             TIMES_OUT.require_equal("the last stable offset", fetched.offset, len(log))
+            if not is_late:
+                self.check_fencing(producer, sequence=1)
+        if self.choices.happens("the id expires", once_in=4):
+            self.cluster.expire_transactional_ids()
+            self.rounds.settle()
+
+    def finish(self, producer: Identity, *, commits: bool) -> None:
+        """End a transaction. At each stage of that, a retry must do no harm, and the other outcome must be refused."""
+        requests = self.requests
+        contrary_ids = []
+        for _ in range(COMPLETION_ROUNDS):
+            requests.deliver(end(producer, commits=commits))
+            contrary_ids.append(requests.deliver(end(producer, commits=not commits)))
+            self.rounds.play(1)
+        requests.require(end(producer, commits=commits))
+        errors = {self.cluster.responses.get(response_id, TIMED_OUT).error for response_id in contrary_ids}
+        REPORTED.require("NONE" not in errors, "both the commit and the abort of a transaction are confirmed")
 
     def check_fencing(self, zombie: Identity, sequence: int) -> None:
-        self.cluster.announce("the replaced producer goes on")
-        written = self.send(record(zombie, "zombie", sequence))
-        NO_RECORDS.require(written.error != "NONE", "the record of the replaced producer is acknowledged")
-        requests = [end(zombie, commits=True), end(zombie, commits=False)]
+        self.cluster.announce("the first producer goes on")
+        written = self.requests.send(record(zombie, "zombie", sequence))
+        FENCED.require(written.error != "NONE", "the record of the fenced producer is acknowledged")
+        outdated = [end(zombie, commits=True)]
         if self.outcomes.version == 1:
-            requests.append(Request("AddPartitionsToTxn", TRANSACTIONS_TOPIC, zombie))
-        for request in requests:
-            NO_END.require(self.send(request).error != "NONE", f"{request} is accepted with an outdated epoch")
-
-    def start_producer(self) -> Identity:
-        self.cluster.announce("another producer starts with the same transactional id")
-        response = self.require(Request("InitProducerId", TRANSACTIONS_TOPIC, {}))
-        return {"version": self.outcomes.version, "producer_id": response.producer_id, "epoch": response.epoch}
-
-    def begin(self, producer: Identity) -> None:
-        if self.outcomes.version == 1:
-            self.require(Request("AddPartitionsToTxn", TRANSACTIONS_TOPIC, producer))
-
-    def require(self, request: Request) -> Response:
-        """Send a request that must succeed, if need be after some retries."""
-        for _ in range(ATTEMPTS):
-            response = self.send(request)
-            if response.error not in RETRIABLE:
-                break
-        ENDS.require(response.error == "NONE", f"without any fault, {request} gets {response.error}")
-        return response
-
-    def send(self, request: Request) -> Response:
-        cluster = self.cluster
-        leader = cluster.leader(request.topic)
-        assert leader is not None, "the cluster has converged"
-        cluster.announce(f"{request} arrives at broker {leader}")
-        response_id = cluster.request(leader, request.api, **request.fields)
-        self.rounds.settle()
-        response = cluster.responses.get(response_id, TIMED_OUT)
-        cluster.announce(f"  the response to {request} is {response.error}")
-        return response
-
-
-def record(producer: Identity, value: str, sequence: int = 0) -> Request:
-    return Request("Produce", TOPIC, {**producer, "value": value, "sequence": sequence})
-
-
-def end(producer: Identity, *, commits: bool) -> Request:
-    return Request("EndTxn", TRANSACTIONS_TOPIC, {**producer, "commits": commits})
+            outdated.append(add_partition(zombie))
+        for request in outdated:
+            error = self.requests.send(request).error
+            OUTDATED.require(error != "NONE", f"{request} is accepted with an outdated epoch")

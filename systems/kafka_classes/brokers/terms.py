@@ -1,7 +1,7 @@
 """Short terms of leaders, in which followers fetch a little, a lot or nothing, and records are deleted.
 
 With aimed faults, all followers fetch in each round, so logs seldom diverge and high watermarks seldom lag. Here they
-mostly do. Each record has an idempotent producer of its own, which retries only when the faults have ended.
+mostly do. An idempotent producer has one record in flight, and retries it only when the faults have ended.
 """
 
 from __future__ import annotations
@@ -28,6 +28,8 @@ class Terms:
         self.has_crashed = False
         self.receivers: dict[int, int] = {}
         """For the number of each record, the broker to which it was sent first."""
+        self.producers: list[list[int]] = []
+        """The numbers of the records of each producer. The first one is also the producer id."""
 
     def play(self) -> None:
         deletes = self.choices.pick((False, True, True), "records are deleted")
@@ -77,11 +79,22 @@ class Terms:
             for _ in range(records):
                 number = self.cluster.request_count
                 self.receivers[number] = leader
+                self.find_idle_producer().append(number)
                 self.send(number, leader)
+
+    def find_idle_producer(self) -> list[int]:
+        """A producer whose last record is acknowledged, or a new one."""
+        for records in self.producers:
+            if f"i{records[-1]}" in self.cluster.logs.acknowledged.values():
+                return records
+        self.producers.append([])
+        return self.producers[-1]
 
     def send(self, number: int, broker: int) -> None:
         self.cluster.announce(f"an idempotent producer sends record i{number} to broker {broker}")
-        self.cluster.request(broker, "Produce", value=f"i{number}", producer_id=number, epoch=0, sequence=0)
+        records = next(records for records in self.producers if number in records)
+        sequence = records.index(number)
+        self.cluster.request(broker, "Produce", value=f"i{number}", producer_id=records[0], epoch=0, sequence=sequence)
 
     def replicate(self) -> None:
         cluster = self.cluster

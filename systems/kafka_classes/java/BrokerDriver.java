@@ -26,6 +26,8 @@ import org.apache.kafka.metadata.PartitionRegistration;
 public class BrokerDriver extends ControllerDriver {
     static final String TRANSACTIONS_TOPIC = "__transaction_state";
     static final int CONTROLLER = -1;
+    private static final long START_MS = 1_000_000;
+    private static final int BATCHES_MAX = 10_000;
 
     /** A request or a response on its way. Its sender may have given it up, and then does not get the response. */
     static class Message {
@@ -58,6 +60,7 @@ public class BrokerDriver extends ControllerDriver {
     /** The delivered requests whose responses wait for replication. */
     private final List<Message> unanswered = new ArrayList<>();
     private int messageCount;
+    private int batchCount;
     long now;
     long producerIds;
     File folder;
@@ -83,12 +86,32 @@ public class BrokerDriver extends ControllerDriver {
         }
     };
 
+    private final DrivenLog singleLog = new DrivenLog(clock);
+
     public static void main(String[] arguments) throws Exception {
         KafkaRequestHandler.setBypassThreadCheck(true);
         new BrokerDriver().serve();
     }
 
+    /** Each batch gets a later timestamp than the one before, a little in the past. */
+    long nextTimestamp() {
+        return now - BATCHES_MAX + batchCount++;
+    }
+
     protected Object perform(JsonNode event) {
+        return event.has("log") ? performOnSingleLog(event) : performOnCluster(event);
+    }
+
+    private Object performOnSingleLog(JsonNode event) {
+        now = START_MS;
+        try {
+            return singleLog.perform(event);
+        } catch (Exception exception) {
+            return Map.of("exception", describe(exception));
+        }
+    }
+
+    private Object performOnCluster(JsonNode event) {
         Map<String, Object> result = new HashMap<>();
         responses.clear();
         beforeTruncation.clear();
@@ -158,7 +181,8 @@ public class BrokerDriver extends ControllerDriver {
         unanswered.clear();
         messageCount = 0;
         producerIds = 0;
-        now = 1_000_000;
+        batchCount = 0;
+        now = START_MS;
         minIsr = event.get("min_isr").asText();
         retentionMs = event.get("retention_ms").asLong();
         heldVerifications = null;

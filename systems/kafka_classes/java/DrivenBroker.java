@@ -24,6 +24,7 @@ import java.util.function.Consumer;
 import kafka.server.*;
 import logproof.Driver;
 import org.apache.kafka.clients.FetchSessionHandler;
+import org.apache.kafka.common.IsolationLevel;
 import org.apache.kafka.common.TopicIdPartition;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.compress.Compression;
@@ -31,7 +32,10 @@ import org.apache.kafka.common.errors.StaleBrokerEpochException;
 import org.apache.kafka.common.message.AlterPartitionRequestData;
 import org.apache.kafka.common.message.AlterPartitionResponseData;
 import org.apache.kafka.common.message.FetchResponseData;
+import org.apache.kafka.common.message.ListOffsetsRequestData.*;
+import org.apache.kafka.common.message.ListOffsetsResponseData.ListOffsetsPartitionResponse;
 import org.apache.kafka.common.metrics.Metrics;
+import org.apache.kafka.common.protocol.ApiKeys;
 import org.apache.kafka.common.protocol.Errors;
 import org.apache.kafka.common.record.internal.*;
 import org.apache.kafka.common.replica.ClientMetadata;
@@ -77,7 +81,7 @@ class DrivenBroker implements AlterPartitionManager {
     static final TopicPartition PARTITION = new TopicPartition(ControllerDriver.TOPIC, 0);
     private static final int MEGABYTE = 1 << 20;
     private static final Map<String, KafkaConfig> CONFIGS = new HashMap<>();
-    private static final BrokerTopicStats STATS = new BrokerTopicStats(false);
+    static final BrokerTopicStats STATS = new BrokerTopicStats(false);
     private static final Metrics METRICS = new Metrics();
     private static final Map<String, LogConfig> LOG_CONFIGS = new HashMap<>();
     /** With this, a consumer may fetch from a follower. */
@@ -199,7 +203,7 @@ class DrivenBroker implements AlterPartitionManager {
     }
 
     void checkTransactions() {
-        transactions.abortTimedOut();
+        transactions.runTimers();
     }
 
     void rollSegment() throws IOException {
@@ -278,7 +282,7 @@ class DrivenBroker implements AlterPartitionManager {
 
     /** A batch with one record. It is transactional if the request has a version, and idempotent if it has only a producer. */
     private MemoryRecords batchOf(JsonNode request) {
-        SimpleRecord record = new SimpleRecord(driver.now, Utils.utf8(request.get("value").asText()));
+        SimpleRecord record = new SimpleRecord(driver.nextTimestamp(), Utils.utf8(request.get("value").asText()));
         if (!request.has("producer_id")) {
             return MemoryRecords.withRecords(Compression.NONE, record);
         }
@@ -320,6 +324,25 @@ class DrivenBroker implements AlterPartitionManager {
             }
         } while (position > before);
         return records;
+    }
+
+    /** The responses to a consumer that asks for both ends of the log, and for the timestamps of its last two batches. */
+    private List<Object> lookUpOffsets(List<RecordBatch> batches) {
+        List<Long> timestamps = new ArrayList<>(List.of(ListOffsetsRequest.EARLIEST_TIMESTAMP, ListOffsetsRequest.LATEST_TIMESTAMP));
+        batches.stream().skip(Math.max(batches.size() - 2, 0)).forEach(batch -> timestamps.add(batch.maxTimestamp()));
+        List<Object> lookups = new ArrayList<>();
+        for (long timestamp : timestamps) {
+            var topic = new ListOffsetsTopic().setName(PARTITION.topic()).setPartitions(List.of(new ListOffsetsPartition().setTimestamp(timestamp)));
+            for (IsolationLevel isolation : IsolationLevel.values()) {
+                replicas.fetchOffset(CollectionConverters.asScala(List.of(topic)), CollectionConverters.asScala(Set.<TopicPartition>of()),
+                    isolation, ListOffsetsRequest.CONSUMER_REPLICA_ID, "", 0, ApiKeys.LIST_OFFSETS.latestVersion(),
+                    (error, partition) -> new ListOffsetsPartitionResponse().setErrorCode(error.code()), topics -> {
+                        var found = topics.iterator().next().partitions().get(0);
+                        lookups.add(List.of(timestamp, isolation == IsolationLevel.READ_COMMITTED, Errors.forCode(found.errorCode()).name(), found.offset()));
+                    }, 0);
+            }
+        }
+        return lookups;
     }
 
     /** What a consumer with read_committed is told of the log. */
@@ -520,6 +543,19 @@ class DrivenBroker implements AlterPartitionManager {
         return batches;
     }
 
+    /** Only for a leader, since this makes a segment load its largest timestamp, as the lookups do. */
+    private static List<Object> segmentsOf(UnifiedLog log) {
+        List<Object> segments = new ArrayList<>();
+        try {
+            for (LogSegment segment : log.logSegments()) {
+                segments.add(List.of(segment.baseOffset(), segment.maxTimestampSoFar()));
+            }
+        } catch (IOException error) {
+            throw new UncheckedIOException(error);
+        }
+        return segments;
+    }
+
     private List<Object> description;
     private List<Object> describedVersion;
 
@@ -530,13 +566,16 @@ class DrivenBroker implements AlterPartitionManager {
         }
         UnifiedLog log = replicas.getLog(PARTITION).get();
         boolean leads = replicas.onlinePartition(PARTITION).exists(partition -> partition.isLeader());
+        int leaderEpoch = leads ? replicas.onlinePartition(PARTITION).get().getLeaderEpoch() : -1;
         long start = log.logStartOffset();
-        List<Object> version = List.of(log, leads, start, log.highWatermark(), log.logEndOffset(), log.size(), log.numberOfSegments());
+        List<Object> version = List.of(log, leaderEpoch, start, log.highWatermark(), log.logEndOffset(), log.size(), log.numberOfSegments());
         if (!version.equals(describedVersion)) {
             describedVersion = version;
             List<Object> entries = new ArrayList<>(Collections.nCopies((int) start, DELETED));
-            batchesOf(log).stream().filter(batch -> batch.lastOffset() >= start).forEach(batch -> entries.add(describe(batch)));
-            description = List.of(leads, log.highWatermark(), entries, start, consumeAll(start, FetchIsolation.HIGH_WATERMARK));
+            List<RecordBatch> batches = batchesOf(log);
+            batches.stream().filter(batch -> batch.lastOffset() >= start).forEach(batch -> entries.add(describe(batch)));
+            description = List.of(leads, log.highWatermark(), entries, start, consumeAll(start, FetchIsolation.HIGH_WATERMARK),
+                log.lastStableOffset(), leaderEpoch, leads ? lookUpOffsets(batches) : List.of(), leads ? segmentsOf(log) : List.of());
         }
         return description;
     }
@@ -548,6 +587,6 @@ class DrivenBroker implements AlterPartitionManager {
 
     private static Object describe(RecordBatch batch) {
         int coordinatorEpoch = batch.isControlBatch() ? EndTransactionMarker.deserialize(batch.iterator().next()).coordinatorEpoch() : -1;
-        return List.of(valueOf(batch), batch.partitionLeaderEpoch(), batch.producerId(), batch.producerEpoch(), coordinatorEpoch);
+        return List.of(valueOf(batch), batch.partitionLeaderEpoch(), batch.producerId(), batch.producerEpoch(), coordinatorEpoch, batch.maxTimestamp());
     }
 }

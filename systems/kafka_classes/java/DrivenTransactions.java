@@ -16,6 +16,7 @@ import org.apache.kafka.common.metrics.Metrics;
 import org.apache.kafka.common.protocol.Errors;
 import org.apache.kafka.common.record.internal.*;
 import org.apache.kafka.common.requests.*;
+import org.apache.kafka.common.utils.internals.ProducerIdAndEpoch;
 import org.apache.kafka.common.utils.internals.LogContext;
 import org.apache.kafka.controller.BrokerDriver.Message;
 import org.apache.kafka.coordinator.transaction.PendingCompleteTxn;
@@ -41,8 +42,9 @@ class DrivenTransactions {
     static final String TRANSACTIONAL_ID = "id";
     private static final TopicPartition PARTITION = DrivenBroker.PARTITION;
     private static final int TRANSACTION_TIMEOUT_MS = 60_000;
+    private static final int ID_EXPIRATION_MS = 3_600_000;
     private static final TransactionConfig CONFIG =
-        new TransactionConfig(604_800_000, 900_000, 1, (short) 3, 1 << 20, 1 << 16, 2, 10_000, 3_600_000, false, 30_000);
+        new TransactionConfig(ID_EXPIRATION_MS, 900_000, 1, (short) 3, 1 << 20, 1 << 16, 2, 10_000, 3_600_000, false, 30_000);
 
     final AddPartitionsToTxnManager verifier;
     private final DrivenBroker broker;
@@ -97,7 +99,8 @@ class DrivenTransactions {
         states.getTransactionState(TRANSACTIONAL_ID).toOption().get().get().transactionMetadata().setProducerEpoch(epoch);
     }
 
-    void abortTimedOut() {
+    void runTimers() {
+        states.removeExpiredTransactionalIds();
         coordinator.abortTimedOutTransactions(transaction -> (error, id, epoch) -> BoxedUnit.UNIT);
     }
 
@@ -107,9 +110,10 @@ class DrivenTransactions {
         long producerId = request.path("producer_id").asLong();
         short epoch = (short) request.path("epoch").asInt();
         TransactionVersion version = request.path("version").asInt() == 2 ? TransactionVersion.TV_2 : TransactionVersion.TV_0;
+        var current = Option.apply(request.has("epoch") ? new ProducerIdAndEpoch(producerId, epoch) : null);
         RequestLocal local = RequestLocal.noCaching();
         switch (request.get("api").asText()) {
-            case "InitProducerId" -> coordinator.handleInitProducerId(TRANSACTIONAL_ID, TRANSACTION_TIMEOUT_MS, false, false, Option.empty(),
+            case "InitProducerId" -> coordinator.handleInitProducerId(TRANSACTIONAL_ID, TRANSACTION_TIMEOUT_MS, false, false, current,
                 result -> respond(respond, result.error(), result.producerId(), result.producerEpoch()), local);
             case "AddPartitionsToTxn" -> coordinator.handleAddPartitionsToTransaction(TRANSACTIONAL_ID, producerId, epoch, Set.of(PARTITION),
                 error -> respond(respond, error, producerId, epoch), version, local);
@@ -165,7 +169,7 @@ class DrivenTransactions {
             }
             var type = marker.transactionResult() == TransactionResult.COMMIT ? ControlRecordType.COMMIT : ControlRecordType.ABORT;
             var batch = MemoryRecords.withEndTransactionMarker(
-                driver.now, marker.producerId(), marker.producerEpoch(), new EndTransactionMarker(type, marker.coordinatorEpoch()));
+                driver.nextTimestamp(), marker.producerId(), marker.producerEpoch(), new EndTransactionMarker(type, marker.coordinatorEpoch()));
             var partition = broker.replicas.topicIdPartition(PARTITION);
             broker.replicas.appendRecords(30_000, (short) -1, true, AppendOrigin.COORDINATOR, CollectionConverters.asScala(Map.of(partition, batch)),
                 results -> {

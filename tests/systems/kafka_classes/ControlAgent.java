@@ -9,6 +9,8 @@ import java.util.Map;
 import javassist.CannotCompileException;
 import javassist.ClassPool;
 import javassist.CtMethod;
+import javassist.bytecode.BadBytecode;
+import javassist.bytecode.Opcode;
 import javassist.expr.ExprEditor;
 import javassist.expr.MethodCall;
 
@@ -43,7 +45,30 @@ public class ControlAgent implements ClassFileTransformer {
         }
     }
 
-    private void apply(JsonNode change, CtMethod method) throws CannotCompileException {
+    /** Negates the first conditional jump of a source line. The opcodes of opposite conditions are neighbours. */
+    private void negate(int line, CtMethod method) throws BadBytecode {
+        var body = method.getMethodInfo().getCodeAttribute();
+        if (body == null) {
+            return;
+        }
+        for (var code = body.iterator(); places == 0 && code.hasNext(); ) {
+            int position = code.next();
+            int opcode = code.byteAt(position);
+            boolean testsNull = opcode == Opcode.IFNULL || opcode == Opcode.IFNONNULL;
+            boolean compares = opcode >= Opcode.IFEQ && opcode <= Opcode.IF_ACMPNE;
+            if ((testsNull || compares) && method.getMethodInfo().getLineNumber(position) == line) {
+                int first = testsNull ? Opcode.IFNULL : Opcode.IFEQ;
+                code.writeByte(first + ((opcode - first) ^ 1), position);
+                places++;
+            }
+        }
+    }
+
+    private void apply(JsonNode change, CtMethod method) throws CannotCompileException, BadBytecode {
+        if (change.has("negated_line")) {
+            negate(change.get("negated_line").asInt(), method);
+            return;
+        }
         String code = "{" + change.get("code").asText() + "}";
         if (!change.has("call")) {
             method.insertBefore("if (System.out != null) " + code); // The condition keeps the old code reachable.

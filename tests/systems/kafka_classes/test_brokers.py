@@ -7,8 +7,10 @@ import pytest
 from logproof.checkers.fuzzers.controller.calls import Partition
 from logproof.checkers.results.violation import PropertyViolated
 from logproof.systems.kafka_classes.brokers.aimed_faults import AimedRun
-from logproof.systems.kafka_classes.brokers.cluster import TOPIC, Cluster, KafkaBrokers
+from logproof.systems.kafka_classes.brokers.cluster import TOPIC, TRANSACTIONS_TOPIC, Cluster, KafkaBrokers
 from logproof.systems.kafka_classes.brokers.producers import TIMED_OUT, TransactionalProducer, produce_records
+from logproof.systems.kafka_classes.brokers.purge import play_purge
+from logproof.systems.kafka_classes.brokers.requests import Requests
 from logproof.systems.kafka_classes.brokers.state import Entry, Replica, State
 
 
@@ -109,6 +111,25 @@ def test_after_a_deletion_kafka_acknowledges_a_retry_at_the_offset_of_another_re
             cluster.request(0, "Produce", **retried)
             rounds.settle()
             assert cluster.logs.acknowledged == {0: "other", 1: "retried"}
+
+
+@pytest.mark.real
+@pytest.mark.parametrize(("deletion", "hangs"), [(None, False), ("before", False), ("after", True)])
+def test_a_former_leader_misses_a_commit_marker_that_is_deleted(kafka_build, deletion, hangs):
+    """The finding deleted-divergence: the former leader has a record at the offset of the marker."""
+    records = iter([1, 0])
+    choices = SimpleNamespace(choose=lambda *_: next(records), pick=lambda *_: deletion, flag=lambda _: True)
+    with KafkaBrokers(kafka_build) as jvm:
+        cluster = Cluster(jvm, announce=print)
+        rounds = AimedRun(cluster, produce_records(), aims=())
+        cluster.create_topic(TOPIC, (0, 1, 2))
+        cluster.create_topic(TRANSACTIONS_TOPIC, (1, 2, 0))
+        rounds.settle()
+        play_purge(Requests(rounds, version=2), choices)
+        cluster.request(0, "Produce", value="later")
+        rounds.settle()
+        _, fetched = cluster.read_committed()
+    assert ((2, "later") not in fetched.records) == hangs
 
 
 def test_a_producer_that_must_commit_gives_no_record_up():

@@ -1,10 +1,11 @@
 """What replicas hold and serve is checked, and a known finding explains only the record that it has hit."""
 
 import pytest
+from msgspec.structs import replace
 
 from logproof.checkers.results.violation import PropertyViolated
 from logproof.systems.kafka_classes.brokers.logs import LogChecker
-from logproof.systems.kafka_classes.brokers.state import Entry, Replica
+from logproof.systems.kafka_classes.brokers.state import Entry, Lookup, Replica
 
 
 def replica(values, high_watermark=0, *, leads=False, start=0, served=None):
@@ -18,7 +19,7 @@ def replica(values, high_watermark=0, *, leads=False, start=0, served=None):
     ("replicas", "clause"),
     [
         ([replica("ab", 2, leads=True, served="")], "LOG-1.read"),
-        ([replica("ab", 1, leads=True, served="ab")], "REP-2"),
+        ([replica("ab", 1, leads=True, served="ab")], "REP-2.safe"),
         ([replica("ab", 2, leads=True, start=2)], "LOG-1.final"),
         ([replica("ab", 1, start=2)], "LOG-7.bound"),
         ([replica("aB", 2, leads=True), replica("ab", 2)], "LOG-9.prefix"),
@@ -55,3 +56,47 @@ def test_a_deletion_explains_only_a_divergence_that_it_hides(start, finding):
     with pytest.raises(PropertyViolated):
         checker.acknowledge(1, "b")
     assert checker.finding == finding
+
+
+def test_an_elected_leader_must_have_what_consumers_could_read():
+    checker = LogChecker()
+    checker.check({0: replica("ab", 2, leads=True)})
+    with pytest.raises(PropertyViolated, match=r"without the committed records at the offsets \[1\]"):
+        checker.check_elected(1, replica("a"))
+
+
+def judge_lookup(timestamp, offset, *, is_read_committed=False, start=0, **fields):
+    """The records have the timestamps 10, 20 and 30. Two are committed, and one is stable."""
+    leader = replica("abc", 2, leads=True, start=start)
+    log = tuple(replace(entry, timestamp=10 * number) for number, entry in enumerate(leader.log, 1))
+    lookup = Lookup(timestamp, is_read_committed, "NONE", offset)
+    checker = LogChecker()
+    checker.deletable_end = start
+    checker.truncations[0] = fields.pop("truncations", set())
+    try:
+        checker.check({0: replace(leader, log=log, stable_offset=1, lookups=(lookup,), **fields)})
+        checker.raise_passed_over()
+    except PropertyViolated:
+        return checker.finding or "new"
+    return "right"
+
+
+@pytest.mark.parametrize(
+    ("timestamp", "offset", "circumstances", "verdict"),
+    [
+        (15, 1, {}, "right"),
+        (15, 1, {"is_read_committed": True}, "new"),
+        (30, 2, {}, "new"),
+        (30, -1, {}, "right"),
+        (-1, 2, {"leader_epoch": 0}, "right"),
+        (-1, 2, {"leader_epoch": 1}, "new"),
+        (-2, 0, {"start": 1}, "new"),
+        (10, -1, {"start": 1, "segments": ((0, 10), (1, 30))}, "unsearched-segments"),
+        (20, -1, {"start": 1, "segments": ((0, 10), (1, 30))}, "new"),
+        (10, -1, {"start": 1, "segments": ((0, 20), (2, 30))}, "new"),
+        (20, -1, {"segments": ((0, -1), (1, 30)), "truncations": {1}}, "unsearched-segments"),
+        (20, -1, {"segments": ((0, -1), (1, 30))}, "new"),
+    ],
+)
+def test_a_lookup_is_compared_with_a_scan(timestamp, offset, circumstances, verdict):
+    assert judge_lookup(timestamp, offset, **circumstances) == verdict
