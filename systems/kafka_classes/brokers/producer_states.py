@@ -4,7 +4,7 @@ The reference is stricter than Kafka in three ways, and the runs allow for them.
 of an unknown producer. Its snapshots keep only the last batch of a producer, and no transaction that has its marker.
 
 Source: UnifiedLog, ProducerStateManager and ProducerAppendInfo, run by `java/DrivenLog.java`.
-Left out: the verification of transactions; the expiry of producers; markers that compaction has emptied.
+Left out: the verification of transactions; expiry; more than two producers; markers that compaction has emptied.
 """
 
 from __future__ import annotations
@@ -53,12 +53,12 @@ class KafkaProducerStates(ProducerStatesDriver):
     def __init__(self, harness: Harness, jvm: KafkaBrokers) -> None:
         super().__init__(harness)
         self.jvm = jvm
-        self.high_watermark = 0
+        self.high_watermark = self.log.start_offset
         self.loaded_end = 0
         """Up to this offset, Kafka may know the producers only from a snapshot."""
 
     def run(self) -> None:
-        self.perform("Begin", folder=self.jvm.folder)
+        self.perform("Begin", folder=self.jvm.folder, offset=self.log.start_offset)
         weights = {self.send_batch: 12, self.send_marker: 5, self.roll: 1, self.restart: 1, self.truncate: 1}
         for _ in range(STEPS):
             self.choices.pick_by_weight(weights, "step")()
@@ -73,9 +73,10 @@ class KafkaProducerStates(ProducerStatesDriver):
         """Let the high watermark rise, and a consumer with read_committed fetch from any stable offset."""
         ends = [header.next_offset for header, _ in self.appended]
         if self.choices.happens("the high watermark rises", once_in=2):
-            self.high_watermark = self.choices.pick([end for end in (0, *ends) if end >= self.high_watermark], "to")
+            higher = [end for end in ends if end > self.high_watermark]
+            self.high_watermark = self.choices.pick([self.high_watermark, *higher], "high watermark")
         stable = self.log.last_stable_offset(self.high_watermark)
-        start = self.choices.between(0, stable, "fetch offset")
+        start = self.choices.between(self.log.start_offset, stable, "fetch offset")
         bytes_max = self.choices.pick(FETCH_BYTES, "size of the fetch")
         fetched = self.perform("Fetch", high_watermark=self.high_watermark, offset=start, bytes_max=bytes_max)
         STABLE.require_equal(f"the stable offset at {self.high_watermark}", fetched.offset, stable)
@@ -113,7 +114,8 @@ class KafkaProducerStates(ProducerStatesDriver):
         version = self.choices.between(1, 2, "version of transactions")
         if version == 2 and self.choices.flag("the marker begins an epoch"):
             epoch += 1
-        coordinator_epoch = max(state.coordinator_epoch + self.choices.one_of(0, 0, 1, -1), 0)
+        epochs_ahead = self.choices.one_of(0, 0, 1, -1)
+        coordinator_epoch = max(state.coordinator_epoch + epochs_ahead, self.first_coordinator_epoch)
         end = EndTransaction(self.choices.one_of(ControlType.COMMIT, ControlType.ABORT), coordinator_epoch)
         self.announce(f"a marker of version {version} for epoch {epoch} of producer {producer_id}: {end}")
         marker = self.control_batch(producer_id, epoch, [Record(0, 0, *encode_control(end))])

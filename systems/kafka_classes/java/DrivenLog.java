@@ -28,6 +28,7 @@ class DrivenLog {
 
     private final Time clock;
     private File folder;
+    private long startOffset;
     private UnifiedLog log;
 
     DrivenLog(Time clock) {
@@ -37,7 +38,7 @@ class DrivenLog {
     /** Returns the fields of LogResponse. */
     Map<String, Object> perform(JsonNode event) throws IOException {
         switch (event.get("log").asText()) {
-            case "Begin" -> begin(new File(event.get("folder").asText(), "log"));
+            case "Begin" -> begin(new File(event.get("folder").asText(), "log"), event.get("offset").asLong());
             case "Roll" -> log.roll();
             case "Restart" -> restart(event.get("is_clean").asBoolean());
             case "Truncate" -> log.truncateTo(event.get("offset").asLong());
@@ -54,13 +55,14 @@ class DrivenLog {
         return Map.of();
     }
 
-    private void begin(File parent) throws IOException {
+    private void begin(File parent, long offset) throws IOException {
         if (log != null) {
             log.closeQuietly();
         }
         Utils.delete(parent);
         folder = new File(parent, "alone-0");
-        open(true, 0);
+        startOffset = offset;
+        open(true, offset);
     }
 
     private void restart(boolean isClean) throws IOException {
@@ -75,7 +77,7 @@ class DrivenLog {
     }
 
     private void open(boolean isClean, long recoveryPoint) throws IOException {
-        log = UnifiedLog.create(folder, CONFIG, 0, recoveryPoint, IDLE, DrivenBroker.STATS, clock, NEVER_MS,
+        log = UnifiedLog.create(folder, CONFIG, startOffset, recoveryPoint, IDLE, DrivenBroker.STATS, clock, NEVER_MS,
             new ProducerStateManagerConfig(NEVER_MS, false), NEVER_MS, new LogDirFailureChannel(1), isClean, Optional.empty());
     }
 
