@@ -61,6 +61,7 @@ def find_variables(modules: Iterable[object], table: Mapping[int, object]) -> li
     return [
         Variable(namespace, name, value)
         for namespace in namespaces
+        if not table.keys().isdisjoint(map(id, list(namespace.values())))  # this skips most modules quickly
         for name, value in list(namespace.items())
         if id(value) in table
     ]
