@@ -241,7 +241,7 @@ TABLE: Final = (
                  Seeds(9, 99, 200, 2000), PlacementDriver, control="racks_ignored",
                  examines="PART-2 PART-4"),
     of_assignors("assignor-groups", "each assignor in groups with racks, claims and other subscriptions",
-                 Seeds(30, 200, 1000, 20000), run_odd_group, control="stale_partition_counts"),
+                 Seeds(30, 200, 2000, 20000), run_odd_group, control="stale_partition_counts"),
     of_assignors("assignor-histories", "each assignor while members join, leave and stall",
                  Seeds(15, 30, 100, 2000), run_history, control="owners_ignored"),
 )
