@@ -10,6 +10,7 @@ from pathlib import Path
 
 import pytest
 
+from logproof.checkers.results.verdict import UserError
 from logproof.model.log.records.batch import (
     Batch,
     Compression,
@@ -135,7 +136,10 @@ def test_librdkafka_reads_what_is_written_here(name: str) -> None:
 
 @pytest.mark.real
 def test_apache_kafka_reads_what_is_written_here(tmp_path: Path) -> None:
-    jars = kafka_install.installed_jars("4.1.0")  # later versions have moved the classes that the program uses
+    try:
+        jars = kafka_install.installed_jars("4.1.0")  # later versions have moved the classes that the program uses
+    except UserError as error:
+        pytest.skip(str(error))
     source = DATA / "batches" / "ApacheKafkaBatches.java"
     kafka_install.compile_java(source, jars, tmp_path)
     path = f"{tmp_path}:{jars}/*"
