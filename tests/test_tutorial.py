@@ -51,7 +51,8 @@ def test_the_reference_is_verified_broken_replayed_and_repaired(tmp_path):
     right = replica.read_text(encoding="utf-8")
     replica.write_text(right.replace(*BREAK), encoding="utf-8")
     broken = run(SECOND_COMMAND)
-    assert (broken.returncode, [part for part in REPORT if part not in broken.stdout]) == (1, []), broken.stdout
+    report = re.sub(r" at \w+-\d+", " at t-0", broken.stdout)  # the tutorial says that the partition may differ
+    assert (broken.returncode, [part for part in REPORT if part not in report]) == (1, []), broken.stdout
     replay = re.search(r"logproof (replay .*)", broken.stdout)[1]
     assert run(replay).returncode == 1
     replica.write_text(right, encoding="utf-8")
