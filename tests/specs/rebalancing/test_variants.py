@@ -11,7 +11,7 @@ from logproof.checkers.results.verdict import Holds
 from logproof.specs.catalogue import MODULES, find_spec
 from logproof.specs.language.instance import FIXED, at
 
-SPECS = tuple(find_spec(name) for name, module in MODULES.items() if module.startswith("groups."))
+SPECS = tuple(find_spec(name) for name, module in MODULES.items() if module.startswith(("rebalancing.", "offsets.")))
 AT_OTHER_BOUNDS = {
     f"{spec.name}-{expected.expect.breaks}-{'/'.join(map(str, expected.instance.bounds.values()))}": expected
     for spec in SPECS
@@ -19,6 +19,7 @@ AT_OTHER_BOUNDS = {
     if expected.instance.bounds != at(spec).bounds
 }
 """One violation for each property and bounds at which the fixed version is not explored by default."""
+assert AT_OTHER_BOUNDS, "without cases, pytest would skip the test"
 
 
 @pytest.mark.deep
