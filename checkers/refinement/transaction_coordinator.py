@@ -68,7 +68,7 @@ def apply_rule(instance: Instance, spec_coordinator: rules.Coordinator, change: 
 
 
 def renumber(change: Change) -> Change:
-    """The same decision with the few small ids that the spec has room for.
+    """Give a decision the few small ids that the spec has room for.
 
     A rule treats all partitions alike but the one that is added. So the others count as one if the old record and the
     new record agree on them.
