@@ -60,7 +60,7 @@ class LogClients:
         """The expected state of each of the usual producers that the log must know."""
         return filter(None, map(self.subject.writer.producer, (*self.idempotent, *self.transactional)))
 
-    def append_for_stranger(self, number: int) -> None:
+    def append_for_new_producer(self, number: int) -> None:
         """Append the only batch of a further producer, with a key of its own."""
         writer = self.subject.writer
         writer.now += 1

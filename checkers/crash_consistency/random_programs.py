@@ -51,7 +51,7 @@ class Program:
                 self.clients.end_transaction()
             if number % 2:
                 self.elect()
-            self.clients.append_for_stranger(number)
+            self.clients.append_for_new_producer(number)
 
     def operations(self, focus: Focus) -> Sequence[Operation]:
         """The operations of a program, each as often as it is likely."""

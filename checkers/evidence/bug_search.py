@@ -11,7 +11,7 @@ from logproof.checkers.evidence.bug_table import injectable_bugs
 from logproof.checkers.evidence.check import CheckOutcome, GuaranteeCheck, simulated
 from logproof.checkers.evidence.subjects import SUBJECTS
 from logproof.checkers.fuzzers.bugs import COMPONENT_SEEDS_PER_ROUND, all_bugs
-from logproof.checkers.fuzzers.catalogue import CLUSTER_GUARANTEES
+from logproof.checkers.fuzzers.catalogue import is_of_cluster
 from logproof.checkers.host.cache_folder import cache_folder
 from logproof.checkers.results.verdict import UserError
 from logproof.checkers.search.report import report_failure
@@ -36,7 +36,7 @@ def search_for(bug: str) -> tuple[Subject, FailingRun] | None:
 def turn_of(run: tuple[str, int]) -> int:
     """The order of the runs. It gives a fuzzer of a component about as much time as one of the cluster."""
     name, seed = run
-    return (seed + 1) * COMPONENT_SEEDS_PER_ROUND if SUBJECTS[name].guarantees == CLUSTER_GUARANTEES else seed
+    return (seed + 1) * COMPONENT_SEEDS_PER_ROUND if is_of_cluster(SUBJECTS[name]) else seed
 
 
 def save_run_of(bug: str) -> Path | None:

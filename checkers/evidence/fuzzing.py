@@ -23,7 +23,7 @@ from logproof.checkers.evidence.check import (
 )
 from logproof.checkers.evidence.seeded_trial import outcome_of_failure
 from logproof.checkers.fuzzers.bugs import Bug, all_bugs, further_runs
-from logproof.checkers.fuzzers.catalogue import CLUSTER_GUARANTEES, FUZZERS
+from logproof.checkers.fuzzers.catalogue import CLUSTER_GUARANTEES, FUZZERS, is_of_cluster
 from logproof.checkers.fuzzers.cluster import fault_table
 from logproof.checkers.fuzzers.cluster.aimed_faults import seed_aimed_at
 from logproof.checkers.fuzzers.spec_controls import SPEC_CONTROLS, find_refusal
@@ -77,11 +77,10 @@ def checks() -> Iterator[GuaranteeCheck]:
 
 def checks_of(fuzzer: Entry) -> Iterator[GuaranteeCheck]:
     """Split the seeds that each budget adds to the smaller ones into checks."""
-    is_of_cluster = fuzzer.guarantees == CLUSTER_GUARANTEES
     # Results are printed when their group ends. Components take little time, so they don't wait for the cluster.
-    quick_group = "fuzz-quick-cluster" if is_of_cluster else "fuzz-quick-components"
+    quick_group = "fuzz-quick-cluster" if is_of_cluster(fuzzer) else "fuzz-quick-components"
     for effort, start, end in zip(EFFORTS, (0, *fuzzer.seeds), fuzzer.seeds, strict=False):
-        seeds_per_check = SEEDS_OF_A_CHECK if is_of_cluster and effort != "deep" else 10 * SEEDS_OF_A_CHECK
+        seeds_per_check = SEEDS_OF_A_CHECK if is_of_cluster(fuzzer) and effort != "deep" else 10 * SEEDS_OF_A_CHECK
         for first in range(start, end, seeds_per_check):
             check = check_of_seeds(fuzzer.name, range(first, min(first + seeds_per_check, end)))
             group = {"quick": quick_group, "deep": check.name}.get(effort, check.group)
@@ -98,7 +97,7 @@ def check_of_control(fuzzer: Entry) -> GuaranteeCheck:
 
 def check_of_extra_seeds(name: str) -> GuaranteeCheck:
     """More seeds for a fuzzer whose runs reach a function that has just changed."""
-    count = SEEDS_OF_A_CHECK if FUZZERS[name].guarantees == CLUSTER_GUARANTEES else 10 * SEEDS_OF_A_CHECK
+    count = SEEDS_OF_A_CHECK if is_of_cluster(FUZZERS[name]) else 10 * SEEDS_OF_A_CHECK
     return check_of_seeds(name, range(FIRST_SEED_AFTER_A_CHANGE, FIRST_SEED_AFTER_A_CHANGE + count))
 
 

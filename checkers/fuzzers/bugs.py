@@ -13,7 +13,7 @@ from typing import Final, NamedTuple
 import msgspec
 
 from logproof.checkers.environment.choices import Choices, choices_from_seed
-from logproof.checkers.fuzzers.catalogue import CLUSTER_GUARANTEES, FUZZERS, fuzzer_of
+from logproof.checkers.fuzzers.catalogue import FUZZERS, fuzzer_of, is_of_cluster
 from logproof.checkers.fuzzers.cluster.applications import run_with_options
 from logproof.checkers.host.files.json_input import read_json
 from logproof.checkers.results.verdict import UserError
@@ -198,7 +198,7 @@ class Bug:
         subjects = [first, *(FUZZERS[name].with_bug(self.name) for name in dict.fromkeys(names) if name != first.name)]
         for round_number in range(ROUNDS_MAX):
             for subject in subjects:
-                count = 1 if FUZZERS[subject.name].guarantees == CLUSTER_GUARANTEES else COMPONENT_SEEDS_PER_ROUND
+                count = 1 if is_of_cluster(FUZZERS[subject.name]) else COMPONENT_SEEDS_PER_ROUND
                 yield from ((round_number, subject, round_number * count + seed) for seed in range(count))
 
 

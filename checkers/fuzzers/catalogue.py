@@ -80,6 +80,11 @@ def of_cluster(name: str, summary: str, seeds: Seeds, run: Run, control: str) ->
     return Entry(name, summary, seeds, run, CLUSTER_GUARANTEES, PARTS, control)
 
 
+def is_of_cluster(fuzzer: Entry) -> bool:
+    """Whether a fuzzer runs the whole cluster. Its runs take far longer than those of a component."""
+    return fuzzer.guarantees == CLUSTER_GUARANTEES
+
+
 def of_profile(profile: Profile, summary: str, seeds: Seeds, control: str) -> Entry:
     return of_cluster(profile.replace("_", "-"), summary, seeds, partial(run_profile, profile), control)
 

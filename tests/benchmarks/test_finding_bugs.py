@@ -11,7 +11,7 @@ from statistics import geometric_mean
 import pytest
 
 from logproof.checkers.fuzzers.bugs import fuzzers_for
-from logproof.checkers.fuzzers.catalogue import CLUSTER_GUARANTEES, FUZZERS
+from logproof.checkers.fuzzers.catalogue import FUZZERS, is_of_cluster
 from logproof.checkers.search.seeds import run_seeds
 from logproof.checkers.simulator.bugs import PARTS
 from tests.mutation.runner import cpu_seconds
@@ -29,9 +29,7 @@ def find(bug, first_seed):
     """
     seconds = Counter(dict.fromkeys(fuzzers_for(bug), 0.0))
     seeds = {name: count(first_seed) for name in seconds}
-    run_seconds = {
-        name: CLUSTER_RUN_SECONDS if FUZZERS[name].guarantees == CLUSTER_GUARANTEES else 0 for name in seconds
-    }
+    run_seconds = {name: CLUSTER_RUN_SECONDS if is_of_cluster(FUZZERS[name]) else 0 for name in seconds}
     while seconds.total() < SECONDS_MAX:
         name = min(seconds, key=lambda fuzzer: seconds[fuzzer] + run_seconds[fuzzer])
         seed = next(seeds[name])

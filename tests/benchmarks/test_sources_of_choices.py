@@ -8,7 +8,7 @@ from hypothesis import HealthCheck, Phase, find, settings
 from hypothesis.errors import NoSuchExample
 
 from logproof.checkers.fuzzers.bugs import fuzzers_for
-from logproof.checkers.fuzzers.catalogue import CLUSTER_GUARANTEES, FUZZERS
+from logproof.checkers.fuzzers.catalogue import FUZZERS, is_of_cluster
 from logproof.checkers.search.choice_case import shrink
 from logproof.checkers.search.hypothesis_choices import runs_of
 from logproof.checkers.search.seeds import run_seeds
@@ -23,7 +23,7 @@ SHRUNK_EVERY = 12
 def subjects():
     """Each bug in each component of its part of the system."""
     for bug in PARTS:
-        components = (FUZZERS[name] for name in fuzzers_for(bug) if FUZZERS[name].guarantees != CLUSTER_GUARANTEES)
+        components = (FUZZERS[name] for name in fuzzers_for(bug) if not is_of_cluster(FUZZERS[name]))
         yield from (fuzzer.with_bug(bug) for fuzzer in components)
 
 

@@ -8,7 +8,7 @@ import pytest
 from hypothesis import event, find, given, note, settings
 from hypothesis import strategies as st
 
-from logproof.checkers.fuzzers.catalogue import CLUSTER_GUARANTEES, FUZZERS
+from logproof.checkers.fuzzers.catalogue import FUZZERS, is_of_cluster
 from logproof.checkers.search.hypothesis_choices import runs_of
 from logproof.checkers.search.saved import save
 from logproof.testing.kept_files import shorten_path
@@ -19,7 +19,7 @@ from tests.guarantees.driving import gate_settings, with_gate_seed
 COMPONENTS = [
     pytest.param(fuzzer, id=fuzzer.name, marks=pytest.mark.guarantees(*sorted(fuzzer.guarantees)))
     for fuzzer in FUZZERS.values()
-    if fuzzer.guarantees != CLUSTER_GUARANTEES
+    if not is_of_cluster(fuzzer)
 ]
 
 

@@ -38,6 +38,7 @@ RULES_OF_PROMISES: Final[Mapping[str, str]] = {
 }
 """The rule of `logproof assignor` that stands for a promise in the catalogue of assignors."""
 ODDITIES: Final = ("subscriptions", "strays", "owners", "static", "racks", "twins", "names", "unowned")
+"""With "unowned", about a third of the partitions have no previous owner."""
 MANY_TOPICS: Final = (12,) * 12
 """With these, t1-10 and t11-0 exist, whose names are alike."""
 ASSIGNOR_GUARANTEES: Final = frozenset(GUARANTEES_OF_RULES.values())

@@ -67,7 +67,7 @@ class BatchesDriver:
         records = [Record(self.base_offset + delta, delta**3, None, None) for delta in range(self.least_records)]
         self.announce(f"write a batch of {len(records)} records")
         read = batches.records(encode(Batch(self.base_offset, records)))
-        ROUND_TRIP.require(list(read) == records, "its records are others")
+        ROUND_TRIP.require(list(read) == records, "the decoded records differ from the encoded records")
 
     def try_codec(self, codec: Compression, value: bytes) -> None:
         self.announce(f"compress {len(value)} bytes with {codec.name}, and decompress them")

@@ -252,11 +252,16 @@ class ProducerStatesDriver:
         end = EndTransaction(self.choices.one_of(ControlType.COMMIT, ControlType.ABORT), coordinator_epoch)
         self.announce(f"a marker of version {version} for epoch {epoch} of producer {producer_id}: {end}")
         marker = self.control_batch(producer_id, epoch, [Record(0, 0, *encode_control(end))])
+        self.offer_marker(marker, end, version, state)
+
+    def offer_marker(self, marker: EncodedBatch, end: EndTransaction, version: int, state: ExpectedProducer) -> None:
+        """The log must take the marker unless its producer or its coordinator is fenced."""
+        epoch = marker.header.producer_epoch
         error = self.log.producers.check_marker(marker.header, end, version)
-        FENCES.require_equal("the error", error.name, state.marker_error(epoch, coordinator_epoch, version).name)
+        FENCES.require_equal("the error", error.name, state.marker_error(epoch, end.coordinator_epoch, version).name)
         if not self.has_snapshots:  # they don't say how an epoch has begun
             guessed_version = 2 if state.has_epoch_of_a_marker else 1
-            is_taken = not state.marker_error(epoch, coordinator_epoch, guessed_version)
+            is_taken = not state.marker_error(epoch, end.coordinator_epoch, guessed_version)
             FENCES.require_equal("whether it is taken without a version", self.accepts(marker.header, end), is_taken)
         if not error:
             self.append(marker, end)

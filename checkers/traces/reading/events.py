@@ -149,7 +149,7 @@ class EventReader:
         advice = "In logproof.toml, name its action under [trace.events], or add it to `ignore` under [trace]"
         if similar := similar_name(event, (*actions, *self.settings.events)):
             signature = self.vocabulary.get(self.settings.events.get(similar, similar))
-            if signature and (key == "action" or not signature.required or self._given(signature, fields)):
+            if signature and (key == "action" or not signature.required or self._required_keys_in(signature, fields)):
                 raise BadValue(f"{self._specs} has no action {event!r}; did you mean {similar}? {advice}")
         self._look_for_action(fields, place)
         if "parameters" in fields or (key == "action" and self._has_all_parameters(fields)):
@@ -159,19 +159,21 @@ class EventReader:
         """Note a line with an action and all its parameters, if the action is under a key that is not for events."""
         for key, value in fields.items():
             signature = self.vocabulary.get(value) if type(value) is str and key not in self.settings.ignore else None
-            if signature and 0 < len(signature.required) == len(self._given(signature, fields)):
+            if signature and 0 < len(signature.required) == len(self._required_keys_in(signature, fields)):
                 self._unknown_steps.setdefault(
                     key,
                     f"{place} looks like a step, but has its action under {key!r}. In logproof.toml, "
                     f'write {key} = "action" under [trace.fields], or add it to `ignore` under [trace]',
                 )
 
-    def _given(self, signature: Signature, fields: Fields) -> set[str]:
+    def _required_keys_in(self, signature: Signature, fields: Fields) -> set[str]:
         return {self._meaning(signature, key) for key in fields} & signature.required.keys()
 
     def _has_all_parameters(self, fields: Fields) -> bool:
         signatures = self.vocabulary.values()
-        return any(0 < len(signature.required) == len(self._given(signature, fields)) for signature in signatures)
+        return any(
+            0 < len(signature.required) == len(self._required_keys_in(signature, fields)) for signature in signatures
+        )
 
     # -- steps
 

@@ -112,7 +112,7 @@ class LogChecker:
                 self.passed_over.setdefault(finding, error.violation)
 
     def raise_passed_over(self) -> None:
-        """End a run that has had several segments."""
+        """Raise the violation of a known finding after which the run has continued, if there is one."""
         if self.passed_over:
             self.finding, violation = self.passed_over.popitem()
             raise PropertyViolated(violation)

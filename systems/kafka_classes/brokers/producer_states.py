@@ -23,9 +23,8 @@ from logproof.checkers.fuzzers.storage.producer_states import (
     ProducerStatesDriver,
 )
 from logproof.checkers.refinement.services import records
-from logproof.model.log.records.control import ControlType, EndTransaction, encode_control
+from logproof.model.log.records.control import EndTransaction
 from logproof.model.log.records.encoded_batch import EncodedBatch
-from logproof.model.log.records.record import Record
 from logproof.model.protocol import NO_EPOCH, Error
 from logproof.systems.kafka_classes.brokers.cluster import NO_EXCEPTION, KafkaBrokers
 
@@ -109,17 +108,8 @@ class KafkaProducerStates(ProducerStatesDriver):
             rule.require_equal("the offset", response.offset, None if error else batch.header.base_offset)
         super().offer(batch, state)
 
-    def send_marker(self) -> None:
-        producer_id, epoch, state = self.choose_sender()
-        version = self.choices.between(1, 2, "version of transactions")
-        if version == 2 and self.choices.flag("the marker begins an epoch"):
-            epoch += 1
-        epochs_ahead = self.choices.one_of(0, 0, 1, -1)
-        coordinator_epoch = max(state.coordinator_epoch + epochs_ahead, self.first_coordinator_epoch)
-        end = EndTransaction(self.choices.one_of(ControlType.COMMIT, ControlType.ABORT), coordinator_epoch)
-        self.announce(f"a marker of version {version} for epoch {epoch} of producer {producer_id}: {end}")
-        marker = self.control_batch(producer_id, epoch, [Record(0, 0, *encode_control(end))])
-        is_valid = not state.marker_error(epoch, coordinator_epoch, version)
+    def offer_marker(self, marker: EncodedBatch, end: EndTransaction, version: int, state: ExpectedProducer) -> None:
+        is_valid = not state.marker_error(marker.header.producer_epoch, end.coordinator_epoch, version)
         response = self.perform("Append", batch=marker.at(0, leader_epoch=0).data, version=version)
         FENCES.require_equal("whether it is taken", response.error is None, is_valid)
         if is_valid:

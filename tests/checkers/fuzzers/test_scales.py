@@ -4,7 +4,7 @@ import pytest
 
 from logproof.checkers.environment.choices import choices_from_seed
 from logproof.checkers.environment.scale import INT16, Scale
-from logproof.checkers.fuzzers.catalogue import CLUSTER_GUARANTEES, FUZZERS
+from logproof.checkers.fuzzers.catalogue import FUZZERS, is_of_cluster
 from logproof.checkers.results.violation import describe_difference
 from logproof.checkers.search.seeds import run_seeds
 from logproof.model.cluster.log import Log
@@ -13,7 +13,7 @@ from logproof.model.transactions import coordinator
 from tests.command_line import logproof
 
 WITHOUT_SCALES = {"disks", "text-files", "assignor-histories"}
-COMPONENTS = [name for name, fuzzer in FUZZERS.items() if fuzzer.guarantees != CLUSTER_GUARANTEES]
+COMPONENTS = [name for name, fuzzer in FUZZERS.items() if not is_of_cluster(fuzzer)]
 
 
 def end_epochs_in_16_bits(monkeypatch):
