@@ -70,8 +70,8 @@ class Ledger(Observer):
         self._records = defaultdict[int, list[ConsumedRecord]](list)
         self.batches = 0
         """How many batches were committed, in all partitions."""
-        self.first_offset = 0
-        """Where the logs of the first topics have begun."""
+        self.first_offsets = Counter[int]()
+        """Where the log of each partition has begun."""
         self.ends = Counter[int]()
         """Up to where each partition is committed."""
         self.expired = Counter[int]()

@@ -44,11 +44,11 @@ def run_aged_cluster(choices: Choices, bug: str | None) -> Outcome:
 def resume_checks(simulation: Simulation, start_offset: int) -> None:
     """Tell the checks that retention has removed all records before an offset. An empty batch stands for them."""
     ledger = simulation.state.ledger
-    ledger.first_offset = start_offset
     specs = simulation.check(PartitionSpecs)
     specs.spec_checkers.clear()
     removed = EncodedBatch.of(encode(Batch(0, [], last_offset=0))).at(max(start_offset - 1, 0), leader_epoch=0)
     for number, partition in simulation.cluster.partitions.items():
+        ledger.first_offsets[number] = start_offset
         ledger.ends[number] = start_offset
         ledger.expired[number] = start_offset
         specs.follow(partition, start_offset).batches.append(removed)

@@ -448,6 +448,8 @@ class ReplicasDriver:
         part = FetchPartition(PARTITION, replica.log.start_offset)
         request = FetchRequest((part,), max_wait_ms=0, is_read_committed=True)
         result = self.cluster.brokers[replica.number].records.read(part, request)
+        if shown and (replica.leads or replica.follows):
+            READS.require(bool(result.records), f"a fetch returns no batch, and its error is {result.error.name}")
         offsets = [record.offset for record in visible_records(result, offset=0)]
         READS.require_equal(
             "the offsets that a consumer takes", offsets, [record.offset for record in shown[: len(offsets)]]

@@ -48,7 +48,7 @@ class BatchesDriver:
         self.decompress = reader_under_test(harness, decompress, CompressionError)
         self.least_length = harness.scale.count("bytes of a batch", 0, above=1 << 20)
         self.least_records = harness.scale.count("records of a batch", 0, above=1 << 16)
-        self.base_offset = harness.scale.first("offset", INT64, approach=1000)
+        self.base_offset = harness.scale.first("offset", INT64, approach=1000) if self.least_records else 0
 
     def run(self) -> None:
         for codec in Compression:

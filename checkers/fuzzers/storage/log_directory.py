@@ -42,7 +42,7 @@ class DirectoryDriver:
         self.directory.log(PARTITIONS[0], now=0)
         self.written = {PARTITIONS[0]: 0}
         self.flushed = dict(self.written)
-        first_index = harness.scale.first("partition id", INT32)
+        first_index = harness.scale.first("partition id", INT32) if harness.scale.is_crowded else 0
         self.crowd = range(first_index, first_index + harness.scale.count("partitions", 0, above=64))
 
     def run(self) -> None:

@@ -87,7 +87,8 @@ class Rules(Check):
         """The epoch of the position must have begun before it."""
         start = self.epoch_starts.get((position.partition, position.offset_epoch), -1)
         topic = self.run.ledger.topics[position.partition]
-        is_at_removed_records = topic.removes_records or 0 < position.offset <= self.run.ledger.first_offset
+        first_offset = self.run.ledger.first_offsets[position.partition]
+        is_at_removed_records = topic.removes_records or 0 < position.offset <= first_offset
         if not is_at_removed_records and POSITION.fails_if(start >= position.offset):
             problem = f"the position {position.offset} has epoch {position.offset_epoch}, which begins at {start}"
             self.run.report(POSITION.violated(problem, self.run.ledger.places[position.partition]))

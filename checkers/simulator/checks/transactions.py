@@ -240,7 +240,7 @@ class TransactionRules(TransactionObserver):
             reached = {(partition, records[-1].offset + 1) for other in earlier for partition, records in other.inputs}
             for source, (first, *_) in attempt.inputs:
                 if (
-                    first.offset > self.run.ledger.first_offset
+                    first.offset > self.run.ledger.first_offsets[source]
                     and self.keeps_all(source)
                     and CONTIGUOUS.fails_if((source, first.offset) not in reached)
                 ):

@@ -1,11 +1,13 @@
 """A reference that does nothing fails, although it breaks no rule of the form "nothing bad happens"."""
 
 import pytest
+from msgspec.structs import replace
 
 from logproof.checkers.fuzzers.catalogue import FUZZERS
 from logproof.checkers.search.seeds import run_seeds
 from logproof.model.client import classic_member
 from logproof.model.cluster.partition import Partition
+from logproof.model.cluster.record_service import RecordService
 from logproof.model.group.coordinator import consumer_group, offsets
 
 pytestmark = pytest.mark.slow
@@ -38,3 +40,9 @@ def test_a_group_that_assigns_nothing(monkeypatch):
     for module in (classic_member, consumer_group):
         monkeypatch.setattr(module, "assign", lambda _name, members, _topics: {member.member: 0 for member in members})
     assert violated_by("groups").startswith("GRP")
+
+
+def test_a_broker_that_serves_no_committed_record(monkeypatch):
+    read = RecordService.read
+    monkeypatch.setattr(RecordService, "read", lambda *arguments: replace(read(*arguments), records=b""))
+    assert run_seeds(FUZZERS["replicas"].with_bug(), range(4)).verdict == "violated"
