@@ -47,10 +47,11 @@ class SegmentScan:
         except CorruptBatch as error:
             # The gap is the damage only if this batch would fit without it. A crash may have left zeros here.
             base_offset = error.found if error.field == "the base offset" else None
-            if isinstance(base_offset, int) and self._before_gap is not None and base_offset > self._before_gap:
+            gap_start = self.offset if self._before_gap is None else self._before_gap
+            if isinstance(base_offset, int) and gap_start < base_offset < self.offset:
                 # The previous batch has a wrong base offset, so its end must not be compared with the recovery point.
                 # `position` stays at the batch that was refused, which the caller goes on to examine.
-                self.offset = self._before_gap
+                self.offset = gap_start
             raise
 
     def _check(self, stored: StoredBatch) -> None:
