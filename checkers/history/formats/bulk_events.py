@@ -83,12 +83,15 @@ class BlockRows:
     counts: NDArray[np.int64]
     names: int
     columns: Callable[[], RowColumns]
+    rules_out_tuples: bool = False
+    """Whether an invoke without a key shows that values don't contain keys; see `independent_keys`."""
 
 
 class BulkEvents:
     """Adds blocks of common events to a builder."""
 
-    def __init__(self, fields: FieldEncoder) -> None:
+    def __init__(self, fields: FieldEncoder, rule_out_tuples: Callable[[], None]) -> None:
+        self._rule_out_tuples = rule_out_tuples
         self._builder = fields.builder
         self._fields = fields
         self._readers: list[
@@ -153,6 +156,8 @@ class BulkEvents:
         if not merge_with_invokes(builder, columns, added, pairs):
             return False
         builder.extend(columns, added, pairs)
+        if rows.rules_out_tuples:
+            self._rule_out_tuples()
         return True
 
     def _encode_errors(self, errors: list[Any]) -> NDArray[np.int64]:
@@ -184,7 +189,13 @@ class BulkEvents:
         require(not np.any(empty & (kind == Kind.ENQUEUE)) and are_scalars(value_types(values)))
         offset = np.full(len(lines), NIL)
         counts = np.ones(len(lines), np.int64)
-        return BlockRows(counts, names, lambda: RowColumns(kind, key, offset, encode_values(values, self._builder)))
+        lacks_tuple = (types == EventType.INVOKE) & (key == NONE) & (~empty | np.isin(kind, RESULT_KINDS))
+        return BlockRows(
+            counts,
+            names,
+            lambda: RowColumns(kind, key, offset, encode_values(values, self._builder)),
+            rules_out_tuples=bool(np.any(lacks_tuple)),
+        )
 
 
 # ------------------------------------------------------------------------------------------------------ bulk operations

@@ -42,6 +42,10 @@ class IndependentKeys:
         """Whether events without tuples can skip `add`. The calls of a class never can."""
         return not self._waiting and not self._has_tuples and not READS_CALLS.get()
 
+    def rule_out_tuples(self) -> None:
+        """An event that has bypassed `add` shows that there are no tuples."""
+        self._has_tuples = False
+
     def add(self, event: Event, line: int) -> None:
         """Take the next event."""
         if event.get("f") not in OBJECT_FUNCTIONS or event.get("key") is not None or CALL in event:

@@ -46,7 +46,7 @@ class JsonLinesReader:
         fields = FieldEncoder(self._builder)
         self._events = Events(fields)
         self._keys = IndependentKeys(self._add_event, default=False)
-        self._bulk_events = BulkEvents(fields)
+        self._bulk_events = BulkEvents(fields, self._keys.rule_out_tuples)
 
     def _where(self) -> str:
         return f"{self._name}, line {self._line}"

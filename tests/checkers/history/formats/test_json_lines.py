@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from typing import Any
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
 from logproof.checkers.history.formats import json_lines
@@ -363,6 +363,7 @@ def completion_value(requested: Any, found: Any, way: int) -> Any:
 
 @settings(max_examples=200, deadline=None)
 @given(SPOKEN, st.sampled_from([1, 150, 2000]), st.integers(0, 12), st.lists(st.integers(0, WAYS), min_size=3))
+@example([(0, "invoke", "write", False, {}), (1, "invoke", "read", [0, 1], {})], 1, 4, [0, 0, 0])
 @pytest.mark.slow
 def test_many_lines_at_once_are_read_as_one_by_one(spoken: list[Any], piece: int, twice: int, ways: list[int]) -> None:
     lines = [json.dumps(event) for event in events(*repeat_requests(spoken, ways))]
