@@ -42,6 +42,13 @@ class Failure:
         """The violation with all details."""
         return self.simulation.explain(self.violation)
 
+    def begin_again(self, checks: Checks = ()) -> Simulation:
+        """A simulation in the state in which the failing one was before its first event."""
+        simulation = Simulation(Scenario(self.plan.system, checks=checks))
+        if self.simulation.set_up_again is not None:
+            self.simulation.set_up_again(simulation)
+        return simulation
+
 
 @dataclass(frozen=True, slots=True)
 class Search:

@@ -80,6 +80,8 @@ class Simulation:
         self.events_at_once = EVENTS_AT_ONCE
         self.wanted = ""
         """If this names a property, the violation of another one does not end the run."""
+        self.set_up_again: Callable[[Simulation], None] | None = None
+        """If this simulation was changed before its first event, this changes another one in the same way."""
         self._was_idle = False
         """Whether the cluster had not even started when the faults ended."""
         self._checked: int | None = None

@@ -10,7 +10,7 @@ from collections import Counter
 from dataclasses import replace
 from typing import Final
 
-from logproof.checkers.environment.choices import Choices
+from logproof.checkers.environment.choices import Choices, choices_from_record
 from logproof.checkers.environment.scale import AGED, Scale
 from logproof.checkers.fuzzers.aging import age_cluster
 from logproof.checkers.fuzzers.cluster.applications import CHECKS, profile_of, run_to_the_end
@@ -33,12 +33,21 @@ def run_aged_cluster(choices: Choices, bug: str | None) -> Outcome:
     beginnings: list[object] = []
     scale = Scale(choices, beginnings.append, AGED)
     simulation = Simulation(draw_scenario(seed, RunOptions(profile_of(seed), bugs_of(bug)), CHECKS_FOR_ANY_SIZE), seed)
-    simulation.scheduler.skip(scale.first_ms(approach=500))
-    resume_checks(simulation, age_cluster(simulation.cluster, scale))
+    first_choice = len(choices.record)
+    age_simulation(simulation, scale)
+    ages = choices.record[first_choice:]
+    simulation.set_up_again = lambda other: age_simulation(other, Scale(choices_from_record(ages), level=AGED))
     outcome = run_to_the_end(simulation)
     return replace(
         outcome, sizes=Counter(outcome.sizes) | scale.sizes, story=lambda: (*map(str, beginnings), *outcome.story())
     )
+
+
+def age_simulation(simulation: Simulation, scale: Scale) -> None:
+    simulation.scheduler.skip(scale.first_ms(approach=500))
+    start_offset = age_cluster(simulation.cluster, scale)
+    if simulation.checks:
+        resume_checks(simulation, start_offset)
 
 
 def resume_checks(simulation: Simulation, start_offset: int) -> None:

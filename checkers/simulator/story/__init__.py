@@ -10,8 +10,7 @@ from logproof.checkers.results.violation import NOWHERE, Place, Violation
 from logproof.checkers.simulator.plan import Replay
 from logproof.checkers.simulator.reproduce import Failure, Stage
 from logproof.checkers.simulator.run import Run
-from logproof.checkers.simulator.scenario import Scenario, describe_system
-from logproof.checkers.simulator.simulation import Simulation
+from logproof.checkers.simulator.scenario import describe_system
 from logproof.checkers.simulator.story.events import describe_event, is_routine
 from logproof.checkers.simulator.story.last_events import trace_last_events
 from logproof.checkers.simulator.story.states import States, changes_between, states_of
@@ -130,7 +129,7 @@ class Narrator:
 
 def build_story(failure: Failure) -> Story:
     """Repeat a failing plan, and describe what happens."""
-    run = Simulation(Scenario(failure.plan.system, checks=())).state
+    run = failure.begin_again().state
     place = failure.violation.place
     narrator = Narrator(run, str(Place(place.topic, place.partition)))
     replay = Replay(run, narrator.perform)

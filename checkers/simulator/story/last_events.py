@@ -8,7 +8,6 @@ from typing import Final
 
 from logproof.checkers.simulator.plan import Replay
 from logproof.checkers.simulator.reproduce import Failure, Stage
-from logproof.checkers.simulator.scenario import Scenario
 from logproof.checkers.simulator.simulation import Simulation
 from logproof.checkers.simulator.story.events import describe_event
 from logproof.checkers.simulator.story.model_calls import SHOWN_MAX, ModelCalls
@@ -29,7 +28,7 @@ def repeat_with(failure: Failure, simulation: Simulation, perform: Callable[[Eve
 
 def last_events(failure: Failure) -> list[int]:
     """The numbers of the events that a story ends with: those of its last steps, and that of the violation."""
-    ends = repeat_with(failure, Simulation(Scenario(failure.plan.system, checks=())), perform=None).ends
+    ends = repeat_with(failure, failure.begin_again(), perform=None).ends
     events_before_steps = [0, *ends][:-1]
     numbers = {count + 1 for count in events_before_steps}  # the first event of each step
     if failure.stage is Stage.AT_AN_EVENT and failure.violation.event:
@@ -40,7 +39,7 @@ def last_events(failure: Failure) -> list[int]:
 def trace_last_events(failure: Failure) -> list[str]:
     """The last events, each with the tree of its calls in the model."""
     numbers = last_events(failure)
-    simulation = Simulation(Scenario(failure.plan.system, checks=failure.simulation.scenario.checks))
+    simulation = failure.begin_again(failure.simulation.scenario.checks)
     lines = [HEADING]
 
     def perform(event: Event, now: int) -> bool:
@@ -78,7 +77,7 @@ def has_arisen(failure: Failure, repetition: Simulation) -> bool:
 def repeat(failure: Failure, before_last_event: Callable[[], None]) -> None:
     """Perform the events of a failure again, without checks."""
     events = failure.simulation.events[: max(last_events(failure), default=0)]
-    scheduler = Simulation(Scenario(failure.plan.system, checks=())).scheduler
+    scheduler = failure.begin_again().scheduler
     for number, (event, now) in enumerate(events, 1):
         if number == len(events):
             before_last_event()
