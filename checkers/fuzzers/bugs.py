@@ -15,6 +15,7 @@ import msgspec
 from logproof.checkers.environment.choices import Choices, choices_from_seed
 from logproof.checkers.fuzzers.catalogue import FUZZERS, fuzzer_of, is_of_cluster
 from logproof.checkers.fuzzers.cluster.applications import run_with_options
+from logproof.checkers.fuzzers.cluster.held_messages import TARGETS_IN_TURN
 from logproof.checkers.host.files.json_input import read_json
 from logproof.checkers.results.verdict import UserError
 from logproof.checkers.results.violation import Violation
@@ -31,7 +32,7 @@ from logproof.checkers.simulator.saved.file import read_run
 from logproof.checkers.simulator.shrink import EventsCase
 
 ROUNDS_MAX: Final = 30
-"""A search for a bug has so many seeds for each fuzzer of the cluster."""
+"""A search for a bug has so many rounds, in each of which its fuzzers take turns."""
 ROUNDS_FOR_THE_PROPERTY: Final = 2
 """After so many rounds, a bug whose saved events have become impossible may violate another property."""
 REPAIRS_MAX: Final = 16
@@ -198,8 +199,15 @@ class Bug:
         subjects = [first, *(FUZZERS[name].with_bug(self.name) for name in dict.fromkeys(names) if name != first.name)]
         for round_number in range(ROUNDS_MAX):
             for subject in subjects:
-                count = 1 if is_of_cluster(FUZZERS[subject.name]) else COMPONENT_SEEDS_PER_ROUND
+                count = seeds_per_round(subject.name)
                 yield from ((round_number, subject, round_number * count + seed) for seed in range(count))
+
+
+def seeds_per_round(fuzzer: str) -> int:
+    """A seed of `held-messages` aims at one of several targets, and a bug may show at only one of them."""
+    if fuzzer == "held-messages":
+        return len(TARGETS_IN_TURN)
+    return 1 if is_of_cluster(FUZZERS[fuzzer]) else COMPONENT_SEEDS_PER_ROUND
 
 
 def run_preferring(wanted: str, options: RunOptions, choices: Choices) -> Outcome:
