@@ -25,6 +25,10 @@ from logproof.model.group.assignors.catalogue import Assignor
 from logproof.model.group.assignors.ownership import generation_of, without_void_claims
 
 ROUNDS_MAX: Final = 8
+"""A rebalance gets more rounds only while each round has a new assignment, and at most as many as it has partitions.
+
+With racks and different subscriptions, Apache Kafka's cooperative sticky assignor can need more than 20 rounds.
+"""
 
 
 class RemoteRead(NamedTuple):
@@ -47,10 +51,14 @@ class Rebalance:
     def rounds(self) -> list[tuple[Group, Assignment]]:
         """The input and output of each round. Cooperative members join again while partitions are withheld."""
         group = self.group
-        rounds = []
-        for _ in range(ROUNDS_MAX):
+        rounds: list[tuple[Group, Assignment]] = []
+        partition_count = sum(topic.partitions for topic in group.subscribed_topics())
+        for number in range(1, max(ROUNDS_MAX, partition_count) + 1):
             assignment = self.assign(group)
+            is_in_cycle = number >= ROUNDS_MAX and any(assignment == earlier for _, earlier in rounds)
             rounds.append((group, assignment))
+            if is_in_cycle:
+                break
             if not self.is_cooperative or not unassigned(group, assignment) or not revokes(group, assignment):
                 break
             group = exhaustive.next_generation(group, assignment)
@@ -112,8 +120,8 @@ def valid(rebalance: Rebalance) -> str:
         if violation := exhaustive.one_owner_at_most(rebalance.assign, group, assignment):
             return violation
     violation = exhaustive.one_owner(rebalance.assign, rebalance.group, rebalance.final)
-    if violation and len(rebalance.rounds) == ROUNDS_MAX:
-        return f"the rebalance does not settle: after {ROUNDS_MAX} rounds, {violation}"
+    if violation and len(rebalance.rounds) >= ROUNDS_MAX:
+        return f"the rebalance does not settle: after {len(rebalance.rounds)} rounds, {violation}"
     return violation
 
 

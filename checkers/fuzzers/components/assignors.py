@@ -3,7 +3,7 @@
 Our assignors are those of Apache Kafka, with their faults. So these runs leave out what is known to break a promise:
 - In a history, a member that was removed from the group returns without claims.
 - Only groups with equal subscriptions have outdated or double claims, and are then held only to the rules of ownership.
-- Cooperative sticky may need a third round.
+- Cooperative sticky may need more than two rounds.
 - The sticky assignors may depend on the order of members whose ids have the same bucket in Java's HashMap.
 """
 
@@ -52,7 +52,7 @@ def run_odd_group(choices: Choices, bug: str | None) -> Outcome:
     reads_claims = CATALOGUE[player.subject.name].protocol is not Protocol.CONSUMER
     if reads_claims and choices.happens("claims of missing partitions", once_in=6):
         outline = replace(draw_scaled_outline(scale, oddities=()), oddities=frozenset({"owners", "missing"}))
-        return player.play_group(fill_in(outline, choices), ())
+        return player.play_group(fill_in(outline, choices), tuple(player.properties))
     if not excuses(assumptions.CURRENT_CLAIMS, reads_claims and choices.happens("outdated claims", once_in=3)):
         return player.play_group(fill_in(draw_scaled_outline(scale, ODDITIES), choices), tuple(player.properties))
     further_claims = choices.pick(("outdated", "double"), "further claims")

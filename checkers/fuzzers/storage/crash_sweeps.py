@@ -112,13 +112,18 @@ class CrashSweepDriver:
         self.go_on_with([self.choices.pick(crashes, "disk that goes on")[0] for _ in range(DISKS_THAT_GO_ON)], old_end)
 
     def go_on_with(self, disks: list[SimulatedDisk], old_end: int) -> None:
-        """A crashed log with the same offsets as the log without a crash must also end up with the same records."""
-        records_by_offsets: dict[tuple[int, int], list[int]] = {}
+        """A crashed log with the same offsets as the log without a crash must also end up with the same records.
+
+        An open transaction stops the cleaner. If all its records are deleted, it is forgotten with their segments when
+        the log is emptied, so a crash in that operation may leave a log with or without that transaction.
+        """
+        records_by_offsets: dict[tuple[int, int, bool], list[int]] = {}
         for image in dict.fromkeys(disk.image for disk in (self.subject.disk, *disks)):
             self.announce("a log goes on after a crash" if records_by_offsets else "the log goes on without a crash")
             disk = SimulatedDisk.from_image(image)
             log = self.subject.recovery.open(disk)
-            offsets = log.log_start_offset, log.log_end_offset
+            has_deleted_transaction = any(start < log.log_start_offset for start in log.producers.ongoing)
+            offsets = log.log_start_offset, log.log_end_offset, has_deleted_transaction
             try:
                 left = go_on(disk, log, self.subject.writer.now, max(old_end, log.log_end_offset))
             except Mismatch as error:

@@ -163,7 +163,8 @@ class GroupRules(GroupObserver):
         for partition in partitions_of(partitions):
             sent = self.sent_offsets.get((consumer.client, partition))
             position = consumer.positions.get(partition)
-            if sent is not None and position is not None and HANDOVER.fails_if(position.offset > sent):
+            first = self.run.ledger.first_offsets[partition]  # a reset to this offset reads no record
+            if sent is not None and position is not None and HANDOVER.fails_if(position.offset > max(sent, first)):
                 problem = f"it has read up to offset {position.offset}, and its last commit was of {sent}"
                 self.report(HANDOVER, problem, consumer.client, partition)
 

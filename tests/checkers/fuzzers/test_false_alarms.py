@@ -10,6 +10,10 @@ SEEDS = {
     "a member joins with partitions, which no broker lets it do": ("group-requests", 771_033),
     "a follower keeps a batch that diverges below its leader's log start": ("stray-requests", 880_317),
     "a consumer is truncated to the start of an aged log": ("aged-clusters", 71),
+    "a consumer is reset to the start of an aged log while it hands a partition over": ("aged-clusters", 200),
+    "after a gap, a torn header near the largest offset is taken for damage": ("log-crashes", 121),
+    "a log that is being emptied forgets a transaction whose records are deleted": ("log-crashes", 379),
+    "cooperative sticky needs nine rounds, as in Apache Kafka": ("assignor-groups", 14_319),
 }
 
 
