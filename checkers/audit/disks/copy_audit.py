@@ -91,6 +91,7 @@ class CopyAudit:
                 path = Path(error.filename or self.copy.file(base_offset))
                 self.findings.add(DiskFinding("not read", path, str(error.strerror)))
                 self.is_after_break = True
+                self.producers.forget_open_transactions()
         if self.segments or not self.findings.counts:
             self.check_start()
             self.check_end()

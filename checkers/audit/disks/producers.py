@@ -112,6 +112,10 @@ class Producers:
         self.ids = self.ids[is_kept]
         self.states = self.states[is_kept]
 
+    def forget_open_transactions(self) -> None:
+        """A segment could not be read, and may have had their markers."""
+        self.states[:, OPEN_OFFSET] = -1
+
     def add(self, ids: Table) -> None:
         """Give each producer that is new a state of -1s. The rows stay sorted by id."""
         old_ids = self.ids

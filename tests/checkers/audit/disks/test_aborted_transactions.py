@@ -6,7 +6,7 @@ from itertools import product
 import numpy as np
 import pytest
 
-from logproof.checkers.audit.disks import segments
+from logproof.checkers.audit.disks import copy_audit, segments
 from logproof.checkers.audit.disks.audit import AuditOptions, audit_disks
 from logproof.model.log.records.batch import encode
 from logproof.model.log.records.control import ControlType
@@ -125,3 +125,16 @@ def test_an_entry_must_not_reach_into_a_committed_transaction(tmp_path, first, i
     ((path, slot, entry),) = entries_of(folder)
     write_entry(path, slot, [0, 0, first, *entry[3:]])
     assert bool(wrong_indexes(folder)) == is_wrong
+
+
+def test_a_segment_that_vanishes_may_have_ended_a_transaction(tmp_path, monkeypatch):
+    folder = tmp_path / "orders-0"
+    write_partition(folder, log_of([(0, "write"), (0, "commit"), (0, "write"), (0, "abort")]), (0, 1, 3))
+    open_regular = copy_audit.open_regular
+
+    def open_after_compaction(path):
+        (folder / f"{2:020}.log").unlink(missing_ok=True)
+        return open_regular(path)
+
+    monkeypatch.setattr(copy_audit, "open_regular", open_after_compaction)
+    assert wrong_indexes(folder) == []
