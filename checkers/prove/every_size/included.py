@@ -14,7 +14,7 @@ from logproof.checkers.prove.every_size.clause_controls import BrokenTheorem, Co
 from logproof.checkers.prove.every_size.obligations import Obligations, Theorem
 from logproof.checkers.prove.every_size.prover import Outcome, Prover
 from logproof.checkers.prove.every_size.small_sizes import small_proofs
-from logproof.checkers.prove.logic.solving import GLANCE
+from logproof.checkers.prove.logic.solving import GLANCE, THOROUGH
 from logproof.checkers.prove.proof import NegativeControl, Proof, ProofResult
 from logproof.checkers.prove.translation.comparison import compare_on_walks
 from logproof.checkers.prove.translation.shapes import is_switch
@@ -26,6 +26,8 @@ HYPOTHESES: Final = Path(__file__).parent.with_name("proofs") / "hypotheses"
 """A file for each proof has the conjuncts that its obligations need. They are only hints: Z3 checks each again."""
 CONTROLS: Final = HYPOTHESES.with_name("controls")
 """A file for each proof has the traces of its controls. They are hints too: each is replayed, or searched again."""
+EFFORT: Final = (*THOROUGH, 2_000_000, 4_000_000)
+"""Stored hypotheses are known to suffice, so an unlucky seed of Z3 gets two more rounds."""
 COMPARED_STATES: Final = 20
 """In how many states a deep run compares the formulas with plain Python."""
 
@@ -86,7 +88,7 @@ class ProtocolProof:
                 obligations.system, theorem.state_predicates, theorem.step_predicates, COMPARED_STATES, seed
             )
         stored = read_table(self.file)
-        prover = Prover(list(small_proofs(theorem, self.sizes)), seed)
+        prover = Prover(list(small_proofs(theorem, self.sizes)), seed, EFFORT)
         outcomes = [prover.check(obligation, stored.get(obligation.key)) for obligation in obligations.all()]
         usual_variants = [] if self.clauses else list(self.breaks)[:1]
         variants = list(self.breaks) if deep else usual_variants
