@@ -12,7 +12,15 @@ from typing import Final, NamedTuple
 
 from logproof.checkers.fuzzers.controller import calls
 from logproof.checkers.fuzzers.controller.calls import Partition, State
-from logproof.checkers.fuzzers.controller.properties import COMPLETE, CRASHES, DECIDES, LEADERS, MOVES, ONLY_IF_ALLOWED
+from logproof.checkers.fuzzers.controller.properties import (
+    COMPLETE,
+    CRASHES,
+    DECIDES,
+    KEEPS_ISR,
+    LEADERS,
+    MOVES,
+    ONLY_IF_ALLOWED,
+)
 from logproof.checkers.fuzzers.controller.world import Decision
 from logproof.checkers.results.violation import Property, Violation
 
@@ -62,6 +70,12 @@ def keeps_disabled_elr(change: Change) -> bool:
     return not change.after.has_elr and bool(change.new.elr)
 
 
+def elects_from_disabled_elr(decision: Decision) -> bool:
+    """Such an election leaves only the new leader in the ISR, even if that leader was in the ISR, too."""
+    partitions = zip(decision.before.partitions, decision.after.partitions, strict=True)
+    return not decision.after.has_elr and any(new.leader in old.elr - new.elr for old, new in partitions)
+
+
 def elects_last_known_leader(change: Change) -> bool:
     is_from_outside = bool(change.new.isr - change.old.isr - change.old.elr) and not change.old.isr
     return is_from_outside and change.new.leader == change.last_leader
@@ -99,6 +113,8 @@ def find_cause(violation: Violation, story: Iterable[object]) -> str | None:
     decisions = [step for step in story if isinstance(step, Decision)]
     if violation.property == DECIDES.name:
         return find_cause_of_exception(decisions)
+    if violation.property == KEEPS_ISR.name:
+        return "elr_kept_when_disabled" if elects_from_disabled_elr(decisions[-1]) else None
     if violation.place.partition is None:
         return None
     rules = {

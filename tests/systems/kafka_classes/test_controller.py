@@ -19,6 +19,7 @@ from logproof.checkers.search.saved import read_choices
 from logproof.checkers.search.scripts import choices_from_script
 from logproof.checkers.simulator.bugs import KNOWN_RUNS
 from logproof.systems.kafka_classes.controller import KafkaController
+from logproof.systems.kafka_classes.parts import start_controller
 from tests.systems.kafka_classes.traces import read_trace, write_trace
 
 CALLS = 50_000
@@ -102,3 +103,11 @@ def test_both_controllers_throw_at_a_removed_last_leader(kafka_build):
     with KafkaController(kafka_build) as kafka:
         for ending in ENDINGS_THAT_THROW.values():
             assert calls_that_throw(LockStep(kafka), ending) == [ending[-1]]
+
+
+@pytest.mark.real
+def test_an_election_from_a_disabled_elr_explains_an_isr_that_shrinks(kafka_build):
+    with start_controller(kafka_build) as run:
+        outcome = run(choices_from_seed(42_000_000_052))
+    assert outcome.violation.property == "reassignments_keep_the_isr"
+    assert outcome.reached == {"disabled-elr"}
