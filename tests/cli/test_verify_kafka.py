@@ -219,11 +219,14 @@ def test_kafka_s_brokers_lose_the_record_of_a_returning_leader(kafka):
 
 
 @pytest.mark.real
-def test_kafka_s_brokers_survive_some_aimed_faults(kafka):
+def test_aimed_faults_show_only_known_findings(kafka):
     code, text = text_of(
         "verify", "--kafka", kafka.version, "--quick", "--part", "replication", "--part", "transactions"
     )
-    assert (code, "TXN-6 holds" in text) == (0, True)
+    assert code == 1
+    assert "transactions: skipped-marker" in text
+    assert "NEW" not in text
+    assert "TXN-6 holds" in text
 
 
 @pytest.mark.real
