@@ -24,7 +24,7 @@ from logproof.model.group.assignors.assignment import Assignment, Group, Topic, 
 from logproof.model.group.assignors.catalogue import Assignor
 from logproof.model.group.assignors.ownership import generation_of, without_void_claims
 
-ROUNDS_MAX: Final = 8
+ROUNDS_ALWAYS_ALLOWED: Final = 8
 """A rebalance gets more rounds only while each round has a new assignment, and at most as many as it has partitions.
 
 With racks and different subscriptions, Apache Kafka's cooperative sticky assignor can need more than 20 rounds.
@@ -53,9 +53,9 @@ class Rebalance:
         group = self.group
         rounds: list[tuple[Group, Assignment]] = []
         partition_count = sum(topic.partitions for topic in group.subscribed_topics())
-        for number in range(1, max(ROUNDS_MAX, partition_count) + 1):
+        for number in range(1, max(ROUNDS_ALWAYS_ALLOWED, partition_count) + 1):
             assignment = self.assign(group)
-            is_in_cycle = number >= ROUNDS_MAX and any(assignment == earlier for _, earlier in rounds)
+            is_in_cycle = number >= ROUNDS_ALWAYS_ALLOWED and any(assignment == earlier for _, earlier in rounds)
             rounds.append((group, assignment))
             if is_in_cycle:
                 break
@@ -120,7 +120,7 @@ def valid(rebalance: Rebalance) -> str:
         if violation := exhaustive.one_owner_at_most(rebalance.assign, group, assignment):
             return violation
     violation = exhaustive.one_owner(rebalance.assign, rebalance.group, rebalance.final)
-    if violation and len(rebalance.rounds) >= ROUNDS_MAX:
+    if violation and len(rebalance.rounds) >= ROUNDS_ALWAYS_ALLOWED:
         return f"the rebalance does not settle: after {len(rebalance.rounds)} rounds, {violation}"
     return violation
 

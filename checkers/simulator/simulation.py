@@ -81,7 +81,7 @@ class Simulation:
         self.wanted = ""
         """If this names a property, the violation of another one does not end the run."""
         self.set_up_again: Callable[[Simulation], None] | None = None
-        """If this simulation was changed before its first event, this changes another one in the same way."""
+        """Gives a new simulation the changes that were made before the first event, such as large offsets."""
         self._was_idle = False
         """Whether the cluster had not even started when the faults ended."""
         self._checked: int | None = None

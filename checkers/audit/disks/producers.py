@@ -113,7 +113,7 @@ class Producers:
         self.states = self.states[is_kept]
 
     def forget_open_transactions(self) -> None:
-        """A segment could not be read, and may have had their markers."""
+        """A segment that could not be read may have had the markers of the open transactions."""
         self.states[:, OPEN_OFFSET] = -1
 
     def add(self, ids: Table) -> None:

@@ -71,7 +71,7 @@ def keeps_disabled_elr(change: Change) -> bool:
 
 
 def elects_from_disabled_elr(decision: Decision) -> bool:
-    """Such an election leaves only the new leader in the ISR, even if that leader was in the ISR, too."""
+    """An election from the ELR leaves only the new leader in the ISR, even if other replicas are in sync."""
     partitions = zip(decision.before.partitions, decision.after.partitions, strict=True)
     return not decision.after.has_elr and any(new.leader in old.elr - new.elr for old, new in partitions)
 

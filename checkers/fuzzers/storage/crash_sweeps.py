@@ -117,18 +117,18 @@ class CrashSweepDriver:
         An open transaction stops the cleaner. If all its records are deleted, it is forgotten with their segments when
         the log is emptied, so a crash in that operation may leave a log with or without that transaction.
         """
-        records_by_offsets: dict[tuple[int, int, bool], list[int]] = {}
+        records_by_state: dict[tuple[int, int, bool], list[int]] = {}
         for image in dict.fromkeys(disk.image for disk in (self.subject.disk, *disks)):
-            self.announce("a log goes on after a crash" if records_by_offsets else "the log goes on without a crash")
+            self.announce("a log goes on after a crash" if records_by_state else "the log goes on without a crash")
             disk = SimulatedDisk.from_image(image)
             log = self.subject.recovery.open(disk)
             has_deleted_transaction = any(start < log.log_start_offset for start in log.producers.ongoing)
-            offsets = log.log_start_offset, log.log_end_offset, has_deleted_transaction
+            state = log.log_start_offset, log.log_end_offset, has_deleted_transaction
             try:
                 left = go_on(disk, log, self.subject.writer.now, max(old_end, log.log_end_offset))
             except Mismatch as error:
                 raise PropertyViolated(GOES_ON.violated(str(error))) from error
-            GOES_ON.require_equal("the records that are left", left, records_by_offsets.setdefault(offsets, left))
+            GOES_ON.require_equal("the records that are left", left, records_by_state.setdefault(state, left))
 
     def sweep_unclean_truncation(self) -> None:
         """Truncate even compacted batches. The plain model can't follow that, so only the batches are compared."""

@@ -88,7 +88,7 @@ class ProtocolProof:
                 obligations.system, theorem.state_predicates, theorem.step_predicates, COMPARED_STATES, seed
             )
         stored = read_table(self.file)
-        prover = Prover(list(small_proofs(theorem, self.sizes)), seed, EFFORT)
+        prover = self._prover(theorem, seed)
         outcomes = [prover.check(obligation, stored.get(obligation.key)) for obligation in obligations.all()]
         usual_variants = [] if self.clauses else list(self.breaks)[:1]
         variants = list(self.breaks) if deep else usual_variants
@@ -98,6 +98,9 @@ class ProtocolProof:
         return ProofResult(
             verdict_of(outcomes), len(outcomes), paths=0, seconds=seconds, controls=controls, detail=detail
         )
+
+    def _prover(self, theorem: Theorem, seed: int = 0) -> Prover:
+        return Prover(list(small_proofs(theorem, self.sizes)), seed, EFFORT)
 
     def _controls(self, *, deep: bool) -> dict[str, Control]:
         return {control.key: control for control in (*self.clauses.values(), *(self.deep_controls if deep else ()))}
@@ -150,7 +153,7 @@ class ProtocolProof:
         """Search again for the hypotheses that no longer suffice, and store all. Returns the open obligations."""
         theorem = self.theorem(FIXED)
         stored = read_table(self.file)
-        prover = Prover(list(small_proofs(theorem, self.sizes)))
+        prover = self._prover(theorem)
         outcomes = [
             prover.check(obligation, stored[obligation.key]) if obligation.key in stored else prover.search(obligation)
             for obligation in Obligations(theorem).all()

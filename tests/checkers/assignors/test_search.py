@@ -16,12 +16,12 @@ from logproof.checkers.assignors.groups import (
 from logproof.checkers.assignors.optimum import optimum
 from logproof.checkers.assignors.plain_function import PlainFunction
 from logproof.checkers.assignors.plain_group import from_plain, to_plain
-from logproof.checkers.assignors.promises import ALWAYS, Rebalance, balanced_overall, rules_for, sticky
+from logproof.checkers.assignors.promises import ALWAYS, Rebalance, balanced_overall, rules_for, sticky, valid
 from logproof.checkers.assignors.samples import draw_group_with_missing_topics, draw_large_group, draw_odd_group
 from logproof.checkers.assignors.search import Search, check_groups
 from logproof.checkers.assignors.subject import AssignorTimeout, ProofAttempt, Subject, Traits
 from logproof.checkers.environment.choices import choices_from_seed
-from logproof.model.group.assignors.assignment import Assignment
+from logproof.model.group.assignors.assignment import Assignment, Group, Member, Topic, TopicPartition
 from logproof.model.group.assignors.catalogue import ASSIGNORS
 from tests.checkers.assignors import functions
 
@@ -203,3 +203,14 @@ def test_members_with_one_client_id_are_among_the_odd_groups():
     search = Search(Subject("it", PlainFunction(sorts_by_client_id)), (), rules_for(["order-independent"]))
     search.sample_at_random("group", draw_odd_group, range(20))
     assert search.finish().rules["order-independent"].verdict == "violated"
+
+
+@pytest.mark.parametrize(("period", "rounds"), [(2, 8), (12, 13), (30, 30)])
+def test_a_rebalance_that_never_settles_is_not_valid(period, rounds):
+    def swap_for_the_next_partition(group):
+        (owned,) = group.members[0].owned
+        return Assignment.of({"a": [TopicPartition("t", (owned.partition + 1) % period)]})
+
+    group = Group((Member("a", ("t",), (TopicPartition("t", 0),), 1),), (Topic("t", 30),))
+    violation = valid(Rebalance(swap_for_the_next_partition, group, is_cooperative=True))
+    assert violation.startswith(f"the rebalance does not settle: after {rounds} rounds")

@@ -129,7 +129,8 @@ def test_an_entry_must_not_reach_into_a_committed_transaction(tmp_path, first, i
 
 def test_a_segment_that_vanishes_may_have_ended_a_transaction(tmp_path, monkeypatch):
     folder = tmp_path / "orders-0"
-    write_partition(folder, log_of([(0, "write"), (0, "commit"), (0, "write"), (0, "abort")]), (0, 1, 3))
+    batches = log_of([(0, "write"), (0, "commit"), (0, "write"), (0, "abort")])
+    write_partition(folder, batches, (0, 1, 3))
     open_regular = copy_audit.open_regular
 
     def open_after_compaction(path):
@@ -138,3 +139,5 @@ def test_a_segment_that_vanishes_may_have_ended_a_transaction(tmp_path, monkeypa
 
     monkeypatch.setattr(copy_audit, "open_regular", open_after_compaction)
     assert wrong_indexes(folder) == []
+    write_partition(folder, batches, (0, 1, 3))
+    assert audit_disks([folder], AuditOptions()).verdict == "unknown"
