@@ -115,6 +115,8 @@ class CopyAudit:
                     is_tail = is_open and part.is_last and not self.findings.has("damage")
                     is_sound = is_sound and is_tail
                     self.is_after_break = not is_tail
+                    if not is_tail:
+                        self.producers.forget_open_transactions()
                     continue
                 rising = self.check_offsets(part, base_offset)
                 is_sound &= len(rising) == len(part)

@@ -167,8 +167,19 @@ def can_commit(state: PartitionState | None) -> bool:
     return state is not None and state.leader is not None and len(state.isr) >= state.min_isr
 
 
+def can_topic_commit(simulation: Simulation, topic: str) -> bool:
+    metadata = simulation.cluster.metadata
+    return all(can_commit(metadata.partitions.get(partition)) for partition in metadata.topics.get(topic, ()))
+
+
 def is_accepted(simulation: Simulation, sender: Sender, topic: str, key: int) -> bool:
-    """Send a record, and wait for its outcome."""
+    """Send a record, and wait for its outcome.
+
+    First an ISR may have to grow back: a follower whose fetch has waited for long seems to lag just after an append.
+    """
+    if not can_topic_commit(simulation, topic):
+        with suppress(TimeoutError):
+            simulation.run_until(lambda: can_topic_commit(simulation, topic), WAIT_MS)
     seen = simulation.deployment.seen
     start = len(seen)
     simulation.perform(Send(sender.number, count=1, topic=topic, key=key))

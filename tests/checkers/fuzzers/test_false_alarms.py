@@ -2,8 +2,11 @@
 
 import pytest
 
+from logproof.checkers.environment.choices import choices_from_seed
 from logproof.checkers.fuzzers.catalogue import FUZZERS
+from logproof.checkers.fuzzers.cluster.applications import run_with_options
 from logproof.checkers.search.seeds import run_seeds
+from logproof.checkers.simulator.options import RunOptions
 
 SEEDS = {
     "an orphaned group begins to rebalance, and is taken to have read everything": ("groups", 771_018),
@@ -22,3 +25,8 @@ SEEDS = {
 def test_the_seed_has_no_violation(cause):
     fuzzer, seed = SEEDS[cause]
     assert run_seeds(FUZZERS[fuzzer].with_bug(), [seed]).failure is None
+
+
+@pytest.mark.slow
+def test_the_last_sends_wait_for_an_isr_that_has_shrunk_after_an_idle_time():
+    assert run_with_options(RunOptions("cluster", events=300), choices_from_seed(208)).violation is None

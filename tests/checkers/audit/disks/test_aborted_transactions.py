@@ -141,3 +141,12 @@ def test_a_segment_that_vanishes_may_have_ended_a_transaction(tmp_path, monkeypa
     assert wrong_indexes(folder) == []
     write_partition(folder, batches, (0, 1, 3))
     assert audit_disks([folder], AuditOptions()).verdict == "unknown"
+
+
+def test_a_damaged_segment_may_have_ended_a_transaction(tmp_path):
+    folder = tmp_path / "orders-0"
+    write_partition(folder, log_of([(0, "write"), (0, "commit"), (0, "write"), (0, "abort")]), (0, 1, 3))
+    segment = folder / f"{2:020}.log"
+    segment.write_bytes(b"\xff" * segment.stat().st_size)
+    assert wrong_indexes(folder) == []
+    assert audit_disks([folder], AuditOptions()).verdict == "violated"
