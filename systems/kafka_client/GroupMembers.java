@@ -21,6 +21,7 @@ import org.apache.kafka.common.serialization.StringDeserializer;
  *
  * "start NAME PROTOCOL" starts a member with the group protocol "classic", which rebalances cooperatively, or "consumer".
  * "delay NAME" also starts a classic member, which gives up no partition before "proceed NAME".
+ * "match NAME PATTERN" lets a member subscribe to a pattern in place of the topic. The first such command precedes its start.
  * With "static" as the last word, the name of the member is also its group.instance.id.
  *
  * Says in order what happens: "NAME takes PARTITION", "NAME reads PARTITION OFFSET", "NAME must give up PARTITION",
@@ -30,6 +31,7 @@ import org.apache.kafka.common.serialization.StringDeserializer;
  */
 public class GroupMembers {
     private static final Map<String, CountDownLatch> DELAYED = new ConcurrentHashMap<>();
+    private static final Map<String, String> NEW_PATTERNS = new ConcurrentHashMap<>();
 
     public static void main(String[] arguments) {
         try (Scanner input = new Scanner(System.in)) {
@@ -38,6 +40,10 @@ public class GroupMembers {
                 String name = command[1];
                 if (command[0].equals("proceed")) {
                     DELAYED.get(name).countDown();
+                    continue;
+                }
+                if (command[0].equals("match")) {
+                    NEW_PATTERNS.put(name, command[2]);
                     continue;
                 }
                 boolean isDelayed = command[0].equals("delay");
@@ -68,12 +74,30 @@ public class GroupMembers {
             settings.put("group.instance.id", name);
         }
         try (KafkaConsumer<String, String> consumer = new KafkaConsumer<>(settings)) {
-            consumer.subscribe(List.of(arguments[1]), new Listener(name, consumer));
+            Listener listener = new Listener(name, consumer);
+            if (!NEW_PATTERNS.containsKey(name)) {
+                consumer.subscribe(List.of(arguments[1]), listener);
+            }
             while (true) {
+                String pattern = NEW_PATTERNS.remove(name);
+                if (pattern != null) {
+                    subscribe(consumer, pattern, listener);
+                }
                 for (ConsumerRecord<String, String> record : consumer.poll(Duration.ofMillis(100))) {
                     System.out.println(name + " reads " + record.partition() + " " + record.offset());
                 }
             }
+        }
+    }
+
+    /** By reflection, since this file must also compile for the versions before 4.0. */
+    private static void subscribe(KafkaConsumer<String, String> consumer, String pattern, Listener listener) {
+        try {
+            Class<?> type = Class.forName("org.apache.kafka.clients.consumer.SubscriptionPattern");
+            var subscribe = KafkaConsumer.class.getMethod("subscribe", type, ConsumerRebalanceListener.class);
+            subscribe.invoke(consumer, type.getConstructor(String.class).newInstance(pattern), listener);
+        } catch (ReflectiveOperationException error) {
+            throw new IllegalStateException(error);
         }
     }
 

@@ -38,6 +38,10 @@ class GroupMembers(Service):
         """Start a classic member that gives up no partition until `proceed` is called."""
         self.write_line(f"delay {name}{STATIC if is_static else ''}")
 
+    def subscribe_to_pattern(self, name: str, pattern: str) -> None:
+        """Let a member of KIP-848 read the topics that match. It must get its first pattern before it is added."""
+        self.write_line(f"match {name} {pattern}")
+
     def proceed(self, name: str) -> None:
         """Let a delayed member give up partitions."""
         self.write_line(f"proceed {name}")

@@ -95,8 +95,9 @@ class Usage(NamedTuple):
 CONDITIONS: Final[Mapping[str, tuple[Callable[[Usage], bool], tuple[str, ...]]]] = {
     "replicated topics": (
         Usage.is_replicated,
-        ("returning-leader", "deaf-broker", "second-reassignment", "deleted-divergence", "unsearched-segments"),
+        ("returning-leader", "deaf-broker", "second-reassignment", "deleted-divergence"),
     ),
+    "searches by timestamp": (lambda usage: bool(usage.cluster.topics), ("unsearched-segments",)),
     "eligible leader replicas": (
         lambda usage: bool(usage.cluster.has_elr) and usage.is_replicated(),
         ("removed-replica", "raised-min-isr", "disabled-elr", "last-known-leader", "first-partition-size",
@@ -149,7 +150,7 @@ CONDITIONS: Final[Mapping[str, tuple[Callable[[Usage], bool], tuple[str, ...]]]]
     "group.protocol=consumer": (
         Usage.has_modern_groups,
         ("unloadable-offsets", "rewound-offsets", "expired-offsets", "forgotten-owner", "missed-upgrade",
-         "early-upgrade", "overlooked-rebalance", "leftover-timer"),
+         "early-upgrade", "overlooked-rebalance", "leftover-timer", "unmatched-pattern"),
     ),
     "static members with the cooperative assignor": (Usage.has_static_cooperative_members, ("abandoned-partition",)),
     "the eager StickyAssignor": (Usage.has_eager_sticky_members, ("former-owner",)),

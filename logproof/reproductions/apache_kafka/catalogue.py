@@ -47,6 +47,7 @@ from logproof.reproductions.apache_kafka.groups import (
     outdated_offsets,
     overlooked_rebalance,
     paused_coordinator,
+    unmatched_pattern,
 )
 from logproof.reproductions.apache_kafka.reproduction import KafkaReproduction
 
@@ -75,6 +76,7 @@ REPRODUCTIONS: Mapping[str, KafkaReproduction] = {
     "abandoned-partition": abandoned_partition.REPRODUCTION,
     "missed-upgrade": missed_upgrade.REPRODUCTION,
     "early-upgrade": early_upgrade.REPRODUCTION,
+    "unmatched-pattern": unmatched_pattern.REPRODUCTION,
     "overlooked-rebalance": overlooked_rebalance.REPRODUCTION,
     "leftover-timer": leftover_timer.REPRODUCTION,
     "missed-marker": missed_marker.REPRODUCTION,

@@ -113,7 +113,8 @@ def test_a_finding_applies_only_with_its_feature(facts, text, name):
         return [it["name"] for it in as_json(audit_settings(facts, [client]))["findings"]]
 
     assert name in names(facts, text)
-    assert names(cluster(topic("t", (0,))), "transactional.id=\nmax.in.flight.requests.per.connection=1") == []
+    of_any_topic = names(cluster(topic("t", (0,))), "transactional.id=\nmax.in.flight.requests.per.connection=1")
+    assert of_any_topic == ["unsearched-segments"]
 
 
 def test_it_knows_the_feature_of_every_finding_in_kafka_and_its_clients():
