@@ -2,7 +2,8 @@
 
     pytest -o addopts= --benchmark-only -s tests/benchmarks/test_main_commands.py
 
-Each runs in a fresh clone with an environment of its own and an empty cache.
+Each runs in a fresh clone with an environment of its own and an empty cache. `verify --quick` is compared with the
+release's plain `verify`, since each is the first command of its README.
 """
 
 import os
@@ -40,6 +41,6 @@ def seconds_of(name, commit, folder):
 @pytest.mark.parametrize("name", COMMANDS)
 def test_beside_the_release(benchmark, tmp_path, name):
     seconds = benchmark.pedantic(seconds_of, (name, "HEAD", tmp_path / "now"))
-    release_seconds = seconds_of(name, RELEASE_0_6, tmp_path / "release")
+    release_seconds = seconds_of("verify" if name == "quick" else name, RELEASE_0_6, tmp_path / "release")
     benchmark.extra_info |= {"now": seconds, RELEASE_0_6: release_seconds}
     print(f"\n{name}: {seconds:.0f} s, {RELEASE_0_6}: {release_seconds:.0f} s, ratio {seconds / release_seconds:.2f}")
