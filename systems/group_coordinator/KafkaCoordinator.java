@@ -56,6 +56,7 @@ import org.apache.kafka.timeline.SnapshotRegistry;
  * {"do": "wait", "ms": 1000} lets time pass, and what is due happen.
  * {"do": "load"} replaces it by a coordinator that has yet to read the log, at the same time and with the same topics.
  * {"do": "fail over"} replaces it by a coordinator that has read all that was written or read before.
+ * {"do": "change topics", "topics": {"t": 4}} tells it which topics there are now.
  * {"do": "fetch", "group": "g", "topic": "t"} tells the partition, the error and the offset that OffsetFetch returns.
  */
 public class KafkaCoordinator extends Driver {
@@ -68,7 +69,7 @@ public class KafkaCoordinator extends Driver {
     private record Timeout(long at, long number, CoordinatorTimer.TimeoutOperation<CoordinatorRecord> operation) {}
 
     private final Clock clock = new Clock();
-    private final Map<String, Integer> topics = new TreeMap<>();
+    private Image image;
     private Map<String, Object> settings = Map.of();
     private GroupCoordinatorShard shard;
     private GroupMetadataManager groups;
@@ -107,8 +108,7 @@ public class KafkaCoordinator extends Driver {
         switch (command.get("do").asText()) {
             case "begin" -> {
                 RepeatableRandom.count = 0;
-                topics.clear();
-                command.get("topics").properties().forEach(topic -> topics.put(topic.getKey(), topic.getValue().asInt()));
+                image = readImage(command.get("topics"), 1);
                 Map<String, Object> given = new TreeMap<>();
                 command.path("settings").properties().forEach(entry -> given.put(entry.getKey(), entry.getValue().asText()));
                 settings = given;
@@ -117,12 +117,13 @@ public class KafkaCoordinator extends Driver {
             }
             case "load" -> load();
             case "replay" -> replay(command.get("records"), result);
-            case "serve" -> shard.onLoaded(new Image());
+            case "serve" -> shard.onLoaded(image);
+            case "change topics" -> changeTopics(command.get("topics"));
             case "fail over" -> {
                 ArrayNode records = log;
                 load();
                 replay(records, result);
-                shard.onLoaded(new Image());
+                shard.onLoaded(image);
             }
             case "fetch" -> result.set("offsets", fetchOffsets(command.get("group").asText(), command.get("topic").asText()));
             case "groups" -> result.set("groups", list());
@@ -266,6 +267,11 @@ public class KafkaCoordinator extends Driver {
                     append(result, request.producerId());
                     respond(sender, TxnOffsetCommitResponseDataJsonConverter.write(result.response(), version));
                 }
+                case "OffsetFetch" -> {
+                    var request = new OffsetFetchRequestData.OffsetFetchRequestGroup().setGroupId(data.get("groupId").asText())
+                        .setMemberId(data.get("memberId").textValue()).setMemberEpoch(data.get("memberEpoch").asInt());
+                    respond(sender, JSON.objectNode().put("errorCode", offsets.fetchAllOffsets(request, Long.MAX_VALUE).errorCode()));
+                }
                 case "OffsetDelete" -> {
                     var result = shard.deleteOffsets(context, OffsetDeleteRequestDataJsonConverter.read(data, version));
                     append(result);
@@ -286,7 +292,7 @@ public class KafkaCoordinator extends Driver {
     /** An OffsetFetch that requires stable offsets. */
     private ArrayNode fetchOffsets(String group, String topic) {
         var wanted = new OffsetFetchRequestData.OffsetFetchRequestTopics().setName(topic).setTopicId(idOf(topic))
-            .setPartitionIndexes(IntStream.range(0, topics.get(topic)).boxed().toList());
+            .setPartitionIndexes(IntStream.range(0, image.topics.get(topic)).boxed().toList());
         var request = new OffsetFetchRequestData.OffsetFetchRequestGroup().setGroupId(group).setTopics(List.of(wanted));
         ArrayNode found = JSON.arrayNode();
         for (var fetched : shard.fetchOffsets(request, Long.MAX_VALUE).topics()) {
@@ -442,8 +448,30 @@ public class KafkaCoordinator extends Driver {
         return new Uuid(1, topic.hashCode());
     }
 
+    private static Image readImage(JsonNode sizes, long version) {
+        Map<String, Integer> topics = new TreeMap<>();
+        sizes.properties().forEach(topic -> topics.put(topic.getKey(), topic.getValue().asInt()));
+        return new Image(topics, version);
+    }
+
+    private void changeTopics(JsonNode sizes) {
+        Image old = image;
+        image = readImage(sizes, old.version + 1);
+        Set<Uuid> created = new TreeSet<>(image.topicIds());
+        created.removeAll(old.topicIds());
+        Set<Uuid> changed = new TreeSet<>(image.topicIds());
+        changed.removeIf(id -> image.topicMetadata(id).equals(old.topicMetadata(id)));
+        Set<Uuid> deleted = new TreeSet<>(old.topicIds());
+        deleted.removeAll(image.topicIds());
+        Delta delta = new Delta(old, created, changed, deleted);
+        shard.onMetadataUpdate(delta, image);
+    }
+
+    private record Delta(Image image, Set<Uuid> createdTopicIds, Set<Uuid> changedTopicIds, Set<Uuid> deletedTopicIds)
+        implements CoordinatorMetadataDelta {}
+
     /** The topics that there are. The id of each follows from its name. */
-    private class Image implements CoordinatorMetadataImage {
+    private record Image(Map<String, Integer> topics, long version) implements CoordinatorMetadataImage {
         public Set<Uuid> topicIds() {
             return topics.keySet().stream().map(KafkaCoordinator::idOf).collect(java.util.stream.Collectors.toSet());
         }
@@ -462,10 +490,6 @@ public class KafkaCoordinator extends Driver {
 
         public CoordinatorMetadataDelta emptyDelta() {
             return CoordinatorMetadataDelta.EMPTY;
-        }
-
-        public long version() {
-            return 1;
         }
 
         public boolean isEmpty() {
@@ -534,7 +558,7 @@ public class KafkaCoordinator extends Driver {
             .put("is classic", member.useClassicProtocol())
             .put("assigned", new TreeMap<>(member.assignedPartitions()).toString())
             .put("pending revocation", new TreeMap<>(member.partitionsPendingRevocation()).toString()));
-        for (Map.Entry<String, Integer> topic : topics.entrySet()) {
+        for (Map.Entry<String, Integer> topic : image.topics.entrySet()) {
             for (int partition = 0; partition < topic.getValue(); partition++) {
                 owners.put(topic.getKey() + "-" + partition, group.currentPartitionEpoch(idOf(topic.getKey()), partition));
             }

@@ -107,6 +107,10 @@ class Cases:
     """The fetches of committed offsets, by the problem that each could have shown."""
 
 
+def has_assignment_epochs(build: KafkaBuild) -> bool:
+    return numbers_of_version(build.version) >= numbers_of_version(ASSIGNMENT_EPOCHS_SINCE)
+
+
 def is_classic(record: StoredRecord) -> bool:
     """Whether a record says that a member or the whole group uses the classic protocol."""
     if not isinstance(record.value, dict):
@@ -145,7 +149,7 @@ class CheckedCoordinator(KafkaCoordinator):
         partitions = [(TOPIC, number) for number in range(PARTITIONS)]
         self.absent_columns: list[int] = []
         """What the spec knows of a group, and this release does not store."""
-        if numbers_of_version(self.build.version) < numbers_of_version(ASSIGNMENT_EPOCHS_SINCE):
+        if not has_assignment_epochs(self.build):
             pairs = product(range(MEMBERS), range(PARTITIONS))
             self.absent_columns = [
                 oracle.places["members", member, "assignment_epochs", index] for member, index in pairs

@@ -111,6 +111,10 @@ class KafkaCoordinator(Jvm):
         """Let a new coordinator read all that this one has written."""
         self.send_request({"do": "fail over"})
 
+    def change_topics(self, topics: Mapping[str, int]) -> None:
+        """Create, enlarge and delete topics, until the next `begin`."""
+        self.send_request({"do": "change topics", "topics": topics})
+
     def end_transaction(self, producer_id: int, *, commits: bool) -> None:
         """Append the marker of a transaction."""
         self.send_request({"do": "replay", "records": [("commit" if commits else "abort", producer_id)]})

@@ -6,6 +6,7 @@ The outcome of a run with a violation has reached the finding that explains it. 
 from __future__ import annotations
 
 import re
+from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, contextmanager
 from dataclasses import dataclass, replace
@@ -18,7 +19,7 @@ from logproof.checkers.environment.choices import Choices
 from logproof.checkers.fuzzers.components.harness import Harness
 from logproof.checkers.fuzzers.controller.causes import find_cause
 from logproof.checkers.fuzzers.controller.driver import ElectionsDriver
-from logproof.checkers.results.violation import PropertyViolated, Violation, count_examined
+from logproof.checkers.results.violation import Property, PropertyViolated, Violation, count_examined
 from logproof.checkers.search.story import number_steps
 from logproof.checkers.search.subject import Outcome
 from logproof.systems.group_coordinator import search as groups
@@ -26,7 +27,10 @@ from logproof.systems.group_coordinator.checked_coordinator import (
     CheckedCoordinator,
 )
 from logproof.systems.group_coordinator.consumers import PARTITIONS, TOPIC
-from logproof.systems.group_coordinator.subject import run_consumers
+from logproof.systems.group_coordinator.kafka_coordinator import CoordinatorCrash, KafkaCoordinator
+from logproof.systems.group_coordinator.patterns import UNMATCHED, Patterns
+from logproof.systems.group_coordinator.subject import THROWS_NOTHING, run_consumers
+from logproof.systems.group_coordinator.subscriptions import KafkaSubscriptions, SmallHarness
 from logproof.systems.kafka_classes.brokers.cluster import KafkaBrokers
 from logproof.systems.kafka_classes.brokers.counterexamples import read_counterexamples
 from logproof.systems.kafka_classes.brokers.runs import (
@@ -58,7 +62,7 @@ FINDINGS_OF_BROKERS: Final = (
     "delayed-marker",
     "skipped-marker",
 )
-KNOWN_CAUSES: Final = frozenset({*FINDINGS_OF_BUGS.values(), *groups.KNOWN.values(), *FINDINGS_OF_BROKERS})
+KNOWN_CAUSES: Final = frozenset({*FINDINGS_OF_BUGS.values(), *groups.KNOWN.values(), UNMATCHED, *FINDINGS_OF_BROKERS})
 """The findings and known bugs that a run can reach."""
 
 
@@ -164,5 +168,31 @@ def start_brokers(
 
 @contextmanager
 def start_groups(build: KafkaBuild) -> Iterator[Run]:
-    with CheckedCoordinator({TOPIC: PARTITIONS}, build=build) as coordinator:
-        yield partial(run_consumers, coordinator)
+    def run(choices: Choices) -> Outcome:
+        outcomes = run_consumers(checked, choices), run_subscriptions(plain, choices), run_patterns(plain, choices)
+        examined = sum((Counter(outcome.examined) for outcome in outcomes), Counter[Property]())
+        failures = [one for outcome in outcomes for one in (outcome, *outcome.further) if one.violation]
+        return Outcome(examined=examined).with_violations(failures)
+
+    topics = {TOPIC: PARTITIONS}
+    with CheckedCoordinator(topics, build=build) as checked, KafkaCoordinator(topics, build=build) as plain:
+        yield run
+
+
+def run_subscriptions(coordinator: KafkaCoordinator, choices: Choices) -> Outcome:
+    steps: list[object] = []
+    driver = KafkaSubscriptions(SmallHarness(choices, None, steps.append), coordinator)
+    return observe(partial(run_without_crash, driver.run), steps, lambda _violation: None)
+
+
+def run_patterns(coordinator: KafkaCoordinator, choices: Choices) -> Outcome:
+    steps: list[object] = []
+    driver = Patterns(Harness(choices, None, steps.append), coordinator)
+    return observe(partial(run_without_crash, driver.run), steps, lambda _violation: driver.finding)
+
+
+def run_without_crash(run: Callable[[], None]) -> None:
+    try:
+        run()
+    except CoordinatorCrash as crash:
+        raise PropertyViolated(THROWS_NOTHING.violated(f"{crash} in {crash.place}")) from crash

@@ -77,6 +77,8 @@ class ExpectedMember:
 class ConsumerGroupDriver:
     """Drives one group, whose log never refuses or loses a record. `group_offsets` covers those faults."""
 
+    epoch_rule = EPOCHS
+
     def __init__(self, harness: Harness) -> None:
         self.choices = harness.choices
         self.announce = harness.announce
@@ -124,7 +126,7 @@ class ConsumerGroupDriver:
             self.choices.pick_by_weight(weights, "step")()
             self.compare()
             has_new_epoch = self.group.epoch > epoch
-            EPOCHS.require(has_new_epoch or not self.has_changed, "the group has changed, and keeps its epoch")
+            self.epoch_rule.require(has_new_epoch or not self.has_changed, "the group has changed, and keeps its epoch")
             note_convention("whether an epoch has begun", has_new_epoch, self.has_changed)
 
     def next_deadline_ms(self) -> int:
@@ -286,6 +288,9 @@ class ConsumerGroupDriver:
         if self.past:
             self.send(self.choices.pick(self.past[-REMEMBERED_REQUESTS:], "earlier request"))
 
+    def choose_instance(self, member: ExpectedMember) -> int | None:
+        return None if self.choices.happens("no instance id", once_in=8) else member.instance
+
     def use_offsets(self) -> None:
         member_id = self.choices.pick([*self.members, NO_MEMBER], "member")
         member = self.members.get(member_id)
@@ -296,7 +301,7 @@ class ConsumerGroupDriver:
         partitions = self.choices.one_of((first,), (second,), (third,), (first, second))
         if self.crowd and member is not None and member.assigned and self.choices.flag("its own partitions"):
             partitions = tuple(partitions_of(member.assigned))
-        instance = None if member is None or self.choices.happens("no instance id", once_in=8) else member.instance
+        instance = None if member is None else self.choose_instance(member)
         offsets = tuple(protocol.PartitionOffset(partition, offset=0) for partition in partitions)
         commit = protocol.OffsetCommitRequest(member_id, instance, epoch, offsets)
         self.announce(commit)
@@ -331,6 +336,9 @@ class ConsumerGroupDriver:
             self.group.replay(record)
         LOADED.require(not self.group.is_unloadable, "the coordinator can't read the log")
         self.group.start(self.now)
+        self.restart_timers()
+
+    def restart_timers(self) -> None:
         self.empty_since_ms = self.now
         for member in self.members.values():
             member.heard_ms = self.now

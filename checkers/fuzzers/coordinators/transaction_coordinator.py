@@ -7,11 +7,13 @@ Source: KIP-98, KIP-890.
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from itertools import count
 from typing import Final, NamedTuple
 
 from msgspec import json
 
+from logproof.checkers.environment.choices import Choices
 from logproof.checkers.environment.scale import INT32
 from logproof.checkers.fuzzers.components.conventions import SLACK, note_convention
 from logproof.checkers.fuzzers.components.harness import Harness
@@ -65,6 +67,35 @@ def by_request(responses: list[tuple[RequestId, TransactionResponse]]) -> list[t
     """Responses in the order of their requests. Of a refusal, only the error has an effect."""
     ordered = sorted(responses, key=lambda pair: pair[0])
     return [(request_id, response.error or response) for request_id, response in ordered]
+
+
+def choose_request(
+    choices: Choices,
+    current: TransactionMetadata,
+    producers: Sequence[tuple[int, int]],
+    partitions: range,
+    max_epoch: int,
+) -> TransactionRequest:
+    """A request of the current producer, or of one of the last `producers`. The first of those is a new process."""
+    one_of = choices.one_of
+    producer = current.producer
+    if choices.happens("another producer", once_in=3):
+        no_producer = producers[0]
+        recent = producers[-3:]
+        producer = one_of(no_producer, *recent, (current.producer_id, current.epoch))
+    producer_id, epoch = producer
+    if epoch == max_epoch:  # no producer is given this epoch; it is only for markers
+        producer_id = NO_PRODUCER_ID
+        producer = NO_PRODUCER_ID, NO_EPOCH
+    version = one_of(2, 2, 1)
+    if producer_id == NO_PRODUCER_ID or choices.happens("InitProducerId", once_in=6):
+        timeout_ms = one_of(None, 6)
+        return protocol.InitTransactionsRequest(NAME, producer, timeout_ms, version=version)
+    if choices.flag("EndTxn"):
+        return protocol.EndTxnRequest(NAME, producer, choices.flag("commit"), version=version)
+    only_verifies = choices.happens("only a verification", once_in=4)
+    partition = one_of(*partitions[-2:])
+    return protocol.AddPartitionsToTxnRequest(NAME, producer, partition, only_verifies, version=version)
 
 
 class TransactionCoordinatorDriver:
@@ -216,29 +247,8 @@ class TransactionCoordinatorDriver:
 
     # -- steps
 
-    def choose_request(self) -> TransactionRequest:
-        one_of = self.choices.one_of
-        producer = self.current.producer
-        if self.choices.happens("another producer", once_in=3):
-            no_producer = self.producers[0]
-            recent = self.producers[-3:]
-            producer = one_of(no_producer, *recent, (self.current.producer_id, self.current.epoch))
-        producer_id, epoch = producer
-        if epoch == self.settings.max_epoch:  # no producer is given this epoch; it is only for markers
-            producer_id = NO_PRODUCER_ID
-            producer = NO_PRODUCER_ID, NO_EPOCH
-        version = one_of(2, 2, 1)
-        if producer_id == NO_PRODUCER_ID or self.choices.happens("InitProducerId", once_in=6):
-            timeout_ms = one_of(None, 6)
-            return protocol.InitTransactionsRequest(NAME, producer, timeout_ms, version=version)
-        if self.choices.flag("EndTxn"):
-            return protocol.EndTxnRequest(NAME, producer, self.choices.flag("commit"), version=version)
-        only_verifies = self.choices.happens("only a verification", once_in=4)
-        partition = one_of(*self.partitions[-2:])
-        return protocol.AddPartitionsToTxnRequest(NAME, producer, partition, only_verifies, version=version)
-
     def send(self) -> None:
-        request = self.choose_request()
+        request = choose_request(self.choices, self.current, self.producers, self.partitions, self.settings.max_epoch)
         self.announce(request)
         request_id = RequestId(client=0, correlation_id=next(self.numbers))
         end_before = self.log.end_offset

@@ -9,6 +9,7 @@ Left out: KafkaApis and the network layer; time-outs in purgatories; races betwe
 
 from __future__ import annotations
 
+from collections import deque
 from collections.abc import Callable, Mapping
 from contextlib import ExitStack
 from pathlib import Path
@@ -23,7 +24,7 @@ from logproof.checkers.results.violation import Property, PropertyViolated
 from logproof.checkers.simulator.checks.replicas import FORWARD
 from logproof.systems.kafka_classes.brokers.logs import LogChecker
 from logproof.systems.kafka_classes.brokers.markers import MarkerFaults
-from logproof.systems.kafka_classes.brokers.state import CONTROLLER, Entry, Message, Response, State
+from logproof.systems.kafka_classes.brokers.state import CONTROLLER, Entry, Message, Response, State, TransactionWrite
 from logproof.systems.kafka_classes.build import KafkaBuild
 from logproof.systems.kafka_classes.jvm import SOURCES, Jvm
 
@@ -87,6 +88,7 @@ class Cluster:
         self.read_offsets = dict.fromkeys(BROKERS, 0)
         self.responses: dict[int, Response] = {}
         self.awaited_values: dict[int, str] = {}
+        self.transaction_writes = deque[TransactionWrite]()
         self.logs = LogChecker()
         self.request_count = 0
         self.events = 0
@@ -108,6 +110,7 @@ class Cluster:
                 self.announce(f"  {topic}-0 has {partition}, in leader epoch {partition.leader_epoch}")
         for response in state.responses:
             self.take_response(response)
+        self.transaction_writes += state.transaction_writes
         self.markers.follow(before, state, fields.get("message") if call == "Deliver" else None)
         if state.skips_marker:
             self.announce(f"  the coordinator skips the marker of {TOPIC}-0, which has no leader")

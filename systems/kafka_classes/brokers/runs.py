@@ -25,6 +25,7 @@ from logproof.systems.kafka_classes.brokers.cluster import (
     KafkaBrokers,
 )
 from logproof.systems.kafka_classes.brokers.counterexamples import Counterexample, Player
+from logproof.systems.kafka_classes.brokers.decisions import Decisions
 from logproof.systems.kafka_classes.brokers.markers import MarkerFaults
 from logproof.systems.kafka_classes.brokers.producer_states import KafkaProducerStates
 from logproof.systems.kafka_classes.brokers.producers import (
@@ -195,10 +196,20 @@ class ProducerStatesRun(BrokersRun):
         return None
 
 
+class DecisionsRun(BrokersRun):
+    """Requests of any epoch for a transaction coordinator."""
+
+    def run(self) -> None:
+        version = self.choices.pick((2, 2, 1), "transaction.version")
+        self.cluster = Cluster(self.jvm, self.announce, version)
+        self.announce(f"transactions have version {version}")
+        Decisions(self.cluster, self.choices, version).play()
+
+
 def draw_run_of_producers(jvm: KafkaBrokers, choices: Choices, announce: Callable[[object], None]) -> BrokersRun:
-    if choices.flag("the run has a single log"):
-        return ProducerStatesRun(jvm, choices, announce)
-    return TransactionRun(jvm, choices, announce)
+    if not choices.flag("the run examines a single component"):
+        return TransactionRun(jvm, choices, announce)
+    return choices.pick((ProducerStatesRun, DecisionsRun), "component")(jvm, choices, announce)
 
 
 def explain_outcomes(

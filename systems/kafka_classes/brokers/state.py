@@ -89,6 +89,27 @@ class Response(Struct, frozen=True):
     """The producer id and the first offset of each aborted transaction."""
     records: tuple[tuple[int, str], ...] = ()
     """The offsets and values of a fetch."""
+    state: str = ""
+    """The state of a described transaction, such as PrepareCommit."""
+    partitions: int = 0
+    timeout_ms: int = 0
+
+
+class TransactionRecord(Struct, frozen=True, array_like=True):
+    """A record of `__transaction_state`, with some fields of the reference's `TransactionMetadata`."""
+
+    state: str
+    producer_id: int
+    epoch: int
+    next_id: int
+    partitions: int
+
+
+class TransactionWrite(Struct, frozen=True, array_like=True):
+    """The beginning of a coordinator's write or, with an error such as NONE, its end."""
+
+    record: TransactionRecord
+    error: str | None
 
 
 class State(Struct, frozen=True):
@@ -100,6 +121,7 @@ class State(Struct, frozen=True):
     responses: tuple[Response, ...]
     metadata_offset: int
     exception: str | None = None
+    transaction_writes: tuple[TransactionWrite, ...] = ()
     before_truncation: dict[int, Replica] = {}
     """The followers that the event has truncated, as they were just before that."""
     skips_marker: bool = False

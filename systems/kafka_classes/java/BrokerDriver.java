@@ -54,6 +54,8 @@ public class BrokerDriver extends ControllerDriver {
     final Map<Integer, DrivenBroker> brokers = new TreeMap<>();
     /** The responses to clients since the last event. */
     final List<Map<String, Object>> responses = new ArrayList<>();
+    /** The writes that transaction coordinators have begun or ended in this event. */
+    final List<Object> transactionWrites = new ArrayList<>();
     /** The replicas that were truncated in this event, as they were just before that. */
     final Map<Integer, Object> beforeTruncation = new TreeMap<>();
     private final Map<Integer, Message> messages = new TreeMap<>();
@@ -114,6 +116,7 @@ public class BrokerDriver extends ControllerDriver {
     private Object performOnCluster(JsonNode event) {
         Map<String, Object> result = new HashMap<>();
         responses.clear();
+        transactionWrites.clear();
         beforeTruncation.clear();
         skipsMarker = false;
         try {
@@ -123,6 +126,7 @@ public class BrokerDriver extends ControllerDriver {
             result.put("exception", describe(exception));
         }
         result.put("responses", responses);
+        result.put("transaction_writes", transactionWrites);
         result.put("before_truncation", beforeTruncation);
         result.put("skips_marker", skipsMarker);
         result.put("metadata_offset", log.size());

@@ -1,6 +1,7 @@
 package org.apache.kafka.controller;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import java.util.Arrays;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
@@ -21,6 +22,7 @@ import org.apache.kafka.common.utils.internals.LogContext;
 import org.apache.kafka.controller.BrokerDriver.Message;
 import org.apache.kafka.coordinator.transaction.PendingCompleteTxn;
 import org.apache.kafka.coordinator.transaction.TransactionConfig;
+import org.apache.kafka.coordinator.transaction.TxnTransitMetadata;
 import org.apache.kafka.image.MetadataImage;
 import org.apache.kafka.image.TopicImage;
 import org.apache.kafka.image.TopicsDelta;
@@ -64,7 +66,17 @@ class DrivenTransactions {
     /** Creates the coordinator, once the broker has its ReplicaManager. */
     void start() {
         states = new TransactionStateManager(
-            broker.id, broker.scheduler, broker.replicas, broker.cache, CONFIG, driver.clock, new Metrics(driver.clock));
+            broker.id, broker.scheduler, broker.replicas, broker.cache, CONFIG, driver.clock, new Metrics(driver.clock)) {
+            /** Only observes each write, and its result. */
+            public void appendTransactionToLog(String id, int epoch, TxnTransitMetadata record, scala.Function1<Errors, BoxedUnit> complete,
+                                               scala.Function1<Errors, Object> isRetried, RequestLocal local) {
+                report(record, null);
+                super.appendTransactionToLog(id, epoch, record, error -> {
+                    report(record, error.name());
+                    return complete.apply(error);
+                }, isRetried, local);
+            }
+        };
         markers = new TransactionMarkerChannelManager(broker.config, broker.cache, null, states, driver.clock) {
             public synchronized void start() {}
 
@@ -81,6 +93,12 @@ class DrivenTransactions {
         coordinator = new TransactionCoordinator(
             CONFIG, broker.scheduler, () -> () -> driver.producerIds++, states, markers, driver.clock, new LogContext());
         coordinator.startup(() -> 1, false);
+    }
+
+    private void report(TxnTransitMetadata record, String result) {
+        int partitions = record.topicPartitions().stream().mapToInt(it -> 1 << it.partition()).sum();
+        var fields = List.of(record.txnState().name(), record.producerId(), record.producerEpoch(), record.nextProducerId(), partitions);
+        driver.transactionWrites.add(Arrays.asList(fields, result));
     }
 
     /** Tells the coordinator of elections, as BrokerMetadataPublisher does. */
@@ -112,11 +130,23 @@ class DrivenTransactions {
         TransactionVersion version = request.path("version").asInt() == 2 ? TransactionVersion.TV_2 : TransactionVersion.TV_0;
         var current = Option.apply(request.has("epoch") ? new ProducerIdAndEpoch(producerId, epoch) : null);
         RequestLocal local = RequestLocal.noCaching();
+        int timeoutMs = request.path("timeout_ms").asInt(TRANSACTION_TIMEOUT_MS);
+        var partitions = Set.of(new TopicPartition(PARTITION.topic(), request.path("partition").asInt()));
         switch (request.get("api").asText()) {
-            case "InitProducerId" -> coordinator.handleInitProducerId(TRANSACTIONAL_ID, TRANSACTION_TIMEOUT_MS, false, false, current,
+            case "InitProducerId" -> coordinator.handleInitProducerId(TRANSACTIONAL_ID, timeoutMs, false, false, current,
                 result -> respond(respond, result.error(), result.producerId(), result.producerEpoch()), local);
-            case "AddPartitionsToTxn" -> coordinator.handleAddPartitionsToTransaction(TRANSACTIONAL_ID, producerId, epoch, Set.of(PARTITION),
+            case "AddPartitionsToTxn" -> coordinator.handleAddPartitionsToTransaction(TRANSACTIONAL_ID, producerId, epoch, partitions,
                 error -> respond(respond, error, producerId, epoch), version, local);
+            case "VerifyPartitions" -> coordinator.handleVerifyPartitionsInTransaction(TRANSACTIONAL_ID, producerId, epoch, partitions, result -> {
+                Errors error = AddPartitionsToTxnResponse.errorsForTransaction(result.topicResults()).values().iterator().next();
+                return respond(respond, error, producerId, epoch);
+            });
+            case "DescribeTransactions" -> {
+                var found = coordinator.handleDescribeTransactions(TRANSACTIONAL_ID);
+                int added = found.topics().stream().flatMap(topic -> topic.partitions().stream()).mapToInt(index -> 1 << index).sum();
+                respond.accept(Map.of("error", Errors.forCode(found.errorCode()).name(), "producer_id", found.producerId(),
+                    "epoch", found.producerEpoch(), "state", found.transactionState(), "partitions", added, "timeout_ms", found.transactionTimeoutMs()));
+            }
             case "EndTxn" -> coordinator.handleEndTransaction(TRANSACTIONAL_ID, producerId, epoch,
                 TransactionResult.forId(request.get("commits").asBoolean()), version,
                 (error, newId, newEpoch) -> respond(respond, error, newId, newEpoch), local);

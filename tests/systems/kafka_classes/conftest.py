@@ -5,6 +5,7 @@ import pytest
 from logproof.checkers.results.verdict import UserError
 from logproof.systems.brokers.kafka_install import java
 from logproof.systems.kafka_classes.build import find_build
+from tests.systems.kafka_classes.agent import ControlAgent
 
 
 @pytest.fixture(scope="session")
@@ -14,3 +15,11 @@ def kafka_build():
         return find_build()
     except UserError as error:
         pytest.skip(str(error))
+
+
+@pytest.fixture(scope="session")
+def agent(kafka_build, tmp_path_factory):
+    try:
+        return ControlAgent(kafka_build, tmp_path_factory.mktemp("agent"))
+    except FileNotFoundError:
+        pytest.skip("mvn is not on the path")

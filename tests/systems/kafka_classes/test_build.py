@@ -65,6 +65,10 @@ def test_a_renamed_field_gives_no_verdict(kafka_build):
         pass
 
 
+FIXED_SINCE = "GROUP_MAX_SIZE_REACHED", "lacks a new producer id"
+"""What KAFKA-20601 and KAFKA-20090 look like."""
+
+
 @pytest.mark.real
 @pytest.mark.parametrize("version", ["4.2.0", "4.3.0"])
 @pytest.mark.parametrize("part", ["controller", "groups", "transactions"])
@@ -77,4 +81,6 @@ def test_the_drivers_fit_earlier_releases(version, part):
         outcomes = [run(choices_from_seed(seed)) for seed in range(4)]
     assert all(outcome.examined for outcome in outcomes)
     failures = (one for outcome in outcomes for one in (outcome, *outcome.further) if one.violation)
-    assert {failure.violation.property for failure in failures if not failure.reached} <= UNEXPLAINED_IN_KAFKA
+    new = [failure.violation for failure in failures if not failure.reached]
+    unfixed = (violation for violation in new if not any(text in str(violation) for text in FIXED_SINCE))
+    assert {violation.property for violation in unfixed} <= UNEXPLAINED_IN_KAFKA

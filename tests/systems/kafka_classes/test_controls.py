@@ -7,6 +7,7 @@ import pytest
 
 from logproof.checkers.environment.choices import choices_from_seed
 from logproof.checkers.fuzzers.controller import properties
+from logproof.checkers.fuzzers.coordinators import consumer_group
 from logproof.checkers.results.violation import Property
 from logproof.reports.gallery import FOLDER
 from logproof.specs.catalogue.guarantees import CLAUSES
@@ -21,18 +22,10 @@ from logproof.systems.kafka_classes.brokers import (
     takeover,
 )
 from logproof.systems.kafka_classes.parts import list_parts
-from tests.systems.kafka_classes.agent import ControlAgent, new_violations
+from tests.systems.kafka_classes.agent import new_violations
 
 TABLE = tomllib.loads(Path(__file__).with_name("controls.toml").read_text(encoding="utf-8"))
 CONTROLS = TABLE["controls"]
-
-
-@pytest.fixture(scope="session")
-def agent(kafka_build, tmp_path_factory):
-    try:
-        return ControlAgent(kafka_build, tmp_path_factory.mktemp("agent"))
-    except FileNotFoundError:
-        pytest.skip("mvn is not on the path")
 
 
 def for_agent(change):
@@ -57,6 +50,10 @@ def test_the_default_seeds_catch_the_control(name, agent):
 
 def test_each_property_of_a_clause_has_a_control():
     modules = properties, subject, cluster, listed_offsets, logs, producer_states, producers, runs, takeover
-    values = [*(value for module in modules for value in vars(module).values()), *subject.OFFSET_RULES.values()]
+    values = [
+        *(value for module in modules for value in vars(module).values()),
+        *subject.OFFSET_RULES.values(),
+        *(value for value in vars(consumer_group).values() if value is not consumer_group.EMPTY),  # not on Kafka
+    ]
     claimed = {f"{rule.clause} {rule.name}" for rule in values if isinstance(rule, Property) and rule.clause in CLAUSES}
     assert claimed - {control["violates"] for control in CONTROLS.values()} == set()

@@ -1,0 +1,245 @@
+"""Kafka's transaction coordinator gets the requests of the reference's fuzzer: of any epoch, and in any state.
+
+Meanwhile its log lags or refuses writes, transactions time out, and the coordinator moves.
+
+Source: `checkers.fuzzers.coordinators.transaction_coordinator`.
+Left out: the requests of `is_known_difference`; two-phase commit.
+"""
+
+from __future__ import annotations
+
+from typing import Final, NamedTuple
+
+from msgspec.structs import replace
+
+from logproof.checkers.environment.choices import Choices
+from logproof.checkers.fuzzers.coordinators.transaction_coordinator import NAME, RESPONSES, STEPS, choose_request
+from logproof.checkers.simulator.checks.transactions import DECIDED, LOADED
+from logproof.model.protocol import (
+    NO_PRODUCER_ID,
+    AddPartitionsToTxnRequest,
+    EndTxnRequest,
+    Error,
+    InitTransactionsRequest,
+    TransactionRequest,
+)
+from logproof.model.transactions.metadata import DEAD, State, TransactionMetadata, complete
+from logproof.systems.kafka_classes.brokers.aimed_faults import AimedRun
+from logproof.systems.kafka_classes.brokers.cluster import TOPIC, TRANSACTIONS_TOPIC, Cluster
+from logproof.systems.kafka_classes.brokers.expected_transaction import ExpectedTransaction, Stored, is_described_by
+from logproof.systems.kafka_classes.brokers.producers import RETRIABLE, TIMED_OUT, produce_records
+from logproof.systems.kafka_classes.brokers.state import Response, TransactionRecord
+from logproof.systems.kafka_classes.brokers.takeover import LAST_EPOCH
+
+COORDINATORS: Final = 0, 1
+PARTITIONS: Final = range(2)
+"""The topic has only the first one. The second one stands for a partition that was deleted."""
+TRUNCATION_ROUNDS: Final = 2
+"""In so many rounds, a former leader removes the record that its successor lacks."""
+WAITS_MS: Final = 0, 35_000, 61_000
+
+
+class Waiting(NamedTuple):
+    """The request that waits for the pending write."""
+
+    request: TransactionRequest
+    response_id: int
+    error: Error
+    """Its response if the write succeeds."""
+
+
+def encode(request: TransactionRequest) -> tuple[str, dict[str, object]]:
+    """The API and the fields of a request for `java/DrivenTransactions.java`."""
+    producer_id, epoch = request.producer
+    fields: dict[str, object] = {"version": request.version}
+    if producer_id != NO_PRODUCER_ID:
+        fields |= {"producer_id": producer_id, "epoch": epoch}
+    if isinstance(request, EndTxnRequest):
+        return "EndTxn", fields | {"commits": request.committed}
+    if isinstance(request, AddPartitionsToTxnRequest):
+        api = "VerifyPartitions" if request.verify_only else "AddPartitionsToTxn"
+        return api, fields | {"partition": request.partition}
+    assert isinstance(request, InitTransactionsRequest)
+    return "InitProducerId", fields | {"timeout_ms": request.transaction_timeout_ms}
+
+
+def is_known_difference(request: TransactionRequest, current: TransactionMetadata) -> bool:
+    """Whether a request has an outdated epoch, and Kafka 4.4.0 is known to handle it differently in this state.
+
+    For InitProducerId, Kafka aborts an open transaction (fenced-successor), gives an expired id away (T26), and throws
+    at the last epoch. It takes any EndTxn of version 2 with the previous epoch for a retry, even if the successor has
+    ended the transaction, with version 1. The sender then has no records, or else its epoch would be still older.
+    """
+    producer_id, _ = request.producer
+    if producer_id == NO_PRODUCER_ID or current.is_of(request.producer):
+        return False
+    if isinstance(request, InitTransactionsRequest):
+        return current.state in {State.ONGOING, State.DEAD} or current.epoch >= LAST_EPOCH
+    has_ended_in_version_1 = current.version == 1 and current.state >= State.PREPARE_COMMIT
+    return isinstance(request, EndTxnRequest) and request.version == 2 and has_ended_in_version_1
+
+
+class Decisions:
+    """The steps of one run. Both replicas of the coordinator's log are needed for a write."""
+
+    def __init__(self, cluster: Cluster, choices: Choices, version: int) -> None:
+        self.cluster = cluster
+        self.choices = choices
+        self.expected = ExpectedTransaction(version)
+        self.rounds = AimedRun(cluster, produce_records(), aims=())
+        self.leader, self.follower = COORDINATORS
+        self.waiting: Waiting | None = None
+
+    def play(self) -> None:
+        self.cluster.create_topic(TOPIC, (2,))
+        self.cluster.create_topic(TRANSACTIONS_TOPIC, COORDINATORS)
+        self.settle()
+        if self.choices.flag("the epochs run out"):
+            self.skip_epochs()
+        weights = {self.send_any: 28, self.wait: 3, self.refuse_write: 2, self.fail_over: 2, self.expire: 1}
+        for _ in range(STEPS):
+            self.choices.pick_by_weight(weights, "step")()
+            if self.expected.pending or self.expected.current.is_ending:
+                self.rounds.play(self.choices.pick((0, 2, 3, 6), "rounds"))
+                self.follow_writes()
+        self.settle()
+
+    # -- checks
+
+    def take_new_record(self) -> TransactionRecord | None:
+        writes = self.cluster.transaction_writes
+        return writes.popleft().record if writes else None
+
+    def follow_writes(self) -> None:
+        """Take the results of writes. Without a request or a timer, the coordinator may only complete a transaction."""
+        expected = self.expected
+        while self.cluster.transaction_writes:
+            write = self.cluster.transaction_writes.popleft()
+            if write.error is None:
+                expected.begin_write(write.record, complete(expected.current) if expected.current.is_ending else None)
+            else:
+                self.cluster.announce(f"  the write of {write.record} ends with {write.error}")
+                self.end_write(write.error)
+        if self.waiting:
+            is_early = self.waiting.response_id in self.cluster.responses
+            RESPONSES.require(not is_early, "a response precedes the commit of its record")
+
+    def end_write(self, error: str) -> None:
+        expected = self.expected
+        RESPONSES.require(expected.pending is not None, "a write ends twice")
+        assert expected.pending is not None
+        if error == "NONE":
+            RESPONSES.require(not self.cluster.fenced, "a write succeeds without the follower")
+            expected.adopt(expected.pending)
+        expected.pending = None
+        if self.waiting:
+            request, response_id, right_error = self.waiting
+            self.waiting = None
+            response = self.cluster.responses.get(response_id)
+            RESPONSES.require(response is not None, "a request gets no response when its write has ended")
+            assert response is not None
+            self.check_response(request, response, right_error if error == "NONE" else Error.COORDINATOR_NOT_AVAILABLE)
+
+    def check_response(self, request: TransactionRequest, response: Response, right_error: Error) -> None:
+        found = f"the response is {response.error}, where {right_error.name} would be right"
+        DECIDED.require((response.error == "NONE") == (right_error is Error.NONE), found)
+        DECIDED.require((response.error in RETRIABLE) == (right_error.name in RETRIABLE), found)
+        has_identity = request.version == 2 or isinstance(request, InitTransactionsRequest)
+        if right_error is Error.NONE and has_identity:
+            told = response.producer_id, response.epoch
+            DECIDED.require_equal("the producer id and the epoch in the response", told, self.expected.current.producer)
+
+    def describe(self) -> Response:
+        return self.cluster.responses[self.cluster.request(self.leader, "DescribeTransactions")]
+
+    # -- steps
+
+    def send_any(self) -> None:
+        expected = self.expected
+        request = choose_request(self.choices, expected.current, expected.producers, PARTITIONS, LAST_EPOCH + 1)
+        if not is_known_difference(request, expected.current):
+            self.send(replace(request, version=expected.settings.version_of(request)))
+
+    def send(self, request: TransactionRequest) -> None:
+        expected = self.expected
+        self.cluster.announce(f"{request} arrives at broker {self.leader}")
+        api, fields = encode(request)
+        response_id = self.cluster.request(self.leader, api, **fields)
+        written = self.take_new_record()
+        response = self.cluster.responses.get(response_id, TIMED_OUT)
+        if written is None:
+            self.cluster.announce(f"  the response is {response.error}")
+            if response.error != "NONE" and expected.may_refuse(request):
+                return
+        error, record = expected.decide(request, writes=written is not None)
+        expected.begin_write(written, record)
+        if record is None:
+            self.check_response(request, response, error)
+        else:
+            self.waiting = Waiting(request, response_id, error)
+            expected.is_fenced |= error is Error.CONCURRENT_TRANSACTIONS
+        self.follow_writes()
+
+    def wait(self) -> None:
+        ms = self.choices.pick(WAITS_MS, "time in ms")
+        self.cluster.announce(f"{ms // 1000} s pass, and the coordinator looks for transactions whose time is up")
+        self.expected.now_ms += ms
+        self.cluster.perform("Wait", ms=ms)
+        self.cluster.perform("CheckTransactions", broker=self.leader)
+        abort = self.expected.abort_if_overdue()
+        self.expected.begin_write(self.take_new_record(), abort)
+        self.expected.is_fenced |= abort is not None
+        self.follow_writes()
+
+    def settle(self) -> None:
+        self.rounds.settle()
+        self.follow_writes()
+        is_busy = self.expected.pending or self.expected.current.is_ending
+        RESPONSES.require(
+            not is_busy, f"without any fault, the transaction stays in {self.expected.current.state.name}"
+        )
+
+    def refuse_write(self) -> None:
+        """The follower is out of the ISR during a few steps."""
+        self.settle()
+        self.cluster.fence(self.follower)
+        self.cluster.read_metadata(self.leader)
+        for _ in range(3):
+            self.choices.one_of(self.send_any, self.wait)()
+        self.cluster.unfence(self.follower)
+        self.settle()
+
+    def fail_over(self) -> None:
+        cluster = self.cluster
+        self.leader, self.follower = self.follower, self.leader
+        uncommitted = self.expected.pending
+        cluster.elect(TRANSACTIONS_TOPIC, self.leader)
+        for broker in COORDINATORS:
+            cluster.read_metadata(broker)
+        self.follow_writes()
+        LOADED.require_equal(
+            "the response before the log is read", self.describe().error, "COORDINATOR_LOAD_IN_PROGRESS"
+        )
+        cluster.poll(self.leader)
+        self.expected.load(self.describe(), uncommitted)
+        self.rounds.play(TRUNCATION_ROUNDS)
+        self.follow_writes()
+
+    def expire(self) -> None:
+        self.settle()
+        if self.expected.current.state is not State.ONGOING:
+            self.cluster.expire_transactional_ids()
+            self.expected.adopt(Stored(DEAD))
+            self.settle()
+            LOADED.require(is_described_by(DEAD, self.describe()), "the transactional id has not expired")
+
+    def skip_epochs(self) -> None:
+        start = InitTransactionsRequest(NAME, self.expected.producers[0])
+        self.send(start)
+        self.settle()
+        epoch = LAST_EPOCH - self.choices.between(1, 4, "remaining epochs")
+        self.cluster.announce(f"earlier producers have used all epochs up to {epoch}")
+        self.cluster.perform("SkipEpochs", broker=self.leader, epoch=epoch)
+        self.expected.adopt(Stored(replace(self.expected.current, epoch=epoch)))
+        self.send(start)
+        self.settle()

@@ -1,0 +1,145 @@
+"""What Kafka's transaction coordinator must write and respond, by the reference's rules, which the spec checks.
+
+The expected state follows from the requests and from the results of writes. It is never read from Kafka's memory.
+
+Source: `model.transactions.metadata`.
+Left out: which error a refusal has, unless a retry would succeed.
+"""
+
+from __future__ import annotations
+
+from typing import Final, NamedTuple
+
+from msgspec import UNSET
+from msgspec.structs import replace
+
+from logproof.checkers.simulator.checks.transactions import DECIDED, LOADED
+from logproof.model.protocol import (
+    NO_EPOCH,
+    NO_PRODUCER_ID,
+    AddPartitionsToTxnRequest,
+    EndTxnRequest,
+    InitTransactionsRequest,
+    TransactionRequest,
+)
+from logproof.model.transactions.metadata import BUSY, DEAD, DONE, Decision, Rules, State, TransactionMetadata, complete
+from logproof.model.transactions.settings import TransactionSettings
+from logproof.systems.kafka_classes.brokers.state import Response, TransactionRecord
+
+DEFAULT_TIMEOUT_MS: Final = 60_000
+UNKNOWN_ID: Final = 1 << 62
+"""Stands for a new producer id until Kafka has chosen one."""
+
+
+class Stored(NamedTuple):
+    """The metadata of the transactional id, and when its transaction began."""
+
+    metadata: TransactionMetadata
+    start_ms: int = 0
+
+
+def record_of(metadata: TransactionMetadata) -> TransactionRecord:
+    return TransactionRecord(
+        metadata.state.name, metadata.producer_id, metadata.epoch, metadata.next_id, metadata.partitions
+    )
+
+
+def is_described_by(metadata: TransactionMetadata, response: Response) -> bool:
+    if metadata.state is State.DEAD:
+        return response.epoch == NO_EPOCH or response.error == "TRANSACTIONAL_ID_NOT_FOUND"
+    if metadata.state is State.ONGOING and response.partitions != metadata.partitions:
+        return False
+    state = metadata.state.name.title().replace("_", "")
+    described = response.state, response.producer_id, response.epoch, response.timeout_ms
+    return described == (state, metadata.producer_id, metadata.epoch, metadata.timeout_ms or DEFAULT_TIMEOUT_MS)
+
+
+class ExpectedTransaction:
+    """One transactional id."""
+
+    def __init__(self, version: int) -> None:
+        self.settings = TransactionSettings(version)
+        self.rules = Rules(self.settings, new_producer_id=lambda: UNKNOWN_ID)
+        self.now_ms = 0
+        self.producers = [(NO_PRODUCER_ID, NO_EPOCH)]
+        """Each producer id and epoch that the transactional id has had."""
+        self.loaded_producer: tuple[int, int] | None = None
+        """The id and the epoch at the last fail-over. Kafka's log does not tell whose request has led to them."""
+        self.adopt(Stored(DEAD))
+
+    @property
+    def current(self) -> TransactionMetadata:
+        return self.stored.metadata
+
+    def adopt(self, stored: Stored) -> None:
+        self.stored = stored
+        self.pending: Stored | None = None
+        self.is_fenced = False
+        """Whether the coordinator has tried to abort the transaction. It may refuse its producer from then on."""
+        if self.current.producer not in self.producers:
+            self.producers.append(self.current.producer)
+
+    def load(self, described: Response, uncommitted: Stored | None) -> None:
+        """A new coordinator has the last committed record, or the one that its predecessor was writing."""
+        loaded = uncommitted if uncommitted and is_described_by(uncommitted.metadata, described) else self.stored
+        found = f"it has {described}, and {record_of(self.current)} is committed"
+        LOADED.require(is_described_by(loaded.metadata, described), found)
+        self.adopt(loaded)
+        self.loaded_producer = self.current.producer
+
+    def may_refuse(self, request: TransactionRequest) -> bool:
+        """Whether any error is right: for a producer that is fenced, and for a request that no retry would help."""
+        producer_id, _ = request.producer
+        if producer_id == NO_PRODUCER_ID:
+            return False
+        is_repeated_init = isinstance(request, InitTransactionsRequest) and self.current.was_of(request.producer)
+        if self.is_fenced or (is_repeated_init and self.current.producer == self.loaded_producer):
+            return True
+        if not (self.pending or self.current.is_ending):
+            return False
+        latest = (self.pending or self.stored).metadata
+        error, record = self.apply_rule(complete(latest) if latest.is_ending else latest, request)
+        return bool(error) and record is None
+
+    def decide(self, request: TransactionRequest, *, writes: bool) -> Decision:
+        """The right decision. For a repeated InitProducerId, Kafka `writes` a record, which is right too."""
+        only_verifies = isinstance(request, AddPartitionsToTxnRequest) and request.verify_only
+        if self.pending and not only_verifies:
+            return BUSY
+        decision = self.apply_rule(self.current, request)
+        if writes and decision == DONE and isinstance(request, InitTransactionsRequest):
+            timeout_ms = request.transaction_timeout_ms or UNSET
+            return DONE._replace(record=replace(self.current, state=State.EMPTY, timeout_ms=timeout_ms))
+        return decision
+
+    def apply_rule(self, old: TransactionMetadata, request: TransactionRequest) -> Decision:
+        if isinstance(request, AddPartitionsToTxnRequest):
+            return self.rules.add_partition(old, request)
+        if isinstance(request, EndTxnRequest):
+            return self.rules.end_transaction(old, request)
+        assert isinstance(request, InitTransactionsRequest)
+        return self.rules.init_producer_id(old, request)
+
+    def abort_if_overdue(self) -> TransactionMetadata | None:
+        """The record that a check of the timeout must write."""
+        timeout_ms = self.current.timeout_ms or DEFAULT_TIMEOUT_MS
+        is_overdue = self.current.state is State.ONGOING and self.stored.start_ms + timeout_ms < self.now_ms
+        if self.pending or not is_overdue:
+            return None
+        return self.rules.decide(self.current, State.PREPARE_ABORT, fences=True)
+
+    def begin_write(self, written: TransactionRecord | None, right: TransactionMetadata | None) -> None:
+        """Compare what the coordinator writes, if anything, with the right record."""
+        if written and right:
+            right = self.with_new_id(right, written)
+        DECIDED.require_equal("the record that the coordinator writes", written, right and record_of(right))
+        if right:
+            start_ms = self.stored.start_ms if self.current.state is State.ONGOING else self.now_ms
+            self.pending = Stored(right, start_ms)
+
+    def with_new_id(self, right: TransactionMetadata, written: TransactionRecord) -> TransactionMetadata:
+        if UNKNOWN_ID not in {right.producer_id, right.next_id}:
+            return right
+        new_id = written.next_id if right.next_id == UNKNOWN_ID else written.producer_id
+        DECIDED.require(new_id not in dict(self.producers), f"{written} lacks a new producer id")
+        return replace(right, next_id=new_id) if right.next_id == UNKNOWN_ID else replace(right, producer_id=new_id)
