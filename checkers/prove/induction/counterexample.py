@@ -19,7 +19,7 @@ import z3
 from logproof.checkers.counterexample.faults import FAULT_ERRORS, message_of
 from logproof.checkers.prove.symbolic.decode import plain_instance, plain_parameters, plain_state
 from logproof.checkers.prove.symbolic.instance import SymbolicInstance
-from logproof.checkers.prove.symbolic.solver import ground, instances, skolemize, solver
+from logproof.checkers.prove.symbolic.solver import find_model, ground, instances, skolemize
 from logproof.checkers.prove.symbolic.steps import SymbolicState, SymbolicStep
 from logproof.specs.language import Predicate, Record
 from logproof.specs.language.instance import Instance, Step
@@ -100,12 +100,11 @@ def find_counterexample(
     hypotheses = (*obligation.assumptions, *conjuncts.values())
     sizes = SIZES if symbolic.unknown_bounds else SIZES[:1]  # without unbounded bounds, one query is enough
     for size in sizes:
-        query = solver(RLIMIT, symbolic.numbers)
         values = [*constants, *(z3.IntVal(value) for value in range(size + 2))]
-        query.add(*ground(hypotheses), *instances(hypotheses, values), z3.Not(goal))
-        query.add(*(bound.term <= size for bound in symbolic.unknown_bounds))
-        if query.check() == z3.sat:
-            return replay_model(query.model(), symbolic, state, tuple(conjuncts), obligation)
+        query = [*ground(hypotheses), *instances(hypotheses, values), z3.Not(goal)]
+        query += (bound.term <= size for bound in symbolic.unknown_bounds)
+        if (model := find_model(query, RLIMIT, symbolic.numbers)) is not None:
+            return replay_model(model, symbolic, state, tuple(conjuncts), obligation)
     return None
 
 
@@ -190,8 +189,7 @@ def instances_of(symbolic: SymbolicInstance, obligation: Obligation) -> Iterator
     if not symbolic.unknown_bounds:
         return
     for size in SIZES:
-        query = solver(RLIMIT)
-        query.add(*ground(obligation.assumptions), z3.Not(skolemize(obligation.goal, constants=[])))
-        query.add(*(bound.term <= size for bound in symbolic.unknown_bounds))
-        if query.check() == z3.sat:
-            yield plain_instance(query.model(), symbolic)
+        query = [*ground(obligation.assumptions), z3.Not(skolemize(obligation.goal, constants=[]))]
+        query += (bound.term <= size for bound in symbolic.unknown_bounds)
+        if (model := find_model(query, RLIMIT)) is not None:
+            yield plain_instance(model, symbolic)

@@ -1,4 +1,4 @@
-"""Queries to Z3: goals without quantifiers, instantiated hypotheses, and a solver that always gives the same result.
+"""Queries to Z3: goals without quantifiers, instantiated hypotheses, and a solver with a fixed seed.
 
 Left out: quantifiers inside other formulas, which are left to Z3.
 """
@@ -55,21 +55,30 @@ def ground(formulas: Iterable[z3.BoolRef]) -> Iterator[z3.BoolRef]:
     return (part for formula in formulas for part in conjuncts(formula) if not is_universal(part))
 
 
-def solver(rlimit: int, numbers: Numbers = "integers") -> z3.Solver:
-    """A solver whose results depend only on the query. It returns "unknown" if it exceeds the resource limit.
+def solver(rlimit: int, numbers: Numbers = "integers", context: z3.Context | None = None) -> z3.Solver:
+    """A solver that returns "unknown" if it exceeds the resource limit.
 
+    Its choice of a model depends on the terms that the process has made before; see `find_model`.
     With bit-vectors, it supports only formulas without quantifiers.
     """
     if numbers == "bit-vectors":
-        new_solver = z3.SolverFor("QF_BV")
+        new_solver = z3.SolverFor("QF_BV", ctx=context)
         new_solver.set("random_seed", SEED)
     else:
-        new_solver = z3.Solver()
+        new_solver = z3.Solver(ctx=context)
         new_solver.set(auto_config=False)
         new_solver.set(mbqi=False)
         new_solver.set("smt.random_seed", SEED)
     new_solver.set(rlimit=rlimit, ctrl_c=False)  # Z3's own handler of Ctrl-C would end only this query
     return new_solver
+
+
+def find_model(formulas: Iterable[z3.BoolRef], rlimit: int, numbers: Numbers = "integers") -> z3.ModelRef | None:
+    """A model that does not depend on earlier queries, since it is searched in a context of its own."""
+    context = z3.Context()
+    query = solver(rlimit, numbers, context)
+    query.add(z3.And(*formulas).translate(context))
+    return query.model().translate(z3.main_ctx()) if query.check() == z3.sat else None
 
 
 def check_entailment(
