@@ -78,7 +78,8 @@ class MirroredGroup(ConsumerGroup):
 
     def follow(self, reply: Reply) -> None:
         for stored in (decode_record(*record) for batch in reply.written for record in batch):
-            if stored.kind in CONSUMER_GROUP_KINDS and (record := self.reader.translate(stored)):
+            is_own = stored.kind in CONSUMER_GROUP_KINDS and stored.key["group_id"] == GROUP
+            if is_own and (record := self.reader.translate(stored)):
                 self.replay(record)
 
     def age_topic(self, name: str) -> str:
@@ -110,6 +111,7 @@ class MirroredGroup(ConsumerGroup):
         """Send a heartbeat with all fields, so that the response has the assignment."""
         owned = indexes_by_topic(request.owned)
         data = {
+            "groupId": request.group_id or GROUP,
             "memberId": member_name(request.member_id),
             "memberEpoch": request.member_epoch,
             "instanceId": instance_name(request.instance_id),

@@ -65,7 +65,7 @@ class Patterns:
         """The finding that explains the violation with which the run has ended."""
 
     def run(self) -> None:
-        weights = {self.subscribe: 4, self.change_topic: 2, self.replace_member: 1, self.fail_over: 1}
+        weights = {self.subscribe: 4, self.change_topic: 2, self.replace_member: 1, self.fail_over: 1, self.visit: 1}
         for _ in range(MEMBERS):
             self.add_member()
         for _ in range(EPISODES):
@@ -113,6 +113,12 @@ class Patterns:
         self.send_heartbeat(member)
         self.members.remove(member)
         self.add_member()
+
+    def visit(self) -> None:
+        self.announce("a member of another group subscribes to all topics, and leaves")
+        for epoch in JOINS, LEAVES:
+            request = ConsumerGroupHeartbeatRequest(0, None, epoch, owned=0, topics=("t", "u", "v"), group_id="other")
+            self.group.send_heartbeat(request)
 
     def fail_over(self) -> None:
         self.announce("another coordinator loads the group")

@@ -8,6 +8,7 @@ Left out: the requests of `is_known_difference`; two-phase commit.
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from typing import Final, NamedTuple
 
 from msgspec.structs import replace
@@ -15,6 +16,7 @@ from msgspec.structs import replace
 from logproof.checkers.environment.choices import Choices
 from logproof.checkers.fuzzers.coordinators.transaction_coordinator import NAME, RESPONSES, STEPS, choose_request
 from logproof.checkers.simulator.checks.transactions import DECIDED, LOADED
+from logproof.model.group.partitions import partitions_of
 from logproof.model.protocol import (
     NO_PRODUCER_ID,
     AddPartitionsToTxnRequest,
@@ -36,7 +38,7 @@ PARTITIONS: Final = range(2)
 """The topic has only the first one. The second one stands for a partition that was deleted."""
 TRUNCATION_ROUNDS: Final = 2
 """In so many rounds, a former leader removes the record that its successor lacks."""
-WAITS_MS: Final = 0, 35_000, 61_000
+WAITS_MS: Final = 0, 35_000, 35_000, 61_000
 
 
 class Waiting(NamedTuple):
@@ -48,8 +50,8 @@ class Waiting(NamedTuple):
     """Its response if the write succeeds."""
 
 
-def encode(request: TransactionRequest) -> tuple[str, dict[str, object]]:
-    """The API and the fields of a request for `java/DrivenTransactions.java`."""
+def encode(request: TransactionRequest, repeated: Iterable[int]) -> tuple[str, dict[str, object]]:
+    """The API and the fields of a request for `java/DrivenTransactions.java`. It may add some partitions again."""
     producer_id, epoch = request.producer
     fields: dict[str, object] = {"version": request.version}
     if producer_id != NO_PRODUCER_ID:
@@ -58,7 +60,7 @@ def encode(request: TransactionRequest) -> tuple[str, dict[str, object]]:
         return "EndTxn", fields | {"commits": request.committed}
     if isinstance(request, AddPartitionsToTxnRequest):
         api = "VerifyPartitions" if request.verify_only else "AddPartitionsToTxn"
-        return api, fields | {"partition": request.partition}
+        return api, fields | {"partitions": [request.partition, *repeated]}
     assert isinstance(request, InitTransactionsRequest)
     return "InitProducerId", fields | {"timeout_ms": request.transaction_timeout_ms}
 
@@ -97,6 +99,7 @@ class Decisions:
         if self.choices.flag("the epochs run out"):
             self.skip_epochs()
         weights = {self.send_any: 28, self.wait: 3, self.refuse_write: 2, self.fail_over: 2, self.expire: 1}
+        weights[self.add_slowly] = 1
         for _ in range(STEPS):
             self.choices.pick_by_weight(weights, "step")()
             if self.expected.pending or self.expected.current.is_ending:
@@ -163,7 +166,12 @@ class Decisions:
     def send(self, request: TransactionRequest) -> None:
         expected = self.expected
         self.cluster.announce(f"{request} arrives at broker {self.leader}")
-        api, fields = encode(request)
+        adds = isinstance(request, AddPartitionsToTxnRequest) and not request.verify_only
+        repeats = adds and self.choices.flag("it names the earlier partitions")
+        repeated = list(partitions_of(expected.current.partitions)) if repeats else []
+        if repeated:
+            self.cluster.announce(f"  it also names the partitions {repeated}")
+        api, fields = encode(request, repeated)
         response_id = self.cluster.request(self.leader, api, **fields)
         written = self.take_new_record()
         response = self.cluster.responses.get(response_id, TIMED_OUT)
@@ -190,6 +198,16 @@ class Decisions:
         self.expected.begin_write(self.take_new_record(), abort)
         self.expected.is_fenced |= abort is not None
         self.follow_writes()
+
+    def add_slowly(self) -> None:
+        """The timeout counts from the first partition of a transaction."""
+        expected = self.expected
+        for partition in PARTITIONS:
+            if expected.current.state is not State.DEAD and expected.current.epoch <= LAST_EPOCH:
+                version = expected.settings.version
+                self.send(AddPartitionsToTxnRequest(NAME, expected.current.producer, partition, version=version))
+                self.settle()
+                self.wait()
 
     def settle(self) -> None:
         self.rounds.settle()

@@ -92,8 +92,12 @@ class ExpectedTransaction:
         producer_id, _ = request.producer
         if producer_id == NO_PRODUCER_ID:
             return False
+        if request.version == 1 and producer_id == self.current.next_id:
+            return True  # only version 2 hands the next id out while a transaction ends
         is_repeated_init = isinstance(request, InitTransactionsRequest) and self.current.was_of(request.producer)
-        if self.is_fenced or (is_repeated_init and self.current.producer == self.loaded_producer):
+        has_previous_id = producer_id != self.current.producer_id  # Kafka keeps that id only until its next record
+        may_be_forgotten = has_previous_id or self.current.producer == self.loaded_producer
+        if self.is_fenced or (is_repeated_init and may_be_forgotten):
             return True
         if not (self.pending or self.current.is_ending):
             return False

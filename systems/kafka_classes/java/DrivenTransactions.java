@@ -4,6 +4,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import java.util.Arrays;
 import java.util.Collection;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -131,7 +132,8 @@ class DrivenTransactions {
         var current = Option.apply(request.has("epoch") ? new ProducerIdAndEpoch(producerId, epoch) : null);
         RequestLocal local = RequestLocal.noCaching();
         int timeoutMs = request.path("timeout_ms").asInt(TRANSACTION_TIMEOUT_MS);
-        var partitions = Set.of(new TopicPartition(PARTITION.topic(), request.path("partition").asInt()));
+        Set<TopicPartition> partitions = new HashSet<>(request.has("partitions") ? Set.of() : Set.of(PARTITION));
+        request.path("partitions").forEach(index -> partitions.add(new TopicPartition(PARTITION.topic(), index.asInt())));
         switch (request.get("api").asText()) {
             case "InitProducerId" -> coordinator.handleInitProducerId(TRANSACTIONAL_ID, timeoutMs, false, false, current,
                 result -> respond(respond, result.error(), result.producerId(), result.producerEpoch()), local);

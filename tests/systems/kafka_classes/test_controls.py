@@ -48,6 +48,15 @@ def test_the_default_seeds_catch_the_control(name, agent):
     pytest.fail(f"the runs have violated only {sorted(found)}")
 
 
+@pytest.mark.real
+@pytest.mark.parametrize("name", sorted({control["part"] for control in CONTROLS.values()}))
+def test_no_control_is_caught_without_its_change(name, kafka_build):
+    part = list_parts(FOLDER)[name]
+    with part.start(kafka_build) as run:
+        found = {rule for seed in range(part.runs["default"]) for rule in new_violations(run(choices_from_seed(seed)))}
+    assert found.isdisjoint(control["violates"] for control in CONTROLS.values())
+
+
 def test_each_property_of_a_clause_has_a_control():
     modules = properties, subject, cluster, listed_offsets, logs, producer_states, producers, runs, takeover
     values = [
