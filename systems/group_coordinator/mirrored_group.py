@@ -8,6 +8,7 @@ Source: GroupCoordinatorShard, run by `KafkaCoordinator.java`.
 from __future__ import annotations
 
 from collections.abc import Mapping
+from itertools import chain
 from typing import Any, Final
 
 from logproof.checkers.fuzzers.coordinators.consumer_group import LOADED
@@ -77,7 +78,8 @@ class MirroredGroup(ConsumerGroup):
         )
 
     def follow(self, reply: Reply) -> None:
-        for stored in (decode_record(*record) for batch in reply.written for record in batch):
+        for key, value in chain.from_iterable(reply.written):
+            stored = decode_record(key, value)
             is_own = stored.kind in CONSUMER_GROUP_KINDS and stored.key["group_id"] == GROUP
             if is_own and (record := self.reader.translate(stored)):
                 self.replay(record)

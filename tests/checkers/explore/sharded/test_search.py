@@ -1,6 +1,7 @@
 """A search on a disk or on Dask workers finds what one in memory finds, also after a stop or a lost worker."""
 
 import errno
+import gc
 import os
 import signal
 from contextlib import contextmanager
@@ -143,6 +144,8 @@ def cluster_of(workers):
         distributed.Client(cluster) as client,
     ):
         yield cluster.scheduler_address.replace("tcp://", "dask://"), client
+    # Dask leaves tasks that log a traceback when they are freed. In Python 3.11.7, that breaks a running `ast.parse`.
+    gc.collect()
 
 
 @pytest.mark.deep
