@@ -11,7 +11,7 @@ from collections.abc import Mapping
 from itertools import chain
 from typing import Any, Final
 
-from logproof.checkers.fuzzers.coordinators.consumer_group import LOADED
+from logproof.checkers.fuzzers.coordinators.consumer_group import COMMITS, LOADED
 from logproof.model import protocol
 from logproof.model.group.coordinator.consumer_group import ConsumerGroup, ConsumerGroupObserver
 from logproof.model.group.coordinator.encoding.group_log_reader import GroupLogReader
@@ -22,7 +22,7 @@ from logproof.model.group.partitions import PartitionSet, partitions_of, set_of
 from logproof.model.group.settings import Settings
 from logproof.model.protocol import JOINS, NO_MEMBER, Error
 from logproof.systems.group_coordinator.checked_coordinator import CONSUMER_GROUP_KINDS
-from logproof.systems.group_coordinator.consumers import GROUP
+from logproof.systems.group_coordinator.consumers import GROUP, PRODUCER_ID
 from logproof.systems.group_coordinator.kafka_coordinator import KafkaCoordinator, Reply, topic_id
 
 PARTITIONS: Final = tuple((topic, index) for topic in "tuv" for index in range(3))
@@ -156,7 +156,20 @@ class MirroredGroup(ConsumerGroup):
             "generationIdOrMemberEpoch": request.generation,
             "topics": topics,
         }
-        return Error(self.ask("OffsetCommit", version=9, data=data).get("errorCode", Error.NONE)) or None
+        error = Error(self.ask("OffsetCommit", version=9, data=data).get("errorCode", Error.NONE))
+        if request.member_id != NO_MEMBER:
+            COMMITS.require_equal(
+                "whether it may commit in a transaction", self.accepts_in_transaction(data), not error
+            )
+        return error or None
+
+    def accepts_in_transaction(self, commit: Mapping[str, Any]) -> bool:
+        """Send a commit as a producer that works for the member (KIP-447), and abort it."""
+        producer = {"transactionalId": "id", "producerId": PRODUCER_ID, "producerEpoch": 0}
+        data = {**commit, **producer, "generationId": commit["generationIdOrMemberEpoch"]}  # its name in older versions
+        response = self.ask("TxnOffsetCommit", version=3, data=data)
+        self.coordinator.end_transaction(PRODUCER_ID, commits=False)
+        return "errorCode" not in response
 
     def fetch_error(self, request: protocol.OffsetFetchRequest) -> Error | None:
         is_admin = request.member_id == NO_MEMBER and request.generation < 0

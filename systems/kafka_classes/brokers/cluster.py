@@ -31,6 +31,7 @@ from logproof.systems.kafka_classes.jvm import SOURCES, Jvm
 EQUAL = Property("REP-4", "followers_get_the_leaders_log", "when faults have ended, all replicas have the same log")
 MIN_ISR = Property("REP-6.commit", "commits_need_min_isr", "appends and commits need min.insync.replicas")
 CONVERGES = Property("REP-8.isr", "isrs_grow_back", "when faults have ended, there is a leader and the ISR is full")
+EXPIRES = Property("LOG-7", "expired_segments_are_removed", "retention removes a segment that is old and committed")
 NO_EXCEPTION = Property("REP-8", "brokers_throw_nothing", "a broker throws no exception at a valid event")
 
 BROKERS: Final = range(3)
@@ -317,6 +318,8 @@ class Cluster:
             self.logs.deletable_end = max(self.logs.deletable_end, replica.high_watermark)
             self.perform("Wait", ms=RETENTION_MS + 1)
             self.perform("ApplyRetention", broker=broker)
+            if (expired_end := replica.end_of_first_segment()) and (after := self.state.replicas[broker]):
+                EXPIRES.require(after.log_start >= expired_end, f"broker {broker} keeps a segment that has expired")
 
     def read_committed(self, **fields: object) -> tuple[tuple[Entry, ...], Response]:
         """The leader's log, and its response to a consumer with read_committed."""

@@ -55,6 +55,13 @@ class Replica(Struct, frozen=True, array_like=True):
     segments: tuple[tuple[int, int], ...] = ()
     """The base offset and the largest timestamp of each. Only a leader reports its epoch, lookups and segments."""
 
+    def end_of_first_segment(self) -> int | None:
+        """None unless a leader's first segment is closed and committed, and knows its largest timestamp."""
+        if len(self.segments) < 2:
+            return None
+        (_, largest_timestamp), (end, _), *_ = self.segments
+        return end if largest_timestamp >= 0 and end <= self.high_watermark else None
+
     def records(self) -> dict[int, Entry]:
         """The entries that are not deleted, by their offsets."""
         return dict(enumerate(self.log[self.log_start :], self.log_start))
