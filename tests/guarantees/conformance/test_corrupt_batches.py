@@ -22,9 +22,10 @@ from logproof.model.log.records.batch import (
     encode,
     read_header,
     records,
+    set_append_time,
 )
 from logproof.model.log.records.compression import compress
-from logproof.model.log.records.record import Record
+from logproof.model.log.records.record import InvalidBatch, Record
 from logproof.model.log.records.varint import encode_varint
 from tests.model.log.batches import made_by_others
 from tests.model.log.drawn_batches import TIME, batches, with_body, with_right_crc
@@ -309,8 +310,19 @@ def read_or_refused(data: bytes) -> bool:
         batch = decode(data, uncompressed_bytes_max=MEBIBYTE)
     except CorruptBatch:
         return False
-    assert batch == decode(encode(batch))
+    # Records get the append time, which can be too far from the delete horizon for a delta.
+    horizon = batch.delete_horizon_ms
+    if horizon is not None and any(not -(2**63) <= record.timestamp - horizon < 2**63 for record in batch.records):
+        with pytest.raises(InvalidBatch, match="a record does not fit"):
+            encode(batch)
+    else:
+        assert batch == decode(encode(batch))
     return True
+
+
+def test_an_append_time_far_before_the_delete_horizon_is_read() -> None:
+    data = set_append_time(encode(Batch(3, PLAIN, delete_horizon_ms=TIME)), -(2**63))
+    assert read_or_refused(data)
 
 
 @pytest.mark.deep
