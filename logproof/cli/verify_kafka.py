@@ -28,7 +28,8 @@ from logproof.systems.brokers.kafka_install import java
 from logproof.systems.kafka_classes.build import VERSION_PATTERN, find_build
 from logproof.systems.kafka_classes.expected import read_expected
 from logproof.systems.kafka_classes.jvm import DriverError
-from logproof.systems.kafka_classes.parts import Part, Run, list_parts
+from logproof.systems.kafka_classes.outcomes import Run
+from logproof.systems.kafka_classes.parts import Part, list_parts
 from logproof.systems.kafka_classes.search import PREFIX, Fault, Search, subject_of
 
 OPTIONS_OF_OTHER_TARGETS: Final = "start bootstrap nodes in_memory patience command_config strict fresh jobs executor"

@@ -6,7 +6,6 @@ The outcome of a run with a violation has reached the finding that explains it. 
 from __future__ import annotations
 
 import re
-from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, contextmanager
 from dataclasses import dataclass, replace
@@ -19,18 +18,10 @@ from logproof.checkers.environment.choices import Choices
 from logproof.checkers.fuzzers.components.harness import Harness
 from logproof.checkers.fuzzers.controller.causes import find_cause
 from logproof.checkers.fuzzers.controller.driver import ElectionsDriver
-from logproof.checkers.results.violation import Property, PropertyViolated, Violation, count_examined
 from logproof.checkers.search.story import number_steps
 from logproof.checkers.search.subject import Outcome
 from logproof.systems.group_coordinator import search as groups
-from logproof.systems.group_coordinator.checked_coordinator import (
-    CheckedCoordinator,
-)
-from logproof.systems.group_coordinator.consumers import PARTITIONS, TOPIC
-from logproof.systems.group_coordinator.kafka_coordinator import CoordinatorCrash, KafkaCoordinator
-from logproof.systems.group_coordinator.patterns import UNMATCHED, Patterns
-from logproof.systems.group_coordinator.subject import THROWS_NOTHING, run_consumers
-from logproof.systems.group_coordinator.subscriptions import KafkaSubscriptions, SmallHarness
+from logproof.systems.group_coordinator.patterns import UNMATCHED
 from logproof.systems.kafka_classes.brokers.cluster import KafkaBrokers
 from logproof.systems.kafka_classes.brokers.counterexamples import read_counterexamples
 from logproof.systems.kafka_classes.brokers.runs import (
@@ -41,8 +32,8 @@ from logproof.systems.kafka_classes.brokers.runs import (
 )
 from logproof.systems.kafka_classes.build import KafkaBuild
 from logproof.systems.kafka_classes.controller import KafkaController
-
-Run = Callable[[Choices], Outcome]
+from logproof.systems.kafka_classes.groups import start_groups
+from logproof.systems.kafka_classes.outcomes import Run, observe
 
 FINDINGS_OF_BUGS: Final = {
     "removed_replica_stays_in_elr": "removed-replica",
@@ -130,17 +121,6 @@ def without_idle_fetches(steps: Sequence[object]) -> list[str]:
     return [line for line, effect in lines if not re.search("Fetch.* arrives$", line) or effect.startswith(" ")]
 
 
-def observe(run: Callable[[], None], steps: list[object], explain: Callable[[Violation], str | None]) -> Outcome:
-    """The outcome of a run that appends to `steps`. `explain` names the finding of a violation."""
-    with count_examined() as examined:
-        try:
-            run()
-        except PropertyViolated as error:
-            reached = frozenset(filter(None, [explain(error.violation)]))
-            return Outcome(error.violation, examined, reached, size=len(steps), story=partial(number_steps, steps))
-    return Outcome(None, examined)
-
-
 @contextmanager
 def start_controller(build: KafkaBuild) -> Iterator[Run]:
     def run(choices: Choices) -> Outcome:
@@ -164,35 +144,3 @@ def start_brokers(
 
     with KafkaBrokers(build) as brokers:
         yield run
-
-
-@contextmanager
-def start_groups(build: KafkaBuild) -> Iterator[Run]:
-    def run(choices: Choices) -> Outcome:
-        outcomes = run_consumers(checked, choices), run_subscriptions(plain, choices), run_patterns(plain, choices)
-        examined = sum((Counter(outcome.examined) for outcome in outcomes), Counter[Property]())
-        failures = [one for outcome in outcomes for one in (outcome, *outcome.further) if one.violation]
-        return Outcome(examined=examined).with_violations(failures)
-
-    topics = {TOPIC: PARTITIONS}
-    with CheckedCoordinator(topics, build=build) as checked, KafkaCoordinator(topics, build=build) as plain:
-        yield run
-
-
-def run_subscriptions(coordinator: KafkaCoordinator, choices: Choices) -> Outcome:
-    steps: list[object] = []
-    driver = KafkaSubscriptions(SmallHarness(choices, None, steps.append), coordinator)
-    return observe(partial(run_without_crash, driver.run), steps, lambda _violation: None)
-
-
-def run_patterns(coordinator: KafkaCoordinator, choices: Choices) -> Outcome:
-    steps: list[object] = []
-    driver = Patterns(Harness(choices, None, steps.append), coordinator)
-    return observe(partial(run_without_crash, driver.run), steps, lambda _violation: driver.finding)
-
-
-def run_without_crash(run: Callable[[], None]) -> None:
-    try:
-        run()
-    except CoordinatorCrash as crash:
-        raise PropertyViolated(THROWS_NOTHING.violated(f"{crash} in {crash.place}")) from crash

@@ -20,7 +20,8 @@ from logproof.checkers.search.table import version_of_checks
 from logproof.systems.group_coordinator import consumers
 from logproof.systems.kafka_classes.brokers.logs import FINAL
 from logproof.systems.kafka_classes.build import KafkaBuild
-from logproof.systems.kafka_classes.parts import Part, Run
+from logproof.systems.kafka_classes.outcomes import Run
+from logproof.systems.kafka_classes.parts import Part
 
 PREFIX: Final = "kafka-"
 """Begins the name of a part in a saved run."""

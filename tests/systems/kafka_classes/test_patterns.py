@@ -4,7 +4,7 @@ import pytest
 
 from logproof.checkers.environment.choices import choices_from_seed
 from logproof.systems.group_coordinator.kafka_coordinator import KafkaCoordinator
-from logproof.systems.kafka_classes.parts import run_patterns
+from logproof.systems.kafka_classes.groups import run_patterns
 
 pytestmark = pytest.mark.real
 PACKAGE = "org.apache.kafka.coordinator.group"

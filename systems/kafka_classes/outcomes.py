@@ -1,0 +1,48 @@
+"""Turns the run of a driver into an outcome of the search."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+from functools import cache, partial
+from typing import Final
+
+from logproof.checkers.environment.choices import Choices
+from logproof.checkers.results.violation import PropertyViolated, Violation, count_examined
+from logproof.checkers.search.choice_case import shrink
+from logproof.checkers.search.seeds import FailingRun
+from logproof.checkers.search.story import number_steps
+from logproof.checkers.search.subject import Outcome, Subject
+
+Run = Callable[[Choices], Outcome]
+SHRINKING_RUNS: Final = 150
+
+
+def observe(run: Callable[[], None], steps: list[object], explain: Callable[[Violation], str | None]) -> Outcome:
+    """The outcome of a run that appends to `steps`. `explain` names the finding of a violation."""
+    with count_examined() as examined:
+        try:
+            run()
+        except PropertyViolated as error:
+            reached = frozenset(filter(None, [explain(error.violation)]))
+            return Outcome(error.violation, examined, reached, size=len(steps), story=partial(number_steps, steps))
+    return Outcome(None, examined)
+
+
+def run_with_short_story(run: Run, choices: Choices) -> Outcome:
+    """One of several runs of a seed. Its story shrinks only this run's choices, and keeps its finding."""
+    first_choice = len(choices.record)
+    outcome = run(choices)
+    if outcome.violation is None:
+        return outcome
+    failure = FailingRun(0, choices.record[first_choice:], outcome.violation, outcome)
+
+    def run_for_same_finding(other_choices: Choices) -> Outcome:
+        other = run(other_choices)
+        return other if other.reached == outcome.reached else Outcome()
+
+    def tell() -> list[str]:
+        shrunk = shrink(Subject("story", run_for_same_finding), failure, SHRINKING_RUNS)
+        return [*shrunk.outcome.story(), f"after these steps: {shrunk.violation.found}"]
+
+    return replace(outcome, story=cache(tell))
