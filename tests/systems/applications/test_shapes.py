@@ -293,7 +293,9 @@ def test_a_budget_says_what_is_left_and_a_note_tells_of_the_latest_offset(app):
 
 @deep
 def test_an_application_that_never_commits_gets_no_verdict(app):
-    result = app("never_commits", options=["--patience", "2", "--max-seconds", "50"])
+    result = app(
+        "never_commits consumer.auto.offset.reset=earliest", options=["--patience", "2", "--max-seconds", "50"]
+    )
     assert result["verdict"] == "unknown"
     assert "faults at a commit" in [it["what"] for it in result["not_examined"] if not it["cannot_matter"]]
 
