@@ -24,6 +24,7 @@ import pytest
 
 from logproof.checkers.host.clock import now
 from tests.benchmarks.releases import clone
+from tests.local_dask import local_cluster
 
 SHAPES = Path(__file__).with_name("shapes")
 ROOT = SHAPES.parents[2]
@@ -247,10 +248,8 @@ def test_on_disk_beside_in_memory(benchmark, folder):
 
 @pytest.mark.parametrize("workers", [1, 2, 4])
 def test_on_dask_beside_in_memory(benchmark, folder, workers):
-    distributed = pytest.importorskip("distributed")
-    options = {"threads_per_worker": 1, "dashboard_address": None, "host": "127.0.0.1", "scheduler_port": 0}
     in_memory = explorer("commit", folder)
-    with distributed.LocalCluster(n_workers=workers, **options) as cluster:
+    with local_cluster(workers) as cluster:
         command = [*explorer_command("commit", folder), "--executor", cluster.scheduler_address.replace("tcp", "dask")]
         on_dask = benchmark.pedantic(measure, (command, DISTINCT, folder))
     (traffic,) = re.findall(r"sent .* per state", (folder / "output").read_text())

@@ -9,6 +9,7 @@ release's plain `verify`, since each is the first command of its README.
 import os
 import subprocess
 import venv
+from functools import cache
 
 import pytest
 
@@ -38,9 +39,14 @@ def seconds_of(name, commit, folder):
     return now() - started
 
 
+@pytest.fixture(scope="module")
+def seconds_of_release(tmp_path_factory):
+    return cache(lambda name: seconds_of(name, RELEASE_0_6, tmp_path_factory.mktemp("release")))
+
+
 @pytest.mark.parametrize("name", COMMANDS)
-def test_beside_the_release(benchmark, tmp_path, name):
+def test_beside_the_release(benchmark, tmp_path, seconds_of_release, name):
     seconds = benchmark.pedantic(seconds_of, (name, "HEAD", tmp_path / "now"))
-    release_seconds = seconds_of("verify" if name == "quick" else name, RELEASE_0_6, tmp_path / "release")
+    release_seconds = seconds_of_release("verify" if name == "quick" else name)
     benchmark.extra_info |= {"now": seconds, RELEASE_0_6: release_seconds}
     print(f"\n{name}: {seconds:.0f} s, {RELEASE_0_6}: {release_seconds:.0f} s, ratio {seconds / release_seconds:.2f}")

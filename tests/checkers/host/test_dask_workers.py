@@ -16,6 +16,7 @@ from logproof.checkers.host.cache_key.code import folders
 from logproof.checkers.host.worker_processes import ProcessDied, open_executor, process_pool
 from logproof.checkers.results.verdict import UserError
 from logproof.cli.main import main
+from tests.local_dask import local_cluster
 
 
 @pytest.mark.parametrize("address", ["localhost:8786", "dask://localhost", "dask://:8786", "dask://host:port"])
@@ -72,10 +73,7 @@ def two_processes():
 
 @contextmanager
 def cluster_of(workers):
-    distributed = pytest.importorskip("distributed")
-    with distributed.LocalCluster(
-        n_workers=workers, threads_per_worker=1, dashboard_address=None, host="127.0.0.1", scheduler_port=0
-    ) as cluster:
+    with local_cluster(workers) as cluster:
         yield cluster.scheduler_address.replace("tcp://", "dask://")
 
 

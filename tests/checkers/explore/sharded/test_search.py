@@ -22,6 +22,7 @@ from tests.checkers.explore.searches import (
     replication,
     search,
 )
+from tests.local_dask import local_cluster
 
 
 @pytest.fixture
@@ -138,9 +139,7 @@ def test_a_directory_that_is_none_is_refused_before_the_search(tmp_path):
 def cluster_of(workers):
     distributed = pytest.importorskip("distributed")
     with (
-        distributed.LocalCluster(
-            n_workers=workers, threads_per_worker=1, dashboard_address=None, host="127.0.0.1", scheduler_port=0
-        ) as cluster,
+        local_cluster(workers) as cluster,
         distributed.Client(cluster) as client,
     ):
         yield cluster.scheduler_address.replace("tcp://", "dask://"), client
