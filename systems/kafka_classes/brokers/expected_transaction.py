@@ -1,6 +1,7 @@
 """What Kafka's transaction coordinator must write and respond, by the reference's rules, which the spec checks.
 
-The expected state follows from the requests and from the results of writes. It is never read from Kafka's memory.
+The expected state follows from the requests and from the results of writes.
+After a fail-over, DescribeTransactions only tells which of two records was loaded.
 
 Source: `model.transactions.metadata`.
 Left out: which error a refusal has, unless a retry would succeed.
