@@ -26,9 +26,7 @@ from logproof.model.protocol import (
     ACKS_ALL,
     NO_PRODUCER_ID,
     AddPartitionsToTxnRequest,
-    EndTxnRequest,
     Error,
-    InitTransactionsRequest,
     RequestId,
     TransactionRequest,
     TransactionResponse,
@@ -115,22 +113,13 @@ class TransactionCoordinator:
         entry = self.entries.setdefault(request.transactional_id, Entry(DEAD, now))
         decision = BUSY
         if entry.pending is None or (isinstance(request, AddPartitionsToTxnRequest) and request.verify_only):
-            decision = self.decide(entry.current, request)
+            decision = self.rules.apply(entry.current, request)
             change = Change(request.transactional_id, entry.current, request, decision, self.settings.checks_id_mapping)
             self.observer.decide(change)
         if decision.record is None:
             self.responses.append((request_id, TransactionResponse(decision.error, *entry.current.producer)))
         elif not self.write(request.transactional_id, decision, now, request_id):
             self.responses.append((request_id, TransactionResponse(Error.COORDINATOR_NOT_AVAILABLE)))
-
-    def decide(self, old: TransactionMetadata, request: TransactionRequest) -> Decision:
-        """Apply the rule for a request."""
-        if isinstance(request, AddPartitionsToTxnRequest):
-            return self.rules.add_partition(old, request)
-        if isinstance(request, EndTxnRequest):
-            return self.rules.end_transaction(old, request)
-        assert isinstance(request, InitTransactionsRequest)
-        return self.rules.init_producer_id(old, request)
 
     def write(self, name: str, decision: Decision, now: int, request_id: RequestId | None = None) -> bool:
         """Append the record of a decision. Returns False if too few replicas are in sync."""

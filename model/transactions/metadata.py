@@ -26,6 +26,7 @@ from logproof.model.protocol import (
     EndTxnRequest,
     Error,
     InitTransactionsRequest,
+    TransactionRequest,
 )
 from logproof.model.transactions.settings import TransactionSettings
 
@@ -133,6 +134,15 @@ class Rules:
         needs_id = self.is_exhausted(old.epoch) and not (fences and switches.timeout_keeps_exhausted_id)
         next_id = self.new_producer_id() if needs_id else NO_PRODUCER_ID
         return replace(old, state=state, epoch=old.epoch + 1, last_epoch=old.epoch, next_id=next_id)
+
+    def apply(self, old: TransactionMetadata, request: TransactionRequest) -> Decision:
+        """Apply the rule for a request."""
+        if isinstance(request, AddPartitionsToTxnRequest):
+            return self.add_partition(old, request)
+        if isinstance(request, EndTxnRequest):
+            return self.end_transaction(old, request)
+        assert isinstance(request, InitTransactionsRequest)
+        return self.init_producer_id(old, request)
 
     def init_producer_id(self, old: TransactionMetadata, request: InitTransactionsRequest) -> Decision:
         """Give a new epoch to a new process, or to a producer that recovers. An open transaction is aborted first."""

@@ -76,7 +76,7 @@ def choose_request(
     partitions: range,
     max_epoch: int,
 ) -> TransactionRequest:
-    """A request of the current producer, or of one of the last `producers`. The first of those is a new process."""
+    """A request of the current producer, of a recent producer, or of a new process, which is `producers[0]`."""
     one_of = choices.one_of
     producer = current.producer
     if choices.happens("another producer", once_in=3):

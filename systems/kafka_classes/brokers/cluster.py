@@ -284,15 +284,17 @@ class Cluster:
             self.perform("Wait", ms=LAG_MS)
             self.perform("CheckIsr", broker=broker)
 
+    def check_transactions_after(self, ms: int) -> None:
+        self.perform("Wait", ms=ms)
+        self.perform("CheckTransactions", broker=self.leader(TRANSACTIONS_TOPIC))
+
     def time_out_transactions(self) -> None:
         self.announce("the time-out of an open transaction passes")
-        self.perform("Wait", ms=TRANSACTION_TIMEOUT_MS)
-        self.perform("CheckTransactions", broker=self.leader(TRANSACTIONS_TOPIC))
+        self.check_transactions_after(TRANSACTION_TIMEOUT_MS)
 
     def expire_transactional_ids(self) -> None:
         self.announce("transactional.id.expiration.ms passes")
-        self.perform("Wait", ms=ID_EXPIRATION_MS)
-        self.perform("CheckTransactions", broker=self.leader(TRANSACTIONS_TOPIC))
+        self.check_transactions_after(ID_EXPIRATION_MS)
 
     # -- the log of the topic
 

@@ -35,7 +35,7 @@ from logproof.systems.kafka_classes.brokers.takeover import LAST_EPOCH
 
 COORDINATORS: Final = 0, 1
 PARTITIONS: Final = range(2)
-"""The topic has only the first one. The second one stands for a partition that was deleted."""
+"""The topic has only partition 0. Partition 1 stands for a partition that was deleted."""
 TRUNCATION_ROUNDS: Final = 2
 """In so many rounds, a former leader removes the record that its successor lacks."""
 WAITS_MS: Final = 0, 35_000, 35_000, 61_000
@@ -192,8 +192,7 @@ class Decisions:
         ms = self.choices.pick(WAITS_MS, "time in ms")
         self.cluster.announce(f"{ms // 1000} s pass, and the coordinator looks for transactions whose time is up")
         self.expected.now_ms += ms
-        self.cluster.perform("Wait", ms=ms)
-        self.cluster.perform("CheckTransactions", broker=self.leader)
+        self.cluster.check_transactions_after(ms)
         abort = self.expected.abort_if_overdue()
         self.expected.begin_write(self.take_new_record(), abort)
         self.expected.is_fenced |= abort is not None

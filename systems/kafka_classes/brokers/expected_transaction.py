@@ -19,7 +19,6 @@ from logproof.model.protocol import (
     NO_EPOCH,
     NO_PRODUCER_ID,
     AddPartitionsToTxnRequest,
-    EndTxnRequest,
     InitTransactionsRequest,
     TransactionRequest,
 )
@@ -103,7 +102,7 @@ class ExpectedTransaction:
         if not (self.pending or self.current.is_ending):
             return False
         latest = (self.pending or self.stored).metadata
-        error, record = self.apply_rule(complete(latest) if latest.is_ending else latest, request)
+        error, record = self.rules.apply(complete(latest) if latest.is_ending else latest, request)
         return bool(error) and record is None
 
     def decide(self, request: TransactionRequest, *, writes: bool) -> Decision:
@@ -111,19 +110,11 @@ class ExpectedTransaction:
         only_verifies = isinstance(request, AddPartitionsToTxnRequest) and request.verify_only
         if self.pending and not only_verifies:
             return BUSY
-        decision = self.apply_rule(self.current, request)
+        decision = self.rules.apply(self.current, request)
         if writes and decision == DONE and isinstance(request, InitTransactionsRequest):
             timeout_ms = request.transaction_timeout_ms or UNSET
             return DONE._replace(record=replace(self.current, state=State.EMPTY, timeout_ms=timeout_ms))
         return decision
-
-    def apply_rule(self, old: TransactionMetadata, request: TransactionRequest) -> Decision:
-        if isinstance(request, AddPartitionsToTxnRequest):
-            return self.rules.add_partition(old, request)
-        if isinstance(request, EndTxnRequest):
-            return self.rules.end_transaction(old, request)
-        assert isinstance(request, InitTransactionsRequest)
-        return self.rules.init_producer_id(old, request)
 
     def abort_if_overdue(self) -> TransactionMetadata | None:
         """The record that a check of the timeout must write."""

@@ -1,8 +1,6 @@
 """A user's spec is proved for every size, refuted by a trace, or left open with a counterexample to induction."""
 
 import re
-import subprocess
-import sys
 from itertools import product
 from pathlib import Path
 
@@ -220,10 +218,8 @@ def test_the_guide_leads_from_a_failed_induction_to_a_proof(tmp_path):
     )
     for name, source, wanted, shown in stages:
         (tmp_path / f"{name}.py").write_text(source, encoding="utf-8")
-        # Which counterexample Z3 chooses depends on earlier queries of its process.
-        command = [sys.executable, "-m", "logproof.cli.program", "prove", f"{tmp_path / name}.py:SPEC"]
-        done = subprocess.run(command, capture_output=True, text=True, check=False)  # noqa: S603
-        assert (done.returncode, set(shown.splitlines()) - set(done.stdout.splitlines())) == (wanted, set())
+        code, lines = logproof("prove", f"{tmp_path / name}.py:SPEC")
+        assert (code, set(shown.splitlines()) - set(lines)) == (wanted, set())
 
 
 @pytest.mark.slow
