@@ -6,6 +6,7 @@ import shlex
 from argparse import Namespace
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
+from dataclasses import replace
 from math import inf
 from pathlib import Path
 from typing import Final
@@ -26,14 +27,17 @@ from logproof.specs.catalogue.guarantees import GUARANTEES
 from logproof.specs.language.nearest_names import hint_for
 from logproof.systems.brokers.kafka_install import java
 from logproof.systems.kafka_classes.build import VERSION_PATTERN, find_build
-from logproof.systems.kafka_classes.expected import read_expected
+from logproof.systems.kafka_classes.expected import knows_the_clients, read_expected
 from logproof.systems.kafka_classes.jvm import DriverError
 from logproof.systems.kafka_classes.outcomes import Run
-from logproof.systems.kafka_classes.parts import Part, list_parts
+from logproof.systems.kafka_classes.parts import CLIENTS, Part, list_parts
 from logproof.systems.kafka_classes.search import PREFIX, Fault, Search, subject_of
 
 OPTIONS_OF_OTHER_TARGETS: Final = "start bootstrap nodes in_memory patience command_config strict fresh jobs executor"
 TIME_IS_UP: Final = "the time of --max-seconds is up"
+CLIENTS_LEFT_OUT: Final = (
+    "clients: not run, since the expected failures name none of their findings. Add `early-auto-commit sometimes`"
+)
 STOPPED: Final = "--exitfirst has stopped the search"
 
 
@@ -52,6 +56,8 @@ def verify_kafka(arguments: Namespace, ids: frozenset[str]) -> int:
 
     verdicts = KafkaVerdicts(build, command_of(arguments), ids, expected, is_verbose=bool(arguments.verbose))
     verdicts.is_whole = ids == set(GUARANTEES) and not arguments.part and arguments.effort != "quick"
+    if arguments.expected_failures and not arguments.part and not knows_the_clients(expected):
+        parts = without_clients(parts, verdicts)
     searcher = Searcher(verdicts, arguments)
     for part in parts:
         searcher.search(part)
@@ -70,6 +76,15 @@ def select_parts(parts: dict[str, Part], names: Sequence[str], ids: frozenset[st
         return selected
     examinable = sorted({name for part in named for name in part.guarantees})
     raise UserError(f"--kafka does not examine {', '.join(sorted(ids))}; it examines {', '.join(examinable)}")
+
+
+def without_clients(parts: list[Part], verdicts: KafkaVerdicts) -> list[Part]:
+    """The parts of the servers, if there are any. The verdicts then say that the clients are left out."""
+    of_servers = [part for part in parts if part.name != CLIENTS.name]
+    if not of_servers or of_servers == parts:
+        return parts
+    verdicts.build = replace(verdicts.build, notes=(*verdicts.build.notes, CLIENTS_LEFT_OUT))
+    return of_servers
 
 
 def command_of(arguments: Namespace) -> str:

@@ -18,7 +18,8 @@ from logproof.checkers.results.printable import printable
 from logproof.checkers.results.verdict import UserError
 from logproof.specs.catalogue.guarantees import GUARANTEES
 from logproof.specs.language.nearest_names import hint_for
-from logproof.systems.kafka_classes.parts import KNOWN_CAUSES
+from logproof.systems.kafka_classes.clients.part import FINDINGS_OF_CLIENTS
+from logproof.systems.kafka_classes.parts import CLIENTS, KNOWN_CAUSES
 from logproof.systems.kafka_classes.search import Fault
 
 BYTES_MAX: Final = 1 << 20
@@ -40,6 +41,11 @@ def entry_for_fault(fault: Fault) -> str:
 
 def entry_for_part(name: str) -> str:
     return f"{name} not checked"
+
+
+def knows_the_clients(entries: Collection[str]) -> bool:
+    """Whether a file was written for the clients too. One that was not would fail for faults that it can't list."""
+    return not {*FINDINGS_OF_CLIENTS, entry_for_part(CLIENTS.name)}.isdisjoint(entries)
 
 
 def read_expected(path: Path, parts: Collection[str]) -> dict[str, Entry]:
