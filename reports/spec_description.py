@@ -119,6 +119,7 @@ def actions_of(spec: Spec) -> list[ActionDescription]:
     contract = contract_of(spec)
     if contract is None:
         return list(described.values())
+    described = {name: described[name] for name in contract.guards}
     for name in contract.optional:
         if name not in described:
             described[name] = ActionDescription(name, {}, OTHER_ACTIONS[name], ())

@@ -66,6 +66,7 @@ def spec_lines(result: SpecResult) -> Iterator[str]:
         if mismatch.frames and mismatch.frames[-1].rows:
             yield "  with this step:"
             yield from (f"    {line}" for line in table_lines(mismatch.frames[-1].rows))
+        yield from (f"  {line}" for line in code_lines(mismatch))
     yield from (f"  {line}" for line in scope_lines(result))
 
 
@@ -73,8 +74,6 @@ def cause_lines(mismatch: Mismatch) -> Iterator[str]:
     yield mismatch.reason
     if mismatch.choice:
         yield f"no choice for what the trace leaves out fits; the closest has {mismatch.choice}"
-    for index, condition in enumerate(mismatch.conditions):
-        yield f"{'because' if index else 'refused by'}: {condition}"
     if mismatch.detail:
         yield mismatch.detail
     if mismatch.stream:
@@ -85,17 +84,30 @@ def cause_lines(mismatch: Mismatch) -> Iterator[str]:
         yield f"at stake: {name}: {GUARANTEES[name].title}"
 
 
+def code_lines(mismatch: Mismatch) -> Iterator[str]:
+    """The guards of the spec that have refused the line."""
+    for index, condition in enumerate(mismatch.conditions):
+        yield f"{'because' if index else 'refused by'}: {condition}"
+
+
 def short_record(record: str) -> str:
     """Records mostly differ at their ends."""
     return record if len(record) <= RECORD_LENGTH_MAX else f"...{record[3 - RECORD_LENGTH_MAX :]}"
 
 
+def record_text(row: Row, offset: int) -> str:
+    """A record, with its epoch if that is known, as in `x@5`."""
+    record = short_record(row.records.get(offset, "-"))
+    return f"{record}@{row.epochs[offset]}" if offset in row.epochs else record
+
+
 def table_lines(rows: Sequence[Row]) -> Iterator[str]:
     """The logs one below the other, with a column for each offset."""
     offsets = sorted({offset for row in rows for offset in row.records})
-    table = [["offset", *map(str, offsets), ""]] if offsets else []
+    legend = "(record@epoch)" if any(row.epochs for row in rows) else ""
+    table = [["offset", *map(str, offsets), legend]] if offsets else []
     for row in rows:
-        records = [short_record(row.records.get(offset, "-")) for offset in offsets]
+        records = [record_text(row, offset) for offset in offsets]
         table.append([row.name, *records, row.status])
     widths = [max(map(len, column)) for column in zip(*table, strict=True)]
     for cells in table:

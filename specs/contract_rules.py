@@ -143,8 +143,34 @@ class Rule(IntEnum):
     )
     FENCED_STAYS_OUT_OF_ISR = "REP-5.fenced", "change_isr.fenced", "the new ISR has a fenced broker"
     LOG_START_GROWS = "LOG-7.forward", "advance_log_start", "the log start offset goes back"
-    LOG_START_IS_COMMITTED = "LOG-7.bound", "advance_log_start", "the replica deletes records that are not committed"
+    LOG_START_IS_COMMITTED = (
+        "LOG-7.bound",
+        "advance_log_start|load_snapshot",
+        "the replica deletes or skips records that are not committed",
+    )
     SETTLED_LOG_HAS_LEADER = "REP-8.leader", "settle", "the system has settled, but the partition has no leader"
+    EPOCHS_GROW = "LOG-3.epoch", "append.epoch", "the record has a lower epoch than the one before it"
+    FENCED_WRITER_STORES_NOTHING = (
+        "REP-7",
+        "become_leader append.epoch",
+        "the only copy of the log takes a record from the writer of an earlier epoch",
+    )
+    LATE_LEADER_COMMITS_NOTHING = (
+        "REP-1",
+        "become_leader advance_high_watermark",
+        "the leader commits records, although a later epoch had committed some before it began to lead",
+    )
+    STATE_IS_COMMITTED = "LOG-3.agree", "report_state", "the replica's state includes records that are not committed"
+    STATES_AGREE = (
+        "LOG-3.agree",
+        "report_state|load_snapshot.digest",
+        "the same committed records have led to another state before",
+    )
+    VOTERS_HAVE_COMMITTED = (
+        "REP-1",
+        "change_voters advance_high_watermark",
+        "a majority of the new voters lacks committed records, and could elect a leader without them",
+    )
 
     # -- groups and their offsets
 

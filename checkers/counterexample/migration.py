@@ -14,6 +14,10 @@ from logproof.specs.language import NONE
 
 LATER_BOUNDS: Final = {"fetch_size": 1, "parked_fetches": 0, "acks_1": 0}
 """With these bounds, `replication_messages` is the spec that it was before it had them, but for `leader_append`."""
+LATER_BOUNDS_OF_CONTRACTS: Final = {"max_details": 1}
+"""No step of an earlier release counts towards this bound."""
+REPLICAS_MAX: Final = 64
+"""A file with more is refused later, for its bound."""
 LATER_BOUNDS_OF_TRANSACTIONS: Final = {"version": 2, "max_expirations": 0}
 """With these bounds, `transactions` is the spec that it was before it had them."""
 APPEND_BELOW_MIN_ISR: Final = "leader_append_with_acks_1"
@@ -28,6 +32,8 @@ def migrate(counterexample: Counterexample) -> Counterexample:
     """
     if counterexample.subject == "transactions":
         return replace(counterexample, bounds=LATER_BOUNDS_OF_TRANSACTIONS | dict(counterexample.bounds))
+    if counterexample.subject in ("isr_contract", "majority_contract"):
+        return with_snapshots_and_voters(counterexample)
     if counterexample.subject != "replication_messages" or LATER_BOUNDS.keys() & counterexample.bounds.keys():
         return counterexample
     state = dict(counterexample.initial)
@@ -82,3 +88,14 @@ def fields_of_fetch(fetch: str, record: int, epoch: int) -> dict[str, int]:
     else:
         fields = {"epoch": NONE, "entry_count": 1, "entries[0].id": record, "entries[0].epoch": epoch}
     return {f"{fetch}.{name}": value for name, value in fields.items()}
+
+
+def with_snapshots_and_voters(counterexample: Counterexample) -> Counterexample:
+    """A counterexample of a contract of replicas. Before the voters could change, all replicas were voters."""
+    if "max_details" in counterexample.bounds:
+        return counterexample
+    initial = dict(counterexample.initial)
+    if counterexample.subject == "majority_contract":
+        replicas = min(max(counterexample.bounds.get("replicas", 0), 0), REPLICAS_MAX)
+        initial["current.voters"] = (1 << replicas) - 1
+    return replace(counterexample, bounds={**counterexample.bounds, **LATER_BOUNDS_OF_CONTRACTS}, initial=initial)

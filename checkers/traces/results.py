@@ -43,6 +43,8 @@ class Row:
     records: Mapping[int, str] = field(default_factory=dict)
     """Some records of its log, by their offsets."""
     high_watermark: int = 0
+    epochs: Mapping[int, int] = field(default_factory=dict)
+    """The epochs of these records, as far as they were logged."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -59,7 +61,7 @@ class Mismatch:
 
     line: Line
     before: tuple[Line, ...]
-    """The last lines before it."""
+    """Some lines before it. A contract chooses those that concern the same replica, member or record."""
     kind: str
     """What is wrong: "guard", "field", "property", "parameter" or "fault"."""
     reason: str = ""

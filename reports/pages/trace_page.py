@@ -6,7 +6,7 @@ from typing import NamedTuple
 
 from logproof.checkers.traces.results import Mismatch, Row, TraceResult, position_of
 from logproof.reports.pages.page import render_page
-from logproof.reports.trace_verdict import cause_lines, short_record, trace_lines
+from logproof.reports.trace_verdict import cause_lines, code_lines, record_text, trace_lines
 
 
 class Cell(NamedTuple):
@@ -22,6 +22,7 @@ class Section(NamedTuple):
     heading: str
     mismatch: Mismatch
     causes: list[str]
+    guards: list[str]
     columns: list[str]
     cells: list[list[Cell]]
     """For each frame, a cell in each column."""
@@ -34,7 +35,7 @@ def section_of(heading: str, mismatch: Mismatch) -> Section:
         [Cell(rows.get(name), rows.get(name) != earlier.get(name)) for name in columns]
         for earlier, rows in zip(by_name[:1] + by_name, by_name, strict=False)
     ]
-    return Section(heading, mismatch, list(cause_lines(mismatch)), columns, cells)
+    return Section(heading, mismatch, list(cause_lines(mismatch)), list(code_lines(mismatch)), columns, cells)
 
 
 def trace_page(result: TraceResult) -> str:
@@ -51,6 +52,6 @@ def trace_page(result: TraceResult) -> str:
         styles=["trace.css"],
         verdict=result.verdict,
         sections=sections,
-        short_record=short_record,
+        record_text=record_text,
         text="\n".join(trace_lines(result)),
     )

@@ -10,6 +10,7 @@ from collections.abc import Mapping, Sequence
 from functools import cached_property
 from typing import Any, Final
 
+from logproof.checkers.results.verdict import UserError
 from logproof.checkers.traces.contracts.replica_logs import ReplicaLogs
 from logproof.checkers.traces.ids import in_natural_order, name_of
 from logproof.checkers.traces.lines import Line
@@ -23,6 +24,7 @@ FACTS: Final = {
     "become_leader": ("role", "replica"),
     "step_down": ("role", "replica"),
     "change_isr": ("isr", None),
+    "change_voters": ("voters", None),
     "assign": ("assigned", "member"),
     "expel": ("assigned", "member"),
     "commit": ("committed", "partition"),
@@ -51,6 +53,7 @@ class Beginning:
     """Where the lines of a partition or a group begin."""
 
     def __init__(self, lines: Sequence[Line]) -> None:
+        """Raises UserError."""
         self.lines = lines
         self.logged_ends: dict[str, int | None] = {}
         """The end of each replica's log before the trace, or None if the replica appends without having said it."""
@@ -60,6 +63,10 @@ class Beginning:
         self.names: dict[str, set[str]] = {"replica": set(), "member": set(), "partition": set()}
         self._is_new_log = False
         for line in lines:
+            if line.action == "change_voters" and line.parameters.get("voters") == []:
+                raise UserError(
+                    f"{line.place}: voters is empty; list all voters, or leave out the step if there are none"
+                )
             self._read(line.action, line.parameters)
         self.first_ends = {name: self.logged_ends.get(name) or 0 for name in in_natural_order(self.names["replica"])}
         self.replica_base = max(self.first_ends.values(), default=0)
@@ -68,6 +75,8 @@ class Beginning:
         self.client_base = lowest if is_shifted else 0
 
     def _read(self, action: str, step: Mapping[str, Any]) -> None:
+        if action == "change_voters":
+            self.names["replica"].update(map(name_of, (*step.get("voters", ()), *step.get("old_voters", ()))))
         if "replica" in step:
             replica = name_of(step["replica"])
             self.names["replica"].add(replica)
@@ -76,6 +85,8 @@ class Beginning:
             elif action in ("restart", "append") and replica not in self.logged_ends:
                 end = step.get("end_offset", step.get("offset"))
                 self.logged_ends[replica] = 0 if self._is_new_log else end and max(end, 0)
+            elif action == "load_snapshot":
+                self.logged_ends.setdefault(replica, 0)
             if action == "append" and not self._is_new_log:
                 self._is_new_log = self.first_epoch is not None and self._all_were_empty()
         elif action in ("acknowledge", "read") and "offset" in step:
@@ -101,8 +112,10 @@ class Beginning:
         """The parameters of a line with the offsets of the spec, or None if the spec has no such step."""
         if action == "append":
             return None if "replica" in step and logs.replica_of(step).end_offset < self.replica_base else step
+        if "digest" in step and step.get("end_offset", self.replica_base) < self.replica_base:
+            return None if action == "report_state" else step | {"end_offset": 0, "digest": None}
         base = self.client_base if action in ("acknowledge", "read", "reach_end") else self.replica_base
-        offsets = step.keys() & {"offset", "end_offset", "high_watermark"}
+        offsets = step.keys() & {"offset", "start_offset", "end_offset", "high_watermark"}
         return step | {name: max(step[name] - base, 0) for name in offsets}
 
     @cached_property

@@ -7,7 +7,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from functools import cached_property
 from types import FunctionType
-from typing import Final
+from typing import Any, Final
 
 from logproof.checkers.traces.contracts import clients, commits, groups, replicas
 from logproof.checkers.traces.contracts.watcher import Watcher
@@ -20,7 +20,7 @@ from logproof.specs.offsets import contract as offsets
 from logproof.specs.offsets.state import MEMBER
 from logproof.specs.offsets.state import OFFSET as GROUP_OFFSET
 from logproof.specs.rebalancing import contract as group
-from logproof.specs.replication.contract import isr, majority
+from logproof.specs.replication.contract import isr, logs, majority
 from logproof.specs.replication.state import EPOCH, OFFSET, REPLICA, REPLICAS
 
 BY_PARTITION: Final = ("topic", "partition")
@@ -31,19 +31,35 @@ OTHER_ACTIONS: Final = {
     "seek": "A consumer sets its position: it starts, is assigned the partition, or reads again. Without an offset, "
     "its next read may be anywhere.",
     "settle": "The faults have ended, and the system has had the time to recover.",
-    "advance_log_start": "A replica deletes the records below an offset, by retention or on request.",
+    "assign_offset": "A replica gives a record in its entry at `offset` the offset at which clients see it.",
     "resume": "A member that has got a partition begins to read it at an offset.",
     "expel": "The coordinator removes a member.",
     "expel_all": "The coordinator starts without knowing its former members.",
 }
 """The actions that only watchers read, in some contracts."""
-NEEDS_ALL_PARAMETERS: Final = frozenset({"advance_log_start", "resume"})
-"""Those of them whose parameters are not optional. No spec has them, so no search can guess one."""
+NEEDS_ALL_PARAMETERS: Final = frozenset({"advance_log_start", "assign_offset", "resume"})
+"""The actions whose parameters are neither optional nor guessed."""
 OF_REPLICAS: Final[dict[str, Mapping[str, object]]] = {
-    "append": {"offset": OFFSET, "epoch": EPOCH},
-    "advance_log_start": {"replica": REPLICA, "start_offset": OFFSET},
+    "append": {"offset": OFFSET, "epoch": EPOCH, "client_offset": log.OFFSET},
+    "load_snapshot": {"digest": logs.DIGEST},
+    "assign_offset": {"record": logs.RECORD, "offset": OFFSET, "client_offset": log.OFFSET},
     "settle": {},
 }
+DEFAULTS: Final[dict[str, dict[str, Any]]] = {
+    "commit": {"member": None},
+    "load_snapshot": {"digest": None},
+    "change_voters": {"replica": None, "old_voters": []},
+}
+"""What the specs get for their optional parameters, if a line lacks them."""
+APPEND_IN_EPOCH: Final = logs.append_in_epoch.__name__
+"""The action of the specs for an `append` that has an `epoch`. No line has this name."""
+
+
+def spec_step(action: str, logged: dict[str, Any]) -> tuple[str, dict[str, Any]]:
+    """The action and the parameters with which a spec takes a line. A negative epoch is none."""
+    if action == "append" and logged.get("epoch", -1) >= 0:
+        return APPEND_IN_EPOCH, logged
+    return action, DEFAULTS[action] | logged if action in DEFAULTS else logged
 
 
 @dataclass(frozen=True)
@@ -59,8 +75,11 @@ class Contract:
 
     @cached_property
     def guards(self) -> dict[str, list[Rule]]:
-        """The rules that the spec checks, for each of its actions."""
-        return {action.__name__: list(rules_in(action)) for action in self.spec.actions}
+        """The rules that the spec checks, for each action that a line can have."""
+        guards = {action.__name__: list(rules_in(action)) for action in self.spec.actions}
+        if APPEND_IN_EPOCH in guards:
+            guards["append"] += guards.pop(APPEND_IN_EPOCH)
+        return guards
 
     def rules_of(self, action: str) -> list[Rule]:
         """All rules that can refuse an action."""
@@ -95,7 +114,7 @@ CONTRACTS: Final = (
         majority.SPEC,
         BY_PARTITION,
         (replicas.Leaders, replicas.Appends, replicas.LogStarts),
-        OF_REPLICAS,
+        {**OF_REPLICAS, "change_voters": {"replica": REPLICA, "old_voters": SetOf(REPLICA)}},
     ),
     Contract(
         group.SPEC,

@@ -8,6 +8,7 @@ from collections import defaultdict
 from collections.abc import Iterator
 from typing import ClassVar, NamedTuple
 
+from logproof.checkers.traces.contracts.replica_logs import LOG_ACTIONS, ReplicaLog
 from logproof.checkers.traces.contracts.watcher import Handlers, Parameters, Watcher
 from logproof.checkers.traces.ids import name_of
 from logproof.specs.contract_rules import Rule
@@ -129,14 +130,63 @@ class ConsumerOrder(Watcher):
             self.report(Rule.CONSUMER_SKIPS_NOTHING, f"{consumer} has not got the record at offset {due}")
 
 
+class Place(NamedTuple):
+    """A client's record, and the offset of its entry in the replicas' logs."""
+
+    record: str
+    offset: int
+    entry: str | None
+    """What the entry was called when it was appended. None if the record was found in it later."""
+
+    def is_in(self, log: ReplicaLog) -> bool:
+        is_same_entry = self.entry is None or log.record_at(self.offset) in (None, self.entry)
+        return self.offset < log.end_offset and is_same_entry
+
+
 class ClientsSeeCommitted(Watcher):
-    """What a client is told is what the replicas in the same trace have committed."""
+    """What a client is told is what the replicas in the same trace have committed.
+
+    If any line has a `client_offset`, then clients see these offsets, and not those of the replicas' logs.
+    """
 
     rules: ClassVar = {Rule.CLIENTS_SEE_COMMITTED: ("acknowledge", "read")}
-    reads = ("acknowledge", "read", "append", "truncate", "restart", "advance_high_watermark")
+    reads = ("acknowledge", "read", "advance_high_watermark", *LOG_ACTIONS)
+
+    def begin(self) -> None:
+        self._places: dict[int, list[Place]] = defaultdict(list)
+        """For each offset of the clients, the records that have been given it."""
+        labelled = (line.parameters for line in self.context.lines if "client_offset" in line.names)
+        self._first_client_offset: int | None = min((step["client_offset"] for step in labelled), default=None)
 
     def handlers(self) -> Handlers:
-        return {"acknowledge": self._see, "read": self._see} if self.context.beginning.names["replica"] else {}
+        if not self.context.beginning.names["replica"]:
+            return {}
+        if self._first_client_offset is None:
+            return {"acknowledge": self._see, "read": self._see}
+        seeing = dict.fromkeys(("acknowledge", "read"), self._see_at_client_offset)
+        return {"append": self._append, "assign_offset": self._assign_offset, **seeing}
+
+    def _append(self, step: Parameters) -> None:
+        if "client_offset" in step:
+            record = name_of(step["record"])
+            self._note(step["client_offset"], Place(record, self.context.logs.replica_of(step).end_offset, record))
+
+    def _assign_offset(self, step: Parameters) -> None:
+        self._note(step["client_offset"], Place(name_of(step["record"]), step["offset"], None))
+
+    def _note(self, client_offset: int, place: Place) -> None:
+        if place not in self._places[client_offset]:
+            self._places[client_offset].append(place)
+
+    def _see_at_client_offset(self, step: Parameters) -> None:
+        committed = self.context.logs.committed
+        places = self._places.get(step["offset"], ())
+        records = [place.record for place in places if place.is_in(committed)]
+        is_before_trace = committed.start_offset > 0 and step["offset"] < self._first_client_offset
+        if not records and not is_before_trace:
+            self.report(Rule.CLIENTS_SEE_COMMITTED, f"no committed record has the client_offset {step['offset']}")
+        elif records and name_of(step["record"]) not in records:
+            self.report(Rule.CLIENTS_SEE_COMMITTED, f"the committed record with this client_offset is {records[0]}")
 
     def _see(self, step: Parameters) -> None:
         committed = self.context.logs.committed

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Collection, Iterator, Sequence
 from typing import Final
 
@@ -56,8 +57,24 @@ class Survey:
             return False
         if "advance_high_watermark" in rule.needs and not context.logs.committed.records:
             return False
+        if rule is Rule.STATES_AGREE and max(digest_counts(context.lines).values(), default=0) < 2:
+            return False
+        if rule is Rule.FENCED_WRITER_STORES_NOTHING and len(context.logs.replicas) > 1:
+            return False
         actions = ("commit" if is_given(line, context.lines) else line.action for line in context.lines)
         return all(action in actions for action in AFTER.get(rule, ()))  # each search goes on where the last one ended
+
+
+def digest_counts(lines: Sequence[Line]) -> Counter[int]:
+    """For each offset, the number of lines that give the state there."""
+    return Counter(line.parameters.get("end_offset", 0) for line in lines if "digest" in line.names)
+
+
+def uncompared_snapshots(lines: Sequence[Line]) -> int:
+    """The number of loaded snapshots whose state can be compared with no other."""
+    counts = digest_counts(lines)
+    loads = (line.parameters for line in lines if line.action == "load_snapshot")
+    return sum("digest" not in step or counts[step.get("end_offset", 0)] < 2 for step in loads)
 
 
 def find_idleness(spec: Spec, result: SpecResult, lines: Sequence[Line]) -> Iterator[str]:

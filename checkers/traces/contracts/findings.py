@@ -14,6 +14,8 @@ from logproof.specs.contract_rules import Rule
 
 LOSES_TRACK: Final = frozenset({Rule.RESTART_ADDS_NOTHING, Rule.APPEND_AT_LOG_END})
 """After one of these, a replica has records that the trace does not know, so the check can't go on."""
+NEED_VOTERS: Final = frozenset({Rule.MAJORITY_HAS_COMMITTED, Rule.MAJORITY_KEEPS_COMMITTED})
+FIRST_VOTERS: Final = "since the voters change later, log the first ones with `change_voters`, too"
 PARTIAL: Final = "if the system was running before the first line, say so with --partial"
 UNPLACED: Final = "let each replica begin with `restart`, or log the `offset` of each `append`"
 
@@ -54,6 +56,10 @@ class Findings:
             self._excused[rule] += self._last_excused != (rule, index)
             self._last_excused = rule, index
             return
+        if rule in NEED_VOTERS and self._context.beginning.known_since.get(("voters", ""), 0) > index:
+            self.doubt = self.doubt or f"{line.place}: {rule.refusal}, if all replicas are voters; {FIRST_VOTERS}"
+            self._progress.has_stopped = True
+            return
         if advice := self._advice_on_beginning(rule, may_be_right=may_be_right):
             what = f"{line.place}: {rule.refusal}"
             self.doubt = self.doubt or f"{what}, but the trace seems to begin in the middle of a run; {advice}"
@@ -67,7 +73,8 @@ class Findings:
             finding.indexes.append(index)
         elif detail and finding.indexes[0] == index:
             finding.mismatch = replace(finding.mismatch, detail=detail)
-        self._progress.has_stopped |= rule in LOSES_TRACK
+        is_lost_snapshot = rule is Rule.LOG_START_IS_COMMITTED and line.action == "load_snapshot"
+        self._progress.has_stopped |= rule in LOSES_TRACK or is_lost_snapshot
 
     def _advice_on_beginning(self, rule: Rule, *, may_be_right: bool) -> str:
         """What the user must do if the trace itself suggests that a broken rule is due to its late beginning."""

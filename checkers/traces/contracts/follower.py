@@ -26,7 +26,9 @@ from logproof.specs.language.instance import Instance
 UNBOUNDED: Final = 1 << 60
 STEPS_BETWEEN_PACKINGS: Final = 10_000
 ID_BOUNDS: Final = {"replicas": "replica", "members": "member", "partitions": "partition"}
-WITHOUT_EFFECT: Final = frozenset({Rule.ONE_RECORD_PER_OFFSET, Rule.REPLICAS_AGREE})
+WITHOUT_EFFECT: Final = frozenset(
+    {Rule.ONE_RECORD_PER_OFFSET, Rule.REPLICAS_AGREE, Rule.LOG_START_IS_COMMITTED, Rule.STATE_IS_COMMITTED}
+)
 """A step that breaks one of these contradicts what is known, and is left out. Any other has happened all the same."""
 
 
@@ -55,10 +57,10 @@ class Follower:
         numbering = {kind: in_natural_order(ids) for kind, ids in names.items()}
         self._translator = Translator(self.spec.name, self._machine, numbering)
 
-    def take(self, line: Line, parameters: Mapping[str, Any]) -> None:
-        """Take the step of a line with these parameters, and report what is wrong with it. Raises UserError."""
+    def take(self, line: Line, action_name: str, parameters: Mapping[str, Any]) -> None:
+        """Take the step of a line by this action, and report what is wrong with it. Raises UserError."""
         machine = self._machine
-        action = machine.actions[line.action]
+        action = machine.actions[action_name]
         try:
             step = self._translator.step(line, action, parameters)
         except BadValue as error:

@@ -1,4 +1,4 @@
-"""Shows the replicas, the clients or the members after each of the last lines before a violation."""
+"""Shows the replicas, the clients or the members after each of the lines that have led to a violation."""
 
 from __future__ import annotations
 
@@ -9,15 +9,17 @@ from typing import Final
 
 from logproof.checkers.traces.contracts.beginning import Beginning
 from logproof.checkers.traces.contracts.groups import MEMBER_ACTIONS, Members
+from logproof.checkers.traces.contracts.leading_lines import lines_leading_to
 from logproof.checkers.traces.contracts.replica_logs import REPLICA_ACTIONS, ReplicaLog, ReplicaLogs
 from logproof.checkers.traces.ids import in_natural_order, name_of
 from logproof.checkers.traces.lines import Line
-from logproof.checkers.traces.results import LINES_BEFORE, Frame, Row
+from logproof.checkers.traces.results import Frame, Row
 from logproof.checkers.traces.wording import listed
 
 OFFSETS_AROUND: Final = 3
 """How many offsets are shown on each side of one that matters."""
 MEMBERS_MAX: Final = 8
+OFFSET_NAMES: Final = ("offset", "end_offset", "high_watermark", "start_offset")
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,6 +68,7 @@ class Replay:
         for name, log in logs.replicas.items():
             role = "follower" if log.leader_epoch is None else f"leader in epoch {log.leader_epoch}"
             membership = "" if name in logs.isr else ", not in the ISR"
+            membership += "" if name in logs.voters else ", no voter"
             status = f"{role}{membership}, log end {log.end_offset}, high watermark {log.high_watermark}"
             rows.append((Row(f"replica {name}", status, high_watermark=log.high_watermark), copy_of(log)))
         if logs.replicas:
@@ -95,7 +98,7 @@ class Replay:
             {offset for centre in focus for offset in range(centre - OFFSETS_AROUND, centre + OFFSETS_AROUND)}
         )
         for snapshot in snapshots:
-            rows = [replace(row, records=records_at(log, offsets)) for row, log in snapshot.rows]
+            rows = [with_records(row, log, offsets) for row, log in snapshot.rows]
             if self._seen:
                 known = ((offset, *self._seen[offset]) for offset in offsets if offset in self._seen)
                 records = {offset: record for offset, since, record in known if since <= snapshot.index}
@@ -110,18 +113,20 @@ class Replay:
         logs = self._logs
         committed = logs.committed
         end = logs.replica_of(step).end_offset if "replica" in step else committed.end_offset
-        yield step.get("offset", step.get("end_offset", step.get("high_watermark", end))) or 0
+        yield next((step[name] for name in OFFSET_NAMES if name in step), end) or 0
         involved = [logs.replicas[name] for name in logs.isr] + ([logs.replica_of(step)] if "replica" in step else [])
         if involved:
             yield min(log.agrees_until(committed, 0, committed.end_offset) for log in involved)
 
 
 def copy_of(log: ReplicaLog) -> ReplicaLog:
-    return replace(log, records=list(log.records))
+    return replace(log, records=list(log.records), epochs=list(log.epochs))
 
 
-def records_at(log: ReplicaLog, offsets: Sequence[int]) -> dict[int, str]:
-    return {offset: record for offset in offsets if (record := log.record_at(offset)) is not None}
+def with_records(row: Row, log: ReplicaLog, offsets: Sequence[int]) -> Row:
+    records = {offset: record for offset in offsets if (record := log.record_at(offset)) is not None}
+    epochs = {offset: epoch for offset in offsets if (epoch := log.epoch_at(offset)) is not None}
+    return replace(row, records=records, epochs=epochs)
 
 
 def set_text(names: Collection[str]) -> str:
@@ -131,15 +136,16 @@ def set_text(names: Collection[str]) -> str:
 def frames_before(
     indexes: Collection[int], lines: Sequence[Line], beginning: Beginning
 ) -> dict[int, tuple[Frame, ...]]:
-    """For each of some lines, the frames of the lines before it, and its own."""
-    shown = {index for last in indexes for index in range(last - LINES_BEFORE, last + 1)}
+    """For each of some lines, the frames of the lines that have led to it, and its own."""
+    stories = {index: [*lines_leading_to(index, lines), index] for index in indexes}
+    shown = {index for story in stories.values() for index in story}
     replay = Replay(lines, beginning)
-    snapshots: list[Snapshot] = []
+    snapshots: dict[int, Snapshot] = {}
     frames = {}
     for index, line in enumerate(islice(lines, max(indexes, default=-1) + 1)):
         replay.take(index, line)
         if index in shown:
-            snapshots = [*snapshots[-LINES_BEFORE:], replay.snapshot(index)]
-        if index in indexes:
-            frames[index] = tuple(replay.frames(snapshots))
+            snapshots[index] = replay.snapshot(index)
+        if index in stories:
+            frames[index] = tuple(replay.frames([snapshots[earlier] for earlier in stories[index]]))
     return frames

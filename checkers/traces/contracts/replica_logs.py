@@ -15,8 +15,13 @@ REPLICA_ACTIONS: Final = (
     "append",
     "truncate",
     "advance_high_watermark",
+    "advance_log_start",
+    "load_snapshot",
     "change_isr",
+    "change_voters",
 )
+LOG_ACTIONS: Final = ("append", "truncate", "restart", "advance_log_start", "load_snapshot")
+"""Those of them that change the records of a log."""
 
 
 @dataclass(slots=True)
@@ -25,6 +30,8 @@ class ReplicaLog:
 
     start_offset: int = 0
     records: list[str] = field(default_factory=list)
+    epochs: list[int | None] = field(default_factory=list)
+    """The epoch of each record, if it was logged."""
     leader_epoch: int | None = None
     high_watermark: int = 0
 
@@ -36,10 +43,31 @@ class ReplicaLog:
         index = offset - self.start_offset
         return self.records[index] if 0 <= index < len(self.records) else None
 
+    def epoch_at(self, offset: int) -> int | None:
+        index = offset - self.start_offset
+        return self.epochs[index] if 0 <= index < len(self.epochs) else None
+
     def cut(self, end_offset: int) -> None:
         self.start_offset = min(self.start_offset, end_offset)
         del self.records[end_offset - self.start_offset :]
+        del self.epochs[end_offset - self.start_offset :]
         self.high_watermark = min(self.high_watermark, end_offset)
+
+    def copy_from(self, other: ReplicaLog, end_offset: int) -> None:
+        """Append the records that another log has after the end of this one, up to an offset."""
+        if end_offset > self.end_offset:
+            missing = slice(self.end_offset - other.start_offset, end_offset - other.start_offset)
+            self.records += other.records[missing]
+            self.epochs += other.epochs[missing]
+
+    def skip_to(self, committed: ReplicaLog, end_offset: int) -> None:
+        """Replace the log by the committed records up to an offset."""
+        self.cut(min(self.high_watermark, end_offset))
+        if self.end_offset < committed.start_offset:
+            self.cut(0)
+            self.start_offset = min(end_offset, committed.start_offset)
+        self.copy_from(committed, end_offset)
+        self.high_watermark = end_offset
 
     def agrees_until(self, other: ReplicaLog, first: int, end: int) -> int:
         """The first offset from `first` on at which the logs differ or end, or else `end`."""
@@ -57,6 +85,8 @@ class ReplicaLogs:
         """`first_ends` has each replica, with the end of its log before the trace."""
         self.replicas = {name: ReplicaLog(end) for name, end in first_ends.items()}
         self.isr = list(first_ends)
+        self.voters = list(first_ends)
+        """Those of the last `change_voters` of the cluster or of a leader."""
         self.committed = ReplicaLog(max(first_ends.values(), default=0))
         """The first record that was below a high watermark at each offset."""
 
@@ -67,16 +97,24 @@ class ReplicaLogs:
         """What a line leaves out stays as it is."""
         if action == "change_isr":
             self.isr = [name_of(member) for member in step.get("isr", self.isr)]
-        if "replica" not in step:
-            return
-        log = self.replica_of(step)
+        elif action == "change_voters" and ("replica" not in step or self.replica_of(step).leader_epoch is not None):
+            self.voters = [name_of(voter) for voter in (*step.get("voters", self.voters), *step.get("old_voters", ()))]
+        if "replica" in step:
+            self._change(self.replica_of(step), action, step)
+
+    def _change(self, log: ReplicaLog, action: str, step: Mapping[str, Any]) -> None:
+        committed = self.committed
         if action == "append":
             log.records.append(name_of(step.get("record", "?")))
+            log.epochs.append(step.get("epoch"))
         elif action == "advance_high_watermark":
             log.high_watermark = step.get("high_watermark", log.high_watermark)
-            for offset in range(self.committed.end_offset, min(log.high_watermark, log.end_offset)):
-                self.committed.records.append(log.records[offset - log.start_offset])
+            committed.copy_from(log, min(log.high_watermark, log.end_offset))
         elif action in ("truncate", "restart"):
             log.cut(step.get("end_offset", log.end_offset))
+        elif action == "advance_log_start" and log.end_offset < step.get("start_offset", 0) <= committed.end_offset:
+            log.skip_to(committed, step["start_offset"])
+        elif action == "load_snapshot" and 0 <= step.get("end_offset", -1) <= committed.end_offset:
+            log.skip_to(committed, step["end_offset"])
         if action in ("restart", "step_down", "become_leader"):
             log.leader_epoch = step.get("epoch")

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 from typing import ClassVar
 
-from logproof.checkers.traces.contracts.replica_logs import REPLICA_ACTIONS
+from logproof.checkers.traces.contracts.replica_logs import LOG_ACTIONS, REPLICA_ACTIONS
 from logproof.checkers.traces.contracts.watcher import Handlers, Parameters, Watcher
 from logproof.checkers.traces.ids import name_of
 from logproof.specs.contract_rules import Rule
@@ -46,11 +46,7 @@ class Appends(Watcher):
     """An append is at the end of the log. Two logs with the same epoch at an offset are equal up to there."""
 
     rules: ClassVar = {Rule.APPEND_AT_LOG_END: ("append",), Rule.LOGS_MATCH: ("append",)}
-    reads = ("append", "truncate", "restart")
-
-    def begin(self) -> None:
-        self._epochs: dict[str, dict[int, int | None]] = defaultdict(dict)
-        """For each replica, the epoch of its last append at each offset."""
+    reads = LOG_ACTIONS
 
     def handlers(self) -> Handlers:
         has_details = any(line.action == "append" and len(line.names) > 2 for line in self.context.lines)
@@ -64,13 +60,12 @@ class Appends(Watcher):
             self.report(Rule.APPEND_AT_LOG_END, f"the log of {replica} ends at {offset}")
             return
         epoch = step.get("epoch")
-        self._epochs[replica][offset] = epoch
         if epoch is None:
             return
         for name, other in self.context.logs.replicas.items():
-            if other.end_offset <= offset or self._epochs[name].get(offset) != epoch:
+            if other.epoch_at(offset) != epoch:
                 continue
-            previous_epochs = {self._epochs[one].get(offset - 1) for one in (name, replica)} - {None}
+            previous_epochs = {other.epoch_at(offset - 1), log.epoch_at(offset - 1)} - {None}
             if other.record_at(offset) != name_of(step["record"]):
                 self.report(Rule.LOGS_MATCH, f"replica {name} has {other.record_at(offset)} at offset {offset}")
             elif len(previous_epochs) > 1:
@@ -98,6 +93,7 @@ class InSyncCopies(Watcher):
             "change_isr": self._change_isr,
             "restart": self._restart,
             "truncate": self._truncate,
+            "load_snapshot": self._truncate,
             "advance_high_watermark": self._advance,
         }
 
@@ -162,25 +158,23 @@ class FencedBrokers(Watcher):
 
 
 class LogStarts(Watcher):
-    """A replica deletes only committed records, and they stay deleted while it runs and does not truncate its log."""
+    """Deleted records stay deleted while a replica runs, and neither truncates nor replaces its log."""
 
-    rules: ClassVar = dict.fromkeys((Rule.LOG_START_GROWS, Rule.LOG_START_IS_COMMITTED), ("advance_log_start",))
-    reads = ("append", "truncate", "restart", "advance_high_watermark")
+    rules: ClassVar = {Rule.LOG_START_GROWS: ("advance_log_start",)}
+    reads = LOG_ACTIONS
 
     def begin(self) -> None:
         self._starts: dict[str, int] = {}
 
     def handlers(self) -> Handlers:
-        return {"advance_log_start": self._advance, "restart": self._forget, "truncate": self._forget}
+        forgetting = dict.fromkeys(("restart", "truncate", "load_snapshot"), self._forget)
+        return {"advance_log_start": self._advance, **forgetting}
 
     def _forget(self, step: Parameters) -> None:
         self._starts.pop(name_of(step["replica"]), None)
 
     def _advance(self, step: Parameters) -> None:
         replica = name_of(step["replica"])
-        committed_end = self.context.logs.committed.end_offset
-        if step["start_offset"] > committed_end:
-            self.report(Rule.LOG_START_IS_COMMITTED, f"no high watermark has been above {committed_end}")
         if replica in self._starts and step["start_offset"] < self._starts[replica]:
             self.report(Rule.LOG_START_GROWS, f"it was {self._starts[replica]}")
         self._starts[replica] = step["start_offset"]

@@ -8,15 +8,17 @@ from dataclasses import replace
 from itertools import islice
 from typing import Any
 
+from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.verdict import UserError
 from logproof.checkers.traces.contracts.beginning import Beginning
-from logproof.checkers.traces.contracts.catalogue import contract_of
-from logproof.checkers.traces.contracts.coverage import Survey
+from logproof.checkers.traces.contracts.catalogue import contract_of, spec_step
+from logproof.checkers.traces.contracts.coverage import Survey, uncompared_snapshots
 from logproof.checkers.traces.contracts.findings import UNPLACED, Finding, Findings, Progress
 from logproof.checkers.traces.contracts.follower import ID_BOUNDS, Follower
 from logproof.checkers.traces.contracts.frames import frames_before
 from logproof.checkers.traces.contracts.given_offsets import is_given, with_given_offsets
 from logproof.checkers.traces.contracts.replica_logs import REPLICA_ACTIONS, ReplicaLogs
+from logproof.checkers.traces.contracts.skips import without_refilled_skips
 from logproof.checkers.traces.contracts.watcher import Context
 from logproof.checkers.traces.fitting import ARRAY_BOUND_MAX
 from logproof.checkers.traces.lines import Line
@@ -34,6 +36,7 @@ def check_stream(instances: Sequence[Instance], options: TraceOptions, lines: Se
     """The result of each contract. Raises UserError."""
     lines = with_given_offsets(instances, lines)
     beginning = Beginning(lines)
+    lines = without_refilled_skips(lines, beginning)
     if beginning.unplaced_replicas and (beginning.replica_base or options.is_partial):
         reason = f"the trace does not say where the log of {beginning.unplaced_replicas[0]} begins; {UNPLACED}"
         return [SpecResult(instance.spec.name, "unknown", reason) for instance in instances]
@@ -112,17 +115,18 @@ class ContractCheck:
         line = self._context.lines[self._progress.index]
         if self._foreign_fields:
             line = without_fields(line, self._foreign_fields)
-        parameters: dict[str, Any] | None = {"member": None} | logged if line.action == "commit" else logged
         if self._base and line.state:
             raise UserError(f'{line.place}: leave out "state", since the trace begins at offset {self._base}, not at 0')
-        if self._base:
-            parameters = self._context.beginning.shift(line.action, logged, self._context.logs)
-        if parameters is None:
+        shifted = self._context.beginning.shift(line.action, logged, self._context.logs) if self._base else logged
+        if shifted is None:
             return
+        action, parameters = spec_step(line.action, shifted)
         if self._follower is not None:
-            self._follower.take(line, parameters)
+            self._follower.take(line, action, parameters)
         else:
-            self._searched_lines.append(line if parameters is logged else line.with_values(parameters, line.state))
+            searched = line.with_values(parameters, line.state)
+            searched.action = action
+            self._searched_lines.append(searched)
 
     def finish_spec(self) -> SpecResult:
         """What the spec alone says. Its violations are among the findings afterwards."""
@@ -180,6 +184,11 @@ class ContractCheck:
         if self._base:
             yield f"the offsets below {self._base} are from before the trace; the spec's guards count from there"
         yield from self.findings.remarks()
+        if "load_snapshot" in self._contract.guards and (count := uncompared_snapshots(self._context.lines)):
+            yield (
+                f"the state of {quantity(count, 'loaded snapshot')} was not checked; log the `digest` with "
+                "load_snapshot, and with report_state when a snapshot is taken"
+            )
         left_out = [rule.label for kind in self._contract.watchers if kind not in self._watchers for rule in kind.rules]
         if left_out and not self._instance.active_ablations:
             yield f"since steps are hidden or lack parameters, not fully checked: {', '.join(left_out)}"

@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Literal
 
-from logproof.checkers.traces.contracts.catalogue import NEEDS_ALL_PARAMETERS, contract_of
+from logproof.checkers.traces.contracts.catalogue import APPEND_IN_EPOCH, NEEDS_ALL_PARAMETERS, contract_of
 from logproof.checkers.traces.machine import INITIAL
 from logproof.specs.language import Bool, Id, Int, Maybe, SetOf
 from logproof.specs.language.instance import Instance
@@ -55,6 +55,8 @@ def vocabulary_of(instances: Sequence[Instance]) -> dict[str, Signature]:
         optional = {} if contract is None else contract.optional
         functions = {INITIAL: instance.spec.initial} | {action.__name__: action for action in instance.declared_actions}
         for action in (*functions, *optional):
+            if contract is not None and action == APPEND_IN_EPOCH:
+                continue
             signature = vocabulary.setdefault(action, Signature(action))
             if contract is None:
                 signature.fields.update(instance.spec.state.fields)

@@ -13,7 +13,7 @@ Left out: what `specs.replication.contract.logs` leaves out.
 from __future__ import annotations
 
 from logproof.specs.contract_rules import Rule, enforce
-from logproof.specs.language import NONE, Expect, SetOf, Spec, ablation, action, contains, insert, members_of
+from logproof.specs.language import Expect, Maybe, SetOf, Spec, ablation, action, contains, insert, members_of
 from logproof.specs.replication.contract import logs
 from logproof.specs.replication.state import OFFSET, REPLICA, REPLICAS
 
@@ -27,7 +27,8 @@ COMMIT_WITHOUT_THE_ISR = ablation(
 class State(logs.State):
     """The replicas, the leader of each epoch, the committed log, and the ISR from which the next leader comes.
 
-    `committed_epoch` is the latest epoch whose leader has committed records.
+    `committed_epoch` is the latest epoch whose leader has committed records. `digests` has the state to which each
+    number of committed records leads. `details` counts the steps that multiply the states, to keep a search small.
     """
 
     isr = SetOf(REPLICA)
@@ -102,8 +103,20 @@ def restart(s: State, replica: int, end_offset: int) -> bool:
         return False
     if end_offset < me.log_end_offset:
         me.lost_end = max(me.lost_end, me.log_end_offset)
-    me.leader_epoch = NONE
+    logs.resign(me)
     return keep_only(s, replica, end_offset)
+
+
+@action(replica=REPLICA, end_offset=OFFSET, digest=Maybe(logs.DIGEST))
+def load_snapshot(s: State, replica: int, end_offset: int, digest: int) -> bool:
+    """A replica replaces its whole log by a snapshot of the first `end_offset` records, and continues there."""
+    if not logs.may_skip_to(s, end_offset) or not logs.may_have_state(s, end_offset, digest):
+        return False
+    if not truncate(s, replica, end_offset):
+        return False
+    logs.skip_to(s, replica, end_offset)
+    logs.note_state(s, end_offset, digest)
+    return True
 
 
 def isr_has_all_committed_records(s: State) -> bool:
@@ -124,14 +137,18 @@ SPEC = Spec(
     doc="A replicated log that commits with all in-sync replicas, in any implementation and with crashes.",
     state=State,
     initial=initial,
-    actions=(logs.become_leader, logs.step_down, logs.append, advance_high_watermark, change_isr, truncate, restart),
-    invariants=(
-        isr_has_all_committed_records,
-        logs.leaders_have_all_committed_records,
-        logs.prefixes_are_committed,
-        committed_log_survives,
+    actions=(
+        *logs.ACTIONS,
+        advance_high_watermark,
+        change_isr,
+        truncate,
+        restart,
+        logs.advance_log_start,
+        load_snapshot,
+        logs.report_state,
     ),
-    step_properties=(logs.committed_records_are_final,),
+    invariants=(isr_has_all_committed_records, *logs.INVARIANTS, committed_log_survives),
+    step_properties=logs.STEP_PROPERTIES,
     reachable=(logs.second_leader_has_committed,),
     defaults={"log_size": 1, "max_leader_epoch": 1},
     columns="replicas",

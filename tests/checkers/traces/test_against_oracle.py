@@ -107,8 +107,10 @@ def test_a_contract_is_followed_as_far_as_it_is_searched(monkeypatch, contract, 
     sizes = dict.fromkeys(instance.bounds.keys() - ids.keys(), 20)
     verdicts = set()
     for seed in range(seeds):
-        walks = (random_trace(oracle, Random(2 * seed + half), 5, omits=0) for half in (0, 1))
-        lines = [line | {"state": {}} for walk in walks for line in walk]
+        walks = (random_trace(oracle, Random(2 * seed + half), 8, omits=0) for half in (0, 1))
+        lines = [
+            line | {"action": line["action"].removesuffix("_in_epoch"), "state": {}} for walk in walks for line in walk
+        ]
         (followed,) = logproof.check_trace(lines, contract.spec, **ids).specs
         (searched,) = logproof.check_trace(lines, contract.spec, **ids, **sizes).specs
         if followed.verdict != "unknown":

@@ -217,7 +217,7 @@ def test_the_trace_of_the_guide_is_checked_as_shown(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     (tmp_path / "trace.jsonl").write_text(re.search(r"(?s)```json\n(.*?)```", page)[1])
     code, lines = run("check", "trace.jsonl", "--spec", "isr_contract")
-    assert (code, "\n".join(lines[:2]) in page, "member is c" in lines[2]) == (1, True, True)
+    assert (code, "\n".join(lines[:2]) in page, "member is c" in "".join(lines)) == (1, True, True)
     code, result = logproof_json("check", "trace.jsonl", "--spec", "isr_contract")
     assert (result["verdict"], result["specs"][0]["mismatch"]["line"]) == ("violated", 5)
     assert run("check", "trace.jsonl", "--spec", "isr_contract", "--hidden", "append,truncate")[0] == 0

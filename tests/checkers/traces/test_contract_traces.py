@@ -12,6 +12,10 @@ COMMITTED = "become_leader a 1; append a x; append b x; append c x; advance_high
 ON_TWO = "restart c 0; become_leader a 1; append a x; append b x; advance_high_watermark a 1"
 WITHOUT_C = f"change_isr ['a','b']; {ON_TWO}"
 LOST_BY_B = "become_leader a 1; append a x; append b x; restart b 0"
+TWO_ON_TWO = f"{ON_TWO}; append a y; append b y; advance_high_watermark a 2"
+ALONE = "restart b 0; restart c 0; change_voters ['a']; become_leader a 1; append a x; advance_high_watermark a 1"
+OLD_NO_OP = "become_leader a 4; append a noop 0 2; append b noop 0 2; advance_high_watermark a 1"
+SHARED_STORE = "become_leader s 1; append s x 0 1; advance_high_watermark s 1; become_leader s 2"
 B_TAKES_OVER = "assign b 2 [0]; take_assignment b 2 [0]"
 REVOKING = "assign a 1 [0,1]; assign b 2 []; assign a 1 [0]"
 WRONG = {
@@ -54,12 +58,37 @@ WRONG = {
         "change_isr ['a','b'] 1 ['b']": "has a fenced broker",
         "append a x; advance_log_start a 1": "that are not committed",
         f"{COMMITTED}; advance_log_start a 1; advance_log_start a 0": "start offset goes back",
+        "append a x 0 5; append a y 1 1": "lower epoch",
+        "append a x 0 5; append a y; append a z 2 4": "lower epoch",
+        f"{SHARED_STORE}; append s y 1 1": "writer of an earlier epoch",
+        f"{COMMITTED}; load_snapshot b 0": "removes committed records",
+        f"{WITHOUT_C}; load_snapshot c 2": "skips records that are not committed",
+        f"{WITHOUT_C}; report_state a 1 right; load_snapshot c 1 wrong": "another state",
+        f"{WITHOUT_C}; advance_log_start c 1; append c x 2": "not the end of the replica's log",
         "restart a 0; settle": "has no leader",
         "become_leader a 1; become_leader b 2; restart b 0; settle": "has no leader",
     },
     "majority_contract": {
         "restart b 0; restart c 0; become_leader a 1; append a x; advance_high_watermark a 1": "no majority",
         f"{ON_TWO}; restart b 0": "a majority then no longer has",
+        f"{TWO_ON_TWO}; load_snapshot b 1": "a majority then no longer has",
+        f"{TWO_ON_TWO}; advance_log_start c 1; become_leader c 2": "new leader lacks",
+        f"{TWO_ON_TWO}; advance_log_start c 3": "skips records that are not committed",
+        f"{TWO_ON_TWO}; report_state a 1 one; report_state a 2 two; load_snapshot c 1 two": "another state",
+        f"{TWO_ON_TWO}; load_snapshot c 2 one; report_state b 2 two": "another state",
+        f"{ON_TWO}; append a y; report_state a 2 two": "state includes records",
+        f"{ON_TWO}; append c y; advance_log_start c 1; report_state c 1 one": "state includes records",
+        "become_leader a 5; append a x 0 5; append b x 0 5; advance_high_watermark a 1; load_snapshot c 1; "
+        "append c y 1 4": "lower epoch",
+        f"{COMMITTED}; become_leader b 0; step_down a; append b y; append c y; "
+        "advance_high_watermark b 2": "before it began to lead",
+        f"{ALONE}; change_voters ['a','b','c']": "new voters lacks",
+        f"{ALONE}; change_voters ['b']": "new voters lacks",
+        f"{ALONE}; change_voters ['a','b']; append a y; append c x; append c y; "
+        "advance_high_watermark a 2": "no majority",
+        f"{ALONE}; change_voters ['b','c'] a ['a']; append a y; advance_high_watermark a 2": "no majority",
+        f"{ALONE}; change_voters ['a'] a ['b','c']; append a y; advance_high_watermark a 2": "no majority",
+        f"{ALONE}; append b x; restart a 0": "a majority then no longer has",
     },
     "group_contract": {
         "assign a 2 [0]; assign a 1 [0]": "generation goes back",
@@ -122,6 +151,22 @@ RIGHT = [
     ("isr_contract", "become_leader a 1; append a x; append b x; restart b 0; advance_high_watermark a 1"),
     ("isr_contract", f"{COMMITTED}; change_isr ['a']; truncate b 0; become_leader b 0"),
     ("majority_contract", f"{ON_TWO}; append c y; truncate c 0; append c x; restart a 0; become_leader c 2"),
+    ("majority_contract", f"{TWO_ON_TWO}; advance_log_start c 2; become_leader c 2; restart a 0"),
+    ("majority_contract", f"{TWO_ON_TWO}; append c z; advance_log_start c 2; advance_high_watermark c 2"),
+    ("majority_contract", f"{TWO_ON_TWO}; append c z; append c z; append c z; load_snapshot c 1; append c y 1"),
+    ("majority_contract", f"{TWO_ON_TWO}; report_state a 1 one; load_snapshot c 1 one; restart c 1; append c y 1"),
+    ("majority_contract", f"{TWO_ON_TWO}; advance_log_start c 2; append c x 0; append c y 1; become_leader c 2"),
+    ("majority_contract", f"{TWO_ON_TWO}; advance_log_start c 2; append c x; append c y; append c z 2"),
+    ("majority_contract", f"{ALONE}; change_voters ['a','b']; append b x; restart b 0"),
+    ("majority_contract", f"{ALONE}; append b x; change_voters ['b']; restart a 0; become_leader b 2"),
+    ("majority_contract", f"{ALONE}; change_voters ['b','c'] b; append a y; advance_high_watermark a 2"),
+    ("majority_contract", f"{ALONE}; change_voters ['b'] a ['a']; load_snapshot b 1; change_voters ['b'] a"),
+    ("majority_contract", f"{SHARED_STORE}; append s y 1 2; advance_high_watermark s 2"),
+    ("majority_contract", "append a x 0 5; truncate a 0; append a y 0 1; append a z 1 -1"),
+    ("majority_contract", f"append c noop 0 3; {OLD_NO_OP}; load_snapshot c 1; append c x 1 2"),
+    ("majority_contract", "restart b 0; become_leader a 2; append a x 0 1"),
+    ("isr_contract", f"{WITHOUT_C}; advance_log_start c 1; change_isr ['a','c']; become_leader c 2; append c y 1"),
+    ("isr_contract", f"{WITHOUT_C}; append c y 0 1; load_snapshot c 1; append c z 1 1; append a z 1 1"),
     ("group_contract", "assign a 1 [0]; expel a; assign b 2 [0]; take_assignment b 2 [0]; take_assignment a 1 [0]"),
     ("group_contract", "assign a 1 [0]; take_assignment a 1 [0]; stop a; assign b 1 [1]; assign b 9 [0,1]"),
     ("group_contract", "assign a 1 [0]; take_assignment a 1 [0]; expel_all; assign b 2 [0]; take_assignment b 2 [0]"),

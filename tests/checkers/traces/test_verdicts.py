@@ -30,6 +30,45 @@ def test_clients_see_what_the_replicas_have_committed(text, rules):
     assert [check(name, text).verdict for name in LOG] == ["holds", "holds"]
 
 
+AFTER_NO_OP = "send x; send y; become_leader a 1; append a noop; append a x 1 1 7"
+
+
+@pytest.mark.parametrize(
+    ("text", "verdict"),
+    [
+        ("advance_high_watermark a 2; acknowledge x 7; read x 7", "holds"),
+        ("advance_high_watermark a 2; acknowledge x 1", "violated"),
+        ("advance_high_watermark a 2; acknowledge y 7", "violated"),
+        ("advance_high_watermark a 1; acknowledge x 7", "violated"),
+        ("truncate a 1; append a y 1 1 7; advance_high_watermark a 2; acknowledge x 7", "violated"),
+        ("truncate a 1; append a y 1 1 7; advance_high_watermark a 2; acknowledge y 7", "holds"),
+        ("append a batch; advance_high_watermark a 3; assign_offset y 2 8; acknowledge y 8", "holds"),
+        ("append a batch; advance_high_watermark a 2; assign_offset y 2 8; acknowledge y 8", "violated"),
+    ],
+)
+def test_clients_may_have_other_offsets_than_the_replicas(text, verdict):
+    result = check_trace(steps_of(f"{AFTER_NO_OP}; {text}"), "log_contract", "majority_contract")
+    assert (result.verdict, broken_rules(result)) == (verdict, ["clients_see_committed"] * (verdict == "violated"))
+
+
+def test_a_snapshot_whose_state_is_compared_with_none_is_counted():
+    def check_snapshot(text):
+        result = check("majority_contract", f"{COMMITTED}; {text}")
+        return "states_agree" in result.examined_rules, [remark.partition(";")[0] for remark in result.remarks]
+
+    unchecked = False, ["the state of 1 loaded snapshot was not checked"]
+    assert check_snapshot("load_snapshot c 1") == unchecked
+    assert check_snapshot("report_state a 0 empty; load_snapshot c 1 one") == unchecked
+    assert check_snapshot("report_state a 1 one; load_snapshot c 1 one") == (True, [])
+
+
+def test_voters_that_change_must_be_known_from_the_start():
+    result = check("majority_contract", f"{COMMITTED}; change_voters ['a','b','c','d']")
+    assert (result.verdict, "log the first ones" in result.reason) == ("unknown", True)
+    with pytest.raises(UserError, match="step:1: voters is empty"):
+        check("majority_contract", "change_voters []")
+
+
 @pytest.mark.parametrize(
     ("specs", "text", "verdict"),
     [
@@ -118,6 +157,9 @@ RESTARTED = "restart a 9000000000; restart b 8999999999; become_leader a 7; appe
         ("isr_contract", "append a x 40; append b x 40; advance_high_watermark a 41", "unknown holds"),
         ("isr_contract", "change_isr ['a','b']; append a x 40; advance_high_watermark a 41", "violated violated"),
         ("isr_contract", "become_leader a 7; append a x; advance_high_watermark a 41", "unknown unknown"),
+        ("majority_contract", f"{RESTARTED}; load_snapshot b 9000000000; append b x 9000000000", "holds holds"),
+        ("majority_contract", f"{RESTARTED}; load_snapshot c 7 one; report_state a 8 two; append c y 7", "holds holds"),
+        ("majority_contract", f"{RESTARTED}; advance_log_start b 9000000001", "violated violated"),
         ("log_contract", "read old 39; send x; acknowledge x 40", "violated holds"),
         ("log_contract", "read old 39; read other 39", "violated violated"),
         ("group_contract", "take_assignment a 7 [0]; stop a; assign b 8 [0]", "violated holds"),
@@ -169,6 +211,21 @@ def test_the_logs_are_shown_in_the_terminal_and_on_the_page(tmp_path):
     assert ("<small>1</small> &lt;i&gt;" in page, "<i>" in page) == (True, False)
     (violation,) = logproof_json(*command)[1]["specs"][0]["violations"]
     assert (violation["rule"], violation["line"], violation["count"]) == ("isr_has_committed", 8, 1)
+
+
+def test_epochs_are_shown_and_the_picture_comes_before_the_code(tmp_path):
+    steps = steps_of("append b y 0 3; append a x 0 5; append a y 1 4")
+    command = "check", str(write(tmp_path / "trace", steps)), "--spec", "majority_contract"
+    _, lines = run(*command, "--html", str(tmp_path / "page.html"))
+    for output in "\n".join(lines), (tmp_path / "page.html").read_text(encoding="utf-8"):
+        assert output.index("y@3") < output.index("refused by")
+
+
+def test_the_steps_that_are_shown_concern_the_refused_replica():
+    busy = "; ".join(f"append a {number}; read x 0" for number in range(20))
+    steps = steps_of(f"{COMMITTED}; append c x; truncate c 0; {busy}; become_leader c 2")
+    shown = check_trace(steps, "majority_contract", "log_contract").specs[0].mismatch.before
+    assert [line.action for line in shown] == ["become_leader", "append", "truncate", *["append"] * 5]
 
 
 @pytest.mark.parametrize("specs", [GROUP, GROUP[1:]])
