@@ -11,6 +11,11 @@ def epoch_ms() -> int:
     return time.time_ns() // 1_000_000
 
 
+def machine_clocks_ns() -> tuple[int, int]:
+    """The two clocks that all processes of this machine share: the date since 1970, and the monotonic clock."""
+    return time.time_ns(), time.monotonic_ns()
+
+
 def now() -> float:
     """Seconds since an arbitrary moment. Only differences are meaningful."""
     return time.perf_counter()

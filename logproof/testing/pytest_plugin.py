@@ -1,4 +1,4 @@
-"""The pytest plugin: fixtures for histories, traces, nodes, clusters and crashing disks, and the marker `interleave`.
+"""The pytest plugin: fixtures for histories, traces, nodes, processes, clusters and disks, and their markers.
 
 pytest loads this module in every project where logproof is installed. So it imports no engine until a test
 uses a fixture.
@@ -22,6 +22,7 @@ from logproof.testing import notes, plain_imports
 if TYPE_CHECKING:
     from logproof.testing.crashing_disk import CrashingDisk
     from logproof.testing.kafka_cluster import KafkaCluster
+    from logproof.testing.processes.fixture import Processes
     from logproof.testing.recorded_history import RecordedHistory
     from logproof.testing.recorded_trace import RecordedTrace
 
@@ -45,16 +46,29 @@ NOTE_TITLE = "not examined by logproof"
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
-    add = parser.getgroup("logproof", "tests with @pytest.mark.interleave").addoption
+    add = parser.getgroup("logproof", "tests with @pytest.mark.interleave or the fixture `processes`").addoption
     add("--interleave-seeds", type=int, metavar="N", help="how many seeds each test gets")
     add("--interleave-seed", type=int, metavar="N", help="only this seed, or the first of --interleave-seeds")
     add("--interleave-replay", metavar="FILE", help="first repeat the run that a failed test has saved")
+    add("--processes-seeds", type=int, metavar="N", help="how many seeds each test with the fixture `processes` gets")
+    add("--processes-seed", type=int, metavar="N", help="only this seed, or the first of --processes-seeds")
 
 
 def pytest_configure(config: pytest.Config) -> None:
     config.pluginmanager.register(InterleaveHooks())
     config.addinivalue_line("markers", "interleave(seeds, delay): runs an async test under many seeds, in virtual time")
     config.addinivalue_line("markers", "kafka_cluster(settings, users, tls): configures the fixture kafka_cluster")
+    config.addinivalue_line("markers", "processes(seeds): runs a test with the fixture processes once for each seed")
+
+
+def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
+    """Make a test for each seed of the fixture `processes`."""
+    if "processes_seed" not in metafunc.fixturenames:
+        return
+    from logproof.testing.processes.seeds import seeds_of  # noqa: PLC0415 - see the module
+
+    seeds = seeds_of(metafunc.definition.get_closest_marker("processes"), metafunc.config)
+    metafunc.parametrize("processes_seed", seeds, ids="seed{}".format)
 
 
 @pytest.hookimpl(wrapper=True)
@@ -217,6 +231,27 @@ def nodes() -> object:
     nodes.start("broker-0", main); nodes.inject(); ...; nodes.heal()
     """
     pytest.fail("the fixture `nodes` needs an `async def` test with @pytest.mark.interleave", pytrace=False)
+
+
+@pytest.fixture
+def processes(request: pytest.FixtureRequest, processes_seed: int) -> Iterator[Processes]:
+    """Run any programs as the nodes of a replicated log, under faults that a seed chooses.
+
+    processes.start("./broker {port} {directory} {peers}", send=send, read=read)
+    processes.inject(); processes.run(seconds=20); processes.assert_follows("majority_contract")
+
+    A test fails if it starts nodes and does not check them.
+    """
+    from logproof.testing.processes.fixture import Processes  # noqa: PLC0415 - see the module
+    from logproof.testing.processes.seeds import retry_command  # noqa: PLC0415 - see the module
+
+    __tracebackhide__ = True
+    started = Processes(processes_seed, kept_file(request, ".processes"), retry_command(request.node, processes_seed))
+    request.node.stash.setdefault(REPORT_SECTIONS, {})["processes"] = started._describe
+    yield started
+    started._close()
+    if PASSED in request.node.stash:
+        started._require_use()
 
 
 @pytest.fixture

@@ -1,37 +1,24 @@
-"""The system under test: nodes that are started from a command, or a cluster that runs already.
-
-A node has a block of ports of its own. They lie below those that the system gives to outgoing connections, so that
-none of those takes a port while its node is down.
-"""
+"""The system under test: nodes that are started from a command, or a cluster that runs already."""
 
 from __future__ import annotations
 
-import os
 import re
-import shlex
 import socket
 from collections.abc import Collection, Mapping
-from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Final, Protocol
 
 from logproof.checkers.results.verdict import UserError
 from logproof.systems.blackbox.steps import BROKER_FAULTS, CUTS, LAGS, RESTARTS
+from logproof.systems.faults.command import NODES_MAX, PORTS, PORTS_PER_NODE, check_placeholders, fill_in, free_block
 from logproof.systems.faults.nodes import Link, LocalNodes, can_cut_links
-from logproof.systems.faults.process import LOOPBACK, Service, require_free_port
+from logproof.systems.faults.process import LOOPBACK, Service
 from logproof.systems.kafka_client.connection import Address, open_connection
 
-PLACEHOLDER: Final = re.compile(r"(?<!\$)\{([a-z_]+\d*)\}")
 ADDRESS: Final = re.compile(r"\s*(?:\w+://)?\[?(?P<host>[\w.:-]+?)\]?:(?P<port>\d{1,5})\s*", re.ASCII)
 """HOST:PORT, perhaps after a scheme, and with brackets around an IPv6 address."""
 PORT_MAX: Final = 65_535
-PORTS_PER_NODE: Final = 10
-PORTS: Final = {"port": 0, "peer_port": 5, "controller_port": 6}
-"""The places in a block. Those after `port` are for a process with several brokers."""
-FIRST_PORTS: Final = range(10_000, 30_000, 100)
-"""Where the block of the first node may begin."""
-NODES_MAX: Final = 9
 STOP_SECONDS: Final = 60.0
 HAS_ENDED: Final = "has ended"
 
@@ -136,11 +123,8 @@ class StartedNodes:
         self.security = security
         self._first_port = 0
         self._local = LocalNodes[Service]("broker")
-        used = set(PLACEHOLDER.findall(command))
         placeholders = self._placeholder_values(0, directory=Path(), hosts=Path())
-        if unknown := sorted(used - set(placeholders)):
-            names = ", ".join(f"{{{name}}}" for name in placeholders if not name[-1].isdigit() or name.endswith("_0"))
-            raise UserError(f"--start: {{{unknown[0]}}} is no placeholder for --nodes {nodes}; there are {names}")
+        used = check_placeholders(command, placeholders, "--start", f"--nodes {nodes}")
         if "port" not in used:
             raise UserError(f"--start {command!r}: must have {{port}}, where the broker is to listen for clients")
         self._can_cut = can_cut_links() and any(re.match("peers|host", name) for name in used)
@@ -180,9 +164,8 @@ class StartedNodes:
         directory = self._local.folder / f"data-{node}"
         directory.mkdir()
         values = self._placeholder_values(node, directory, self._local.write_hosts_file(node, range(self.nodes)))
-        command = PLACEHOLDER.sub(lambda match: shlex.quote(str(values[match[1]])), self._command)
         log = self._local.folder / f"node-{node}.log"
-        return Service(f"node {node}", ["sh", "-c", command], [self._port(node, "port")], log)
+        return Service(f"node {node}", fill_in(self._command, values), [self._port(node, "port")], log)
 
     def start(self) -> list[Address]:
         """Start all nodes that don't run, on the data that they have."""
@@ -237,15 +220,3 @@ class StartedNodes:
     def close(self) -> None:
         """Kill the nodes."""
         self._local.close()
-
-
-def free_block(size: int) -> int:
-    """The first of some free ports in a row, between 10,000 and 30,000."""
-    for _ in range(100):
-        random_number = int.from_bytes(os.urandom(2))
-        first = FIRST_PORTS[random_number % len(FIRST_PORTS)]
-        with suppress(UserError):
-            for port in range(first, first + size):
-                require_free_port(port, "a broker")
-            return first
-    raise UserError(f"there are no {size} free ports in a row between 10,000 and 30,000")

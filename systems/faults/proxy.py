@@ -7,6 +7,8 @@ which is what fencing must withstand.
 It can also hold back a single request, by its API key. That is delivered even if its connection was closed meanwhile,
 like a packet that was already under way.
 
+A proxy that knows who has opened each connection can cut the connections of some senders, also in one direction.
+
 Source: the request header of Kafka's protocol.
 Left out: delays, loss of single packets.
 """
@@ -14,10 +16,10 @@ Left out: delays, loss of single packets.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Coroutine
+from collections.abc import Callable, Collection, Coroutine
 from contextlib import suppress
 from threading import Event, Thread
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple, Protocol, TypeVar
 
 from logproof.systems.faults.process import LOOPBACK, require_free_port
 
@@ -35,13 +37,32 @@ class HeldRequest(NamedTuple):
     data: bytes
 
 
+class Flow(NamedTuple):
+    """One direction of the connections that a node has opened. `opener` is None if the node is not known."""
+
+    opener: int | None
+    is_response: bool
+
+
+class Observer(Protocol):
+    """What a proxy between nodes asks, in its own thread."""
+
+    def find_opener(self, source_port: int, proxy_port: int) -> int | None:
+        """The node that has opened a connection."""
+
+    def before_forwarding(self) -> None:
+        """Called when data has arrived. A flow that is cut in this call does not get the data."""
+
+
 class Proxy:
     """Listens on a port, and forwards to a local one, in a thread of its own. Raises UserError if it is in use.
 
     For another protocol than Kafka's, it can only cut and refuse.
     """
 
-    def __init__(self, port: int, target: int, host: str = LOOPBACK, *, is_kafka: bool = True) -> None:
+    def __init__(
+        self, port: int, target: int, host: str = LOOPBACK, *, is_kafka: bool = True, observer: Observer | None = None
+    ) -> None:
         require_free_port(port, "a proxy", host)
         self.port = port
         self._target = target
@@ -57,6 +78,10 @@ class Proxy:
         self._senders: dict[asyncio.Task[None], asyncio.StreamWriter] = {}
         self._is_uncut = asyncio.Event()
         self._is_uncut.set()
+        self._observer = observer
+        self._flows: dict[asyncio.StreamWriter, Flow] = {}
+        self._cut_flows: Collection[Flow] = ()
+        self._have_cuts_changed = asyncio.Event()
         self._loop = asyncio.new_event_loop()
         self._thread = Thread(target=self._loop.run_forever, name=f"proxy {port}", daemon=True)
         self._thread.start()
@@ -69,6 +94,11 @@ class Proxy:
     def heal(self) -> None:
         """Forward data again, beginning with what was held back."""
         self._call(self._is_uncut.set)
+
+    def cut_flows(self, flows: Collection[Flow]) -> None:
+        """Hold back exactly these flows from now on. It does not wait for the proxy, so an observer may call it."""
+        self._cut_flows = flows
+        self._loop.call_soon_threadsafe(self._have_cuts_changed.set)
 
     def hold_next(self, api_key: int) -> None:
         """Hold back the next request with this API key."""
@@ -141,25 +171,41 @@ class Proxy:
         self._senders[task] = writer
         task.add_done_callback(lambda _: writer.transport.abort())
         task.add_done_callback(self._senders.pop)
+        task.add_done_callback(lambda _: self._flows.pop(writer, None))
+
+    async def _wait_until_uncut(self, flow: Flow | None) -> None:
+        await self._is_uncut.wait()
+        while flow in self._cut_flows:
+            self._have_cuts_changed.clear()
+            await self._have_cuts_changed.wait()
+
+    def _find_opener(self, sender: asyncio.StreamWriter) -> int | None:
+        source = sender.get_extra_info("peername")  # None if the connection was reset at once
+        return self._observer.find_opener(source[1], self.port) if self._observer and source else None
 
     async def _relay(self, reader: asyncio.StreamReader, sender: asyncio.StreamWriter) -> None:
-        await self._is_uncut.wait()
+        opener = self._find_opener(sender)
+        requests = Flow(opener, is_response=False)
+        self._flows[sender] = Flow(opener, is_response=True)
+        await self._wait_until_uncut(requests)
         if self._is_refusing:
             return
         with suppress(OSError):
             target_reader, target_writer = await asyncio.open_connection(LOOPBACK, self._target)
+            self._flows[target_writer] = requests
             responses = asyncio.ensure_future(self._carry_responses(target_reader, sender))
             try:
                 await self._carry_requests(reader, target_writer, sender)
                 if self._held is not None and self._held.writer is target_writer:  # stay open for the held request
                     await responses
-                await self._is_uncut.wait()
+                await self._wait_until_uncut(requests)
                 target_writer.close()
                 await target_writer.wait_closed()
             finally:
                 responses.cancel()
                 target_writer.transport.abort()
                 self._muted_senders.discard(sender)
+                del self._flows[target_writer]
 
     async def _carry_requests(
         self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, sender: asyncio.StreamWriter
@@ -187,11 +233,13 @@ class Proxy:
                 if sender not in self._muted_senders:
                     with suppress(OSError):
                         await self._forward(sender, data)
-        await self._is_uncut.wait()
+        await self._wait_until_uncut(self._flows.get(sender))
         sender.close()
 
     async def _forward(self, writer: asyncio.StreamWriter, data: bytes) -> None:
-        await self._is_uncut.wait()
+        if self._observer is not None:
+            self._observer.before_forwarding()
+        await self._wait_until_uncut(self._flows.get(writer))
         writer.write(data)
         await writer.drain()
 

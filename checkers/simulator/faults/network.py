@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import partial
 from typing import Literal
@@ -68,18 +69,23 @@ class Isolate(Action):
     from_: Target = PEERS
     only: Literal["sent", "received"] | None = None
 
-    def apply(self, run: Run) -> bool:
-        nodes = nodes_of(run, self.target)
-        pairs = [(node, other) for other in nodes_of(run, self.from_) if other not in nodes for node in nodes]
+    def links(self, nodes: Sequence[int], others: Sequence[int]) -> Links:
+        """The links that are cut, given the nodes of `target` and of `from_`."""
+        pairs = [(node, other) for other in others if other not in nodes for node in nodes]
         sent = [] if self.only == "received" else pairs
         received = [] if self.only == "sent" else [(other, node) for node, other in pairs]
+        return frozenset((*sent, *received))
+
+    def apply(self, run: Run) -> bool:
+        nodes = nodes_of(run, self.target)
+        links = self.links(nodes, nodes_of(run, self.from_))
         name = name_nodes(run, self.target, nodes)
         others = "the other brokers" if self.from_ == PEERS else show(self.from_)
         closing_comma = "," if "," in name else ""
         text = f"cut {name}{closing_comma} off from {others}"
         if self.only:
             text += f", for {self.only} messages"
-        return cut_links(run, frozenset((*sent, *received)), text, self.duration_ms)
+        return cut_links(run, links, text, self.duration_ms)
 
 
 def cut_links(run: Run, links: Links, text: str, duration_ms: Amount | None) -> bool:

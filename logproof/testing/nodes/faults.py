@@ -308,12 +308,10 @@ class Faults:
     def _isolate(self, fault: Isolate) -> bool:
         nodes = self._nodes_of(fault.target)
         others = [other for other in self._nodes_of(fault.from_) if other not in nodes]
-        pairs = [(node.number, other.number) for node in nodes for other in others]
-        sent = [] if fault.only == "received" else pairs
-        received = [] if fault.only == "sent" else [(other, node) for node, other in pairs]
+        links = fault.links([node.number for node in nodes], [other.number for other in others])
         whom = "all others" if len(nodes) + len(others) == len(self.nodes) else names_of(others)
         text = f"cut {names_of(nodes)} off from {whom}" + (f", for {fault.only} messages" if fault.only else "")
-        return self._cut(frozenset((*sent, *received)), text, fault.duration_ms)
+        return self._cut(links, text, fault.duration_ms)
 
     def _split(self, fault: SplitNetwork) -> bool:
         if self._router.cuts:

@@ -1,0 +1,96 @@
+"""The steps of `log_contract` that the clients have taken. They are saved with the same clock as the nodes' steps."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from itertools import product
+from pathlib import Path
+from threading import RLock
+from typing import Final, NamedTuple
+
+import msgspec
+
+from logproof.checkers.host.clock import machine_clocks_ns
+from logproof.checkers.results.verdict import UserError
+from logproof.checkers.traces.reading.files import LoggedTrace
+
+Records = Sequence[tuple[int, str]]
+"""Offsets with their records, in the order in which they were read."""
+UNITS_NS: Final = (1, 10**3, 10**6, 10**9)
+SLACK_NS: Final = 2 * 10**9
+"""A logger may cut its times to whole seconds."""
+
+
+class Clock(NamedTuple):
+    """How steps tell their time: under a key, by one of `machine_clocks_ns`, in some unit."""
+
+    key: str = "clock"
+    source: int = 0
+    unit_ns: int = 1
+
+
+class ClientHistory:
+    """Any thread may log steps."""
+
+    def __init__(self) -> None:
+        self.end_offset = 0
+        """One more than the highest offset that was acknowledged or read."""
+        self._began = machine_clocks_ns()
+        self._steps: list[tuple[tuple[int, int], str, dict[str, object]]] = []
+        self._read: set[tuple[int, str]] = set()
+        self._lock = RLock()
+
+    def log(self, action: str, **parameters: object) -> None:
+        with self._lock:
+            self._steps.append((machine_clocks_ns(), action, parameters))
+            offset = parameters.get("offset")
+            if isinstance(offset, int):
+                self.end_offset = max(self.end_offset, offset + 1)
+
+    def log_new_reads(self, records: Records) -> None:
+        """Each read returns the whole log, so only what no earlier read has returned becomes a step."""
+        with self._lock:
+            for offset, record in records:
+                if (offset, record) not in self._read:
+                    self._read.add((offset, record))
+                    self.log("read", record=record, offset=offset)
+
+    def log_final_reads(self, logs: Iterable[tuple[str, Records]], end_offset: int) -> bool:
+        """Log what each consumer has read below an offset, unless a late response has shown a record beyond that."""
+        with self._lock:
+            if self.end_offset > end_offset:
+                return False
+            for consumer, records in logs:
+                self.log("begin_final_read")
+                for offset, record in records:
+                    if offset < end_offset:
+                        self._read.add((offset, record))
+                        self.log("read", record=record, offset=offset, consumer=consumer)
+                self.log("reach_end", end_offset=end_offset)
+            return True
+
+    def clock_of(self, nodes: LoggedTrace) -> Clock:
+        """The clock of the nodes' steps. Raises UserError if it is none of this machine."""
+        if not nodes.lines:
+            return Clock()
+        own_keys = [key for key, meaning in nodes.reader.settings.fields.items() if meaning == "clock"]
+        key = "clock" if nodes.reader.has_own_clocks else (*own_keys, "time")[0]
+        first = nodes.lines[0]
+        for (source, (began, ended)), unit_ns in product(
+            enumerate(zip(self._began, machine_clocks_ns(), strict=True)), UNITS_NS
+        ):
+            if first.clock is not None and began - SLACK_NS <= first.clock * unit_ns <= ended + SLACK_NS:
+                return Clock(key, source, unit_ns)
+        raise UserError(
+            f"{first.place}: the clock is {first.clock}, which is no time of this test. To be merged with the clients' "
+            "steps, each step needs this machine's time: a date with its zone, the time since 1970, or CLOCK_MONOTONIC"
+        )
+
+    def save(self, path: Path, clock: Clock) -> None:
+        with self._lock:
+            steps = list(self._steps)
+        with path.open("wb") as file:
+            for times, action, parameters in steps:
+                time_ns = times[clock.source]
+                time = time_ns if clock.unit_ns == 1 else time_ns / clock.unit_ns
+                file.write(msgspec.json.encode({"action": action, "parameters": parameters, clock.key: time}) + b"\n")

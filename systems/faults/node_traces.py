@@ -1,0 +1,93 @@
+"""The steps that real nodes log: in a trace file of their own, or else in their output."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterator, Mapping
+from pathlib import Path
+from typing import Any, NamedTuple
+
+from logproof.checkers.results.verdict import UserError
+from logproof.checkers.traces.logged_values import as_number
+from logproof.checkers.traces.reading.events import EVENT_KEYS, flatten
+from logproof.checkers.traces.reading.files import find_object, is_cut_short
+
+HEAD_BYTES = 1 << 12
+LINE_BYTES_MAX = 1 << 20
+
+
+class Step(NamedTuple):
+    """A line of JSON with an event. `epoch` is -1 if the line has none."""
+
+    action: str
+    epoch: int
+
+
+class NodeTrace:
+    """The files of one node, across its restarts."""
+
+    def __init__(self, trace: Path, output: Path) -> None:
+        self.trace = trace
+        self.output = output
+        self._positions = {trace: 0, output: 0}
+        self._head = b""
+        """How the trace began when the node was last started."""
+
+    @property
+    def path(self) -> Path:
+        """The file that has the steps."""
+        return self.trace if self.trace.exists() else self.output
+
+    def prepare_start(self) -> None:
+        """Call this while the node is down, so that its next line does not continue one that a kill has torn."""
+        self.require_whole()
+        for path in filter(Path.exists, self._positions):
+            end_last_line(path)
+        self._head = self._read_head()
+
+    def require_whole(self) -> None:
+        """Raise UserError if the node has overwritten its trace. The steps that are left would raise false alarms."""
+        if not self._read_head().startswith(self._head):
+            raise UserError(f"{self.trace.name} was overwritten after a restart: open {{trace}} for appending")
+
+    def _read_head(self) -> bytes:
+        if not self.trace.exists():
+            return b""
+        with self.trace.open("rb") as file:
+            return file.read(HEAD_BYTES)
+
+    def new_steps(self, actions_by_event: Mapping[str, str]) -> Iterator[Step]:
+        """The steps in the lines that were completed since the last call."""
+        path = self.path
+        position = self._positions[path]
+        if not path.exists() or path.stat().st_size <= position:
+            return
+        with path.open("rb") as file:
+            file.seek(position)
+            *lines, unfinished = file.read().split(b"\n")
+            self._positions[path] = file.tell() - len(unfinished)
+        for line in lines:
+            logged, _ = find_object(line)
+            if logged is not None and (step := step_of(logged, actions_by_event)):
+                yield step
+
+
+def step_of(logged: dict[str, Any], actions_by_event: Mapping[str, str]) -> Step | None:
+    fields = flatten(logged, ())
+    event = next((fields[key] for key in EVENT_KEYS if isinstance(fields.get(key), str)), None)
+    if event is None:
+        return None
+    parameters = fields.get("parameters")
+    epoch = as_number((parameters if isinstance(parameters, dict) else fields).get("epoch"))
+    return Step(actions_by_event.get(event, event), epoch if isinstance(epoch, int) else -1)
+
+
+def end_last_line(path: Path) -> None:
+    """If a file ends within a line, end that line. A torn JSON object is removed."""
+    with path.open("r+b") as file:
+        file.seek(max(file.seek(0, os.SEEK_END) - LINE_BYTES_MAX, 0))
+        _, _, unfinished = file.read().rpartition(b"\n")
+        if is_cut_short(unfinished):
+            file.truncate(file.tell() - len(unfinished))
+        elif unfinished:
+            file.write(b"\n")

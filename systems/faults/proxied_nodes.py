@@ -1,0 +1,206 @@
+"""Any programs as the nodes of a cluster, with a proxy in front of each port for peers.
+
+Many systems know a peer by its address, or tell each other their addresses. So a node has one address for all its
+peers, and not one for each link as in `nodes`. The proxy there finds out which node has opened a connection.
+"""
+
+from __future__ import annotations
+
+import os
+import shutil
+from collections.abc import Callable, Collection, Sequence
+from contextlib import suppress
+from dataclasses import dataclass
+from pathlib import Path
+from threading import Lock
+from typing import Final
+
+from logproof.checkers.results.verdict import UserError
+from logproof.checkers.simulator.links import Links
+from logproof.systems.faults.command import PORTS, PORTS_PER_NODE, check_placeholders, fill_in, free_block
+from logproof.systems.faults.node_traces import NodeTrace
+from logproof.systems.faults.nodes import LocalNodes
+from logproof.systems.faults.process import LOOPBACK, Service
+from logproof.systems.faults.proxy import Flow, Proxy
+from logproof.systems.faults.sockets import connections, owners_of_files
+
+PROXY_PORTS: Final = {"peer_port": 7, "controller_port": 8}
+"""The places in a node's block of the proxies in front of these ports."""
+
+
+@dataclass(frozen=True, slots=True)
+class ProcessNode:
+    """The ports and files of a node. The lists of addresses are in the order of the nodes' numbers."""
+
+    number: int
+    directory: Path
+    trace: Path
+    port: int
+    peer_port: int
+    controller_port: int
+    peers: tuple[str, ...]
+    controllers: tuple[str, ...]
+
+    @property
+    def peer_address(self) -> str:
+        """HOST:PORT at which the others reach this node's `peer_port`."""
+        return self.peers[self.number]
+
+    @property
+    def controller_address(self) -> str:
+        """HOST:PORT at which the others reach this node's `controller_port`."""
+        return self.controllers[self.number]
+
+    @property
+    def other_peers(self) -> tuple[str, ...]:
+        """`peers` without this node."""
+        return tuple(address for address in self.peers if address != self.peer_address)
+
+
+Command = str | Callable[[ProcessNode], str | Sequence[object]]
+"""A command for `sh` with placeholders, or a function that returns such a command or a list of arguments."""
+
+
+def placeholder_values(node: ProcessNode) -> dict[str, object]:
+    single = ("directory", "trace", *PORTS, "peer_address", "controller_address")
+    return {
+        "node": node.number,
+        **{name: getattr(node, name) for name in single},
+        **{name: ",".join(getattr(node, name)) for name in ("peers", "other_peers", "controllers")},
+        **{f"peer_address_{number}": address for number, address in enumerate(node.peers)},
+        **{f"controller_address_{number}": address for number, address in enumerate(node.controllers)},
+    }
+
+
+def arguments_of(command: Command, node: ProcessNode) -> list[str]:
+    """Raises UserError for an unknown placeholder, and for what is no command."""
+    own = command(node) if callable(command) else command
+    if isinstance(own, str):
+        values = placeholder_values(node)
+        check_placeholders(own, values, "the command", f"{len(node.peers)} nodes")
+        return fill_in(own, values)
+    if not callable(command) or not isinstance(own, list | tuple) or not own:
+        raise UserError(
+            f"the command is {own!r}: give a text, or a function that returns a text or a list of arguments"
+        )
+    return list(map(str, own))
+
+
+class ProxiedNodes:
+    """The processes of a cluster, and the links between them. `before_forwarding` is called in the proxies' threads."""
+
+    def __init__(self) -> None:
+        self.nodes: list[ProcessNode] = []
+        self.traces: list[NodeTrace] = []
+        self.killed: set[int] = set()
+        self.has_seen_link = False
+        """Whether some node has connected to another one through a proxy."""
+        self.on_data: Callable[[], None] = lambda: None
+        """Called in a proxy's thread, before it forwards anything."""
+        self._local = LocalNodes[Service]("processes")
+        self.services = self._local.services
+        self._proxies: dict[int, tuple[int, Proxy]] = {}
+        """By its port, each proxy with the node behind it."""
+        self._nodes_by_session: dict[int, int] = {}
+        self._starting = Lock()
+
+    @property
+    def folder(self) -> Path:
+        """A temporary folder for data and logs."""
+        return self._local.folder
+
+    def create(self, command: Command, count: int) -> None:
+        """Give each node its ports, its files and its proxies. Raises UserError."""
+        first_port = free_block(PORTS_PER_NODE * count)
+        blocks = range(first_port, first_port + PORTS_PER_NODE * count, PORTS_PER_NODE)
+        for number, block in enumerate(blocks):
+            ports = {name: block + place for name, place in PORTS.items()}
+            node = ProcessNode(
+                number,
+                self.folder / f"data-{number}",
+                self.folder / f"trace-{number}.jsonl",
+                peers=tuple(f"{LOOPBACK}:{other + PROXY_PORTS['peer_port']}" for other in blocks),
+                controllers=tuple(f"{LOOPBACK}:{other + PROXY_PORTS['controller_port']}" for other in blocks),
+                **ports,
+            )
+            node.directory.mkdir()
+            output = self.folder / f"node-{number}.log"
+            self.services[number] = Service(f"node {number}", arguments_of(command, node), [*ports.values()], output)
+            self.nodes.append(node)
+            self.traces.append(NodeTrace(node.trace, output))
+            for name, place in PROXY_PORTS.items():
+                self._proxies[block + place] = number, Proxy(block + place, ports[name], is_kafka=False, observer=self)
+
+    # -- processes
+
+    def start(self, number: int) -> None:
+        """Start a node that is down, on the data that it has."""
+        service = self.services[number]
+        self.traces[number].prepare_start()
+        with self._starting, suppress(ProcessLookupError):  # the process has ended at once
+            self.killed.discard(number)
+            service.start()
+            assert service.pid is not None
+            self._nodes_by_session[os.getsid(service.pid)] = number
+
+    def kill(self, numbers: Collection[int], *, wipes_disks: bool = False) -> None:
+        """Kill nodes. All stop first, so that none of them sees the end of another."""
+        self.killed.update(numbers)
+        for number in numbers:
+            self.services[number].pause()
+        for number in numbers:
+            self.services[number].kill()
+            if wipes_disks:
+                shutil.rmtree(self.nodes[number].directory)
+                self.nodes[number].directory.mkdir()
+
+    def failure(self) -> str:
+        """The first node that has ended by itself, with its last output; or nothing."""
+        for number, service in self.services.items():
+            if not service.is_running and number not in self.killed:
+                return f"{service.name} has ended by itself; {service.log.tail()}"
+        return ""
+
+    def close(self) -> None:
+        """Kill the nodes, close the proxies, and remove the folder."""
+        self._local.close()
+        for _, proxy in self._proxies.values():
+            proxy.close()
+
+    # -- links
+
+    def cut(self, links: Links) -> None:
+        """Hold back what is sent over exactly these links. A connection of unknown origin counts as any node's."""
+        for target, proxy in self._proxies.values():
+            flows = {Flow(sender, is_response=False) for sender, receiver in links if receiver == target}
+            flows |= {Flow(receiver, is_response=True) for sender, receiver in links if sender == target}
+            proxy.cut_flows(flows | {Flow(None, flow.is_response) for flow in flows})
+
+    def find_opener(self, source_port: int, proxy_port: int) -> int | None:
+        """The node that has opened a connection to a proxy. None if it is closed already, or is not of a node."""
+        names = [one.name for one in connections() if (one.local_port, one.remote_port) == (source_port, proxy_port)]
+        owners = self._owners_of_files()
+        opener = next((owners[name] for name in names if name in owners), None)
+        target, _ = self._proxies.get(proxy_port, (None, None))
+        if opener not in (None, target):
+            self.has_seen_link = True
+        return opener
+
+    def before_forwarding(self) -> None:
+        """Call `on_data`."""
+        self.on_data()
+
+    def find_bypass(self) -> str:
+        """A connection between nodes that no proxy can cut; or nothing."""
+        listeners = {getattr(node, name): (node.number, name) for node in self.nodes for name in PROXY_PORTS}
+        owners = self._owners_of_files()
+        for connection in connections():
+            if connection.name in owners and connection.remote_port in listeners:
+                target, name = listeners[connection.remote_port]
+                if owners[connection.name] != target:
+                    return f"node {owners[connection.name]} is connected straight to the {name} of node {target}"
+        return ""
+
+    def _owners_of_files(self) -> dict[str, int]:
+        with self._starting:
+            return owners_of_files(self._nodes_by_session)

@@ -1,0 +1,348 @@
+"""Applies the faults of `logproof.simulator` to real processes, in real time.
+
+Each fault draws its times, victims and durations from choices of its own, and all times are planned ones. So a seed
+gives the same schedule however fast the machine is. Only `Leader`, `When` and `OnStep` depend on what the nodes do.
+"""
+
+from __future__ import annotations
+
+import heapq
+from collections import Counter
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass, replace
+from functools import partial
+from itertools import count
+from pathlib import Path
+from threading import RLock
+from typing import Final
+
+from logproof.checkers.environment.choices import COUNT_MAX, Choices, choices_from_seed
+from logproof.checkers.host.clock import now, sleep
+from logproof.checkers.results.verdict import UserError
+from logproof.checkers.simulator.actions import RETRY_MS, AnyOf, At, Every, Leader, Target, When
+from logproof.checkers.simulator.faults.network import Isolate, SplitNetwork
+from logproof.checkers.simulator.faults.nodes import Kill, Pause
+from logproof.checkers.simulator.links import SHAPES, Links, draw_order
+from logproof.checkers.simulator.run import Role
+from logproof.checkers.traces.reading.settings import find_settings
+from logproof.systems.faults.node_traces import Step
+from logproof.systems.faults.nodes import can_cut_links
+from logproof.systems.faults.on_step import OnStep
+from logproof.systems.faults.proxied_nodes import ProxiedNodes
+
+Fault = Kill | Pause | Isolate | SplitNetwork
+LOOK_SECONDS: Final = 0.005
+RARER: Final = 3
+"""How many times rarer than the other usual faults the kill of all nodes is."""
+
+
+def usual_faults(choices: Choices, every_ms: int, nodes: int, *, knows_leader: bool) -> Iterator[Fault]:
+    """A schedule that a seed chooses. Each kind of fault is in most runs, but not in all (swarm testing)."""
+    anybody = AnyOf(Role.BROKERS)
+    duration_ms = range(every_ms // 10 + 1, 2 * every_ms + 1)
+    kinds: list[Fault] = [Kill(anybody, duration_ms), Pause(anybody, duration_ms)]
+    if nodes > 1 and can_cut_links():
+        kinds += [Isolate(anybody, duration_ms), SplitNetwork(duration_ms=duration_ms)]
+        if knows_leader:
+            kinds.append(Isolate(Leader(), duration_ms))
+    chosen = [kind for kind in kinds if choices.choose(2, f"uses {kind.name}", (1, 2))] or kinds
+    round_ms = every_ms * len(chosen)
+    for turn, index in enumerate(draw_order(choices, range(len(chosen)))):
+        first_ms = turn * every_ms + choices.between(1, every_ms, "first fault in ms")
+        yield replace(chosen[index], when=Every(round_ms, from_ms=first_ms))
+    if nodes > 1 and choices.flag("kills all nodes"):
+        yield Kill(Role.BROKERS, duration_ms, when=Every(RARER * round_ms))
+
+
+def require_supported(fault: object, nodes: int) -> Fault:
+    """Raise UserError for what can't be done to real processes."""
+    if not isinstance(fault, Fault):
+        raise UserError(
+            f"{fault}: processes take these faults of logproof.simulator: Kill, Pause, Isolate, SplitNetwork"
+        )
+    if not isinstance(fault.when, At | Every | When | OnStep):
+        raise UserError(f"{fault}: for processes, `when` is At, Every, When or OnStep")
+    if isinstance(fault, Kill) and fault.loses == "unflushed":
+        raise UserError(f'{fault}: a killed process keeps all that it has written; `loses` is "nothing" or "disk"')
+    if isinstance(fault, SplitNetwork) and fault.flap_ms is not None:
+        raise UserError(f"{fault}: for processes, links flap with a short duration_ms and when=Every(...)")
+    if isinstance(fault, Isolate | SplitNetwork) and not can_cut_links():
+        raise UserError(f"{fault}: only Linux tells which process has opened a connection")
+    for target in (target_of(fault), getattr(fault, "from_", None), getattr(fault.when, "by", None)):
+        if target is None or target == Leader():
+            continue
+        if not isinstance(target, int | Role | tuple | AnyOf):
+            raise UserError(f"{fault}: name nodes by their numbers, Role.BROKERS, AnyOf(...) or Leader()")
+        numbers = [part for part in parts_of(target) if isinstance(part, int)]
+        if not all(0 <= number < nodes for number in numbers) or not (numbers or Role.BROKERS in parts_of(target)):
+            raise UserError(f"{fault}: the nodes have the numbers 0 to {nodes - 1}, and the role Role.BROKERS")
+    return fault
+
+
+def target_of(fault: Fault) -> Target:
+    return fault.nodes if isinstance(fault, SplitNetwork) else fault.target
+
+
+def parts_of(target: Target) -> tuple[object, ...]:
+    if isinstance(target, AnyOf):
+        return target.nodes
+    return target if isinstance(target, tuple) else (target,)
+
+
+def names_of(nodes: Sequence[int]) -> str:
+    return " and ".join(f"node {node}" for node in nodes)
+
+
+@dataclass(slots=True)
+class Armed:
+    """A fault that waits for its trigger."""
+
+    fault: Fault
+    choices: Choices
+    strikes: int = 0
+
+    @property
+    def is_spent(self) -> bool:
+        return self.strikes == self.fault.when.times
+
+
+class Schedule:
+    """The faults of one run. Its time passes only within `run`. The proxies' threads use it too, under a lock."""
+
+    def __init__(self, cluster: ProxiedNodes, seed: int) -> None:
+        self.choices = choices_from_seed(seed)
+        self.armed: list[Armed] = []
+        self.events: list[str] = []
+        """What was done, each with its time."""
+        self.logged_actions = Counter[str]()
+        self.has_cut = False
+        self.bypass = ""
+        """A connection that a cut has missed."""
+        self._cluster = cluster
+        self._lock = RLock()
+        self._ms = 0
+        self._numbers = count()
+        self._timers: list[tuple[int, int, Callable[[], None]]] = []
+        self._endings: dict[int, Callable[[], None]] = {}
+        self._aimed: list[tuple[OnStep, Armed]] = []
+        self._cuts: list[Links] = []
+        self._pauses: dict[int, int] = {}
+        """For each paused node, the number of its pause."""
+        self._leaders: dict[int, tuple[int, int]] = {}
+        """The nodes that believe to lead, each with its epoch and a number that grows with time."""
+        self._actions_by_event = find_settings(Path.cwd() / "trace").events
+        cluster.on_data = self._aim_before_forwarding
+
+    # -- time
+
+    def run(self, seconds: float) -> None:
+        """Let faults begin and end for some time. It returns early if a node has ended by itself."""
+        began = now() - self._ms / 1000
+        end_ms = self._ms + round(1000 * seconds)
+        while self._ms < end_ms:
+            sleep(LOOK_SECONDS)
+            with self._lock:
+                if self._cluster.failure():
+                    return
+                self.read_steps()
+                until_ms = min(round(1000 * (now() - began)), end_ms)
+                while self._timers and self._timers[0][0] <= until_ms:
+                    self._ms, _, callback = heapq.heappop(self._timers)
+                    callback()
+                self._ms = until_ms
+
+    def _after(self, ms: int, callback: Callable[[], None]) -> None:
+        heapq.heappush(self._timers, (self._ms + ms, next(self._numbers), callback))
+
+    def _note(self, text: str) -> None:
+        self.events.append(f"{self._ms / 1000:8.3f} s  {text}")
+
+    def heal(self) -> None:
+        """End all faults, and let no armed one strike any more."""
+        with self._lock:
+            self._timers.clear()
+            self._aimed.clear()
+            for number in list(self._endings):
+                self._end(number)
+
+    def disarm(self) -> None:
+        """Let no step cause a fault any more. After this, the proxies' threads touch no process."""
+        with self._lock:
+            self._aimed.clear()
+
+    # -- triggers
+
+    def arm(self, fault: Fault, subject: object) -> None:
+        """Let a fault strike when its trigger says. The condition of a `When` gets `subject`."""
+        armed = Armed(fault, self._new_choices())
+        when = fault.when
+        with self._lock:
+            self.read_steps()  # earlier steps don't count
+            self.armed.append(armed)
+            if isinstance(when, OnStep):
+                self._aimed.append((when, armed))
+            elif isinstance(when, Every):
+                first_ms = max(when.from_ms - self._ms, 0) if when.from_ms else pause_ms(when, armed.choices)
+                self._after(first_ms, partial(self._strike_repeatedly, when, armed))
+            else:
+                self._after(max(getattr(when, "ms", 0) - self._ms, 0), partial(self._strike_once, armed, subject))
+
+    def apply(self, fault: Fault) -> bool:
+        """Let a fault strike now. Returns False if there is nothing for it to hit."""
+        with self._lock:
+            self.read_steps()
+            return self._strike(Armed(fault, self._new_choices()))
+
+    def _new_choices(self) -> Choices:
+        return choices_from_seed(self.choices.choose(COUNT_MAX, "seed of a fault"))
+
+    def _strike_once(self, armed: Armed, subject: object) -> None:
+        when = armed.fault.when
+        is_due = not isinstance(when, When) or (when.condition(subject) and not (when.is_alone and self._endings))  # type: ignore[arg-type]
+        if not is_due or not self._strike(armed):
+            self._after(RETRY_MS, partial(self._strike_once, armed, subject))
+
+    def _strike_repeatedly(self, when: Every, armed: Armed) -> None:
+        if not armed.is_spent:
+            self._after(pause_ms(when, armed.choices), partial(self._strike_repeatedly, when, armed))
+            self._strike(armed)
+
+    # -- logged steps
+
+    def _aim_before_forwarding(self) -> None:
+        """A node logs a step before it tells others. So a cut that is aimed at the step holds that message back."""
+        if self._aimed:
+            self.read_steps()
+
+    def read_steps(self) -> None:
+        """Learn what the nodes have logged since the last call, and let the faults strike that are aimed at it."""
+        with self._lock:
+            steps = [
+                (node, step)
+                for node, trace in enumerate(self._cluster.traces)
+                for step in trace.new_steps(self._actions_by_event)
+            ]
+            for node, step in steps:
+                self.logged_actions[step.action] += 1
+                self._follow_leader(node, step)
+                for when, armed in self._aimed:
+                    if when.action == step.action and not armed.is_spent:
+                        self._strike_at_step(when, armed, node)
+
+    def _follow_leader(self, node: int, step: Step) -> None:
+        if step.action == "become_leader":
+            self._leaders[node] = step.epoch, next(self._numbers)
+        elif step.action in ("step_down", "restart"):
+            self._leaders.pop(node, None)
+
+    def _strike_at_step(self, when: OnStep, armed: Armed, node: int) -> None:
+        target = target_of(armed.fault)
+        if node not in self._candidates(target if when.by is None else when.by):
+            return
+        if armed.choices.happens("trigger", once_in=when.once_in):
+            preferred = node if node in self._candidates(target) else None
+            self._strike(armed, preferred, f", after {when.action} of node {node}")
+
+    # -- the faults
+
+    def _candidates(self, target: Target) -> list[int]:
+        if isinstance(target, Leader):
+            living = [node for node in self._leaders if node not in self._cluster.killed]
+            return sorted(living, key=self._leaders.__getitem__)[-1:]
+        wanted = parts_of(target)
+        return [node for node in self._cluster.services if node in wanted or Role.BROKERS in wanted]
+
+    def _nodes_of(self, target: Target, choices: Choices, preferred: int | None = None) -> list[int]:
+        candidates = self._candidates(target)
+        if not isinstance(target, AnyOf):
+            return candidates
+        return [choices.pick(candidates, "node") if preferred is None else preferred]
+
+    def _strike(self, armed: Armed, preferred: int | None = None, cause: str = "") -> bool:
+        fault = armed.fault
+        nodes = self._nodes_of(target_of(fault), armed.choices, preferred)
+        duration_ms = fault.duration_ms
+        if isinstance(duration_ms, range):
+            duration_ms = armed.choices.pick(duration_ms, "duration in ms")
+        begun = self._begin(fault, nodes, armed.choices)
+        if begun is None:
+            return False
+        armed.strikes += 1
+        text, end = begun
+        number = next(self._numbers)
+        self._endings[number] = end
+        if duration_ms is not None:
+            self._after(duration_ms, partial(self._end, number))
+            text += f" for {duration_ms} ms"
+        self._note(text + cause)
+        return True
+
+    def _end(self, number: int) -> None:
+        self._endings.pop(number)()
+
+    def _begin(self, fault: Fault, nodes: list[int], choices: Choices) -> tuple[str, Callable[[], None]] | None:
+        """What was done, and how it is ended. None if there is nothing to hit."""
+        living = [node for node in nodes if self._cluster.services[node].is_running]
+        match fault:
+            case Kill():
+                return self._kill(living, wipes_disks=fault.loses == "disk")
+            case Pause():
+                return self._pause([node for node in living if node not in self._pauses])
+            case Isolate():
+                others = [other for other in self._nodes_of(fault.from_, choices) if other not in nodes]
+                direction = f", for {fault.only} messages," if fault.only else ""
+                text = f"cut {names_of(nodes)} off from {names_of(others)}{direction}"
+                return self._cut(fault.links(nodes, others), text)
+            case SplitNetwork():
+                shape = choices.pick(fault.shapes, "shape of the partition")
+                order = draw_order(choices, nodes)
+                if self._cuts or not order:
+                    return None
+                return self._cut(SHAPES[shape](order), f"split the network: {shape} ({', '.join(map(str, order))})")
+
+    def _kill(self, nodes: list[int], *, wipes_disks: bool) -> tuple[str, Callable[[], None]] | None:
+        def restart() -> None:
+            self.read_steps()
+            for node in nodes:
+                self._leaders.pop(node, None)
+                self._cluster.start(node)
+            self._note(f"started {names_of(nodes)} again")
+
+        self._cluster.kill(nodes, wipes_disks=wipes_disks)
+        for node in nodes:
+            self._pauses.pop(node, None)
+        loss = ", with loss of the disk," if wipes_disks else ""
+        return (f"killed {names_of(nodes)}{loss}", restart) if nodes else None
+
+    def _pause(self, nodes: list[int]) -> tuple[str, Callable[[], None]] | None:
+        number = next(self._numbers)
+
+        def resume() -> None:
+            for node in nodes:
+                if self._pauses.get(node) == number:
+                    del self._pauses[node]
+                    self._cluster.services[node].resume()
+                    self._note(f"resumed node {node}")
+
+        for node in nodes:
+            self._pauses[node] = number
+            self._cluster.services[node].pause()
+        return (f"paused {names_of(nodes)}", resume) if nodes else None
+
+    def _cut(self, links: Links, text: str) -> tuple[str, Callable[[], None]] | None:
+        def connect() -> None:
+            self.bypass = self.bypass or self._cluster.find_bypass()
+            self._cuts.remove(links)
+            self._cluster.cut(frozenset().union(*self._cuts))
+            self._note(f"ended this: {text.removesuffix(',')}")
+
+        if not links:
+            return None
+        self.has_cut = True
+        self._cuts.append(links)
+        self._cluster.cut(frozenset().union(*self._cuts))
+        return text, connect
+
+
+def pause_ms(when: Every, choices: Choices) -> int:
+    return when.ms if when.is_exact else choices.between(1, 2 * when.ms - 1, "pause in ms")

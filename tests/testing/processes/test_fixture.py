@@ -1,0 +1,274 @@
+"""The fixture `processes`, on the small replicated log in node.py."""
+
+import os
+import re
+import shlex
+import signal
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from logproof.checkers.host.clock import now, sleep
+from logproof.checkers.results.verdict import UserError
+from logproof.cli.main import main
+from logproof.simulator import AnyOf, At, Every, Isolate, Kill, Leader, Network, OnStep, Pause, Role
+from logproof.testing.processes.fixture import Processes
+from logproof.testing.recorded_history import NothingExamined
+from tests.command_line import heed_ctrl_c
+from tests.testing.processes import node
+from tests.testing.processes.node import read, send
+from tests.tree import ROOT
+
+pytestmark = [pytest.mark.slow, pytest.mark.skipif(sys.platform != "linux", reason="cuts need /proc")]
+PROGRAM = shlex.join([sys.executable, "-I", "-S", node.__file__])
+COMMAND = PROGRAM + " {node} {port} {peer_port} {directory} {peers}"
+
+
+@pytest.fixture
+def make(tmp_path):
+    made = []
+
+    def make_processes(seed=0):
+        made.append(Processes(seed, tmp_path / "kept", "pytest again"))
+        return made[-1]
+
+    yield make_processes
+    for one in made:
+        one._close()
+
+
+def run_until(processes, condition):
+    for _ in range(600):
+        if condition():
+            return
+        processes.run(0.1)
+    pytest.fail("it has not happened in 60 s")
+
+
+def events_of(processes):
+    return "\n".join(processes._schedule.events)
+
+
+def steps_of(processes, number, action):
+    return processes._cluster.traces[number].output.read_text().count(f'"{action}"')
+
+
+@pytest.mark.processes(seeds=2)
+def test_a_right_log_holds_under_the_usual_faults(processes):
+    processes.start(COMMAND, send=send, read=read)
+    processes.inject(every_ms=400)
+    processes.run(seconds=3)
+    result = processes.assert_follows("isr_contract")
+    assert [spec.spec for spec in result.specs] == ["isr_contract", "log_contract"]
+    assert result.specs[1].actions["reach_end"] == 3
+    assert result.specs[1].actions["acknowledge"] >= 3
+    assert sum(armed.strikes for armed in processes._schedule.armed) >= 2
+
+
+def test_the_clients_alone_see_a_loss_when_all_nodes_are_killed(make, tmp_path):
+    processes = make()
+    processes.start(COMMAND + " forgets", send=send, read=read)
+    processes.inject(Kill(Role.BROKERS, duration_ms=100, when=At(200)))
+    processes.run(0.5)
+    with pytest.raises(AssertionError, match=r"violated: log_contract does not allow \S*kept/clients.jsonl") as caught:
+        processes.assert_follows()
+    assert "0.200 s  killed node 0 and node 1 and node 2 for 100 ms" in processes._describe()
+    kept = sorted(path.name for path in (tmp_path / "kept").iterdir())
+    assert kept == ["clients.jsonl", "node-0.log", "node-1.log", "node-2.log", "schedule.txt"]
+    assert not isinstance(caught.value, NothingExamined)
+
+
+def test_the_printed_command_finds_the_same_wrong_step_in_the_saved_traces(make, capsys):
+    processes = make()
+    processes.start(COMMAND + " commits_alone >> {trace}", send=send, read=read)
+    with pytest.raises(AssertionError, match=r"violated: isr_contract does not allow \S*trace-0.jsonl:") as caught:
+        processes.assert_follows("isr_contract")
+    processes._describe()
+    first, *_, last = str(caught.value).splitlines()
+    command = shlex.split(last.removeprefix("The whole trace: "))
+    assert main(command[1:]) == 1
+    assert capsys.readouterr().out.splitlines()[0] == first
+
+
+def test_a_cut_that_is_aimed_at_a_step_holds_the_news_of_that_step_back(make):
+    processes = make()
+    processes.start(COMMAND, send=send, read=read)
+    processes.run(0.3)
+    processes.inject(Isolate(Leader(), only="sent", when=OnStep("advance_high_watermark")))
+    run_until(processes, lambda: "cut node 0 off from node 1 and node 2, for sent messages" in events_of(processes))
+    assert "after advance_high_watermark of node 0" in events_of(processes)
+    processes.run(0.5)
+    leader, *followers = (len(list(read(one))) for one in processes._cluster.nodes)
+    assert max(followers) < leader
+    processes.assert_follows("isr_contract")
+
+
+def test_isolating_a_follower_spares_the_other_one(make):
+    processes = make()
+    processes.start(COMMAND, send=send, read=read)
+    assert processes.apply(Isolate(1))
+    before = [steps_of(processes, number, "append") for number in range(3)]
+    run_until(processes, lambda: steps_of(processes, 2, "append") >= before[2] + 4)
+    assert steps_of(processes, 1, "append") <= before[0]
+    processes.assert_follows("isr_contract")
+
+
+def test_any_of_means_the_node_that_has_logged_the_step(make):
+    processes = make()
+    processes.start(COMMAND, send=send, read=read)
+    processes.inject(Kill(0, 100), Pause(AnyOf(Role.BROKERS), 100, when=OnStep("become_leader")))
+    run_until(processes, lambda: "paused" in events_of(processes))
+    assert "paused node 0 for 100 ms, after become_leader of node 0" in events_of(processes)
+
+
+def test_a_seed_gives_the_same_schedule(make):
+    def schedule_of(seed):
+        processes = make(seed)
+        processes.start(COMMAND, send=send, read=read)
+        anybody = AnyOf(Role.BROKERS)
+        processes.inject(*(kind(anybody, range(50, 400), when=Every(300)) for kind in (Kill, Pause, Isolate)))
+        processes.run(1)
+        processes._close()
+        return events_of(processes)
+
+    assert schedule_of(1) == schedule_of(1) != schedule_of(2)
+
+
+def test_a_node_that_does_not_start_gives_no_verdict_with_its_last_output(make):
+    with pytest.raises(NothingExamined, match=r"(?s)unknown: the nodes did not start: node 1 has ended.*no licence"):
+        make().start("if [ {node} = 1 ]; then echo no licence; exit 3; fi; " + COMMAND, send=send, read=read)
+
+
+def test_a_node_that_never_answers_gives_no_verdict(make):
+    with pytest.raises(NothingExamined, match=r"no write was acknowledged in 2 s\nnode 0: send last raised Conn"):
+        make().start("sleep 600", send=send, read=read, nodes=1, patience=2)
+
+
+def test_a_node_that_does_not_come_back_gives_no_verdict(make):
+    processes = make()
+    processes.start("if [ -e {directory}/log ]; then echo damaged; exit 3; fi; " + COMMAND, send=send, read=read)
+    processes.apply(Kill(2))
+    with pytest.raises(NothingExamined, match=r"(?s)unknown: the nodes did not recover: node 2 has ended.*damaged"):
+        processes.assert_follows()
+
+
+def test_faults_that_never_strike_give_no_verdict(make):
+    processes = make()
+    processes.start(COMMAND, send=send, read=read, nodes=1)
+    processes.inject(Kill(0, when=OnStep("apend")))
+    processes.run(0.2)
+    with pytest.raises(NothingExamined, match=r"no fault has struck.*after apend. The nodes have logged .*append"):
+        processes.assert_follows()
+
+
+def test_cuts_give_no_verdict_if_the_nodes_avoid_the_proxies(make):
+    def command(one):
+        leader = f"127.0.0.1:{one.peer_port - 10 * one.number}"
+        return [*shlex.split(PROGRAM), one.number, one.port, one.peer_port, one.directory, f"{leader},b,c"]
+
+    processes = make()
+    processes.start(command, send=send, read=read)
+    processes.apply(Isolate(0))
+    with pytest.raises(NothingExamined, match=r"unknown: the cuts .*advertise \{peer_address\}"):
+        processes.assert_follows()
+
+
+@pytest.mark.parametrize(
+    ("ending", "message"),
+    [(" counts", "the clock is 1, which is no time of this test"), (" > {trace}", "overwritten after a restart")],
+)
+def test_a_trace_that_can_not_be_merged_is_bad_input(make, ending, message):
+    processes = make()
+    processes.start(COMMAND + ending, send=send, read=read, nodes=1)
+    processes.apply(Kill(0))
+    with pytest.raises(UserError, match=message):
+        processes.assert_follows("isr_contract")
+
+
+@pytest.mark.parametrize(
+    ("arguments", "message"),
+    [
+        ({"command": "x {prot}"}, r"\{prot\} is no placeholder for 1 nodes?; there are \{node\}"),
+        ({"nodes": 0}, "must be an integer from 1 to 9"),
+        ({"patience": "1"}, "must be a number of seconds"),
+        ({"send": lambda *_: None}, "send returned None for r1 at node 0"),
+        ({"read": lambda _: ["r1"]}, "read returned 'r1' at node 0: return pairs"),
+    ],
+)
+def test_wrong_arguments_are_named(make, arguments, message):
+    with pytest.raises(UserError, match=message):
+        make().start(**{"command": COMMAND, "send": send, "read": read, "nodes": 1} | arguments)
+
+
+def test_faults_that_processes_can_not_have_are_refused(make):
+    processes = make()
+    processes.start(COMMAND, send=send, read=read, nodes=1)
+    for fault in (Network(), Kill(1), Kill(0, loses="unflushed"), Pause(Role.CLIENTS), Pause(Leader("orders"))):
+        with pytest.raises(UserError, match=re.escape(str(fault))):
+            processes.inject(fault)
+
+
+OWN_TEST = """
+import pathlib, pytest
+from logproof.simulator import Kill, Pause
+from tests.testing.processes.node import read, send
+
+@pytest.mark.processes(seeds=3)
+def test_own(processes):
+    processes.start("echo $$ >> pids; exec " + {command!r}, send=send, read=read, nodes=2)
+    {body}
+"""
+
+
+def start_pytest(folder, *arguments):
+    command = [sys.executable, "-m", "pytest", "-q", "-p", "no:asyncio", *arguments]
+    environment = os.environ | {"PYTHONPATH": str(ROOT)}
+    return subprocess.Popen(  # noqa: S603 - pytest itself
+        command,
+        cwd=folder,
+        env=environment,
+        stdout=subprocess.PIPE,
+        text=True,
+        preexec_fn=heed_ctrl_c,  # noqa: PLW1509 - it only sets a handler
+    )
+
+
+def test_a_failure_prints_a_command_that_tries_its_seed_again(tmp_path):
+    body = "processes.apply(Pause(1)); assert processes.seed != 2"
+    (tmp_path / "test_own.py").write_text(OWN_TEST.format(command=COMMAND, body=body))
+    output, _ = start_pytest(tmp_path).communicate()
+    assert "1 failed, 2 passed, 2 errors" in output
+    assert "has started processes, but not checked them" in output
+    assert "pytest 'test_own.py::test_own[seed2]' --processes-seed 2" in output
+    (schedule,) = tmp_path.glob(".pytest_cache/d/logproof/*seed2.processes/schedule.txt")
+    command, event = schedule.read_text().splitlines()
+    assert event.endswith("paused node 1")
+    output, _ = start_pytest(tmp_path, *shlex.split(command)[1:]).communicate()
+    assert re.search(r"^1 failed in", output, re.MULTILINE)
+
+
+def wait_for(condition):
+    deadline = now() + 120
+    while not condition():
+        assert now() < deadline
+        sleep(0.05)
+
+
+@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGKILL])
+def test_no_process_outlives_an_interrupted_test(tmp_path, monkeypatch, number):
+    monkeypatch.setenv("TMPDIR", str(tmp_path))
+    body = "processes.apply(Pause(1)); pathlib.Path('ready').touch(); processes.run(600)"
+    (tmp_path / "test_own.py").write_text(OWN_TEST.format(command=COMMAND, body=body))
+    with start_pytest(tmp_path) as tests:
+        try:
+            wait_for((tmp_path / "ready").exists)
+            folders = [Path("/proc", pid) for pid in (tmp_path / "pids").read_text().split()]
+            assert [folder.exists() for folder in folders] == [True, True]
+            tests.send_signal(number)
+            tests.communicate(timeout=120)
+        finally:
+            tests.kill()
+    wait_for(lambda: not any(folder.exists() for folder in folders))
+    assert number == signal.SIGKILL or not list(tmp_path.glob("logproof-processes-*"))
