@@ -61,7 +61,7 @@ class LogEnd:
         self._has_all_sends = not (
             model.analysis.is_foreign_key[key]
             or model.analysis.others
-            or history.functions.find("txn") != NONE  # markers take offsets
+            or np.any(is_send & events_of(history, "txn")[event])  # markers take offsets
             or np.any(is_send & (outcome != EventType.OK) & (outcome != EventType.INVOKE))
         )
         self._sends = begin[is_send & ~is_invoke], event[is_send & ~is_invoke]

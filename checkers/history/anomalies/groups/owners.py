@@ -42,10 +42,10 @@ class Claim(NamedTuple):
 def claims_of(model: GroupModel, tenures: Sequence[Tenure]) -> Iterator[Claim]:
     """Yield each generation in which a member is assigned a key, or reports an assignment or commits while it has it.
 
-    In a partial history without any `revoked`, only the first generation counts.
+    If a partial history has no `revoked` of a group, only the first generation counts.
     """
     history = model.history
-    lacks_revocations = model.settings.partial and history.functions.find("revoked") == NONE
+    revoking_groups = {tenure.consumer.group for tenure in model.tenures.all if tenure.is_revoked}
     commits = defaultdict[Tenure, list[Report]](list)
     for commit in model.commits:
         if commit.member and commit.generation is not None:
@@ -59,7 +59,7 @@ def claims_of(model: GroupModel, tenures: Sequence[Tenure]) -> Iterator[Claim]:
             continue
         end = len(history) if tenure.end is None else tenure.end.event
         reports = [tenure.begin]
-        if not lacks_revocations:
+        if not model.settings.partial or tenure.consumer.group in revoking_groups:
             reports += model.tenures.reports_between(tenure.member, tenure.begin.event, end)
             reports += commits[tenure]
         first_events = {report.generation: report.event for report in reversed(reports)}

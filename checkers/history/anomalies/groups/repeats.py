@@ -23,7 +23,7 @@ from logproof.checkers.history.history import NONE, EventType
 from logproof.checkers.history.subscriptions import events_of
 
 UNCOMMITTED = "with at-least-once delivery: the last owner had not committed these records"
-UNRECORDED_SEEK = "with --partial, or without any seek in the history: a seek or a reset may not have been recorded"
+UNRECORDED_SEEK = "with --partial, or without any seek of the group: a seek or a reset may not have been recorded"
 
 
 def needless_repeat(model: GroupModel) -> Iterator[Case]:
@@ -84,7 +84,8 @@ def describe_repeat(model: GroupModel, tenure: Tenure, earlier: Delivery, delive
     }
     if committed is None or committed <= offset:
         return Case(evidence, UNCOMMITTED)
-    has_all_moves = model.seeks and not model.settings.partial and not model.analysis.others
+    records_seeks = any(consumer.group in (None, delivery.consumer.group) for consumer, _ in model.seeks)
+    has_all_moves = records_seeks and not model.settings.partial and not model.analysis.others
     return Case(evidence, "" if has_all_moves else UNRECORDED_SEEK)
 
 

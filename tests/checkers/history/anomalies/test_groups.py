@@ -240,16 +240,39 @@ def test_two_owners_are_found_in_any_order_of_the_two_members(name):
         assert "two_owners" in check(rest[:at] + of_second + rest[at:]).forbidden
 
 
+def with_another_group(events, chance):
+    """The other group uses the same member ids. It reads, processes and commits everything, and has a crash.
+
+    It also uses each kind of event whose presence could switch a rule on or off.
+    """
+    others = assigned("a", 1, group="h") + poll("a", 0, 1, 2, group="h") + processed("a", 0, 1, 2)
+    others += commit("a", 1, 3, group="h") + seek("a", 3) + note("a", "revoked", ["t-0"], group="h", member="a")
+    others += note("a", "crash", None, "info") + assigned("b", 2, group="h")
+    others += call("b", "txn", [["send", "u-0", "x"]], [["send", "u-0", [0, "x"]]])
+    others += call("b", "poll", [["poll"]], [["poll", {"u-0": [[0, "x"]]}]])
+    others = [event | {"process": f"other {event['process']}"} for event in others]
+    sent = events.index(sends(2)[-1]) + 1
+    return events[:sent] + interleavings(events[sent:], others, chance)
+
+
 @pytest.mark.parametrize("name", VIOLATED)
 def test_adding_another_group_hides_no_violation(name):
-    """The other group uses the same member ids. It reads, processes and commits everything, and has a crash."""
     anomaly, events = VIOLATED[name]
-    others = assigned("a", 1, group="h") + poll("a", 0, 1, 2, group="h") + processed("a", 0, 1, 2)
-    others += commit("a", 1, 3, group="h") + note("a", "crash", None, "info") + assigned("b", 2, group="h")
-    others = [event | {"process": f"other {event['process']}"} for event in others]
     chance = Random(name)  # noqa: S311 - a seeded test
     for _ in range(6):
-        assert anomaly in check(interleavings(events, others, chance)).forbidden
+        assert anomaly in check(with_another_group(events, chance)).forbidden
+
+
+@pytest.mark.parametrize("name", [*NOTED, *CLEAN])
+def test_adding_another_group_accuses_nobody(name):
+    events = CLEAN.get(name) or NOTED[name][1]
+    chance = Random(name)  # noqa: S311 - a seeded test
+    assert check(with_another_group(events, chance)).forbidden == ()
+
+
+def test_the_revocations_of_another_group_do_not_make_a_partial_history_whole():
+    events = READ + assigned("a", 2, "t-1") + assigned("b", 2)
+    assert check(with_another_group(events, Random(0)), partial=True).forbidden == ()  # noqa: S311 - a seeded test
 
 
 def test_a_stalled_group_is_violated_with_and_without_another_group():
