@@ -109,7 +109,7 @@ def result_of_history(history: History, result: CheckResult, *, was_seen: bool, 
 def describe_cluster(version: str, settings: Mapping[str, str], brokers: int = 3) -> str:
     """A cluster of Apache Kafka with additional settings, on two lines."""
     changed = ", ".join(f"{name}={value}" for name, value in {**SETTINGS, **settings}.items())
-    nodes = f"one controller and {'three' if brokers == 3 else brokers} brokers"
+    nodes = "one controller and " + {1: "one broker", 3: "three brokers"}.get(brokers, f"{brokers} brokers")
     return f"Apache Kafka {version}, {nodes}\nsettings that are not Kafka's defaults: {changed}"
 
 

@@ -18,7 +18,7 @@ from logproof.checkers.results.printable import printable
 from logproof.checkers.results.verdict import UserError
 from logproof.specs.catalogue.guarantees import GUARANTEES
 from logproof.specs.language.nearest_names import hint_for
-from logproof.systems.kafka_classes.clients.part import FINDINGS_OF_CLIENTS
+from logproof.systems.kafka_classes.clients.known_faults import FINDINGS_OF_CLIENTS
 from logproof.systems.kafka_classes.parts import CLIENTS, KNOWN_CAUSES
 from logproof.systems.kafka_classes.search import Fault
 

@@ -31,7 +31,8 @@ from logproof.systems.kafka_classes.brokers.runs import (
     draw_run_of_producers,
 )
 from logproof.systems.kafka_classes.build import KafkaBuild
-from logproof.systems.kafka_classes.clients.part import FINDINGS_OF_CLIENTS, start_clients
+from logproof.systems.kafka_classes.clients.known_faults import FINDINGS_OF_CLIENTS
+from logproof.systems.kafka_classes.clients.part import start_clients
 from logproof.systems.kafka_classes.controller import KafkaController
 from logproof.systems.kafka_classes.groups import start_groups
 from logproof.systems.kafka_classes.outcomes import Run, observe
@@ -77,7 +78,8 @@ class Part:
 CLIENTS: Final = Part(
     "clients",
     guarantees=(
-        "LOG-2", "OFF-1", "OFF-2", "OFF-4", "GRP-1", "GRP-2", "GRP-5", "TXN-1", "TXN-3", "TXN-4", "TXN-6", "CLI-3",
+        "LOG-2", "OFF-1", "OFF-2", "OFF-4", "GRP-1", "GRP-2", "GRP-3", "GRP-5", "TXN-1", "TXN-3", "TXN-4", "TXN-6",
+        "CLI-3",
     ),
     runs={"quick": 8, "default": 112, "deep": 4_000},
     shrinking_runs=4,

@@ -17,6 +17,7 @@ from logproof.specs.catalogue.findings import FINDINGS
 from logproof.systems.brokers.kafka_install import java
 from logproof.systems.kafka_classes import parts
 from logproof.systems.kafka_classes.build import KafkaBuild, find_build
+from logproof.systems.kafka_classes.clients.known_faults import MINOR_FAULTS
 from logproof.systems.kafka_classes.controller import KafkaController
 from logproof.systems.kafka_classes.jvm import DriverError
 from tests.command_line import logproof
@@ -56,7 +57,7 @@ def with_expected(text, *arguments):
 
 def test_each_rule_of_the_controller_has_its_finding():
     assert set(parts.FINDINGS_OF_BUGS) == set(CONTROLLER_BUGS)
-    assert parts.KNOWN_CAUSES - {finding.name for finding in FINDINGS} == {"G13"}
+    assert parts.KNOWN_CAUSES - {finding.name for finding in FINDINGS} == {"G13", *MINOR_FAULTS}
 
 
 @pytest.mark.slow

@@ -26,9 +26,11 @@ from logproof.reproductions.apache_kafka import (
 )
 from logproof.reproductions.apache_kafka.clients import (
     early_auto_commit,
+    interrupted_rebalance,
     overlooked_truncation,
     overtaken_batches,
     renumbered_batch,
+    stale_listener,
     suspended_producer,
     unfenced_abort,
 )
@@ -95,6 +97,8 @@ REPRODUCTIONS: Mapping[str, KafkaReproduction] = {
     "paused-coordinator": paused_coordinator.REPRODUCTION,
     "fenced-successor": fenced_successor.REPRODUCTION,
     "early-auto-commit": early_auto_commit.REPRODUCTION,
+    "interrupted-rebalance": interrupted_rebalance.REPRODUCTION,
+    "stale-listener": stale_listener.REPRODUCTION,
     "renumbered-batch": renumbered_batch.REPRODUCTION,
     "unfenced-abort": unfenced_abort.REPRODUCTION,
     "fatal-late-commit": fatal_late_commit.REPRODUCTION,

@@ -77,6 +77,15 @@ class Usage(NamedTuple):
         modern = (client for client in self.clients_of("java") if client.value("group.protocol") == "consumer")
         return any(map(commits_automatically, modern))
 
+    def has_modern_java_consumers(self) -> bool:
+        return any(client.value("group.protocol") == "consumer" for client in self.clients_of("java"))
+
+    def has_eager_java_auto_commits(self) -> bool:
+        """Whether a member of a classic group commits automatically, and may use an eager assignor."""
+        members = (client for client in self.clients_of("java") if client.value("group.id"))
+        classic = (client for client in members if client.value("group.protocol") != "consumer")
+        return any(commits_automatically(client) and not is_cooperative(client) for client in classic)
+
     def has_librdkafka_in_racks(self) -> bool:
         """Whether a consumer of librdkafka has a client.rack and the cooperative assignor."""
         in_racks = (client for client in self.clients_of("librdkafka") if client.value("client.rack"))
@@ -97,6 +106,11 @@ class Usage(NamedTuple):
         return any("cooperative" in client.value("partition.assignment.strategy") for client in static)
 
 
+def is_cooperative(client: Client) -> bool:
+    """The Java consumer rebalances cooperatively only if all its assignors can."""
+    return all("cooperative" in name for name in client.value("partition.assignment.strategy").split(","))
+
+
 def commits_automatically(client: Client) -> bool:
     """Java's consumer does so by default, but frameworks turn that default off."""
     default = "false" if client.framework else "true"
@@ -104,6 +118,8 @@ def commits_automatically(client: Client) -> bool:
 
 
 MODERN_AUTO_COMMITS: Final = "Java's consumer with group.protocol=consumer and enable.auto.commit=true"
+MODERN_CONSUMERS: Final = "Java's consumer with group.protocol=consumer"
+EAGER_AUTO_COMMITS: Final = "Java's consumer with an eager assignor and enable.auto.commit=true"
 CONDITIONS: Final[Mapping[str, tuple[Callable[[Usage], bool], tuple[str, ...]]]] = {
     "replicated topics": (
         Usage.is_replicated,
@@ -166,6 +182,8 @@ CONDITIONS: Final[Mapping[str, tuple[Callable[[Usage], bool], tuple[str, ...]]]]
          "late-heartbeat"),
     ),
     MODERN_AUTO_COMMITS: (Usage.has_modern_java_auto_commits, ("early-auto-commit",)),
+    MODERN_CONSUMERS: (Usage.has_modern_java_consumers, ("stale-listener",)),
+    EAGER_AUTO_COMMITS: (Usage.has_eager_java_auto_commits, ("interrupted-rebalance",)),
     "static members with the cooperative assignor": (Usage.has_static_cooperative_members, ("abandoned-partition",)),
     "the eager StickyAssignor": (Usage.has_eager_sticky_members, ("former-owner",)),
     "a sticky assignor of the Java consumer": (Usage.has_java_sticky_members, ("shrunken-topic",)),
@@ -178,6 +196,8 @@ CONDITIONS: Final[Mapping[str, tuple[Callable[[Usage], bool], tuple[str, ...]]]]
 """For each feature, whether it is in use, and the findings that need it."""
 CLIENT_FEATURES: Final = (
     MODERN_AUTO_COMMITS,
+    MODERN_CONSUMERS,
+    EAGER_AUTO_COMMITS,
     "librdkafka's idempotent producer",
     "transactions of aiokafka",
     "transactions of kafka-python",

@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
+from collections.abc import Iterable
 from dataclasses import dataclass, field
 from typing import Final
 
 from logproof.checkers.results.violation import Property
 from logproof.systems.applications.traffic import FIRST_WITH_EARLY_COMMITS
+from logproof.systems.kafka_classes.clients.known_faults import EARLY_COMMIT, INTERRUPTED, STALE_LISTENER
 from logproof.systems.kafka_classes.clients.record import Event, Record
+from logproof.systems.kafka_classes.clients.recovery import READS
 
 AS_IN_LOG: Final = Property("LOG-2.total", "polls_return_the_log", "a record has its value at its offset", "clients")
 NOT_ABORTED: Final = Property(
@@ -57,7 +60,16 @@ HANDOVER: Final = Property(
 STORED: Final = Property(
     "OFF-1.last", "commits_are_stored", "a commit succeeds, or is read, only if the coordinator has it", "clients"
 )
-EARLY_COMMIT: Final = "early-auto-commit"
+STAYS: Final = Property(
+    "GRP-2.moved", "members_lose_nothing", "without a fault, no listener is told that partitions are lost", "clients"
+)
+CALLED_BACK: Final = Property(
+    "OFF-1", "commit_callbacks_run_once", "a commit has one callback, before a later commitSync returns", "clients"
+)
+RIVAL: Final = Property(
+    "GRP-3.unique", "only_rivals_fence", "a static member is fenced only if its instance id has joined twice", "clients"
+)
+FENCING: Final = ("UNKNOWN_MEMBER_ID at ConsumerGroupHeartbeat", "FENCED_MEMBER_EPOCH at ConsumerGroupHeartbeat")
 
 
 @dataclass(slots=True)
@@ -72,6 +84,24 @@ class Member:
     paused: set[str] = field(default_factory=set)
     in_work: set[tuple[str, int]] = field(default_factory=set)
     commits: set[tuple[str, int]] = field(default_factory=set)
+    open_commits: set[str] = field(default_factory=set)
+    """The numbers of the asynchronous commits that have had no callback."""
+    instance_id: str | None = None
+    was_woken: bool = False
+    """Whether `wakeup` has ended a poll since the last callback of its listener."""
+    is_out: bool = False
+    """Whether it has lost its membership of KIP-848 since that callback."""
+    suspects: dict[str, str] = field(default_factory=dict)
+    """The partitions that it may have through a known fault, with the finding."""
+    is_unsubscribing: bool = False
+    """If it does so during a rebalance, its partitions count as lost."""
+
+
+def finding_for(partitions: Iterable[str], *members: Member) -> str | None:
+    """The finding through which some members may have all of these partitions."""
+    suspects = {partition: finding for member in members for partition, finding in member.suspects.items()}
+    findings = set(map(suspects.get, partitions))
+    return findings.pop() if len(findings) == 1 else None
 
 
 class ConsumerChecks:
@@ -88,6 +118,10 @@ class ConsumerChecks:
         """A partition without a commit is read from its start."""
         self._frontier = Counter[str]()
         """How many records of each partition anybody has got."""
+        self._stuck = set[str]()
+        """The partitions that a member has kept through an interrupted rebalance."""
+        self._joins = Counter[str | None]()
+        """How often each instance id has joined as a new member."""
         self._is_subscribed = plan.option("reading") != "assign"
         has_rule = plan.is_modern and record.release >= FIRST_WITH_EARLY_COMMITS
         self._has_early_commits = has_rule and plan.option("commit") == "auto"
@@ -103,6 +137,8 @@ class ConsumerChecks:
             handler = getattr(self, f"_on_{event.kind.replace('-', '_')}", None)
             if handler is not None:
                 handler(event, self._members[event.process])
+        if self._stuck.issuperset(self._record.unread):
+            self._record.explain(READS, INTERRUPTED)
 
     def _require(self, rule: Property, holds: object, found: str, finding: str | None = None) -> None:
         self._record.require(rule, holds, found, self._index, finding)
@@ -116,34 +152,77 @@ class ConsumerChecks:
 
     def _on_assigned(self, event: Event, member: Member) -> None:
         generation, *partitions = event.words
+        self._suspect_kept_partitions(member)
         self._require_no_outdated(event, member)
+        if member.instance_id:
+            RIVAL.count()
         kept = sorted(name for name in member.positions if self._plan.is_eager or name in partitions)
-        self._require(REVOKED, not kept, f"{event.process} gets an assignment, and still has {', '.join(kept)}")
+        found = f"{event.process} gets an assignment, and still has {', '.join(kept)}"
+        self._require(REVOKED, not kept, found, finding_for(kept, member))
+        if member.is_out:
+            member.suspects |= dict.fromkeys(partitions, STALE_LISTENER)
+        member.was_woken = member.is_out = False
         member.generation = int(generation)
         member.positions |= dict.fromkeys(partitions)
         for name, other in self._members.items():
             is_rival = other.generation == member.generation or self._plan.is_gentle
             if other is not member and is_rival and self._is_subscribed:
-                shared = ", ".join(sorted(member.positions.keys() & other.positions.keys()))
-                found = f"{name} in generation {other.generation} and {event.process} in {generation} have {shared}"
-                self._require(ONE_OWNER, not shared, found)
+                shared = sorted(member.positions.keys() & other.positions.keys())
+                owners = f"{name} in generation {other.generation} and {event.process} in {generation}"
+                finding = finding_for(shared, member, other)
+                self._require(ONE_OWNER, not shared, f"{owners} have {', '.join(shared)}", finding)
 
-    def _on_joins_anew(self, _event: Event, member: Member) -> None:
+    def _suspect_kept_partitions(self, member: Member) -> None:
+        """If `wakeup` has hit the automatic commit before a classic rebalance, nothing is revoked or lost."""
+        plan = self._plan
+        if member.was_woken and not plan.is_modern and plan.option("commit") == "auto":
+            kept = member.positions.keys() if plan.is_eager else member.outdated
+            member.suspects |= dict.fromkeys(kept, INTERRUPTED)
+            self._stuck.update(kept)
+
+    def _on_leaves(self, _event: Event, member: Member) -> None:
+        member.is_out = self._plan.is_modern and not member.is_unsubscribing
+
+    def _on_hears(self, event: Event, member: Member) -> None:
+        member.is_out |= " ".join(event.words).startswith(FENCING)
+
+    def _on_starts(self, event: Event, member: Member) -> None:
+        member.instance_id = next(iter(event.words), None)
+
+    def _on_joins_anew(self, event: Event, member: Member) -> None:
         member.outdated = set(member.positions)
+        self._on_has_joined_anew(event, member)
+
+    def _on_has_joined_anew(self, _event: Event, member: Member) -> None:
+        self._joins[member.instance_id] += 1
 
     def _require_no_outdated(self, event: Event, member: Member) -> None:
         found = f"{event.process} has joined as a new member, and has never lost {', '.join(sorted(member.outdated))}"
-        self._require(LOST, not member.outdated, found)
+        self._require(LOST, not member.outdated, found, finding_for(member.outdated, member))
 
     def _on_revoked(self, event: Event, member: Member) -> None:
         self._require_no_outdated(event, member)
-        self._on_lost(event, member)
+        self._give_up(event, member)
 
     def _on_lost(self, event: Event, member: Member) -> None:
+        self._give_up(event, member)
+
+    def _give_up(self, event: Event, member: Member) -> None:
+        if self._plan.is_gentle and not member.is_unsubscribing:
+            is_lost = event.kind == "lost" and not member.positions.keys().isdisjoint(event.words)
+            self._require(STAYS, not is_lost, f"{event.process} has lost {', '.join(event.words)}")
+        member.was_woken = member.is_out = False
         for partition in event.words:
+            member.suspects.pop(partition, None)
             member.positions.pop(partition, None)
             member.paused.discard(partition)
             member.outdated.discard(partition)
+
+    def _on_unsubscribes(self, _event: Event, member: Member) -> None:
+        member.is_unsubscribing = True
+
+    def _on_unsubscribed(self, _event: Event, member: Member) -> None:
+        member.is_unsubscribing = False
 
     def _on_closes(self, _event: Event, member: Member) -> None:
         """It reads nothing any more, whichever callbacks follow."""
@@ -230,8 +309,25 @@ class ConsumerChecks:
         """A rebalance of the classic protocol may refuse a commit without any fault."""
         self._is_orderly &= self._plan.is_modern
 
-    def _on_error(self, event: Event, _member: Member) -> None:
+    def _on_commits_later(self, event: Event, member: Member) -> None:
+        member.open_commits.update(event.words)
+
+    def _on_commit_ends(self, event: Event, member: Member) -> None:
+        (number,) = event.words
+        found = f"the commit {number} of {event.process} has a second callback"
+        self._require(CALLED_BACK, number in member.open_commits, found)
+        member.open_commits.discard(number)
+
+    def _on_has_committed(self, event: Event, member: Member) -> None:
+        found = f"commitSync of {event.process} returns before the callback of an earlier commit"
+        self._require(CALLED_BACK, not (self._plan.is_gentle and member.open_commits), found)
+
+    def _on_error(self, event: Event, member: Member) -> None:
         call, exception, *_ = event.words
+        member.was_woken |= (call, exception) == ("poll", "WakeupException:")
+        if "FencedInstanceIdException:" in event.words:
+            found = f"{event.process} is fenced in {call}, although nobody else has joined as {member.instance_id}"
+            self._require(RIVAL, self._joins[member.instance_id] > 1, found)
         self._is_orderly &= not call.startswith("commit") or exception == "WakeupException:"
 
     def _on_stored(self, event: Event, member: Member) -> None:

@@ -13,6 +13,7 @@ from dataclasses import replace
 from typing import Final
 
 from logproof.checkers.results.violation import Property
+from logproof.systems.kafka_classes.clients.known_faults import fault_behind_exception
 from logproof.systems.kafka_classes.clients.record import Record
 
 OF_CONSUMERS: Final = Property(
@@ -24,19 +25,21 @@ STATIC: Final = ("FencedInstanceId", "UnreleasedInstanceId")
 OF_COMMITS: Final = ("CommitFailed", "RebalanceInProgress", *STATIC)
 OF_SENDS: Final = (
     "Timeout", "RecordTooLarge", "NotEnoughReplicas", "NotEnoughReplicasAfterAppend", "NotLeaderOrFollower", "Network",
-    "UnknownTopicOrPartition", "OutOfOrderSequence", "UnknownProducerId",
+    "UnknownTopicOrPartition", "OutOfOrderSequence", "UnknownProducerId", "BufferExhausted", "KafkaStorage",
 )  # fmt: skip
 OF_TRANSACTIONS: Final = (
     *OF_SENDS, "ProducerFenced", "InvalidProducerEpoch", "TransactionAborted", "TransactionAbortable", "CommitFailed",
     *STATIC,
 )  # fmt: skip
 DOCUMENTED: Final = {
-    "poll": ("Wakeup", *STATIC),
+    "poll": ("Wakeup", "Serialization", "RecordDeserialization", *STATIC),
     "commitSync": ("Wakeup", "Timeout", *OF_COMMITS),
     "commitAsync": ("RetriableCommitFailed", *OF_COMMITS),
-    **dict.fromkeys(("position", "committed", "endOffsets"), ("Wakeup", "Timeout")),
+    **dict.fromkeys(("position", "committed", "partitionsFor"), ("Wakeup", "Timeout")),
+    **dict.fromkeys(("endOffsets", "beginningOffsets", "offsetsForTimes"), ("Wakeup", "Timeout")),
     "initTransactions": ("Timeout", "ProducerFenced"),
-    **dict.fromkeys(("send", "callback", "beginTransaction", "sendOffsetsToTransaction"), OF_TRANSACTIONS),
+    "callback": (*OF_TRANSACTIONS, "ConcurrentTransactions"),  # a batch that times out has its last error
+    **dict.fromkeys(("send", "beginTransaction", "sendOffsetsToTransaction"), OF_TRANSACTIONS),
     **dict.fromkeys(("commitTransaction", "abortTransaction"), OF_TRANSACTIONS),
 }
 """For each call, the names of its exceptions without their last word. Any other call throws nothing."""
@@ -66,6 +69,10 @@ def named_after(rule: Property, exception: str, place: str) -> Property:
     return replace(rule, name="_".join(words).lower())
 
 
+def note_exception(record: Record, rule: Property, found: str, index: int) -> None:
+    record.require(rule, holds=False, found=found, at=index, finding=fault_behind_exception(record, index))
+
+
 def check_exceptions(record: Record) -> None:
     rule = OF_CONSUMERS if record.plan.has_members else OF_PRODUCERS
     for index, event in enumerate(record.events):
@@ -77,7 +84,7 @@ def check_exceptions(record: Record) -> None:
                 rule.count()
             else:
                 found = f"{event.process}: {call} fails with {chain}"
-                record.require(named_after(rule, exception, call), holds=False, found=found, at=index)
+                note_exception(record, named_after(rule, exception, call), found, index)
         elif event.kind in ("logs", "Exception") and HANDLED not in text and (mistake := OF_THE_JDK.search(text)):
             broken = named_after(rule, mistake[1] or mistake[2], "own thread")
-            record.require(broken, holds=False, found=f"{event.process} {event.kind} {text}", at=index)
+            note_exception(record, broken, f"{event.process} {event.kind} {text}", index)

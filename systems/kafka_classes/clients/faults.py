@@ -22,14 +22,29 @@ LINK_DELAY_MS_MAX: Final = 400
 """As in the simulator."""
 SAME_MOMENT_SECONDS: Final = 0.001
 OF_COORDINATORS: Final = ("COORDINATOR_LOAD_IN_PROGRESS", "COORDINATOR_NOT_AVAILABLE", "NOT_COORDINATOR")
+OF_LEADERS: Final = ("NOT_LEADER_OR_FOLLOWER", "KAFKA_STORAGE_ERROR", "UNKNOWN_TOPIC_OR_PARTITION")
+OF_READS: Final = (*OF_LEADERS, "FENCED_LEADER_EPOCH", "UNKNOWN_LEADER_EPOCH")
 REFUSALS: Final = {
-    "Produce": ("NOT_ENOUGH_REPLICAS", "NOT_LEADER_OR_FOLLOWER"),
-    "Fetch": ("NOT_LEADER_OR_FOLLOWER",),
-    **dict.fromkeys(("OffsetCommit", "OffsetFetch", "JoinGroup", "ConsumerGroupHeartbeat"), OF_COORDINATORS),
+    "Produce": (*OF_LEADERS, "NOT_ENOUGH_REPLICAS"),
+    "Fetch": OF_READS,
+    "ListOffsets": (*OF_READS, "OFFSET_NOT_AVAILABLE"),
+    "OffsetForLeaderEpoch": OF_READS,
+    "FindCoordinator": ("COORDINATOR_NOT_AVAILABLE",),
+    "JoinGroup": (*OF_COORDINATORS, "REBALANCE_IN_PROGRESS"),
+    **dict.fromkeys(("OffsetCommit", "OffsetFetch", "ConsumerGroupHeartbeat", "TxnOffsetCommit"), OF_COORDINATORS),
     **dict.fromkeys(("SyncGroup", "Heartbeat"), OF_COORDINATORS[1:]),  # no coordinator tells them that it loads
-    **dict.fromkeys(("AddPartitionsToTxn", "AddOffsetsToTxn", "TxnOffsetCommit", "EndTxn"), OF_COORDINATORS),
+    **dict.fromkeys(("AddPartitionsToTxn", "AddOffsetsToTxn", "EndTxn"), (*OF_COORDINATORS, "CONCURRENT_TRANSACTIONS")),
+    "InitProducerId": OF_COORDINATORS[:1],
 }
 """Errors that a client must retry."""
+LATE_ERRORS: Final = {
+    "Produce": ("REQUEST_TIMED_OUT", "NOT_ENOUGH_REPLICAS_AFTER_APPEND", "NOT_LEADER_OR_FOLLOWER"),
+    **dict.fromkeys(("OffsetCommit", "TxnOffsetCommit", "EndTxn"), OF_COORDINATORS[1:]),
+    **dict.fromkeys(("AddPartitionsToTxn", "AddOffsetsToTxn"), OF_COORDINATORS[1:]),
+}
+"""The errors of a write that is not replicated in time, and still takes effect."""
+ERRORS: Final = {"refuse": REFUSALS, "fail after": LATE_ERRORS}
+THROTTLE_MS: Final = (50, 1000)
 HEARTBEATS: Final = ("Heartbeat", "ConsumerGroupHeartbeat")
 Note = Callable[[str, str, Sequence[str]], None]
 """Gets the process, the kind and the words of an event."""
@@ -39,11 +54,20 @@ def name_of(partition: RequestedPartition) -> str:
     return f"{partition.topic['name']}-{partition.number}"
 
 
+def is_known(partition: RequestedPartition) -> bool:
+    """A request may have only the id of a topic that is deleted."""
+    return bool(partition.topic["name"])
+
+
 def joins_anew(call: Call) -> bool:
     """Whether a request comes from a consumer that knows that it is no member."""
     if call.api == "JoinGroup":
         return not call.body["member_id"]
     return call.api == "ConsumerGroupHeartbeat" and call.body["member_epoch"] == JOINS
+
+
+def leaves(call: Call) -> bool:
+    return call.api == "LeaveGroup" or (call.api == "ConsumerGroupHeartbeat" and call.body["member_epoch"] < JOINS)
 
 
 class MessageFaults:
@@ -54,7 +78,7 @@ class MessageFaults:
         self.stalled = set[int]()
         """The brokers that let requests wait."""
         self.members = set[str]()
-        """The clients whose heartbeat a coordinator has accepted since the faults."""
+        """The clients whose heartbeat a coordinator has accepted since the faults, and that have not left."""
         self._served_at: dict[tuple[str, int], float] = {}
         """When a broker has last finished a request of a client that took time."""
         self._plan = plan
@@ -80,8 +104,10 @@ class MessageFaults:
         clock = call.endpoints.cluster.loop.time
         route = call.client_id, call.broker
         has_waited = clock() - self._served_at.get(route, -inf) < SAME_MOMENT_SECONDS
-        if joins_anew(call) and not has_waited:
-            self._note(call.client_id, "joins-anew", ())
+        if joins_anew(call):
+            self._note(call.client_id, "has-joined-anew" if has_waited else "joins-anew", ())
+        if leaves(call):
+            self._note(call.client_id, "leaves", ())
         arrived_at = clock()
         try:
             return await self._disturb(call, serve)
@@ -93,7 +119,7 @@ class MessageFaults:
         fault = self._draw(REQUEST_FAULTS)
         # In version 1, a late EndTxn ends the next transaction. That is a known fault of the protocol (KAFKA-17754).
         may_be_late = call.api != "EndTxn" or call.transaction_version == self._plan.transaction_version == 2
-        if (fault == "late request" and not may_be_late) or (fault == "refuse" and call.api not in REFUSALS):
+        if (fault == "late request" and not may_be_late) or (fault in ERRORS and call.api not in ERRORS[fault]):
             fault = None
         if fault is not None:
             self._note(call.client_id, "fault:", (f"{fault}, at {call.api} to broker {call.broker}",))
@@ -103,10 +129,14 @@ class MessageFaults:
             await asyncio.sleep(DELAYS[0])
         if fault == "lose request":
             raise Disconnect
-        if fault == "refuse":
-            call.refusal = error_code(self._choices.pick(REFUSALS[call.api], "error"))
-            call.is_carried_out = False
-        response = await self._observe(call, serve)
+        if fault in ERRORS:
+            call.refusal = error_code(self._choices.pick(ERRORS[fault][call.api], "error"))
+            call.is_carried_out = fault == "fail after"
+        return await self._disturb_response(fault, await self._observe(call, serve))
+
+    async def _disturb_response(self, fault: str | None, response: Fields | None) -> Fields | None:
+        if fault == "throttle" and response is not None:
+            return response | {"throttle_time": self._choices.pick(THROTTLE_MS, "throttle")}
         if fault == "late response":
             await asyncio.sleep(self._choices.pick(DELAYS, "delay"))
         if fault == "lose response":
@@ -115,14 +145,16 @@ class MessageFaults:
 
     async def _observe(self, call: Call, serve: Serve) -> Fields | None:
         commits = call.partitions(call.body["topics"]) if call.api == "OffsetCommit" else []
-        offsets = [(name_of(commit), str(commit.fields["committed_offset"])) for commit in commits]
+        offsets = [(name_of(commit), str(commit.fields["committed_offset"])) for commit in commits if is_known(commit)]
         for words in offsets:
             self._note(call.client_id, "commit-arrives", words)
         response = await serve()
         errors = sorted({error.name for error in errors_in(response or {})})
         if errors:
             self._note(call.client_id, "hears", (f"{', '.join(errors)} at {call.api} from broker {call.broker}",))
-        elif self.is_calm and call.api in HEARTBEATS:
+        if leaves(call):
+            self.members.discard(call.client_id)
+        elif self.is_calm and call.api in HEARTBEATS and not errors:
             self.members.add(call.client_id)
         for words in offsets:
             self._note(call.client_id, "commit-refused" if errors else "commit-accepted", words)

@@ -23,10 +23,10 @@ from logproof.systems.applications.simulated.java_launcher import JavaLauncher
 from logproof.systems.applications.simulated.runtime import VirtualTime
 from logproof.systems.brokers.kafka_install import java
 from logproof.systems.kafka_classes.build import KafkaBuild
-from logproof.systems.kafka_classes.clients.consumers import EARLY_COMMIT, ConsumerChecks
+from logproof.systems.kafka_classes.clients.consumers import ConsumerChecks
 from logproof.systems.kafka_classes.clients.exceptions import check_exceptions
 from logproof.systems.kafka_classes.clients.plan import CALM_SECONDS, Plan, draw_plan
-from logproof.systems.kafka_classes.clients.producers import OVERTAKEN, RENUMBERED, UNFENCED, ProducerChecks
+from logproof.systems.kafka_classes.clients.producers import ProducerChecks
 from logproof.systems.kafka_classes.clients.record import Event, Record, Symptom
 from logproof.systems.kafka_classes.clients.run import ClientsRun
 from logproof.systems.kafka_classes.jvm import DriverError, compile_sources
@@ -34,10 +34,17 @@ from logproof.systems.kafka_classes.outcomes import Run
 
 SOURCES: Final = Path(__file__).with_name("java")
 NEEDED_JARS: Final = re.compile(r"(kafka-clients|slf4j-api)-.*\.jar")
-FINDINGS_OF_CLIENTS: Final = (EARLY_COMMIT, OVERTAKEN, RENUMBERED, UNFENCED)
 REPEATED_EVERY: Final = 50
 """The first run is played twice, and then one of this many."""
-UNTOLD: Final = ("accepted", "commit-arrives", "commit-refused")
+UNTOLD: Final = (
+    "accepted",
+    "commit-arrives",
+    "commit-refused",
+    "commits-later",
+    "commit-ends",
+    "has-committed",
+    "has-joined-anew",
+)
 """The events that only the checks need."""
 
 

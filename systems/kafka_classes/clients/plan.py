@@ -1,6 +1,7 @@
 """Draws what one run of the clients does: a program, its settings, and faults. The first alternatives are the tamest.
 
-Left out: compression, security, share consumers, the admin client, and topics that are created, grow or are deleted.
+Left out: native compression, batches that must be split, security, share consumers, the admin client, and topics that
+are created again.
 """
 
 from __future__ import annotations
@@ -28,11 +29,17 @@ FAULTS: Final = (
     "kill broker", "cut broker", "stall broker", "move leaders", "drop connections", "drop all connections",
     "pause process", "kill process",
 )  # fmt: skip
-REQUEST_FAULTS: Final = ("late request", "late response", "lose request", "lose response", "refuse")
+OF_GROUPS: Final = ("expel member",)
+OF_TOPICS: Final = ("grow topic", "delete topic")
+REQUEST_FAULTS: Final = (
+    "late request", "late response", "lose request", "lose response", "refuse", "refuse", "fail after", "throttle",
+)  # fmt: skip
 LINK_FAULTS: Final = ("late message", "lose message", "repeat message")
 """These hit the messages between brokers, and those to and from the controller."""
+MESSAGE_FAULTS: Final = (*dict.fromkeys(REQUEST_FAULTS), *LINK_FAULTS)
 ASSIGNORS: Final = ("RangeAssignor", "CooperativeStickyAssignor", "StickyAssignor", "CooperativeStickyAssignor")
 COMMITS: Final = {"auto": 3, "sync": 1, "async": 1, "sync-offsets": 1, "async-offsets": 1}
+GROUP: Final = "g"
 TIMINGS: Final = 1 << 20
 Settings = dict[str, object]
 
@@ -110,18 +117,30 @@ def draw_plan(choices: Choices, release: tuple[int, ...]) -> Plan:
         settings["max.poll.records"] = choices.pick((5, 1), "records of a transaction")
     if family in ("classic", "consumer"):
         settings |= member_options(choices, is_gentle=is_gentle)
-    faults = [] if is_gentle else choices.subset(FAULTS, "fault")
+    faults = [] if is_gentle else choices.subset((*FAULTS, *OF_GROUPS) if has_group else FAULTS, "fault")
+    if not is_gentle and settings.get("workload.reading") in ("topics", "pattern"):
+        faults += draw_topic_changes(choices, settings)
     return Plan(
         family,
         settings,
         is_gentle,
         is_static=has_group and not is_gentle and choices.happens("static members", once_in=4),
         actions=draw_actions(choices, [*MEMBERSHIP * (2 if has_group else 1), *faults]),
-        message_faults=() if is_gentle else tuple(choices.subset((*REQUEST_FAULTS, *LINK_FAULTS), "fault")),
+        message_faults=() if is_gentle else tuple(choices.subset(MESSAGE_FAULTS, "fault")),
         fault_once_in=choices.pick((100, 20, 7, 3), "rate of faults"),
         transaction_version=choices.pick((2, 1), "version of transactions"),
         timing=choices.choose(TIMINGS, "timing"),
     )
+
+
+def draw_topic_changes(choices: Choices, settings: Settings) -> list[str]:
+    """Choose how topics change, and add the settings with which a consumer gets over that in time."""
+    changes = [change for change in OF_TOPICS if choices.happens(change, once_in=4)]
+    if changes:
+        settings["metadata.max.age.ms"] = 2000
+    if "delete topic" in changes:
+        settings |= {"workload.doomed": 1, "allow.auto.create.topics": "false", "default.api.timeout.ms": 3000}
+    return changes
 
 
 def draw_actions(choices: Choices, kinds: list[str]) -> tuple[Action, ...]:
@@ -152,6 +171,8 @@ def producer_settings(choices: Choices, family: str, request_ms: int) -> Setting
         "batch.size": choices.pick((16384, 100), "batch.size"),
         "max.in.flight.requests.per.connection": choices.pick((1, 2, 5, 5), "requests in flight"),
         "delivery.timeout.ms": choices.pick((30_000, 6000, tight_ms, tight_ms), "delivery.timeout.ms"),
+        "compression.type": choices.pick(("none", "none", "gzip"), "compression.type"),
+        "buffer.memory": choices.pick((32 << 20, 40_000), "buffer.memory"),
         "max.block.ms": choices.pick((60_000, 2000, 500), "max.block.ms"),
     }
     if family == "producer":
@@ -162,10 +183,11 @@ def producer_settings(choices: Choices, family: str, request_ms: int) -> Setting
 
 def group_settings(choices: Choices, *, is_modern: bool, is_gentle: bool) -> Settings:
     settings: Settings = {
-        "group.id": "g",
+        "group.id": GROUP,
         "auto.offset.reset": "earliest",
         "isolation.level": "read_committed",
         "fetch.max.wait.ms": 1000,
+        "max.partition.fetch.bytes": choices.pick((1 << 20, 1 << 20, 1), "max.partition.fetch.bytes"),
         "max.poll.records": choices.pick((500, 3, 1), "max.poll.records"),
         "max.poll.interval.ms": 30_000 if is_gentle else choices.pick((10_000, 3000), "max.poll.interval.ms"),
         "default.api.timeout.ms": 60_000 if is_gentle else choices.pick((60_000, 3000), "default.api.timeout.ms"),
@@ -181,12 +203,12 @@ def group_settings(choices: Choices, *, is_modern: bool, is_gentle: bool) -> Set
 
 
 def member_options(choices: Choices, *, is_gentle: bool) -> Settings:
-    rates = {"seek": 10, "pause": 8, "look": 8, "resubscribe": 20, "unsubscribe": 30, "wakeup": 1}
+    rates = {"seek": 10, "pause": 8, "look": 8, "resubscribe": 20, "unsubscribe": 30, "wakeup": 1, "poison": 10}
     return {
         "auto.commit.interval.ms": choices.pick((5000, 300), "auto.commit.interval.ms"),
         "workload.commit": choices.pick_by_weight(COMMITS, "commits"),
         "workload.reading": choices.pick_by_weight({"topics": 5, "pattern": 1, "assign": 1}, "reading"),
         "workload.poll.ms": choices.pick((1000, 100, 0), "timeout of poll"),
         **some_options(choices, rates, once_in=4),
-        **some_options(choices, {} if is_gentle else {"slow": 30}),
+        **some_options(choices, {} if is_gentle else {"slow": 30, "enforce": 20}),
     }

@@ -10,6 +10,7 @@ from itertools import pairwise
 from typing import Final
 
 from logproof.checkers.results.violation import Property
+from logproof.systems.kafka_classes.clients.known_faults import OVERTAKEN, RENUMBERED, SECOND_CALLBACK, UNFENCED
 from logproof.systems.kafka_classes.clients.record import Record
 
 HAS_OUTCOME: Final = Property(
@@ -18,6 +19,9 @@ HAS_OUTCOME: Final = Property(
 ONE_CALLBACK: Final = Property("CLI-3", "callbacks_run_once", "the callback of a record is called once", "clients")
 ACKNOWLEDGED: Final = Property(
     "CLI-3.outcome", "acknowledged_records_are_stored", "a record is at the offset that its callback has got", "clients"
+)
+SENT_THERE: Final = Property(
+    "LOG-2.sent", "logs_have_what_was_sent", "a partition has only records that were sent to it", "clients"
 )
 ONCE: Final = Property("TXN-1.once", "sends_are_written_once", "the log has a record at most once", "clients")
 IN_ORDER: Final = Property(
@@ -33,9 +37,6 @@ COPIED_ONCE: Final = Property("TXN-4.once", "inputs_are_copied_once", "no input 
 COPIED: Final = Property(
     "TXN-4.all", "inputs_are_not_passed_over", "an input has an output if a later one of its partition has", "clients"
 )
-OVERTAKEN: Final = "overtaken-batches"
-RENUMBERED: Final = "renumbered-batch"
-UNFENCED: Final = "unfenced-abort"
 LAST_RESPONSE: Final = re.compile("Disconnected from node|^(Network|NotEnoughReplicas|NotLeaderOrFollower)")
 """The errors of a batch whose request fails after its delivery timeout."""
 FIRST_WITH_VERSION_2: Final = (4, 0)
@@ -53,6 +54,7 @@ class Send:
     at: int
     callbacks: int = 0
     is_accepted: bool = False
+    has_failed_in_send: bool = False
     offset: int | None = None
     """None unless it is acknowledged."""
     error: str = ""
@@ -96,6 +98,10 @@ class ProducerChecks:
             self._check_sends(sends)
         for transaction in self._transactions:
             self._check_transaction(transaction)
+        sent = {(send.partition, send.name) for sends in self._producers for send in sends}
+        for partition, value in [place for place, offsets in self._offsets.items() if offsets]:
+            found = f"{partition} has {value}, which nobody has sent to it"
+            self._record.require(SENT_THERE, (partition, value) in sent, found, len(self._record.events) - 1)
 
     def _read_events(self) -> None:
         producers: dict[str, list[Send]] = {}
@@ -126,6 +132,7 @@ class ProducerChecks:
         namesakes = [send for send in sends if send.name == words[0]]  # a pipeline sends a value again after an abort
         if kind == "accepted":
             namesakes[-1].is_accepted = True
+            namesakes[-1].has_failed_in_send = bool(namesakes[-1].error)
             return
         send = next((send for send in namesakes if send.is_accepted and not send.callbacks), namesakes[-1])
         send.callbacks += 1
@@ -140,7 +147,9 @@ class ProducerChecks:
             if send.is_accepted:
                 found = f"{send.name} has had {send.callbacks} callbacks"
                 self._record.require(HAS_OUTCOME, send.callbacks >= 1, found, index)
-                self._record.require(ONE_CALLBACK, send.callbacks <= 1, found, send.at)
+                is_known = send.has_failed_in_send and self._record.plan.family != "producer"
+                finding = SECOND_CALLBACK if is_known else None
+                self._record.require(ONE_CALLBACK, send.callbacks <= 1, found, send.at, finding)
 
     def _offsets_of(self, send: Send) -> list[int]:
         return self._offsets[send.partition, send.name]

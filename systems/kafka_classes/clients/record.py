@@ -42,6 +42,8 @@ class Record:
     release: tuple[int, ...]
     events: list[Event] = field(default_factory=list)
     logs: Mapping[str, Log] = field(default_factory=dict)
+    unread: Sequence[str] = ()
+    """The partitions in which nothing has moved after the faults."""
     symptoms: dict[tuple[str, str | None], Symptom] = field(default_factory=dict)
     """The first one of each property and finding."""
 
@@ -49,6 +51,11 @@ class Record:
         """Count a case of a rule at the event with some index, and note if it is violated."""
         if rule.fails_if(not holds):
             self.symptoms.setdefault((rule.name, finding), Symptom(rule.violated(found), at + 1, finding))
+
+    def explain(self, rule: Property, finding: str) -> None:
+        """Give the symptom of a rule its finding, if it has none."""
+        if symptom := self.symptoms.pop((rule.name, None), None):
+            self.symptoms[rule.name, finding] = symptom._replace(finding=finding)
 
     def rank(self, partition: str, offset: int) -> int:
         """How many records lie below an offset. Markers and aborted records make some offsets equivalent."""

@@ -22,6 +22,10 @@ from logproof.model.protocol import (
     Fetched,
     FetchRequest,
     FetchResponse,
+    FoundOffset,
+    ListOffsetsRequest,
+    OffsetForLeaderEpochRequest,
+    OffsetsResponse,
     PartitionId,
     Produced,
     ProduceRequest,
@@ -360,4 +364,6 @@ def refusal_of(request: Request, error: Error) -> Response:
         return ProduceResponse(Error.NONE, (Produced(error),))
     if isinstance(request, FetchRequest):
         return FetchResponse(Error.NONE, (Fetched(error),) * len(request.partitions))
+    if isinstance(request, ListOffsetsRequest | OffsetForLeaderEpochRequest):
+        return OffsetsResponse(Error.NONE, (FoundOffset(error),) * len(request.partitions))
     return GROUP_RESPONSES.get(type(request), TransactionResponse)(error)

@@ -8,17 +8,10 @@ Source: AsyncKafkaConsumer.poll and ApplicationEventProcessor of Apache Kafka; K
 
 from __future__ import annotations
 
-from pathlib import Path
-from subprocess import TimeoutExpired
-
-from logproof.checkers.results.verdict import UserError
+from logproof.reproductions.apache_kafka.clients.program import run_program
 from logproof.reproductions.apache_kafka.reproduction import KafkaReproduction
 from logproof.reproductions.apache_kafka.stage import Stage
-from logproof.reproductions.rounds import NoVerdict
-from logproof.systems.brokers.kafka_cluster import HEAP, run_tool
-from logproof.systems.brokers.kafka_install import installed_jars, java
 
-PROGRAM = Path(__file__).with_name("SlowConsumer.java")
 REGISTER = "next record to process"
 
 
@@ -34,14 +27,9 @@ def play(stage: Stage) -> None:
 
 def crash_and_resume(stage: Stage) -> tuple[int, int]:
     """The first record that the consumer has not processed, and the first such one that its successor gets."""
-    command = [java(), *HEAP, "-cp", f"{installed_jars(stage.cluster.version)}/*", str(PROGRAM)]
     protocol = "classic" if stage.is_control else "consumer"
     commits = "manual" if stage.has_remedy else "automatic"
-    try:
-        output = run_tool([*command, stage.cluster.endpoint.bootstrap, stage.topic, protocol, commits])
-    except (UserError, TimeoutExpired) as failure:
-        raise NoVerdict(str(failure)) from failure
-    unprocessed, resumed = map(int, output.split())
+    unprocessed, resumed = map(int, run_program(stage, "SlowConsumer.java", protocol, commits))
     return unprocessed, resumed
 
 

@@ -18,6 +18,7 @@ final class Scheduler {
     private static final long[] HOLD_UPS = {0, MS, 5 * MS, 30 * MS, 150 * MS};
     private static final long HOLD_UP_INTERVAL = 1000 * MS;
     private static final int PREEMPTED_ONCE_IN = 2;
+    private static final long[] PREEMPTIONS = {0, 0, 0, MS, 5 * MS, 30 * MS};
     /** How many of 256 places are slow. */
     private static final int[] SLOW_SHARES = {0, 2, 8};
 
@@ -101,7 +102,8 @@ final class Scheduler {
     void mayPreempt(Task task) {
         boolean isDue = preempts && !isCalm() && task.initializers.isEmpty() && timing.nextInt(PREEMPTED_ONCE_IN) == 0;
         if (isDue && Stacks.isFreeOfRealLocks()) {
-            task.block(0, () -> true);
+            long pause = PREEMPTIONS[timing.nextInt(PREEMPTIONS.length)];
+            task.block(pause, () -> pause == 0);
         }
     }
 

@@ -1,11 +1,13 @@
 package logproof.clients;
 
+import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.*;
 import java.util.regex.Pattern;
 import org.apache.kafka.clients.consumer.*;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.errors.FencedInstanceIdException;
+import org.apache.kafka.common.errors.SerializationException;
 import org.apache.kafka.common.errors.WakeupException;
 import org.apache.kafka.common.serialization.StringDeserializer;
 
@@ -15,18 +17,20 @@ import org.apache.kafka.common.serialization.StringDeserializer;
  * <p>Left out: seeks beyond what it has read, which would skip records on purpose.
  */
 final class GroupMember extends Workload implements ConsumerRebalanceListener {
-    private static final int SLOW_MS_MAX = 6000, WAKEUP_MS_MAX = 3000;
+    private static final int SLOW_MS_MAX = 6000, WAKEUP_MS_MAX = 3000, IDLE_COMMIT_MS = 1000;
 
     private volatile KafkaConsumer<String, String> consumer;
     private final Set<TopicPartition> owned = new LinkedHashSet<>();
     /** For its partitions, the offset after the last record that it has processed since the last seek. */
     private final Map<TopicPartition, OffsetAndMetadata> processed = new LinkedHashMap<>();
     private boolean readsAll;
+    private int asyncCommits;
+    private long committedAtMs;
 
     @Override
     void run() throws InterruptedException {
         settings.put("enable.auto.commit", String.valueOf(option("commit").equals("auto")));
-        consumer = new KafkaConsumer<>(settings, new StringDeserializer(), new StringDeserializer());
+        consumer = new KafkaConsumer<>(settings, new StringDeserializer(), this::deserialize);
         if (!option("wakeup").isEmpty()) {
             Thread waker = new Thread(this::wakeUpNowAndThen);
             waker.setDaemon(true);
@@ -42,6 +46,14 @@ final class GroupMember extends Workload implements ConsumerRebalanceListener {
             call("close", consumer::close);
             emit("closed");
         }
+    }
+
+    /** It fails now and then. The next poll must then bring the same record. */
+    private String deserialize(String topic, byte[] value) {
+        if (happens("poison")) {
+            throw new SerializationException("the deserializer fails once");
+        }
+        return new String(value, StandardCharsets.UTF_8);
     }
 
     @Override
@@ -90,14 +102,17 @@ final class GroupMember extends Workload implements ConsumerRebalanceListener {
             processed.put(partition, new OffsetAndMetadata(record.offset() + 1));
         }
         pause();
-        if (records.isEmpty()) {
-            return;
+        if (!records.isEmpty()) {
+            if (happens("slow")) {
+                Thread.sleep(random.nextInt(SLOW_MS_MAX));
+            }
+            emit("processed");
         }
-        if (happens("slow")) {
-            Thread.sleep(random.nextInt(SLOW_MS_MAX));
+        // A commit may have failed, so it is repeated after the faults.
+        if (!records.isEmpty() || (isCalm() && System.currentTimeMillis() > committedAtMs + IDLE_COMMIT_MS)) {
+            committedAtMs = System.currentTimeMillis();
+            commit(option("commit").startsWith("sync"));
         }
-        emit("processed");
-        commit(option("commit").startsWith("sync"));
     }
 
     // -- commits
@@ -110,16 +125,20 @@ final class GroupMember extends Workload implements ConsumerRebalanceListener {
         Map<TopicPartition, OffsetAndMetadata> offsets = new LinkedHashMap<>(processed);
         if (waits) {
             call("commitSync", namesOffsets ? () -> consumer.commitSync(offsets) : consumer::commitSync);
+            emit("has-committed");
             emitStored(offsets);
             return;
         }
+        int number = asyncCommits++;
         OffsetCommitCallback callback = (committed, error) -> {
+            emit("commit-ends", number);
             if (error == null) {
                 emitStored(namesOffsets || committed == null ? offsets : committed);
             } else {
                 emitError("commitAsync", error);
             }
         };
+        emit("commits-later", number);
         if (namesOffsets) {
             call("commitAsync", () -> consumer.commitAsync(offsets, callback));
         } else {
@@ -178,13 +197,18 @@ final class GroupMember extends Workload implements ConsumerRebalanceListener {
         } else if (happens("resubscribe")) {
             String topic = anyOf(List.of("a", "b"));
             read(readsAll ? INPUTS.stream().filter(partition -> partition.topic().equals(topic)).toList() : INPUTS);
+        } else if (happens("enforce") && !option("reading").equals("assign")) {
+            call("enforceRebalance", consumer::enforceRebalance);
         } else if (isCalm() && !readsAll) {
             read(INPUTS);
         }
     }
 
     private void read(List<TopicPartition> partitions) throws InterruptedException {
-        List<String> topics = partitions.stream().map(TopicPartition::topic).distinct().toList();
+        List<String> topics = new ArrayList<>(partitions.stream().map(TopicPartition::topic).distinct().toList());
+        if (!option("doomed").isEmpty()) {
+            topics.add("c");
+        }
         emit("reads", String.join(" ", topics));
         Pattern pattern = Pattern.compile(String.join("|", topics));
         switch (option("reading")) {
@@ -215,12 +239,21 @@ final class GroupMember extends Workload implements ConsumerRebalanceListener {
         } else if (happens("look")) {
             call("position", () -> emit("position", partition, consumer.position(partition)));
         } else if (happens("look")) {
-            call("endOffsets", () -> consumer.endOffsets(partitions));
+            lookUp(partition, partitions);
         } else if (happens("look")) {
             call("committed", () -> {
                 OffsetAndMetadata offset = consumer.committed(Set.of(partition)).get(partition);
                 emit("finds-committed", partition, offset == null ? 0 : offset.offset());
             });
+        }
+    }
+
+    private void lookUp(TopicPartition partition, List<TopicPartition> partitions) throws InterruptedException {
+        switch (random.nextInt(4)) {
+            case 0 -> call("endOffsets", () -> consumer.endOffsets(partitions));
+            case 1 -> call("beginningOffsets", () -> consumer.beginningOffsets(partitions));
+            case 2 -> call("offsetsForTimes", () -> consumer.offsetsForTimes(Map.of(partition, 0L)));
+            default -> call("partitionsFor", () -> consumer.partitionsFor(partition.topic()));
         }
     }
 

@@ -6,7 +6,7 @@ import pytest
 
 from logproof.checkers.environment.choices import choices_from_seed, first_alternatives
 from logproof.checkers.results.violation import Property, count_examined
-from logproof.systems.kafka_classes.clients import consumers, producers, run
+from logproof.systems.kafka_classes.clients import consumers, producers, recovery
 from logproof.systems.kafka_classes.clients.part import judge
 from logproof.systems.kafka_classes.clients.plan import FAMILIES, draw_plan
 from logproof.systems.kafka_classes.clients.record import Event, Record
@@ -23,9 +23,14 @@ OF_CONSUMERS = {
     "polls_skip_nothing": f"{READ}; p [gets a 4 z|gets a 1 y]",
     "polls_repeat_nothing": f"{READ}; [|p seeks a 0]; p gets a 0 x",
     "paused_partitions_return_nothing": f"{READ}; p pauses a; [|p resumes a]; p gets a 1 y",
-    "polls_return_own_partitions": f"{READ}; p lost [a|b]; p gets a 1 y",
+    "members_lose_nothing": f"{READ}; [|p unsubscribes]; p lost a",
+    "commit_callbacks_run_once": "p commits-later 0; [|p commit-ends 0]; p has-committed",
+    "only_rivals_fence": (
+        "p starts i; q starts i; p joins-anew; [|q joins-anew]; p error poll FencedInstanceIdException:"
+    ),
+    "polls_return_own_partitions": f"{READ}; p revoked [a|b]; p gets a 1 y",
     "listeners_have_one_owner": "p assigned 1 a; [|p revoked a]; q assigned 1 a",
-    "new_members_own_nothing": "p assigned 1 a; p joins-anew; p [revoked|lost] a; p assigned 2",
+    "new_members_own_nothing": "p assigned 1 a; p joins-anew; p unsubscribes; p [revoked|lost] a; p assigned 2",
     "partitions_are_revoked_first": "p assigned 1 a; [|p revoked a]; p assigned 2 b",
     "commits_cover_processed_records": f"{READ}; [|p processed]; p commit-accepted a 1",
     "owners_begin_at_a_commit": "[|q commit-arrives a 2]; p assigned 1 a; p gets a 4 z",
@@ -44,19 +49,23 @@ OF_PRODUCERS = {
     "aborted_transactions_are_invisible": ("transactions", "p opens; p begins; p sends [x|w] a; p commits; p aborted"),
 }
 OF_LOGS = {
-    "sends_are_written_once": ("producer", {"a": {0: "x", 1: "x"}}, {"a": LOG}),
+    "logs_have_what_was_sent": ("producer", {"a": {}, "b": {0: "x"}}, {"a": {0: "x"}}),
+    "sends_are_written_once": ("producer", {"a": {0: "x", 1: "x"}}, {"a": {0: "x"}}),
     "inputs_are_copied_once": ("pipeline", {"a": LOG, "out-0": {0: "x", 2: "x"}}, {"a": LOG, "out-0": {0: "x"}}),
     "inputs_are_not_passed_over": ("pipeline", {"a": LOG, "out-0": {0: "y"}}, {"a": LOG, "out-0": {0: "x"}}),
 }
 
 
-def symptoms(family, lines, logs=None, settings=None, release=(4, 4)):
+def symptoms(family, lines, logs=None, settings=None, release=(4, 4), *, unread=()):  # noqa: PLR0913 - all have defaults
     """The properties that some events violate, each with its finding."""
     options = {"max.poll.records": 1, "workload.pause": 1, "workload.commit": "async", **(settings or {})}
     plan = replace(draw_plan(first_alternatives(), release), family=family, settings=options, is_gentle=True)
     events = [Event(0.0, *words[:2], words[2:]) for line in lines.split(";") if (words := line.split())]
-    record = Record(plan, release, events, logs or {"a": LOG, "b": {}})
+    sent = {event.words[0] for event in events if event.kind == "sends"}
+    log = {offset: value for offset, value in LOG.items() if value in sent or plan.has_members}
+    record = Record(plan, release, events, logs or {"a": log, "b": {}}, unread=unread)
     with count_examined():
+        record.require(recovery.READS, not unread, "nothing moves", len(events) - 1)
         judge(record)
     return dict(record.symptoms.keys())
 
@@ -83,8 +92,9 @@ def test_each_property_has_a_control_and_is_about_a_guarantee_of_the_part():
     def properties_in(*modules):
         return [value for module in modules for value in vars(module).values() if isinstance(value, Property)]
 
-    assert {rule.name for rule in properties_in(consumers, producers)} == {*OF_CONSUMERS, *OF_PRODUCERS, *OF_LOGS}
-    assert {rule.guarantee for rule in properties_in(consumers, producers, run)} == set(CLIENTS.guarantees)
+    of_events = set(properties_in(consumers, producers)) - set(properties_in(recovery))
+    assert {rule.name for rule in of_events} == {*OF_CONSUMERS, *OF_PRODUCERS, *OF_LOGS}
+    assert {rule.guarantee for rule in properties_in(consumers, producers, recovery)} == set(CLIENTS.guarantees)
 
 
 @pytest.mark.parametrize(
@@ -126,6 +136,51 @@ def test_a_batch_that_fails_with_its_connection_explains_later_copies(error, fin
 def test_an_expiry_during_a_commit_of_version_1_explains_an_aborted_read(release, lines, finding):
     found = symptoms("transactions", f"p opens; p begins; p sends x a; {lines}; p aborted", release=release)
     assert found == {"aborted_transactions_are_invisible": finding}
+
+
+@pytest.mark.parametrize(
+    ("commit", "call", "finding"),
+    [("auto", "poll", "interrupted-rebalance"), ("sync", "poll", None), ("auto", "position", None)],
+)
+def test_a_wakeup_during_an_automatic_commit_explains_a_kept_partition(commit, call, finding):
+    lines = f"p assigned 1 a; p error {call} WakeupException: null; p assigned 2 a"
+    found = symptoms("classic", lines, settings={"workload.commit": commit}, unread=["a"])
+    assert found == {"partitions_are_revoked_first": finding, "consumers_catch_up": finding}
+    assert symptoms("classic", lines, settings={"workload.commit": commit}, unread=["b"])["consumers_catch_up"] is None
+
+
+@pytest.mark.parametrize(
+    ("lines", "finding"),
+    [
+        ("p leaves; p assigned 1 a", "stale-listener"),
+        ("p hears FENCED_MEMBER_EPOCH at ConsumerGroupHeartbeat; p assigned 1 a", "stale-listener"),
+        ("p assigned 1 a; p leaves", None),
+        ("p leaves; p lost b; p assigned 1 a", None),
+    ],
+)
+def test_an_assignment_after_the_end_of_a_membership_explains_two_owners(lines, finding):
+    assert symptoms("consumer", f"{lines}; q assigned 1 a", settings=MODERN) == {"listeners_have_one_owner": finding}
+
+
+@pytest.mark.parametrize(
+    ("lines", "finding"), [("p failed x E; p accepted x", "second-callback"), ("p accepted x; p failed x E", None)]
+)
+def test_a_callback_within_send_explains_a_second_one(lines, finding):
+    found = symptoms("transactions", f"p opens; p sends x a; {lines}; p failed x E; p closed")
+    assert found == {"callbacks_run_once": finding}
+
+
+@pytest.mark.parametrize(("settings", "finding"), [(MODERN, "leaked-disconnect"), ({}, None)])
+def test_an_exception_is_known_only_in_its_own_client(settings, finding):
+    found = symptoms("consumer", "p error endOffsets DisconnectException: null", settings=settings)
+    assert found == {"no_disconnect_exception_from_end_offsets": finding}
+
+
+@pytest.mark.parametrize(("broker", "finding"), [(1, "outdated-coordinator"), (2, None)])
+def test_only_a_broker_that_was_cut_off_explains_an_invalid_commit(broker, finding):
+    lines = f"x fault: cut broker, at broker {broker}; p hears INVALID_TXN_STATE at EndTxn from broker 1"
+    found = symptoms("transactions", f"{lines}; p error commitTransaction InvalidTxnStateException: no")
+    assert found == {"no_invalid_txn_state_exception_from_commit_transaction": finding}
 
 
 @pytest.mark.parametrize(

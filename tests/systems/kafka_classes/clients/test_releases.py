@@ -70,6 +70,17 @@ def test_a_release_shows_its_bug_and_the_fixed_one_does_not(ticket):
     [
         ("classic", {"session.timeout.ms": 900}, {"consumers_catch_up", "consumers_rejoin"}),
         ("classic", {"workload.pause.ms": 10**9}, {"consumers_close"}),
+        ("classic", {"workload.commit": "auto", "auto.commit.interval.ms": 10**9}, {"commits_recover"}),
+        (
+            "classic",
+            {"workload.reading": "topics", "internal.leave.group.on.close": "false"},
+            {"closing_members_leave"},
+        ),
+        (
+            "classic",
+            {"workload.reading": "topics", "workload.enforce": 10, "workload.calm.ms": 10**9},
+            {"rebalances_end"},
+        ),
         ("producer", {"max.request.size": 1}, {"producers_recover"}),
         ("transactions", {"max.request.size": 1, "workload.pause.ms": 5000}, {"transactions_recover"}),
     ],
