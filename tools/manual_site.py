@@ -1,12 +1,13 @@
 """Hooks of MkDocs. The manual links to a few files outside of `docs/`, such as the changelog; the site gets copies.
 
-The sidebar lists the findings by their system.
+The sidebar lists the findings by their system, and each finding opens with its harm.
 """
 
 from __future__ import annotations
 
 import os
 import re
+from html import escape
 from pathlib import Path
 
 from mkdocs.config.defaults import MkDocsConfig
@@ -14,7 +15,7 @@ from mkdocs.structure.files import File, Files
 from mkdocs.structure.nav import Navigation, Section
 from mkdocs.structure.pages import Page
 
-from logproof.specs.catalogue.findings import FINDINGS, KAFKA
+from logproof.specs.catalogue.findings import FINDINGS, KAFKA, PAGES, BugReport
 
 ROOT = Path(__file__).resolve().parents[1]
 DOCS = ROOT / "docs"
@@ -36,19 +37,46 @@ def on_files(files: Files, config: MkDocsConfig) -> Files:
     return files
 
 
+def page_of(finding: BugReport) -> str:
+    return finding.link.partition("#")[0]
+
+
 def on_nav(nav: Navigation, **_others: object) -> Navigation:
     """Give the findings of each system their own section, so that a bug of another broker is not taken for Kafka's."""
     findings = next(item for item in nav.items if isinstance(item, Section) and item.title == "Findings")
-    pages = {page.file.name: page for page in findings.children if isinstance(page, Page)}
+    pages = {Path(page.file.src_uri).name: page for page in findings.children if isinstance(page, Page)}
     systems = sorted({finding.system for finding in FINDINGS}, key=lambda system: (system != KAFKA, system.casefold()))
     findings.children = [page for page in pages.values() if page.is_index]
     for system in systems:
-        section = Section(system, [pages[finding.name] for finding in FINDINGS if finding.system == system])
+        names = dict.fromkeys(page_of(finding) for finding in FINDINGS if finding.system == system)
+        section = Section(system, [pages[name] for name in names])
         section.parent = findings
         for page in section.children:
             page.parent = section
         findings.children.append(section)
     return nav
+
+
+def summary_of(finding: BugReport) -> str:
+    harm = "**Records are lost.**" if finding.loses_records else "No record is lost."
+    facts = {
+        "It affects": finding.affected,
+        "It needs": finding.needs,
+        "It breaks": finding.breaks,
+        "Remedy": finding.advice,
+    }
+    lines = (f"- **{label}:** {escape(text, quote=False)}".replace("_", r"\_") for label, text in facts.items())
+    return "\n".join((harm, "", *lines))
+
+
+def with_summaries(markdown: str, source: Path) -> str:
+    """A page of findings, with the summary of each one below its title."""
+    for finding in FINDINGS:
+        if PAGES.resolve() / page_of(finding) == source:
+            title_start = markdown.find("#", max(markdown.find(f'id="{finding.name}"'), 0))
+            title_end = markdown.index("\n", title_start)
+            markdown = f"{markdown[:title_end]}\n\n{summary_of(finding)}{markdown[title_end:]}"
+    return markdown
 
 
 def on_page_markdown(markdown: str, page: Page, **_others: object) -> str:
@@ -59,4 +87,4 @@ def on_page_markdown(markdown: str, page: Page, **_others: object) -> str:
         target = (source.parent / link[0]).resolve()
         return os.path.relpath(place_in_site(target), place_in_site(source).parent)
 
-    return LINKED_PATH.sub(move, markdown)
+    return with_summaries(LINKED_PATH.sub(move, markdown), source)

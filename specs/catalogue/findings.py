@@ -1,7 +1,9 @@
 """What logproof has found in current software, read from the pages in `docs/findings`.
 
-A page is the only source of its finding: a title, a header of TOML with the fields of `BugReport`, and sections of
-Markdown. The wheel has the pages in `logproof/docs/findings`, which is the same place relative to this module.
+A page is the only source of its finding: a title, sections of Markdown, and last the facts, which are the fields of
+`BugReport` in TOML. A page about one system may have several findings, each after an anchor with its name.
+
+The wheel has the pages in `logproof/docs/findings`, which is the same place relative to this module.
 
 Source: what a committer asks for in a bug report.
 """
@@ -10,7 +12,7 @@ from __future__ import annotations
 
 import re
 import tomllib
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
@@ -18,7 +20,10 @@ PAGES = Path(__file__).parents[2] / "docs" / "findings"
 KAFKA = "Apache Kafka"
 CURRENT_KAFKA = "4.4.0"
 """The latest release on which the findings were tried."""
-PAGE = re.compile(r"# (?P<title>[^\n]+)\n\n```toml\n(?P<header>.*?)```\n(?P<body>.*)", re.DOTALL)
+FINDING = re.compile(
+    r"(?P<level>#+) (?P<title>[^\n]+)\n(?P<body>.*)\n(?P=level)# Facts\n\n```toml\n(?P<facts>.*)```\s*", re.DOTALL
+)
+ANCHOR = re.compile(r'^<a id="([\w-]+)"></a>\n\n', re.MULTILINE)
 NOVELTY = re.compile(r"no public report found|known class \(.+\)|reported as .+")
 SECTIONS = ("Steps", "Cause", "Proposed change", "How likely it is")
 """The sections that every page has."""
@@ -29,6 +34,8 @@ class BugReport:
     """A finding: whom it concerns, what they can do, and the text of its page."""
 
     name: str
+    link: str
+    """Its page in `PAGES`, with an anchor if that page has several findings."""
     title: str
     sections: Mapping[str, str]
     """Markdown by its heading, in the order of the page."""
@@ -87,39 +94,50 @@ class BugReport:
         return f"{self.remedy} ({'not tried' if self.with_remedy is None else 'tried'})"
 
 
-def read_page(path: Path) -> BugReport:
-    """Read a page. Raises ValueError, with its name, if it lacks a part or has an unknown field."""
-    page = PAGE.fullmatch(path.read_text(encoding="utf-8"))
+def read_page(path: Path) -> list[BugReport]:
+    """The findings of a page. Raises ValueError, with the place, if one lacks a part or has an unknown field."""
+    text, *parts = ANCHOR.split(path.read_text(encoding="utf-8"))
+    if not parts:
+        return [read_finding(path.stem, path.name, text)]
+    return [read_finding(name, f"{path.name}#{name}", part) for name, part in pairs_in(parts)]
+
+
+def pairs_in(parts: Sequence[str]) -> Iterator[tuple[str, str]]:
+    """Each name or heading with the text that follows it."""
+    return zip(parts[::2], parts[1::2], strict=True)
+
+
+def read_finding(name: str, link: str, text: str) -> BugReport:
+    page = FINDING.fullmatch(text)
     if page is None:
-        raise ValueError(f"{path.name}: must begin with '# TITLE', an empty line, and a block of TOML")
-    _, *parts = re.split(r"^## (.+)$", page["body"], flags=re.MULTILINE)
-    # The parts alternate: a heading, its text, the next heading.
-    sections = {heading: text.strip("\n") for heading, text in zip(parts[::2], parts[1::2], strict=True)}
+        raise ValueError(f"{link}: must begin with '# TITLE', and end with '## Facts' and a block of TOML")
+    _, *parts = re.split(f"^{page['level']}# (.+)$", page["body"], flags=re.MULTILINE)
+    sections = {heading: section.strip("\n") for heading, section in pairs_in(parts)}
     try:
-        header = tomllib.loads(page["header"])
+        header = tomllib.loads(page["facts"])
         header |= {key: tuple(value) for key, value in header.items() if isinstance(value, list)}
-        finding = BugReport(path.stem, page["title"].replace("`", ""), sections, **header)
+        finding = BugReport(name, link, page["title"].replace("`", ""), sections, **header)
     except (TypeError, tomllib.TOMLDecodeError) as error:
-        raise ValueError(f"{path.name}: {error}") from error
+        raise ValueError(f"{link}: {error}") from error
     if missing := [heading for heading in SECTIONS if heading not in sections]:
-        raise ValueError(f"{path.name}: lacks the section '## {missing[0]}'")
+        raise ValueError(f"{link}: lacks the section '## {missing[0]}'")
     if not NOVELTY.fullmatch(finding.novelty):
-        raise ValueError(f"{path.name}: novelty is {finding.novelty!r}, but must match {NOVELTY.pattern}")
+        raise ValueError(f"{link}: novelty is {finding.novelty!r}, but must match {NOVELTY.pattern}")
     given = {key for key in ("promise", "promised_in", "no_promise") if key in header}
     if given not in ({"promise", "promised_in"}, {"no_promise"}):
-        raise ValueError(f"{path.name}: needs either promise and promised_in, or no_promise")
+        raise ValueError(f"{link}: needs either promise and promised_in, or no_promise")
     return finding
 
 
 def unlinked(text: str) -> str:
     """Markdown of a page with names in place of the links to other pages, which lead nowhere outside `PAGES`."""
-    with_names = re.sub(r"\[([\w-]+)\]\(\1\.md\)", r"`\1`", text)
+    with_names = re.sub(r"\[([\w-]+)\]\((?:\1\.md|#\1)\)", r"`\1`", text)
     return re.sub(r"\[([^]]+)\]\(\.\./[^)]+\)", r"\1", with_names)
 
 
 FINDINGS = tuple(
     sorted(
-        (read_page(path) for path in PAGES.glob("*.md") if path.name != "README.md"),
+        (finding for path in PAGES.glob("*.md") if path.name != "README.md" for finding in read_page(path)),
         key=lambda finding: (finding.system.lower(), not finding.loses_records, finding.name),
     )
 )

@@ -14,7 +14,7 @@ PAGE = (PAGES / "overlooked-truncation.md").read_text(encoding="utf-8")
 
 
 def test_a_page_has_a_header_and_sections():
-    finding = read_page(PAGES / "overlooked-truncation.md")
+    (finding,) = read_page(PAGES / "overlooked-truncation.md")
     assert (finding.versions, finding.settings) == (("4.4.0",), {"unclean.leader.election.enable": "true"})
     assert finding.spec == ("position_validation", "only_end_offset_compared")
     assert finding.sections["Cause"].startswith("The consumer asks the leader")
@@ -38,13 +38,21 @@ def test_what_is_wrong_with_a_page_is_named(tmp_path, old, new, message):
         read_page(tmp_path / "bug.md")
 
 
+def test_a_page_about_one_system_has_several_findings():
+    findings = {finding.name: finding for finding in read_page(PAGES / "tansu.md")}
+    late = findings["tansu-late-write"]
+    assert (late.link, late.violates) == ("tansu.md#tansu-late-write", "late_write_accepted")
+    assert late.sections["Steps"].startswith("1. A producer writes")
+    assert list(late.sections)[-1] == "What is known"
+
+
 def test_a_page_names_its_command_and_links_only_to_pages():
     names = {finding.name for finding in FINDINGS}
     for finding in FINDINGS:
-        text = (PAGES / f"{finding.name}.md").read_text(encoding="utf-8")
+        text = (PAGES / finding.link.partition("#")[0]).read_text(encoding="utf-8")
         assert f"# logproof findings {finding.name} --reproduce\n" in text
         assert "**Expected:**" in finding.sections["Steps"]
-        assert set(re.findall(r"\]\(([^:]+?)\.md\)", text)) <= names
+        assert set(re.findall(r"\]\(([\w-]+)\.md\)", text)) <= names
 
 
 def table_of_counts():
@@ -59,11 +67,11 @@ def table_of_counts():
 
 
 def table_of(findings):
-    yield "| finding | breaks | loses records | affects | remedy | how new |"
-    yield "|---|---|---|---|---|---|"
+    yield "| finding | system | loses records | how new |"
+    yield "|---|---|---|---|"
     for one in sorted(findings, key=lambda finding: not finding.loses_records):
-        title = f"[{one.name}]({one.name}.md): {one.title}"
-        cells = title, one.breaks, "yes" if one.loses_records else "no", one.affected, one.advice, one.novelty
+        title = f"[{one.name}]({one.link}): {one.title}"
+        cells = title, one.system, "yes" if one.loses_records else "no", one.novelty
         yield f"| {' | '.join(cells)} |".replace("__", r"\_\_")
 
 
