@@ -38,7 +38,7 @@ if TYPE_CHECKING:
     from logproof.api import check_history, check_trace, explore, replay
     from logproof.checkers.counterexample.replay import Replayed, Stale
     from logproof.checkers.explore.options import Exploration, SearchOptions
-    from logproof.checkers.history.check_history import CheckResult
+    from logproof.checkers.history.check_result import CheckResult
     from logproof.checkers.history.linearizability.plain_class.any_result import AnyResult
     from logproof.checkers.results.verdict import Holds, Unknown, UserError, Violated
     from logproof.checkers.traces.results import TraceResult
@@ -193,7 +193,7 @@ _MODULES = {
     "Stale": "logproof.checkers.counterexample.replay",
     "Exploration": "logproof.checkers.explore.options",
     "SearchOptions": "logproof.checkers.explore.options",
-    "CheckResult": "logproof.checkers.history.check_history",
+    "CheckResult": "logproof.checkers.history.check_result",
     "TraceResult": "logproof.checkers.traces.results",
     "Holds": "logproof.checkers.results.verdict",
     "Unknown": "logproof.checkers.results.verdict",

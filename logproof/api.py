@@ -18,8 +18,9 @@ from logproof.checkers.counterexample.file_format import from_violation, load, s
 from logproof.checkers.explore import explore as exploring
 from logproof.checkers.explore.options import Exploration, SearchOptions
 from logproof.checkers.explore.symmetry.choice import require_valid_code
-from logproof.checkers.history.check_history import CheckOptions, CheckResult
+from logproof.checkers.history.check_history import CheckOptions
 from logproof.checkers.history.check_recordings import check_recordings
+from logproof.checkers.history.check_result import CheckResult
 from logproof.checkers.history.consistency.hierarchy import LEVELS
 from logproof.checkers.history.formats.json_lines import read_json_lines
 from logproof.checkers.history.formats.method_calls import reading_calls

@@ -122,7 +122,9 @@ def test_links_to_sections_lead_to_headings():
         for name, anchor in re.findall(r"\]\(([\w./-]*)#([^)]+)\)", page.read_text(encoding="utf-8")):
             text = (page.parent / name if name else page).read_text(encoding="utf-8")
             headings = re.findall(r"^#+ (.*)", text, re.MULTILINE)
-            if anchor not in {re.sub(r"[^\w -]", "", it).lower().replace(" ", "-") for it in headings}:
+            if f'<a id="{anchor}">' not in text and anchor not in {
+                re.sub(r"[^\w -]", "", it).lower().replace(" ", "-") for it in headings
+            }:
                 wrong.append(f"{page.name}: {name}#{anchor}")
     assert wrong == []
 

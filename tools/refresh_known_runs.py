@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import sys
 
-from logproof.checkers.fuzzers.bugs import Bug, all_bugs, further_runs
+from logproof.checkers.fuzzers.bugs import SavedBugRun, all_bugs, further_runs
 from logproof.checkers.fuzzers.harm import find_harm, is_harm
 from logproof.checkers.host.files.atomic_write import write_atomically
 from logproof.checkers.search.shrinking import SavableCase, shrink_case
@@ -19,7 +19,7 @@ from logproof.checkers.simulator.shrink import EventsCase
 SHRINK_BUDGET = 200_000
 
 
-def refresh(bug: Bug, *, is_named: bool) -> bool:
+def refresh(bug: SavedBugRun, *, is_named: bool) -> bool:
     """Returns whether the bug has a saved run that shows it now."""
     had_harm = is_harm(bug.read_violation())
     is_shown = bug.is_shown()
@@ -40,7 +40,7 @@ def refresh(bug: Bug, *, is_named: bool) -> bool:
     return True
 
 
-def save(bug: Bug, case: SavableCase, origin: str) -> None:
+def save(bug: SavedBugRun, case: SavableCase, origin: str) -> None:
     shrunk = shrink_case(case.play() or case, SHRINK_BUDGET)
     write_atomically(bug.path, shrunk.to_json().encode())
     print(f"{bug.name}: saved a run from {origin}, which violates {bug.read_violation()}", flush=True)

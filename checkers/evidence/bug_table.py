@@ -16,7 +16,7 @@ from typing import Final
 
 from logproof.checkers.assignors.injected_bugs import BUGS as ASSIGNOR_BUGS
 from logproof.checkers.evidence.subjects import SEEDED_TRIALS, SUBJECTS
-from logproof.checkers.fuzzers.bugs import Bug, all_bugs, further_runs, fuzzers_for
+from logproof.checkers.fuzzers.bugs import SavedBugRun, all_bugs, further_runs, fuzzers_for
 from logproof.checkers.fuzzers.components.faulty_parts import DRIVER_BUGS
 from logproof.checkers.simulator.bugs import NO_BUGS, PARTS
 from logproof.model.cluster.controller_switches import ControllerSwitches
@@ -32,7 +32,7 @@ class InjectableBug:
     description: str
     fuzzers: tuple[str, ...]
     """The subjects that look for it, the likeliest first."""
-    saved_runs: tuple[Bug, ...]
+    saved_runs: tuple[SavedBugRun, ...]
     """Each is the control of the clause that it violates. A bug without one is found from seeds."""
 
 

@@ -22,7 +22,7 @@ from logproof.checkers.evidence.check import (
     simulated,
 )
 from logproof.checkers.evidence.seeded_trial import outcome_of_failure
-from logproof.checkers.fuzzers.bugs import Bug, all_bugs, further_runs
+from logproof.checkers.fuzzers.bugs import SavedBugRun, all_bugs, further_runs
 from logproof.checkers.fuzzers.catalogue import CLUSTER_GUARANTEES, FUZZERS, is_of_cluster
 from logproof.checkers.fuzzers.cluster import fault_table
 from logproof.checkers.fuzzers.cluster.aimed_faults import seed_aimed_at
@@ -187,7 +187,7 @@ def list_examinations(examined: Mapping[Property, int]) -> tuple[Examination, ..
     return tuple(Examination(clause, name, cases, spec) for (clause, name, spec), cases in sorted(counts.items()))
 
 
-def catch_bug(bug: Bug) -> CheckOutcome:
+def catch_bug(bug: SavedBugRun) -> CheckOutcome:
     """Replay the saved run of a bug. If that no longer shows the bug, search for another run that does."""
     with suppress(UserError):
         if (violation := bug.replay()) is not None:

@@ -18,7 +18,8 @@ from typing import Any
 
 from logproof.checkers.evidence.check import CheckOutcome, Evidence, GuaranteeCheck
 from logproof.checkers.history.anomalies.catalogue import ANOMALIES
-from logproof.checkers.history.check_history import CheckOptions, CheckResult, check_history
+from logproof.checkers.history.check_history import CheckOptions, check_history
+from logproof.checkers.history.check_result import CheckResult
 from logproof.checkers.history.detect import read_history
 from logproof.checkers.history.settings import settings_of
 from logproof.checkers.results.quantity import quantity

@@ -71,7 +71,7 @@ class Rediscovery(NamedTuple):
 
 
 @dataclass(frozen=True, slots=True)
-class Bug:
+class SavedBugRun:
     """The name of a switch of the model, and the property that its saved run must violate."""
 
     name: str
@@ -233,18 +233,18 @@ def violation_in(path: Path) -> Violation:
     return msgspec.json.decode(path.read_bytes(), type=SavedViolation).violation
 
 
-def read_bug(path: Path) -> Bug:
+def read_bug(path: Path) -> SavedBugRun:
     violation = violation_in(path)
     name, _, further_property = path.stem.partition("-")
-    return Bug(name, violation.guarantee, violation.property, is_further=bool(further_property))
+    return SavedBugRun(name, violation.guarantee, violation.property, is_further=bool(further_property))
 
 
 @cache
-def all_bugs() -> tuple[Bug, ...]:
+def all_bugs() -> tuple[SavedBugRun, ...]:
     """Each bug that has a saved run."""
     return tuple(map(read_bug, sorted(KNOWN_RUNS.glob("*.json"))))
 
 
 @cache
-def further_runs() -> tuple[Bug, ...]:
+def further_runs() -> tuple[SavedBugRun, ...]:
     return tuple(map(read_bug, sorted(FURTHER_RUNS.glob("*.json"))))

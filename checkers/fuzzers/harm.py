@@ -11,7 +11,7 @@ from functools import partial
 from typing import Final
 
 from logproof.checkers.environment.choices import choices_from_seed
-from logproof.checkers.fuzzers.bugs import Bug
+from logproof.checkers.fuzzers.bugs import SavedBugRun
 from logproof.checkers.fuzzers.moves import move_client, next_move
 from logproof.checkers.results.violation import Violation
 from logproof.checkers.simulator.bugs import PROFILES
@@ -63,7 +63,7 @@ def is_harm(violation: Violation) -> bool:
     return violation.check != "journal" and violation.property not in COMPARISONS_WITH_A_SPEC
 
 
-def find_harm(bug: Bug, plan: Plan) -> EventsCase | None:
+def find_harm(bug: SavedBugRun, plan: Plan) -> EventsCase | None:
     """A longer plan that does harm, and passes without the bug.
 
     If the bug's saved run has a harm, another one is taken only at the end of the search.
@@ -87,7 +87,7 @@ def find_harm(bug: Bug, plan: Plan) -> EventsCase | None:
     return other
 
 
-def continuations(bug: Bug, plan: Plan) -> Iterator[Callable[[], Simulation]]:
+def continuations(bug: SavedBugRun, plan: Plan) -> Iterator[Callable[[], Simulation]]:
     yield partial(heal_after, plan)
     system = plan.system
     if not isinstance(system, System) or not (system.producers or system.consumers):

@@ -22,16 +22,9 @@ from logproof.checkers.history.accounting.ordering import ORDER_ANOMALIES, Order
 from logproof.checkers.history.anomalies.allowed import allowed_in
 from logproof.checkers.history.anomalies.analysis import OtherFiles
 from logproof.checkers.history.anomalies.groups.owners import two_owners_across_files
-from logproof.checkers.history.check_history import (
-    LOG,
-    NO_MODEL,
-    OFFSETS,
-    CheckOptions,
-    CheckResult,
-    applicable_models,
-    check_history,
-    with_polls_without_result,
-)
+from logproof.checkers.history.anomalies.in_result import with_polls_without_result
+from logproof.checkers.history.check_history import CheckOptions, check_history
+from logproof.checkers.history.check_result import CheckResult
 from logproof.checkers.history.findings.failure_rule import FailureRule, apply_failure_rule
 from logproof.checkers.history.formats.method_calls import (
     reading_calls,
@@ -40,6 +33,7 @@ from logproof.checkers.history.history import NONE, History, Json, Kind
 from logproof.checkers.history.labels import format_value
 from logproof.checkers.history.linearizability.check import Linearizability
 from logproof.checkers.history.message_ids import identify_by_field
+from logproof.checkers.history.model_choice import LOG, NO_MODEL, OFFSETS, applicable_models
 from logproof.checkers.history.recordings import Recordings
 from logproof.checkers.history.related_files import (
     TOOLS,

@@ -8,11 +8,12 @@ from dataclasses import dataclass, replace
 import numpy as np
 
 from logproof.checkers.history.accounting.account import join_accounts
-from logproof.checkers.history.check_history import LOG, CheckResult
+from logproof.checkers.history.check_result import CheckResult
 from logproof.checkers.history.coverage import OBSERVATIONS
 from logproof.checkers.history.grouping import Evidence, chain_findings
 from logproof.checkers.history.history import NONE, History, Kind
 from logproof.checkers.history.linearizability.check import Linearizability
+from logproof.checkers.history.model_choice import LOG
 from logproof.checkers.history.settings import Settings, parse_pipeline
 from logproof.checkers.history.subscriptions import events_of
 from logproof.checkers.history.topics import topic_of, topic_operations

@@ -24,7 +24,7 @@ Profile = Literal["cluster", "replication", "groups", "transactions", "share_gro
 """A way to draw random runs; see `profiles`."""
 
 
-class Bugs(NamedTuple):
+class SystemSwitches(NamedTuple):
     """The bugs of each part of a system."""
 
     cluster: Switches = Switches()
@@ -41,9 +41,9 @@ KNOWN_RUNS: Final = Path(__file__).parent / "known"
 """Has a short run of each known bug, so that checks need not look for seeds, which move when runs change."""
 FURTHER_RUNS: Final = KNOWN_RUNS / "further"
 """Has runs named BUG-PROPERTY, in which a bug is the control of one more clause."""
-NO_BUGS: Final = Bugs()
+NO_BUGS: Final = SystemSwitches()
 PARTS: Final[Mapping[str, str]] = {
-    field.name: part for part in Bugs._fields for field in fields(getattr(NO_BUGS, part))
+    field.name: part for part in SystemSwitches._fields for field in fields(getattr(NO_BUGS, part))
 }
 """The part that can have each bug."""
 PROFILES_OF_PARTS: Final[Mapping[str, Profile]] = {
@@ -87,7 +87,7 @@ VERSIONS: Final = {
 """The bugs that only one version of transactions can have."""
 
 
-def version_for(bugs: Bugs) -> int | None:
+def version_for(bugs: SystemSwitches) -> int | None:
     """The version of transactions that some bugs need, if they need one."""
     for version, names in VERSIONS.items():
         if any(getattr(bugs.transactions, name) for name in names):
@@ -100,7 +100,7 @@ def bug_names(*profiles: str) -> tuple[str, ...]:
     return tuple(name for name, profile in PROFILES.items() if profile in profiles)
 
 
-def bugs_of(name: str | None) -> Bugs:
+def bugs_of(name: str | None) -> SystemSwitches:
     """One bug, or none."""
     if name is None:
         return NO_BUGS

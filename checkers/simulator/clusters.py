@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Final, Literal
 
-from logproof.checkers.simulator.bugs import PARTS, PROFILES, Bugs, bugs_of, version_for
+from logproof.checkers.simulator.bugs import PARTS, PROFILES, SystemSwitches, bugs_of, version_for
 from logproof.model.client.fetcher import ConsumerSettings
 from logproof.model.client.settings import ProducerSettings
 from logproof.model.cluster.settings import DiskSettings, Settings
@@ -29,7 +29,9 @@ QUORUM: Final = QuorumSettings(
 )
 
 
-def with_clients(cluster: Settings, bugs: Bugs, acks: Literal["all", 1, 0], counts: Mapping[str, int]) -> System:
+def with_clients(
+    cluster: Settings, bugs: SystemSwitches, acks: Literal["all", 1, 0], counts: Mapping[str, int]
+) -> System:
     """Add producers, consumers and the members of the group "g", which read all topics."""
     names = tuple(topic.name for topic in cluster.topics)
     producer = replace(producer_with(acks), switches=bugs.producer)
@@ -99,7 +101,7 @@ def cluster_with(  # noqa: PLR0913 - each is one feature
     return system
 
 
-def quick_cluster(brokers: int, topics: tuple[Topic, ...], bugs: Bugs) -> Settings:
+def quick_cluster(brokers: int, topics: tuple[Topic, ...], bugs: SystemSwitches) -> Settings:
     """Brokers with short waits and small fetches."""
     return Settings(
         brokers=brokers,

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import Final, NamedTuple
 
-from logproof.checkers.simulator.bugs import NO_BUGS, Bugs, Profile
+from logproof.checkers.simulator.bugs import NO_BUGS, Profile, SystemSwitches
 from logproof.checkers.simulator.fault_recipes import FaultRecipe
 
 EVENTS: Final = 2000
@@ -31,7 +31,7 @@ class RunOptions:
     """What is asked of the run of each seed."""
 
     profile: Profile = "cluster"
-    bugs: Bugs = NO_BUGS
+    bugs: SystemSwitches = NO_BUGS
     events: int = EVENTS
     recipe: FaultRecipe | None = None
     size: Size = field(default_factory=Size)

@@ -11,8 +11,9 @@ from typing import cast
 from logproof.check_request import LogOptions, request_of
 from logproof.checkers.history.accounting.pipelines import PROMISES
 from logproof.checkers.history.anomalies.catalogue import SEVERITY_OF
-from logproof.checkers.history.check_history import CheckOptions, CheckResult
+from logproof.checkers.history.check_history import CheckOptions
 from logproof.checkers.history.check_recordings import check_recordings
+from logproof.checkers.history.check_result import CheckResult
 from logproof.checkers.history.consistency.hierarchy import LEVELS
 from logproof.checkers.history.detect import AUTO, FORMATS, Progress
 from logproof.checkers.history.findings.failure_rule import (

@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Literal, Protocol
 
 from logproof.checkers.history.anomalies.catalogue import EXPLANATIONS
-from logproof.checkers.history.check_history import CheckResult
+from logproof.checkers.history.check_result import CheckResult
 from logproof.checkers.history.history import History
 from logproof.checkers.host.clock import now, sleep
 from logproof.reports.history_verdict.explanation import explanation

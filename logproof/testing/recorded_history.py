@@ -31,8 +31,9 @@ from logproof.check_request import LogOptions, request_of
 from logproof.checkers.environment.event_loop.escapes import watching
 from logproof.checkers.environment.event_loop.places import calling_line
 from logproof.checkers.history.anomalies.groups.findings import GROUP_RULES
-from logproof.checkers.history.check_history import LOG, OFFSETS, CheckOptions, CheckResult
+from logproof.checkers.history.check_history import CheckOptions
 from logproof.checkers.history.check_recordings import check_recordings
+from logproof.checkers.history.check_result import CheckResult
 from logproof.checkers.history.detect import read_history
 from logproof.checkers.history.findings.failure_rule import OTHER_FINDINGS, SHORTENED_LOG
 from logproof.checkers.history.formats.json_lines_writer import LINE_FIELDS, Completion, Event, Recorder
@@ -43,6 +44,8 @@ from logproof.checkers.history.formats.method_calls import (
 )
 from logproof.checkers.history.history import History, Json
 from logproof.checkers.history.linearizability.models.own_model import OwnModel, resolve_model
+from logproof.checkers.history.model_choice import LOG, OFFSETS
+from logproof.checkers.history.process_names import name_of_process
 from logproof.checkers.history.producers import PRODUCER_NAME
 from logproof.checkers.results.printable import printable
 from logproof.checkers.results.verdict import UserError
@@ -163,7 +166,7 @@ class Processes:
             if self._free[client]:
                 return self._free[client].pop()
             self._counts[client] += 1
-            process = client if self._counts[client] == 1 else f"{client}/{self._counts[client]}"
+            process = name_of_process(client, self._counts[client])
             self._client_of[process] = client
             return process
 

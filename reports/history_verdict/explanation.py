@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Iterator
 
-from logproof.checkers.history.check_history import CheckResult
+from logproof.checkers.history.check_result import CheckResult
 from logproof.checkers.history.history import History
 from logproof.checkers.history.linearizability.check import Linearizability, NotLinearizable
 from logproof.checkers.results.printable import printable

@@ -14,7 +14,8 @@ from markupsafe import Markup
 from logproof.checkers.evidence.histories import FOLDER as RECORDED
 from logproof.checkers.evidence.histories import model_in
 from logproof.checkers.history.anomalies.catalogue import EXPLANATIONS
-from logproof.checkers.history.check_history import CheckOptions, CheckResult, check_history
+from logproof.checkers.history.check_history import CheckOptions, check_history
+from logproof.checkers.history.check_result import CheckResult
 from logproof.checkers.history.detect import read_history
 from logproof.checkers.history.history import NONE, EventType, History
 from logproof.checkers.history.labels import format_name, label

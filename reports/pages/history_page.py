@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from logproof.checkers.history.check_history import CheckResult
+from logproof.checkers.history.check_result import CheckResult
 from logproof.checkers.history.findings.failure_rule import Assessment, HistoryFinding
 from logproof.checkers.history.findings.losses import Losses, lost_acknowledgements
 from logproof.checkers.history.grouping import Evidence

@@ -16,7 +16,7 @@ from logproof.checkers.fuzzers.cluster.aged_clusters import CHECKS_FOR_ANY_SIZE
 from logproof.checkers.fuzzers.cluster.applications import run_to_the_end
 from logproof.checkers.search.subject import Outcome
 from logproof.checkers.simulator.actions import Action, Every, Leader
-from logproof.checkers.simulator.bugs import Bugs, Profile, bugs_of
+from logproof.checkers.simulator.bugs import Profile, SystemSwitches, bugs_of
 from logproof.checkers.simulator.disks import BATCH_BYTES
 from logproof.checkers.simulator.faults.operations import ElectLeader
 from logproof.checkers.simulator.options import RunOptions, Size
@@ -47,7 +47,7 @@ def with_large_batches(system: System) -> System:
 class Enlarger:
     """Draws a scenario that is large in one dimension."""
 
-    def __init__(self, choices: Choices, seed: int, bugs: Bugs) -> None:
+    def __init__(self, choices: Choices, seed: int, bugs: SystemSwitches) -> None:
         self.choices = choices
         self.seed = seed
         self.bugs = bugs

@@ -10,7 +10,7 @@ from msgspec import structs
 
 from logproof.checkers.environment.choices import Choices
 from logproof.checkers.fuzzers.cluster.outcome import Traffic, optional_fields
-from logproof.checkers.refinement.services.records import MESSAGE_BYTES_MAX
+from logproof.checkers.refinement.services.records.writes import MESSAGE_BYTES_MAX
 from logproof.checkers.simulator.checks.brokers_alone import OWN_GROUP
 from logproof.checkers.simulator.simulation import Simulation
 from logproof.model import protocol

@@ -7,7 +7,7 @@ from typing import Final
 
 from logproof.checkers.environment.choices import Choices
 from logproof.checkers.fuzzers.cluster.coordinator_requests import CoordinatorRun
-from logproof.checkers.refinement.services.records import bytes_max
+from logproof.checkers.refinement.services.records.writes import bytes_max
 from logproof.checkers.search.subject import Outcome
 from logproof.checkers.simulator.bugs import bugs_of
 from logproof.checkers.simulator.options import RunOptions, Size

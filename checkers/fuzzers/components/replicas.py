@@ -17,11 +17,11 @@ from logproof.checkers.environment.scale import Scale
 from logproof.checkers.fuzzers.aging import age_cluster
 from logproof.checkers.fuzzers.components.harness import Harness
 from logproof.checkers.refinement.clients.consumer_states import visible_records
-from logproof.checkers.refinement.services.records import SEQUENCES, Producers
+from logproof.checkers.refinement.services.records.producers import SEQUENCES, Producers
 from logproof.checkers.rules.log import COMPACTED, RETAINED, SOUND
 from logproof.checkers.rules.replication import LEADER_EPOCHS_FOLLOW_THE_BATCHES, MATCHING
 from logproof.checkers.rules.transactions import FENCING, READS, RETRIES
-from logproof.checkers.simulator.bugs import Bugs, bugs_of
+from logproof.checkers.simulator.bugs import SystemSwitches, bugs_of
 from logproof.checkers.simulator.disks import KILLED, storage_of
 from logproof.model.cluster import events
 from logproof.model.cluster.cluster import Cluster
@@ -81,7 +81,7 @@ def last_batches(log: Log) -> dict[int, tuple[int, int]]:
     return by_producer
 
 
-def draw_settings(choices: Choices, bugs: Bugs, scale: Scale) -> Settings:
+def draw_settings(choices: Choices, bugs: SystemSwitches, scale: Scale) -> Settings:
     is_compacted = not choices.happens("retention", once_in=3)
     topic = Topic(
         min_insync_replicas=1,

@@ -47,6 +47,7 @@ from logproof.checkers.history.grouping import (
 from logproof.checkers.history.history import INTERNED, NIL, NONE, Codes, EventType, History, Json, Kind
 from logproof.checkers.history.message_ids import OFFSET
 from logproof.checkers.history.outcomes import Outcomes, outcomes, rows_at_outcomes
+from logproof.checkers.history.process_names import continued_client
 from logproof.checkers.history.producers import pipelined_sends
 from logproof.checkers.history.settings import Settings, subscribes
 from logproof.checkers.history.subscriptions import (
@@ -366,9 +367,9 @@ def _seeks_and_ownerships(history: History, clients: _Clients) -> Iterator[MarkR
     if len(rows) == 0:
         return
     has_subscriptions = subscribes(history)
-    # The fixture continues a busy client `a` as the process `a/2`. Then `a` lacks some of its consumer's polls.
+    # The first process of a client lacks the polls of its further ones.
     readers = np.unique(history.process[events_of(history, "poll", "txn", "seek")]).tolist()
-    continued = {str(history.processes.names[reader]).rpartition("/")[0] for reader in readers}
+    continued = {continued_client(str(history.processes.names[reader])) for reader in readers}
     for event, key in zip(history.event[rows].tolist(), history.key[rows].tolist(), strict=True):
         if str(history.processes.names[history.process[event]]) not in continued:
             yield int(clients.of_event[event]), key, Reset.OWNS, event

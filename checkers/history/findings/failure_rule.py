@@ -14,8 +14,9 @@ from collections.abc import Iterator
 from dataclasses import dataclass, replace
 
 from logproof.checkers.history.anomalies.catalogue import EXPLANATIONS, SEVERITY_OF
-from logproof.checkers.history.check_history import LOG, CheckResult
+from logproof.checkers.history.check_result import CheckResult
 from logproof.checkers.history.history import NONE
+from logproof.checkers.history.model_choice import LOG
 from logproof.checkers.history.severity import SEVERITIES, Severity
 from logproof.checkers.results.scope import Conclusion, NotExamined, Scope
 from logproof.checkers.results.verdict import UserError, VerdictName

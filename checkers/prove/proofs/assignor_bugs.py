@@ -176,7 +176,7 @@ def first_come(members: Iterable[Any]) -> list[Any]:
 
 
 @dataclass(frozen=True, slots=True)
-class InjectedBug:
+class BrokenAssignor:
     """A function that replaces another one, the assignor that uses it, and the promise that must break."""
 
     place: str
@@ -202,105 +202,109 @@ class InjectedBug:
 
 
 INJECTED_BUGS = (
-    InjectedBug("logproof.model.group.assignors.range.range_share", range_one_too_early, "range", "ASSIGN-1", (2,)),
-    InjectedBug("logproof.model.group.assignors.range.range_share", range_one_too_few, "range", "ASSIGN-1"),
-    InjectedBug("logproof.model.group.assignors.range.topic_ranges", ranges_as_they_come, "range", "ASSIGN-4"),
-    InjectedBug(
+    BrokenAssignor("logproof.model.group.assignors.range.range_share", range_one_too_early, "range", "ASSIGN-1", (2,)),
+    BrokenAssignor("logproof.model.group.assignors.range.range_share", range_one_too_few, "range", "ASSIGN-1"),
+    BrokenAssignor("logproof.model.group.assignors.range.topic_ranges", ranges_as_they_come, "range", "ASSIGN-4"),
+    BrokenAssignor(
         "logproof.model.group.assignors.range.range_share", range_one_too_early, "server-range", "ASSIGN-1", (2,)
     ),
-    InjectedBug("logproof.model.group.assignors.range.range_share", range_one_too_few, "server-range", "ASSIGN-1"),
-    InjectedBug(
+    BrokenAssignor("logproof.model.group.assignors.range.range_share", range_one_too_few, "server-range", "ASSIGN-1"),
+    BrokenAssignor(
         "logproof.model.group.assignors.round_robin.next_turn", turn_without_regard, "roundrobin", "ASSIGN-1", (1, 1)
     ),
-    InjectedBug(
+    BrokenAssignor(
         "logproof.model.group.assignors.round_robin.next_turn", turn_after_next, "roundrobin", "ASSIGN-2", (2,)
     ),
-    InjectedBug("logproof.model.group.assignors.round_robin.join_order", first_come, "roundrobin", "ASSIGN-4"),
-    InjectedBug(
+    BrokenAssignor("logproof.model.group.assignors.round_robin.join_order", first_come, "roundrobin", "ASSIGN-4"),
+    BrokenAssignor(
         "logproof.model.group.assignors.sticky.ConstrainedAssignmentBuilder.keep", keep_nothing, "sticky", "ASSIGN-3"
     ),
-    InjectedBug(
+    BrokenAssignor(
         "logproof.model.group.assignors.sticky.ConstrainedAssignmentBuilder.keep",
         keep_without_bound,
         "sticky",
         "ASSIGN-2",
     ),
-    InjectedBug(
+    BrokenAssignor(
         "logproof.model.group.assignors.sticky.ConstrainedAssignmentBuilder.fill",
         fill_all_but_the_last,
         "sticky",
         "ASSIGN-1",
     ),
-    InjectedBug(
+    BrokenAssignor(
         "logproof.model.group.assignors.sticky.ConstrainedAssignmentBuilder.fill", fill_twice, "sticky", "ASSIGN-1"
     ),
-    InjectedBug(
+    BrokenAssignor(
         "logproof.model.group.assignors.sticky.GeneralAssignmentBuilder.drop_unwanted",
         drop_nothing,
         "sticky",
         "ASSIGN-1",
         (1, 1),
     ),
-    InjectedBug(
+    BrokenAssignor(
         "logproof.model.group.assignors.sticky.GeneralAssignmentBuilder.drop_unwanted",
         drop_everything,
         "sticky",
         "ASSIGN-3 balanced",
         (2, 1),
     ),
-    InjectedBug(
+    BrokenAssignor(
         "logproof.model.group.assignors.sticky.without_partitions",
         withhold_nothing,
         "cooperative-sticky",
         "ASSIGN-5",
         (2,),
     ),
-    InjectedBug(
+    BrokenAssignor(
         "logproof.model.group.assignors.sticky.without_partitions",
         withhold_everything_new,
         "cooperative-sticky",
         "ASSIGN-5 then",
     ),
-    InjectedBug(
+    BrokenAssignor(
         "logproof.model.group.assignors.sticky_constrained.keep_limit", always_one_more, "sticky", "ASSIGN-2", (2,)
     ),
-    InjectedBug(
+    BrokenAssignor(
         "logproof.model.group.assignors.sticky.ConstrainedAssignmentBuilder.give",
         give_without_a_note,
         "cooperative-sticky",
         "ASSIGN-5",
         (2,),
     ),
-    InjectedBug(
+    BrokenAssignor(
         "logproof.model.group.assignors.uniform.gets_one_more", nobody_gets_one_more, "server-uniform", "ASSIGN-1"
     ),
-    InjectedBug(
+    BrokenAssignor(
         "logproof.model.group.assignors.uniform.HeterogeneousAssignmentBuilder.keep",
         keep_the_unwanted,
         "server-uniform",
         "ASSIGN-1",
         (1, 1),
     ),
-    InjectedBug(
+    BrokenAssignor(
         "logproof.model.group.assignors.uniform.HeterogeneousAssignmentBuilder.keep",
         keep_nothing_mixed,
         "server-uniform",
         "ASSIGN-3 balanced",
         (2, 1),
     ),
-    InjectedBug("logproof.model.group.assignors.range.range_share", all_to_the_first, "server-range", "ASSIGN-2", (2,)),
-    InjectedBug(
+    BrokenAssignor(
+        "logproof.model.group.assignors.range.range_share", all_to_the_first, "server-range", "ASSIGN-2", (2,)
+    ),
+    BrokenAssignor(
         "logproof.model.group.assignors.uniform.gets_one_more",
         everybody_gets_one_more,
         "server-uniform",
         "ASSIGN-2",
         (2,),
     ),
-    InjectedBug("logproof.model.group.assignors.sticky_constrained.keep_limit", never_one_more, "sticky", "ASSIGN-3"),
-    InjectedBug(
+    BrokenAssignor(
+        "logproof.model.group.assignors.sticky_constrained.keep_limit", never_one_more, "sticky", "ASSIGN-3"
+    ),
+    BrokenAssignor(
         "logproof.model.group.assignors.sticky.ConstrainedAssignmentBuilder.fill", fill_nothing, "sticky", "ASSIGN-1"
     ),
-    InjectedBug(
+    BrokenAssignor(
         "logproof.model.group.assignors.sticky.moving_partitions",
         nothing_moves,
         "cooperative-sticky",

@@ -30,7 +30,7 @@ from functools import partial
 from logproof.checkers.assignors.exhaustive import PROMISES, Promise
 from logproof.checkers.prove.claims import Claim, prove_claims
 from logproof.checkers.prove.proof import Proof, ProofResult
-from logproof.checkers.prove.proofs.assignor_bugs import INJECTED_BUGS, InjectedBug
+from logproof.checkers.prove.proofs.assignor_bugs import INJECTED_BUGS, BrokenAssignor
 from logproof.checkers.prove.proofs.symbolic_groups import FormerOwners, UnknownGroup
 from logproof.model.group.assignors import catalogue
 from logproof.model.group.assignors.assignment import Assignment, Group
@@ -70,7 +70,7 @@ def keeps_promises(name: str, part: Part, assignor: catalogue.Assignor | None = 
     return not any(promise(assignor, group, assignment) for promise in promises)
 
 
-def broken_claim(bug: InjectedBug) -> Claim:
+def broken_claim(bug: BrokenAssignor) -> Claim:
     """The claim, which must be false, that a broken version of the assignor keeps its promise."""
     former_owners = FormerOwners.ONE if catalogue.CATALOGUE[bug.assignor].is_sticky else FormerOwners.NOTHING
     part = Part(UnknownGroup(2, bug.partitions, former_owners), (bug.breaks,))
@@ -78,10 +78,10 @@ def broken_claim(bug: InjectedBug) -> Claim:
     return Claim(f"{bug.breaks}, {part.groups}", check, part.groups.assumptions())
 
 
-def injected_bugs_of(name: str) -> list[InjectedBug]:
+def injected_bugs_of(name: str) -> list[BrokenAssignor]:
     """The negative controls of an assignor. Without any of its own, it is replaced by one that shares everything."""
     assignor = catalogue.ASSIGNORS[name]
-    replaced = InjectedBug(f"{assignor.__module__}.{assignor.__name__}", everything_to_everyone, name, "ASSIGN-1")
+    replaced = BrokenAssignor(f"{assignor.__module__}.{assignor.__name__}", everything_to_everyone, name, "ASSIGN-1")
     return [bug for bug in INJECTED_BUGS if bug.assignor == name] or [replaced]
 
 

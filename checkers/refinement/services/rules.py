@@ -8,7 +8,10 @@ from typing import Any, NamedTuple, get_args
 from logproof.checkers.refinement.services.group_progress import GroupProgress
 from logproof.checkers.refinement.services.groups import GroupRules
 from logproof.checkers.refinement.services.logs import Call, Logs, Report
-from logproof.checkers.refinement.services.records import RecordRules
+from logproof.checkers.refinement.services.records.context import RecordContext
+from logproof.checkers.refinement.services.records.reads import ReadRules
+from logproof.checkers.refinement.services.records.removals import RemovalRules
+from logproof.checkers.refinement.services.records.writes import WriteRules
 from logproof.checkers.refinement.services.share_groups import ShareRules
 from logproof.checkers.refinement.services.topics import TopicRules
 from logproof.checkers.refinement.services.transactions import TransactionRules
@@ -42,17 +45,22 @@ class ServiceRules:
         self.calls = dict[tuple[int, RequestId], tuple[Service, Call[Any]]]()
         self.handling: tuple[Service, Call[Any]] | None = None
         """The request that is being handled, if it is for a coordinator or has a rule for its end."""
-        self.records = RecordRules(logs, report)
+        self.records = RecordContext(logs, report)
+        self.writes = WriteRules(self.records)
+        self.reads = ReadRules(self.records)
+        self.removals = RemovalRules(self.records)
         self.groups = GroupRules(logs, report)
         self.transactions = TransactionRules(logs, report)
         self.topics = TopicRules(logs, report)
-        self.shares = ShareRules(logs, self.records.producers, report)
+        self.shares = ShareRules(logs, self.writes.producers, report)
         self.group_progress = GroupProgress(self.groups.groups, report)
         self.services = self.services_by_request()
 
     def services_by_request(self) -> Mapping[type, Service]:
         """The rules for each type of request."""
-        records = self.records
+        writes = self.writes
+        reads = self.reads
+        removals = self.removals
         groups = self.groups
         transactions = self.transactions
         topics = self.topics
@@ -64,13 +72,13 @@ class ServiceRules:
             transactions.respond, topic=TRANSACTIONS_TOPIC, key=lambda request: request.transactional_id
         )
         return {
-            protocol.ProduceRequest: Service(records.produce),
-            protocol.TransactionalProduceRequest: Service(records.produce_in_transaction),
-            protocol.WriteTxnMarkerRequest: Service(records.write_marker, begin=transactions.send_marker),
-            protocol.FetchRequest: Service(records.fetch),
-            protocol.DeleteRecordsRequest: Service(records.confirm_deletion, records.begin_deletion, records.delete),
-            protocol.ListOffsetsRequest: Service(records.find_offsets),
-            protocol.OffsetForLeaderEpochRequest: Service(records.find_offsets),
+            protocol.ProduceRequest: Service(writes.produce),
+            protocol.TransactionalProduceRequest: Service(writes.produce_in_transaction),
+            protocol.WriteTxnMarkerRequest: Service(writes.write_marker, begin=transactions.send_marker),
+            protocol.FetchRequest: Service(reads.fetch),
+            protocol.DeleteRecordsRequest: Service(removals.confirm_deletion, removals.begin_deletion, removals.delete),
+            protocol.ListOffsetsRequest: Service(reads.find_offsets),
+            protocol.OffsetForLeaderEpochRequest: Service(reads.find_offsets),
             protocol.MetadataRequest: Service(topics.describe),
             protocol.InitProducerIdRequest: Service(topics.give_producer_id),
             **dict.fromkeys(get_args(protocol.TopicsRequest), Service(topics.respond, begin=topics.begin)),
@@ -135,8 +143,8 @@ class ServiceRules:
 
     def append(self, partition: Partition, batch: EncodedBatch, now: int) -> None:
         """Check a batch that a leader appends, at a time by its clock."""
-        self.records.check_timestamp(partition, batch, now)
-        self.records.append(partition, batch)
+        self.writes.check_timestamp(partition, batch, now)
+        self.writes.append(partition, batch)
         if batch.header.is_transactional and not batch.header.is_control:
             self.transactions.check_verified(partition, batch)
         if partition.state.topic.name == OFFSETS_TOPIC:

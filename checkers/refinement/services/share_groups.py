@@ -13,7 +13,7 @@ from typing import NamedTuple
 from msgspec import json, structs
 
 from logproof.checkers.refinement.services.logs import Call, Fold, Logs, ReplicaLog, Report
-from logproof.checkers.refinement.services.records import Producers
+from logproof.checkers.refinement.services.records.producers import Producers
 from logproof.checkers.rules.rebalancing import BATCHES, CONFIRMED, FORMER_LEADERS_ARE_FENCED, IN_LOG
 from logproof.model import protocol
 from logproof.model.log.records.batch import records

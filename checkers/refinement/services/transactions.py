@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from logproof.checkers.refinement.services.logs import Call, Fold, Logs, ReplicaLog, Report
-from logproof.checkers.refinement.services.records import commits
+from logproof.checkers.refinement.services.records.producers import commits
 from logproof.checkers.rules.transactions import COMPLETION, CONFIRMED, IN_LOG, MARKERS_FOLLOW_COMMITS, VERIFIED
 from logproof.model import protocol
 from logproof.model.cluster.partition import Partition

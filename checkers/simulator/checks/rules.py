@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from logproof.checkers.refinement.services.records import REMEMBERED_BATCHES
+from logproof.checkers.refinement.services.records.producers import REMEMBERED_BATCHES
 from logproof.checkers.results.violation import Place
 from logproof.checkers.rules.log import RETENTION
 from logproof.checkers.rules.offsets import POSITION

@@ -74,7 +74,7 @@ class Services(Check):
     def clean(self, replica: Replica, before: Sequence[EncodedBatch], now: int) -> None:
         """Check retention and compaction."""
         self.where = replica.number, replica.partition
-        self.rules.records.clean(replica, before, now)
+        self.rules.removals.clean(replica, before, now)
 
     def receive_request(self, broker: int, request_id: RequestId, request: Request, now: int) -> None:
         """Note a request."""

@@ -17,7 +17,7 @@ from dataclasses import replace
 from typing import Final
 
 from logproof.checkers.environment.choices import choices_from_seed
-from logproof.checkers.simulator.bugs import NO_BUGS, Bugs
+from logproof.checkers.simulator.bugs import NO_BUGS, SystemSwitches
 from logproof.checkers.simulator.options import RunOptions
 from logproof.checkers.simulator.profiles.faults import draw_faults, draw_quorum_faults, faults_of_recipe
 from logproof.checkers.simulator.profiles.systems import draw_clients, draw_cluster, draw_quorum, draw_system
@@ -65,7 +65,7 @@ def draw_scenario(seed: int, options: RunOptions = DEFAULTS, checks: Checks = AL
     return Scenario(system, workload, faults, checks, events, heals_without, is_drawn=True)
 
 
-def draw_recording(seed: int, bugs: Bugs = NO_BUGS, acks: int = ACKS_ALL) -> Scenario:
+def draw_recording(seed: int, bugs: SystemSwitches = NO_BUGS, acks: int = ACKS_ALL) -> Scenario:
     """Producers and consumers of one partition in memory, with a single controller and without checks."""
     choices = choices_from_seed(SCENARIO_SEEDS + seed)
     cluster = replace(draw_cluster(choices, bugs, choices.between(2, 4, "brokers")), disk=None, quorum=None)

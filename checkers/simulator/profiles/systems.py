@@ -10,7 +10,7 @@ from typing import Final, Literal
 
 from logproof.checkers.environment.choices import Choices
 from logproof.checkers.refinement.quorum_oracle import FETCH_SIZE
-from logproof.checkers.simulator.bugs import NO_BUGS, Bugs, Profile, version_for
+from logproof.checkers.simulator.bugs import NO_BUGS, Profile, SystemSwitches, version_for
 from logproof.checkers.simulator.disks import draw_disk
 from logproof.checkers.simulator.options import RunOptions
 from logproof.model.client.fetcher import ConsumerSettings
@@ -53,7 +53,7 @@ def names_of(count: int, first: str = "t") -> list[str]:
     return [first, *(f"{first}{number}" for number in range(2, count + 1))]
 
 
-def draw_quorum(choices: Choices, bugs: Bugs, patience: int = 1) -> QuorumSettings:
+def draw_quorum(choices: Choices, bugs: SystemSwitches, patience: int = 1) -> QuorumSettings:
     """The size and the time limits of a quorum. With more patience, its nodes talk less."""
     nodes, voters = choices.pick(QUORUM_SIZES, "nodes and voters")
     election_timeout_ms = choices.between(20, 100, "election timeout in ms")
@@ -83,7 +83,7 @@ def draw_compacted(choices: Choices, topic: Topic) -> Topic:
     return replace(topic, is_compacted=True, delete_retention_ms=life_ms, min_compaction_lag_ms=lag_ms)
 
 
-def draw_cluster(choices: Choices, bugs: Bugs, brokers: int, *, has_clients: bool = True) -> Settings:
+def draw_cluster(choices: Choices, bugs: SystemSwitches, brokers: int, *, has_clients: bool = True) -> Settings:
     """A cluster with one partition. One with clients has more patience, and less often a quorum of controllers."""
     patience = 2 if has_clients else 1
     quorum = draw_quorum(choices, bugs, patience=4 if has_clients else 1)
@@ -131,7 +131,7 @@ def draw_topic(choices: Choices, name: str, partitions: int, brokers: int, profi
     return draw_compacted(choices, topic) if kind == "compaction" else topic
 
 
-def draw_producer(choices: Choices, bugs: Bugs, acks: int | None = None) -> ProducerSettings:
+def draw_producer(choices: Choices, bugs: SystemSwitches, acks: int | None = None) -> ProducerSettings:
     """The configuration of all producers of a run. In most runs, they are as careful as they can be."""
     is_weak = choices.happens("weaker producers", once_in=8) if acks is None else acks != ACKS_ALL
     timeout_ms = choices.pick((50, 100, 200, 400), "request timeout in ms")
@@ -156,7 +156,7 @@ def draw_producer(choices: Choices, bugs: Bugs, acks: int | None = None) -> Prod
     )
 
 
-def draw_clients(choices: Choices, cluster: Settings, bugs: Bugs, acks: int | None = None) -> System:
+def draw_clients(choices: Choices, cluster: Settings, bugs: SystemSwitches, acks: int | None = None) -> System:
     """A cluster with producers and consumers. The first consumer reads all records, and another one may read fewer."""
     producer = replace(draw_producer(choices, bugs, acks), first_sequence=cluster.first_sequence)
     names = tuple(topic.name for topic in cluster.topics)
@@ -188,7 +188,7 @@ def without_starvation(consumer: ConsumerSettings) -> ConsumerSettings:
     return replace(consumer, metadata_max_age_ms=max(consumer.metadata_max_age_ms, least_ms))
 
 
-def draw_group(choices: Choices, group_id: str, topics: tuple[str, ...], bugs: Bugs) -> GroupSettings:
+def draw_group(choices: Choices, group_id: str, topics: tuple[str, ...], bugs: SystemSwitches) -> GroupSettings:
     """The protocol and the time limits of a group."""
     protocol = choices.pick((*Protocol, Protocol.CONSUMER), "protocol")
     heartbeat_interval_ms = choices.between(20, 60, "heartbeat interval in ms")
@@ -216,7 +216,7 @@ def draw_group(choices: Choices, group_id: str, topics: tuple[str, ...], bugs: B
     )
 
 
-def add_group(choices: Choices, system: System, bugs: Bugs, members_max: int) -> System:
+def add_group(choices: Choices, system: System, bugs: SystemSwitches, members_max: int) -> System:
     """Add another group, which reads all topics. Only large groups may be full.
 
     If the first member always gets a place, the others may read fewer topics.
@@ -296,7 +296,7 @@ def add_transactions(choices: Choices, system: System, options: RunOptions) -> S
     )
 
 
-def add_share_groups(choices: Choices, system: System, count: int, bugs: Bugs) -> System:
+def add_share_groups(choices: Choices, system: System, count: int, bugs: SystemSwitches) -> System:
     """Add share groups of two or three members. They read the first topic, or the outputs."""
     cluster = system.cluster
     reads_outputs = cluster.transactions is not None and not choices.happens("inputs are shared", once_in=4)
@@ -319,7 +319,7 @@ def add_share_groups(choices: Choices, system: System, count: int, bugs: Bugs) -
     )
 
 
-def add_groups(choices: Choices, system: System, bugs: Bugs, count: int, members_max: int) -> System:
+def add_groups(choices: Choices, system: System, bugs: SystemSwitches, count: int, members_max: int) -> System:
     """Add groups. In some runs, their requests arrive after they were given up."""
     for _ in range(count):
         system = add_group(choices, system, bugs, members_max)

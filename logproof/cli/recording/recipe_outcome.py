@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from logproof.checkers.history.check_history import CheckOptions, CheckResult, check_history
+from logproof.checkers.history.check_history import CheckOptions, check_history
+from logproof.checkers.history.check_result import CheckResult
 from logproof.checkers.history.findings.failure_rule import Assessment, FailureRule, apply_failure_rule
 from logproof.checkers.history.history import NONE, History
 from logproof.checkers.history.missing_faults import missing_faults

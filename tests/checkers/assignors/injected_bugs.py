@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 from logproof.checkers.assignors.exhaustive import PROMISES
-from logproof.checkers.prove.proofs.assignor_bugs import InjectedBug
+from logproof.checkers.prove.proofs.assignor_bugs import BrokenAssignor
 from logproof.model.group.assignors.assignment import Group
 
 
-def breaks(bug: InjectedBug, group: Group) -> bool:
+def breaks(bug: BrokenAssignor, group: Group) -> bool:
     """Whether the injected bug is caught on a group: its promise is broken, or an assertion of the algorithm fails."""
     assign = bug.injected()
     try:

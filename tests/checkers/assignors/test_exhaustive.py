@@ -18,7 +18,7 @@ from logproof.checkers.assignors.groups import (
 )
 from logproof.checkers.assignors.injected_bugs import void_claims_are_kept
 from logproof.checkers.evidence.assignors import try_assignor
-from logproof.checkers.prove.proofs.assignor_bugs import INJECTED_BUGS, InjectedBug
+from logproof.checkers.prove.proofs.assignor_bugs import INJECTED_BUGS, BrokenAssignor
 from logproof.model.group.assignors.assignment import AssignorFault, Group, Member, Topic, TopicPartition
 from logproof.model.group.assignors.catalogue import ASSIGNORS
 from logproof.model.group.assignors.sticky import assign_sticky
@@ -112,13 +112,13 @@ def test_any_group_keeps_every_promise(assignor: str, group: Group) -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("bug", INJECTED_BUGS, ids=lambda bug: bug.name)
-def test_a_broken_assignor_is_caught_by_some_small_group(bug: InjectedBug) -> None:
+def test_a_broken_assignor_is_caught_by_some_small_group(bug: BrokenAssignor) -> None:
     assert any(breaks(bug, group) for group in every_group(Sizes(members=3, topics=2, partitions=4)))
 
 
 @pytest.mark.parametrize("bug", INJECTED_BUGS, ids=lambda bug: bug.name)
 @pytest.mark.one_by_default("roundrobin-first_come")
-def test_a_broken_assignor_is_caught_by_hypothesis(bug: InjectedBug) -> None:
+def test_a_broken_assignor_is_caught_by_hypothesis(bug: BrokenAssignor) -> None:
     quick = settings(max_examples=500, derandomize=True, database=None, deadline=None, phases=[Phase.generate])
     find(groups(), lambda group: breaks(bug, group), settings=quick)
 

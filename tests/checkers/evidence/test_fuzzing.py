@@ -10,7 +10,7 @@ from logproof.checkers.evidence import catalogue, fuzzing
 from logproof.checkers.evidence.check import Goals
 from logproof.checkers.evidence.results.runner import Backlog, Result, run_one
 from logproof.checkers.fuzzers import bugs
-from logproof.checkers.fuzzers.bugs import Bug, all_bugs
+from logproof.checkers.fuzzers.bugs import SavedBugRun, all_bugs
 from logproof.checkers.fuzzers.catalogue import FUZZERS, LOG_BUGS
 from logproof.checkers.fuzzers.cluster.outcome import TOLERANCES, UNFOLLOWED
 from logproof.checkers.results.violation import Property
@@ -54,8 +54,10 @@ def verify_txn_8(monkeypatch):
         monkeypatch.setitem(GUARANTEES, "TXN-8", TXN_8)
         monkeypatch.setitem(CLAUSES, "TXN-8", TXN_8.clauses[0])
         monkeypatch.setattr(fuzzing, "FUZZERS", {"toy": toy})
-        monkeypatch.setattr(fuzzing, "all_bugs", lambda: [Bug("slow", rule.guarantee, rule.name) for rule in violated])
-        monkeypatch.setattr(Bug, "replay", lambda _: violated[0].violated("it takes 2 ms"))
+        monkeypatch.setattr(
+            fuzzing, "all_bugs", lambda: [SavedBugRun("slow", rule.guarantee, rule.name) for rule in violated]
+        )
+        monkeypatch.setattr(SavedBugRun, "replay", lambda _: violated[0].violated("it takes 2 ms"))
         monkeypatch.setattr(catalogue, "all_checks", lambda: tuple(fuzzing.checks()))
         monkeypatch.setattr(verify, "run_checks", run_here)
         code, found = logproof_json("verify", "TXN-8")
@@ -127,7 +129,7 @@ def test_a_bug_counts_only_for_the_property_that_it_violates():
 def test_a_bug_whose_saved_run_no_longer_fits_is_found_anew(tmp_path, monkeypatch):
     saved = json.loads((bugs.KNOWN_RUNS / "high_watermark_is_furthest.json").read_text())
     monkeypatch.setattr(bugs, "KNOWN_RUNS", tmp_path)
-    bug = Bug("high_watermark_is_furthest", saved["violation"]["guarantee"], saved["property"])
+    bug = SavedBugRun("high_watermark_is_furthest", saved["violation"]["guarantee"], saved["property"])
     monkeypatch.setattr(bugs, "all_bugs", lambda: (bug,))
     for events, origin in (([saved["events"][-1], *saved["events"]], "its saved events"), ([], "seed")):
         bug.path.write_text(json.dumps(saved | {"events": events}))

@@ -84,7 +84,7 @@ def test_the_run_of_another_bug_never_stands_in(change_events, monkeypatch):
 @pytest.mark.slow
 def test_a_broken_check_is_not_hidden_by_the_violation_of_another_property(monkeypatch):
     monkeypatch.setattr(Replicas, "check_members", lambda *_: None)
-    monkeypatch.setattr(bugs.Bug, "runs_to_try", lambda _: [(0, FUZZERS["replication"].with_bug(NAME), 0)])
+    monkeypatch.setattr(bugs.SavedBugRun, "runs_to_try", lambda _: [(0, FUZZERS["replication"].with_bug(NAME), 0)])
     monkeypatch.setattr(bugs, "REPAIRS_MAX", 1)
     assert bug_named(NAME).search_seeds(takes_any_property=True).violation.check == "spec"
     assert bug_named(NAME).find_again() is None

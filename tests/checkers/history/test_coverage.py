@@ -9,7 +9,8 @@ from typing import Any
 import numpy as np
 import pytest
 
-from logproof.checkers.history.check_history import CheckOptions, CheckResult, check_history
+from logproof.checkers.history.check_history import CheckOptions, check_history
+from logproof.checkers.history.check_result import CheckResult
 from logproof.specs.language.instance import at
 from tests.checkers.history.histories import events, history_from
 from tests.checkers.history.own_specs import COUNTER

@@ -8,7 +8,7 @@ import pytest
 
 from logproof.checkers.history.formats.json_lines import read_json_lines
 from logproof.checkers.history.settings import Settings
-from logproof.checkers.simulator.bugs import PROFILES, Bugs, bugs_of
+from logproof.checkers.simulator.bugs import PROFILES, SystemSwitches, bugs_of
 from logproof.checkers.simulator.checks.anomalies import find_anomalies
 from logproof.checkers.simulator.checks.groups import Groups
 from logproof.checkers.simulator.history.clients import client_entries
@@ -59,7 +59,7 @@ def test_a_duplicate_needs_few_events() -> None:
 
 
 def test_bugs_are_found_by_name() -> None:
-    assert len({bugs_of(name) for name in (None, *PROFILES)}) == 1 + sum(len(fields(part)) for part in Bugs())
+    assert len({bugs_of(name) for name in (None, *PROFILES)}) == 1 + sum(len(fields(part)) for part in SystemSwitches())
 
 
 # ---------------------------------------------------------------------------------------------------------- the history

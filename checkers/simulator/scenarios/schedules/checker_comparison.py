@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 
-from logproof.checkers.simulator.bugs import Bugs
+from logproof.checkers.simulator.bugs import SystemSwitches
 from logproof.checkers.simulator.checks.clients import Writes
 from logproof.checkers.simulator.options import RunOptions
 from logproof.checkers.simulator.profiles import simulate
@@ -46,13 +46,13 @@ def compare_spec_and_clients(switches: Switches, seeds: Sequence[int]) -> Findin
 
 def check_by_spec(seed: int, switches: Switches) -> str:
     """The first step of a run that the spec does not allow, or nothing."""
-    violations = simulate(seed, RunOptions("replication", Bugs(switches), EVENTS), SPECS).violations
+    violations = simulate(seed, RunOptions("replication", SystemSwitches(switches), EVENTS), SPECS).violations
     return violations[0].property if violations else ""
 
 
 def check_by_clients(seed: int, switches: Switches) -> str:
     """The anomalies that clients see at the end of a run, or soon after its first wrong step; or nothing."""
-    simulation = simulate(seed, RunOptions("replication", Bugs(switches), EVENTS), (Writes,))
+    simulation = simulate(seed, RunOptions("replication", SystemSwitches(switches), EVENTS), (Writes,))
     plan = simulation.plan
     seen = [violation.property for violation in simulation.violations if violation.check == "clients"]
     if seen:

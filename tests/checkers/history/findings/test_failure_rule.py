@@ -5,7 +5,8 @@ from __future__ import annotations
 import pytest
 
 from logproof.checkers.history.anomalies.catalogue import ANOMALIES
-from logproof.checkers.history.check_history import CheckOptions, CheckResult, check_history
+from logproof.checkers.history.check_history import CheckOptions, check_history
+from logproof.checkers.history.check_result import CheckResult
 from logproof.checkers.history.findings.failure_rule import (
     OTHER_FINDINGS,
     FailureRule,

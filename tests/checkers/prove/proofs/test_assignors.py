@@ -11,7 +11,7 @@ import pytest
 from logproof.checkers.assignors.exhaustive import PROMISES
 from logproof.checkers.prove.claims import check_claim
 from logproof.checkers.prove.proof import Proof
-from logproof.checkers.prove.proofs.assignor_bugs import INJECTED_BUGS, InjectedBug
+from logproof.checkers.prove.proofs.assignor_bugs import INJECTED_BUGS, BrokenAssignor
 from logproof.checkers.prove.proofs.assignors import PARTS, PROOFS, Part, broken_claim, injected_bugs_of
 from logproof.checkers.prove.proofs.symbolic_groups import FormerOwners, UnknownGroup
 from logproof.model.group.assignors import catalogue, sticky
@@ -39,7 +39,7 @@ def everything_to_the_first(group: Group) -> Assignment:
 
 @pytest.mark.parametrize("bug", INJECTED_BUGS, ids=lambda bug: bug.name)
 @pytest.mark.one_by_default("roundrobin")
-def test_a_broken_assignor_is_caught_by_its_proof(bug: InjectedBug) -> None:
+def test_a_broken_assignor_is_caught_by_its_proof(bug: BrokenAssignor) -> None:
     assert "violated" == check_claim(broken_claim(bug)).verdict
 
 

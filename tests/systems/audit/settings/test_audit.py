@@ -193,7 +193,7 @@ def test_librdkafka_repeats_without_retries_and_needs_some_to_be_idempotent():
 
 def test_the_findings_in_clients_apply_with_any_broker():
     in_clients = {finding.name for finding in FINDINGS if finding.system != "Apache Kafka"}
-    in_clients.add("early-auto-commit")  # it is in the consumer of Apache Kafka
+    in_clients |= {"early-auto-commit", "interrupted-rebalance", "stale-listener"}  # in the consumer of Apache Kafka
     assert {feature for feature, (_, names) in CONDITIONS.items() if in_clients.issuperset(names)} == set(
         CLIENT_FEATURES
     )

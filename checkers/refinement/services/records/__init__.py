@@ -1,0 +1,1 @@
+"""Rules for the requests about records: writes, reads and removals."""
