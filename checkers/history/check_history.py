@@ -17,9 +17,6 @@ from dataclasses import dataclass, field, replace
 import numpy as np
 
 from logproof.checkers.history.anomalies.analysis import Analysis, OtherFiles, analyse
-from logproof.checkers.history.anomalies.in_result import (
-    with_anomalies,
-)
 from logproof.checkers.history.check_result import CheckResult
 from logproof.checkers.history.consistency.hierarchy import find_violations
 from logproof.checkers.history.coverage import (
@@ -55,6 +52,9 @@ from logproof.checkers.history.model_choice import (
     weaker_model,
 )
 from logproof.checkers.history.restarts import separate_restarts
+from logproof.checkers.history.result_anomalies import (
+    with_anomalies,
+)
 from logproof.checkers.history.settings import Isolation, Settings
 from logproof.checkers.history.successes import missing_successes
 from logproof.checkers.history.window import without_the_past

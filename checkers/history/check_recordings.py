@@ -22,7 +22,6 @@ from logproof.checkers.history.accounting.ordering import ORDER_ANOMALIES, Order
 from logproof.checkers.history.anomalies.allowed import allowed_in
 from logproof.checkers.history.anomalies.analysis import OtherFiles
 from logproof.checkers.history.anomalies.groups.owners import two_owners_across_files
-from logproof.checkers.history.anomalies.in_result import with_polls_without_result
 from logproof.checkers.history.check_history import CheckOptions, check_history
 from logproof.checkers.history.check_result import CheckResult
 from logproof.checkers.history.findings.failure_rule import FailureRule, apply_failure_rule
@@ -44,6 +43,7 @@ from logproof.checkers.history.related_files import (
     settings_for,
 )
 from logproof.checkers.history.restarts import restarts
+from logproof.checkers.history.result_anomalies import with_polls_without_result
 from logproof.checkers.history.settings import Isolation, Settings, isolation_of, subscribes
 from logproof.checkers.history.subscriptions import choices_of_partitions
 from logproof.checkers.history.tool_output.tool_file import FileOptions, canonical

@@ -96,6 +96,10 @@ class Member:
     is_unsubscribing: bool = False
     """If it does so during a rebalance, its partitions count as lost."""
 
+    def note_callback(self) -> None:
+        self.was_woken = False
+        self.is_out = False
+
 
 def finding_for(partitions: Iterable[str], *members: Member) -> str | None:
     """The finding through which some members may have all of these partitions."""
@@ -161,7 +165,7 @@ class ConsumerChecks:
         self._require(REVOKED, not kept, found, finding_for(kept, member))
         if member.is_out:
             member.suspects |= dict.fromkeys(partitions, STALE_LISTENER)
-        member.was_woken = member.is_out = False
+        member.note_callback()
         member.generation = int(generation)
         member.positions |= dict.fromkeys(partitions)
         for name, other in self._members.items():
@@ -211,7 +215,7 @@ class ConsumerChecks:
         if self._plan.is_gentle and not member.is_unsubscribing:
             is_lost = event.kind == "lost" and not member.positions.keys().isdisjoint(event.words)
             self._require(STAYS, not is_lost, f"{event.process} has lost {', '.join(event.words)}")
-        member.was_woken = member.is_out = False
+        member.note_callback()
         for partition in event.words:
             member.suspects.pop(partition, None)
             member.positions.pop(partition, None)

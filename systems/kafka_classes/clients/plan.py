@@ -117,7 +117,8 @@ def draw_plan(choices: Choices, release: tuple[int, ...]) -> Plan:
         settings["max.poll.records"] = choices.pick((5, 1), "records of a transaction")
     if family in ("classic", "consumer"):
         settings |= member_options(choices, is_gentle=is_gentle)
-    faults = [] if is_gentle else choices.subset((*FAULTS, *OF_GROUPS) if has_group else FAULTS, "fault")
+    possible = (*FAULTS, *OF_GROUPS) if has_group else FAULTS
+    faults = [] if is_gentle else choices.subset(possible, "fault")
     if not is_gentle and settings.get("workload.reading") in ("topics", "pattern"):
         faults += draw_topic_changes(choices, settings)
     return Plan(
