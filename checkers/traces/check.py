@@ -9,12 +9,13 @@ from functools import partial
 from logproof.checkers.results.verdict import UserError
 from logproof.checkers.traces.contracts.catalogue import BY_GROUP, BY_PARTITION, contract_of
 from logproof.checkers.traces.contracts.coverage import account_for_clauses, find_idleness
+from logproof.checkers.traces.contracts.equal_clocks import propose_order
 from logproof.checkers.traces.contracts.stream_check import check_stream
 from logproof.checkers.traces.contracts.vocabulary import vocabulary_of
 from logproof.checkers.traces.lines import NO_STREAM, Line, Stream, rare_garbage_collection
 from logproof.checkers.traces.logged_steps import fields_of_others, without_fields
 from logproof.checkers.traces.machine import INITIAL
-from logproof.checkers.traces.orders import Check, check_in_order
+from logproof.checkers.traces.orders import Check, Propose, check_in_order
 from logproof.checkers.traces.reading.files import LoggedTrace
 from logproof.checkers.traces.reading.plain_reading import plain_reading, prefer_plain
 from logproof.checkers.traces.reading.settings import require_rule
@@ -112,7 +113,9 @@ def check_streams(
         return [SpecResult(instance.spec.name, "holds") for instance in together]
     contract = contract_of(together[0].spec)
     check: Check = partial(check_stream, together, options)
+    propose: Propose | None = partial(propose_order, together, options)
     if contract is None:
+        propose = None
         parameters = {name for signature in vocabulary_of(together).values() for name in signature.kinds}
         keys = tuple(key for key in Stream._fields if key not in parameters and has_several(lines, key))
         check = partial(search_stream, together[0], options)
@@ -121,7 +124,8 @@ def check_streams(
         lines = [line for line in lines if is_about(line, keys)]
     by_stream = []
     for stream, own in split_by_stream(lines, keys, omits_zeros=trace.reader.settings.omits_zeros).items():
-        results = check_in_order(with_topic_names(own) if contract and keys == BY_GROUP else own, trace, check)
+        named = with_topic_names(own) if contract and keys == BY_GROUP else own
+        results = check_in_order(named, trace, check, propose)
         by_stream.append([with_stream(result, str(stream)) for result in results])
     return [merge_results(results) for results in zip(*by_stream, strict=True)]
 

@@ -1,6 +1,7 @@
 """Puts the lines of a partition or a group into order, and withholds a verdict that rests on an uncertain order.
 
-Lines with equal clocks from different files are tried with the files forwards and backwards, which puts each pair of
+Lines with equal clocks from different files may have happened in any order, so a trace holds if one order is right.
+They are tried in the order that a contract proposes, and with the files forwards and backwards, which puts each pair of
 such lines into both orders. A violation must also remain when each file in turn comes last, and in each order of the
 lines that have the clock of the refused line.
 """
@@ -9,6 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
+from functools import partial, reduce
 from itertools import chain, islice, pairwise
 from operator import attrgetter
 from typing import Final
@@ -18,6 +20,9 @@ from logproof.checkers.traces.reading.files import LoggedTrace
 from logproof.checkers.traces.results import SpecResult
 
 Check = Callable[[Sequence[Line]], list[SpecResult]]
+Parts = Sequence[Sequence[Line]]
+"""The lines of each file."""
+Propose = Callable[[Parts], list[Line]]
 ROTATIONS_MAX: Final = 8
 INTERLEAVINGS_MAX: Final = 200
 CHECKED_LINES_MAX: Final = 1_000_000
@@ -26,16 +31,22 @@ EQUAL_CLOCKS: Final = (
     "the verdict depends on the order of lines with equal clocks; a step that can have influenced another needs a "
     "lower clock, so log a finer time or a Lamport clock"
 )
+SOME_ORDER: Final = (
+    "lines with equal clocks were taken in an order that is right, but another one is not; a finer clock would tell "
+    "which has happened"
+)
 LINES_OR_CLOCKS: Final = (
     "the lines are not in the order of their clocks, and the verdict depends on that; name the files of the nodes "
     'one by one, or set order = "clock" or "lines" under [trace] in logproof.toml'
 )
 
 
-def check_in_order(lines: Sequence[Line], trace: LoggedTrace, check: Check) -> list[SpecResult]:
+def check_in_order(
+    lines: Sequence[Line], trace: LoggedTrace, check: Check, propose: Propose | None
+) -> list[SpecResult]:
     """The result of each spec for some lines of a trace, which are in the order in which they were read."""
     if len(trace.files) > 1:
-        return check_merged(split_where(lines, lambda first, second: first.file != second.file), check)
+        return check_merged(split_where(lines, lambda first, second: first.file != second.file), check, propose)
     order = trace.reader.settings.order
     if order == "lines":
         return check(lines)
@@ -45,7 +56,7 @@ def check_in_order(lines: Sequence[Line], trace: LoggedTrace, check: Check) -> l
         return check(lines)
     if len(timed) < len(lines):
         return [result.without_verdict(LINES_OR_CLOCKS) for result in check(lines)]
-    by_clock = check_merged(parts, check) if trace.reader.has_own_clocks else check(merge(parts))
+    by_clock = check_merged(parts, check, propose) if trace.reader.has_own_clocks else check(merge(parts))
     return by_clock if order == "clock" else keep_common(by_clock, check(lines), LINES_OR_CLOCKS)
 
 
@@ -54,38 +65,54 @@ def split_where(lines: Sequence[Line], is_border: Callable[[Line, Line], bool]) 
     return [lines[start:end] for start, end in pairwise((0, *borders, len(lines)))]
 
 
-def merge(parts: Sequence[Sequence[Line]]) -> list[Line]:
+def merge(parts: Parts) -> list[Line]:
     return sorted(chain(*parts), key=attrgetter("clock"))
 
 
-def check_merged(parts: list[Sequence[Line]], check: Check) -> list[SpecResult]:
+def check_merged(parts: Parts, check: Check, propose: Propose | None) -> list[SpecResult]:
     forwards = merge(parts)
     backwards = merge(parts[::-1])
-    results = check(forwards)
     if backwards == forwards:
-        return results
-    results = keep_common(results, check(backwards), EQUAL_CLOCKS)
-    for first in range(2, min(len(parts), ROTATIONS_MAX)):
-        if any(result.violations for result in results):
-            results = keep_common(results, check(merge(parts[first:] + parts[:first])), EQUAL_CLOCKS)
-    return check_interleavings(results, parts, check)
+        return check(forwards)
+    tried = [check(forwards), check(backwards)]
+    best = forwards
+    if propose is not None and not any(map(all_hold, tried)):
+        best = propose(parts)
+        tried.insert(0, check(best))
+    if right := next(filter(all_hold, tried), None):
+        return right if all(map(all_hold, tried)) else in_some_order(right)
+    results = reduce(partial(keep_common, doubt=EQUAL_CLOCKS), tried)
+    for order in other_orders(parts, best, tried[0]):
+        others = check(order)
+        if all_hold(others):
+            return in_some_order(others)
+        results = keep_common(results, others, EQUAL_CLOCKS)
+    return results
 
 
-def check_interleavings(results: list[SpecResult], parts: list[Sequence[Line]], check: Check) -> list[SpecResult]:
-    """The results without the violations that go away in some order of the lines at the clock of the first one."""
+def all_hold(results: Sequence[SpecResult]) -> bool:
+    return all(result.verdict == "holds" for result in results)
+
+
+def in_some_order(results: Sequence[SpecResult]) -> list[SpecResult]:
+    return [replace(result, remarks=(SOME_ORDER, *result.remarks)) for result in results]
+
+
+def other_orders(parts: Parts, merged: Sequence[Line], results: Sequence[SpecResult]) -> Iterator[list[Line]]:
+    """Yield orders that may avoid the violations of one: each file last, and all orders at the first violation."""
     clocks = [mismatch.line.clock for result in results for mismatch in result.violations]
     clock = min((clock for clock in clocks if clock is not None), default=None)
+    if clock is None:
+        return
+    for first in range(2, min(len(parts), ROTATIONS_MAX)):
+        yield merge([*parts[first:], *parts[:first]])
     tied = [own for part in parts if (own := [line for line in part if line.clock == clock])]
     if len(tied) < 2 or sum(map(len, tied)) == len(tied) == 2:
-        return results
-    merged = merge(parts)
+        return
     earlier = [line for line in merged if line.clock < clock]
     later = [line for line in merged if line.clock > clock]
     for order in islice(interleavings(tied), min(INTERLEAVINGS_MAX, CHECKED_LINES_MAX // len(merged))):
-        if not any(result.violations for result in results):
-            break
-        results = keep_common(results, check([*earlier, *order, *later]), EQUAL_CLOCKS)
-    return results
+        yield [*earlier, *order, *later]
 
 
 def interleavings(parts: list[list[Line]]) -> Iterator[list[Line]]:

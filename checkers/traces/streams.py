@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Collection, Iterator, Sequence
+from itertools import product
 from typing import Any, Final
 
 from logproof.checkers.results.verdict import UserError
@@ -27,22 +29,22 @@ def split_by_stream(lines: Sequence[Line], keys: Collection[str], *, omits_zeros
     }
     complete = {stream for stream in named.values() if all(getattr(stream, key) is not None for key in used)}
     wider = set(named.values()) - complete
-    complete |= {stream for stream in wider if not any(is_within(other, stream) for other in complete)}
-    streams: dict[Stream, list[Line]] = {stream: [] for stream in sorted(complete, key=str)}
-    targets = {
-        kind: [streams[stream]]
-        if stream in streams
-        else [streams[other] for other in streams if is_within(other, stream)]
-        for kind, stream in named.items()
-    }
+    covering = {cover for stream in complete for cover in covers_of(stream)}
+    streams: dict[Stream, list[Line]] = {stream: [] for stream in sorted(complete | (wider - covering), key=str)}
+    within: dict[Stream, list[list[Line]]] = defaultdict(list)
+    for stream, own in streams.items():
+        for cover in covers_of(stream):
+            within[cover].append(own)
+    targets = {kind: [streams[stream]] if stream in streams else within[stream] for kind, stream in named.items()}
     for line in lines:
         for target in targets[line.stream, line.action]:
             target.append(line)
     return streams
 
 
-def is_within(stream: Stream, wider: Stream) -> bool:
-    return all(wanted in (None, value) for value, wanted in zip(stream, wider, strict=True))
+def covers_of(stream: Stream) -> set[Stream]:
+    """A stream, and the wider ones that leave out some of its keys."""
+    return {Stream(*values) for values in product(*((value, None) for value in stream))}
 
 
 def value_in(line: Line, key: str, values: set[str], *, omits_zeros: bool) -> str | None:

@@ -12,6 +12,7 @@ from logproof.checkers.traces.contracts.catalogue import CONTRACTS, NEEDS_ALL_PA
 from logproof.checkers.traces.contracts.given_offsets import is_given
 from logproof.checkers.traces.contracts.vocabulary import vocabulary_of
 from logproof.checkers.traces.contracts.watcher import Context
+from logproof.checkers.traces.ids import name_of
 from logproof.checkers.traces.lines import Line
 from logproof.checkers.traces.machine import INITIAL
 from logproof.checkers.traces.results import SpecResult
@@ -71,10 +72,19 @@ def digest_counts(lines: Sequence[Line]) -> Counter[int]:
 
 
 def uncompared_snapshots(lines: Sequence[Line]) -> int:
-    """The number of loaded snapshots whose state can be compared with no other."""
+    """The number of loaded snapshots for which neither their state nor a later one of the replica can be compared."""
     counts = digest_counts(lines)
-    loads = (line.parameters for line in lines if line.action == "load_snapshot")
-    return sum("digest" not in step or counts[step.get("end_offset", 0)] < 2 for step in loads)
+    uncompared = 0
+    has_later_state: dict[str, bool] = {}
+    for line in reversed(lines):
+        if line.action in ("load_snapshot", "report_state"):
+            step = line.parameters
+            replica = name_of(step.get("replica"))
+            is_compared = "digest" in step and counts[step.get("end_offset", 0)] > 1
+            has_later_state[replica] = is_compared or has_later_state.get(replica, False)
+            if line.action == "load_snapshot":
+                uncompared += not has_later_state.pop(replica)
+    return uncompared
 
 
 def find_idleness(spec: Spec, result: SpecResult, lines: Sequence[Line]) -> Iterator[str]:

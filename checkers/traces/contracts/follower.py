@@ -32,30 +32,38 @@ WITHOUT_EFFECT: Final = frozenset(
 """A step that breaks one of these contradicts what is known, and is left out. Any other has happened all the same."""
 
 
+def unbounded_machine(
+    instance: Instance, names: Mapping[str, Collection[str]], given: Mapping[str, int]
+) -> tuple[Machine, Translator, dict[str, int]]:
+    """A contract in its initial state, with its translator and its bounds. Raises UserError.
+
+    `names` has the ids of each kind, and `given` the bounds that the user has set.
+    """
+    bounds = dict.fromkeys(instance.bounds, UNBOUNDED)
+    for bound in sorted(bounds.keys() & ID_BOUNDS.keys()):
+        ids = names[ID_BOUNDS[bound]]
+        bounds[bound] = given.get(bound, max(len(ids), 1))
+        if bounds[bound] < len(ids):
+            raise UserError(f"{bound} is set to {given[bound]}, but the trace has {len(ids)}: {listed(sorted(ids))}")
+    machine = Machine(instance.spec, instance.variant, bounds, checks_properties=False)
+    machine.attempt(machine.initial, ())
+    machine.keep()
+    numbering = {kind: in_natural_order(ids) for kind, ids in names.items()}
+    return machine, Translator(instance.spec.name, machine, numbering), bounds
+
+
 class Follower:
     """The state of one contract for one partition or group."""
 
     def __init__(
         self, instance: Instance, names: Mapping[str, Collection[str]], given: Mapping[str, int], findings: Findings
     ) -> None:
-        """`names` has the ids of each kind, and `given` the bounds that the user has set. Raises UserError."""
+        """Raises UserError."""
         self.spec = instance.spec
-        self.bounds = dict.fromkeys(instance.bounds, UNBOUNDED)
-        for bound in sorted(self.bounds.keys() & ID_BOUNDS.keys()):
-            ids = names[ID_BOUNDS[bound]]
-            self.bounds[bound] = given.get(bound, max(len(ids), 1))
-            if self.bounds[bound] < len(ids):
-                raise UserError(
-                    f"{bound} is set to {given[bound]}, but the trace has {len(ids)}: {listed(sorted(ids))}"
-                )
+        self._machine, self._translator, self.bounds = unbounded_machine(instance, names, given)
         self.compared_fields = 0
         self._steps = 0
         self._findings = findings
-        self._machine = Machine(self.spec, instance.variant, self.bounds, checks_properties=False)
-        self._machine.attempt(self._machine.initial, ())
-        self._machine.keep()
-        numbering = {kind: in_natural_order(ids) for kind, ids in names.items()}
-        self._translator = Translator(self.spec.name, self._machine, numbering)
 
     def take(self, line: Line, action_name: str, parameters: Mapping[str, Any]) -> None:
         """Take the step of a line by this action, and report what is wrong with it. Raises UserError."""

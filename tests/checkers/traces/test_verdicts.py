@@ -60,6 +60,7 @@ def test_a_snapshot_whose_state_is_compared_with_none_is_counted():
     assert check_snapshot("load_snapshot c 1") == unchecked
     assert check_snapshot("report_state a 0 empty; load_snapshot c 1 one") == unchecked
     assert check_snapshot("report_state a 1 one; load_snapshot c 1 one") == (True, [])
+    assert check_snapshot("load_snapshot c 1; report_state c 1 one; report_state a 1 one") == (True, [])
 
 
 def test_voters_that_change_must_be_known_from_the_start():
@@ -128,6 +129,16 @@ def test_partitions_are_checked_apart():
     assert check_trace(first + without_replicas, *LOG).verdict == "unknown"
     with pytest.raises(UserError, match='step:9: append has no "topic"'):
         check_trace(first + second + steps_of("append a y"), *LOG)
+
+
+def test_a_step_for_a_topic_reaches_its_partitions_and_no_others():
+    steps = []
+    for topic, partition in ("t", 0), ("t", 1), ("u", 0):
+        steps += steps_of("send x; read x 0", topic=topic, partition=partition)
+    steps += steps_of("begin_final_read", topic="t")
+    for topic, partition, verdict in ("u", 0, "holds"), ("t", 0, "violated"), ("t", 1, "violated"):
+        end = steps_of("reach_end 1", topic=topic, partition=partition)
+        assert check_trace(steps + end, "log_contract").verdict == verdict
 
 
 @pytest.mark.parametrize(

@@ -101,8 +101,8 @@ def with_clocks(*clocks):
     return [step | {"clock": clock} for step, clock in zip(steps_of(RIGHT), clocks, strict=True)]
 
 
-@pytest.mark.parametrize(("clock", "verdict"), [(3, "holds"), (4, "unknown"), (5, "violated")])
-def test_no_verdict_rests_on_equal_clocks_or_on_the_order_of_files(tmp_path, clock, verdict):
+@pytest.mark.parametrize(("clock", "verdict"), [(3, "holds"), (4, "holds"), (5, "violated")])
+def test_equal_clocks_may_have_any_order_whatever_the_order_of_the_files(tmp_path, clock, verdict):
     leader = with_clocks(1, 2, 3, clock, 4)
     follower = [leader.pop(3)]
     for first, second in permutations("ab"):

@@ -94,7 +94,7 @@ def test_the_verdict_warns_of_zaps_sampling(check_log, seconds, warns):
     assert any("sampling" in remark for remark in spec.remarks) == warns
 
 
-@pytest.mark.parametrize(("fetched", "verdict"), [(5, "unknown"), (9, "violated")])
+@pytest.mark.parametrize(("fetched", "verdict"), [(5, "holds"), (9, "violated")])
 def test_a_line_may_lie_between_two_of_another_file_with_its_clock(tmp_path, fetched, verdict):
     leader = [step | {"clock": 7} for step in (ASSIGN, COMMIT, COMMIT | {"offset": 6})]
     frontend = [FETCH | {"clock": 7, "offset": fetched}]
