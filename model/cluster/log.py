@@ -194,10 +194,10 @@ class Log:
             self.producers.reload(self.end_offset, self.headers())
             self.producers.restore_markers(self.headers())
 
-    def keep_producers(self, high_watermark: int) -> None:
-        """Store the state at the high watermark, before batches below it are removed."""
+    def keep_producers(self, offset: int) -> None:
+        """Store the state at a committed offset, before batches below it are removed."""
         if isinstance(self.producers, MemoryProducers):
-            self.producers.take_earlier_snapshot(high_watermark, self.headers())
+            self.producers.take_earlier_snapshot(offset, self.headers())
 
     # -- retention and compaction. They only touch what is below the high watermark
 
@@ -214,6 +214,7 @@ class Log:
 
     def forget_before(self, offset: int) -> None:
         """Let the log in memory start at an offset. The epoch of this offset now starts there."""
+        self.keep_producers(offset)  # a crash may take the log back to its start, and later snapshots with it
         self.start_offset = offset
         self.flushed_offset = max(self.flushed_offset, offset)
         self.keep(self.batches[bisect_right(self.ends, offset) :])

@@ -336,9 +336,9 @@ class ConsumerChecks:
 
     def _on_stored(self, event: Event, member: Member) -> None:
         """Without arguments, `commitSync` leaves out a position that awaits its validation after an election."""
-        if self._plan.option("commit") == "sync" and not self._plan.is_gentle:
+        partition, offset, *how = event.words
+        if how == ["implicitly"] and not self._plan.is_gentle:
             return
-        partition, offset = event.words
         found = f"{event.process} has committed offset {offset} of {partition}, but no coordinator has accepted that"
         self._require(STORED, self._place(event) in member.commits, found)
 

@@ -126,14 +126,14 @@ final class GroupMember extends Workload implements ConsumerRebalanceListener {
         if (waits) {
             call("commitSync", namesOffsets ? () -> consumer.commitSync(offsets) : consumer::commitSync);
             emit("has-committed");
-            emitStored(offsets);
+            emitStored(offsets, namesOffsets ? "" : "implicitly");
             return;
         }
         int number = asyncCommits++;
         OffsetCommitCallback callback = (committed, error) -> {
             emit("commit-ends", number);
             if (error == null) {
-                emitStored(namesOffsets || committed == null ? offsets : committed);
+                emitStored(namesOffsets || committed == null ? offsets : committed, "");
             } else {
                 emitError("commitAsync", error);
             }
@@ -146,8 +146,8 @@ final class GroupMember extends Workload implements ConsumerRebalanceListener {
         }
     }
 
-    private static void emitStored(Map<TopicPartition, OffsetAndMetadata> offsets) {
-        offsets.forEach((partition, offset) -> emit("stored", partition, offset.offset()));
+    private static void emitStored(Map<TopicPartition, OffsetAndMetadata> offsets, String how) {
+        offsets.forEach((partition, offset) -> emit("stored", partition, offset.offset(), how));
     }
 
     // -- its partitions
