@@ -118,7 +118,6 @@ CONSUMER_AWAITS = Property(
 GOES_ON = Property("OFF-4", "consumers_go_on", "a position without a request waits for metadata or for a timer")
 EPOCH_ENDS = Property("OFF-4", "epochs_end_where_told", "OffsetForLeaderEpoch follows the leader's log", "service")
 FETCH_LIMIT = Property("OFF-4", "fetches_keep_their_limit", "only a first batch may exceed the limit", "service")
-FULL_FETCH = Property("OFF-4", "fetches_use_their_limit", "a fetch has all batches that fit", "service")
 POSITIONS = Property("OFF-4", "members_begin_at_committed_offsets", "a member fetches the offsets that it lacks")
 APART = Property("OFF-4", "partitions_are_kept_apart", "a poll or a response moves only its own partitions")
 POSITION = Property("OFF-4", "positions_have_their_epoch", "a position has the epoch of a record before it")

@@ -18,10 +18,21 @@ def looked_up_among(frame: FrameType) -> set[int]:
     if current.opname != "CONTAINS_OP":
         gets = [index for index, one in enumerate(parts) if "LOAD" in one.opname and one.argval == "get"]
         parts = parts[: max(gets, default=0)]  # the table comes before `get`, and the default value after it
+        parts = without_values(parts)
     names = ChainMap(dict(frame.f_locals), frame.f_globals)
     values = [one.argval if "CONST" in one.opname or "INT" in one.opname else names.get(one.argrepr) for one in parts]
     tables = [value if isinstance(value, set | frozenset | dict | tuple) else (value,) for value in values]
     return {number for table in tables for number in table if isinstance(number, int)}
+
+
+def without_values(table: list[dis.Instruction]) -> list[dis.Instruction]:
+    """The instructions for the keys, if these make a dict of plain keys and values. Otherwise all of them."""
+    match table:
+        case [*_, keys, last] if last.opname == "BUILD_CONST_KEY_MAP":
+            return [keys]
+        case [*entries, last] if last.opname == "BUILD_MAP" and len(entries) == 2 * last.argval:
+            return entries[::2]
+    return table
 
 
 def is_within(inner: dis.Positions | None, outer: dis.Positions | None) -> bool:

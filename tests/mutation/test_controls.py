@@ -141,10 +141,6 @@ BY_STRAY_REQUESTS = {
     "a replica keeps the old configuration of its topic": (
         "cluster/partition.py", "replica.state = state  #", "pass  #", "cluster", "memory_is_the_log",
     ),
-    "a fetch stops one byte short": (
-        "cluster/record_service.py", "> part.partition_max_bytes", ">= part.partition_max_bytes",
-        "cluster", "fetches_use_their_limit",
-    ),
     "a lookup by time passes its timestamp": (
         "cluster/record_service.py", "record.timestamp >= timestamp", "record.timestamp > timestamp",
         "cluster", "offsets_are_current",

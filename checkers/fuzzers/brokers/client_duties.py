@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from logproof.checkers.fuzzers.brokers.duties import PROMPTLY_MS, Duties
-from logproof.checkers.fuzzers.components.conventions import SLACK
+from logproof.checkers.results.conventions import SLACK
 from logproof.checkers.rules.clients import AWAITS
 from logproof.checkers.rules.offsets import CONSUMER_AWAITS
 from logproof.checkers.rules.rebalancing import MEMBER_AWAITS, SHARE_MEMBER_AWAITS, SHARES

@@ -6,7 +6,7 @@ In a whole run, the next fault or a timeout mends most of what a broker neglects
 from __future__ import annotations
 
 from logproof.checkers.fuzzers.brokers.agenda import Agenda
-from logproof.checkers.fuzzers.components.conventions import SLACK
+from logproof.checkers.results.conventions import SLACK
 from logproof.checkers.rules.log import FILES_FOLLOW_THEIR_REPLICAS, FILES_HAVE_THEIR_SETTINGS
 from logproof.checkers.rules.rebalancing import COORDINATORS_FOLLOW_LEADERS
 from logproof.checkers.rules.replication import ROLES, STOPS, WAKES

@@ -8,10 +8,10 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import Final
 
-from logproof.checkers.fuzzers.components.conventions import SLACK
 from logproof.checkers.fuzzers.components.harness import Harness, follow_spec
 from logproof.checkers.refinement.clients.consumer_states import ConsumerStates
 from logproof.checkers.refinement.spec_checker import SpecChecker
+from logproof.checkers.results.conventions import SLACK
 from logproof.checkers.rules.offsets import APART, GOES_ON, ROUTED
 from logproof.checkers.simulator.bugs import bugs_of
 from logproof.model import protocol

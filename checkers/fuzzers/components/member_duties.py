@@ -9,7 +9,7 @@ from collections import Counter
 from functools import reduce
 from operator import or_
 
-from logproof.checkers.fuzzers.components.conventions import SLACK, note_convention
+from logproof.checkers.results.conventions import SLACK, note_convention
 from logproof.checkers.rules.offsets import AUTO_COMMITS, PAUSED, POSITIONS
 from logproof.checkers.rules.rebalancing import (
     HEARTBEATS,

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections import Counter
 from typing import Final
 
-from logproof.checkers.fuzzers.components.conventions import note_convention
+from logproof.checkers.results.conventions import note_convention
 from logproof.checkers.rules.clients import CONNECTIONS, RETRIES, TIMEOUTS
 from logproof.model.client.backoff import backoff_ms
 from logproof.model.client.producer import Producer, Sending

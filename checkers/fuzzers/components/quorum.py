@@ -16,7 +16,6 @@ from typing import Final
 from msgspec import structs
 
 from logproof.checkers.fuzzers.aging import age_quorum, fill_quorum
-from logproof.checkers.fuzzers.components.conventions import SLACK, note_convention
 from logproof.checkers.fuzzers.components.harness import Harness
 from logproof.checkers.fuzzers.components.quorum_network import QuorumNetwork
 from logproof.checkers.fuzzers.components.quorum_roles import (
@@ -27,6 +26,7 @@ from logproof.checkers.fuzzers.components.quorum_roles import (
     must_stand,
     next_role,
 )
+from logproof.checkers.results.conventions import SLACK, note_convention
 from logproof.checkers.rules.quorum import (
     COMMITTED_ENTRIES_STAY,
     NOTICES,

@@ -6,8 +6,8 @@ from collections import Counter
 from typing import Final
 
 from logproof.checkers.environment.scale import INT16, INT64
-from logproof.checkers.fuzzers.components.conventions import note_convention
 from logproof.checkers.fuzzers.components.harness import Harness
+from logproof.checkers.results.conventions import note_convention
 from logproof.checkers.rules.transactions import (
     ABORTS_LEAVE_NO_GAP,
     ADDED,

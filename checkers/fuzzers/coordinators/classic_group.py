@@ -9,10 +9,10 @@ from typing import Final
 from msgspec import structs
 
 from logproof.checkers.environment.scale import INT32, INT64
-from logproof.checkers.fuzzers.components.conventions import note_convention
 from logproof.checkers.fuzzers.components.harness import Harness
 from logproof.checkers.fuzzers.coordinators.expected_classic_group import ExpectedClassicGroup
 from logproof.checkers.fuzzers.coordinators.stored_records import read_while_compacted
+from logproof.checkers.results.conventions import note_convention
 from logproof.checkers.results.violation import Property
 from logproof.checkers.rules.offsets import CLASSIC_COMMITS_ARE_FENCED, CLASSIC_GROUPS_KNOW_WHEN_EMPTIED
 from logproof.checkers.rules.rebalancing import (

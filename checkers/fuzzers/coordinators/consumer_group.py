@@ -14,11 +14,11 @@ from itertools import count
 from typing import Final
 
 from logproof.checkers.environment.scale import INT32, INT64
-from logproof.checkers.fuzzers.components.conventions import note_convention
 from logproof.checkers.fuzzers.components.harness import Harness
 from logproof.checkers.fuzzers.coordinators.stored_records import read_while_compacted
 from logproof.checkers.refinement.groups.consumer_step import member_may_commit
 from logproof.checkers.refinement.services.groups import is_in_log
+from logproof.checkers.results.conventions import note_convention
 from logproof.checkers.rules.offsets import CONSUMER_GROUPS_KNOW_WHEN_EMPTIED, MEMBER_EPOCHS_FENCE_OFFSETS
 from logproof.checkers.rules.rebalancing import (
     CONSUMER_GROUPS_ARE_LOADED,

@@ -15,10 +15,10 @@ from msgspec import json
 
 from logproof.checkers.environment.choices import Choices
 from logproof.checkers.environment.scale import INT32
-from logproof.checkers.fuzzers.components.conventions import SLACK, note_convention
 from logproof.checkers.fuzzers.components.harness import Harness
 from logproof.checkers.fuzzers.coordinators.leader_log import LeaderLog
 from logproof.checkers.refinement.transaction_coordinator import objection_to
+from logproof.checkers.results.conventions import SLACK, note_convention
 from logproof.checkers.rules.replication import COORDINATORS_WRITE_ONLY_AT_MIN_ISR
 from logproof.checkers.rules.transactions import DECIDED, LOADED, MARKERS_REACH_EACH_PARTITION, RESPONSES, TIMERS
 from logproof.checkers.simulator.bugs import bugs_of

@@ -16,8 +16,8 @@ from logproof.checkers.crash_consistency.oracle import problem_of
 from logproof.checkers.crash_consistency.random_programs import Program
 from logproof.checkers.crash_consistency.recovered_log import RecoveredLog, contents
 from logproof.checkers.environment.disk.disk import SimulatedDisk
-from logproof.checkers.fuzzers.components.conventions import note_convention
 from logproof.checkers.fuzzers.components.harness import Harness
+from logproof.checkers.results.conventions import note_convention
 from logproof.checkers.results.violation import PropertyViolated
 from logproof.checkers.rules.log import FILES_SPEAK_OF_WHAT_IS_THERE, GOES_ON, PREFIX
 from logproof.checkers.simulator.bugs import log_switches

@@ -4,8 +4,8 @@ import pytest
 
 from logproof.checkers.environment.disk.disk import SimulatedDisk
 from logproof.checkers.fuzzers.catalogue import FUZZERS
-from logproof.checkers.fuzzers.components.conventions import ConventionChanged, compare_conventions
 from logproof.checkers.fuzzers.storage.crash_sweeps import check_files
+from logproof.checkers.results.conventions import ConventionChanged, compare_conventions
 from logproof.checkers.results.violation import PropertyViolated
 from logproof.checkers.search.seeds import run_seeds
 from logproof.model.log.config import LogConfig
@@ -34,6 +34,17 @@ def test_markers_in_another_order_change_a_convention_and_violate_nothing(monkey
     assert run_seeds(subject, range(20)).verdict == "holds"
     with compare_conventions(), pytest.raises(ConventionChanged, match="the order of the markers"):
         run_seeds(subject, range(20))
+
+
+@pytest.mark.slow
+def test_a_fetch_of_one_batch_changes_a_convention_and_violates_nothing(monkeypatch):
+    subject = FUZZERS["cluster"].with_bug()
+    with compare_conventions():
+        assert run_seeds(subject, range(3)).verdict == "holds"
+    monkeypatch.setattr("logproof.model.cluster.partition.FETCH_BATCHES_MAX", 1)
+    assert run_seeds(subject, range(3)).verdict == "holds"
+    with compare_conventions(), pytest.raises(ConventionChanged, match="room for another batch"):
+        run_seeds(subject, range(3))
 
 
 def test_a_further_snapshot_changes_a_convention_unless_it_is_beyond_the_log():

@@ -64,8 +64,9 @@ def test_a_bound_may_be_the_key_of_a_table(tmp_path):
     assert at(spec_with("{A: 1, B: 2}[A]", tmp_path), a=1).bounds == {"a": 1, "b": 4}
 
 
-def test_the_default_value_of_a_lookup_is_no_key(tmp_path):
-    assert at(spec_with("{5: 7}.get(A, 1)", tmp_path), a=1).bounds == {"a": 1, "b": 4}
+@pytest.mark.parametrize("lookup", ["{5: 7}.get(A, 1)", "{5: 1}.get(A)", "{5: 1, 6: 1}.get(A)"])
+def test_the_values_of_a_lookup_are_no_keys(lookup, tmp_path):
+    assert at(spec_with(lookup, tmp_path), a=1).bounds == {"a": 1, "b": 4}
 
 
 def test_a_test_of_an_ablation_refuses_the_variant_for_which_it_was_wrong(tmp_path):

@@ -13,12 +13,13 @@ from logproof.checkers.refinement.services.records.context import RecordContext
 from logproof.checkers.refinement.services.records.producers import (
     Producers,
 )
+from logproof.checkers.results.conventions import note_convention
 from logproof.checkers.rules.log import (
     LISTED_OFFSETS,
     READ_REPLICA,
     REFUSALS_HAVE_CAUSES,
 )
-from logproof.checkers.rules.offsets import EPOCH_ENDS, FETCH_LIMIT, FULL_FETCH, NEXT_BATCHES
+from logproof.checkers.rules.offsets import EPOCH_ENDS, FETCH_LIMIT, NEXT_BATCHES
 from logproof.checkers.rules.replication import (
     LEADER_EPOCH,
     RANGE,
@@ -92,7 +93,7 @@ class ReadRules:
     def check_batches(
         self, log: ReplicaLog, part: protocol.FetchPartition, result: Fetched, *, is_read_committed: bool
     ) -> None:
-        """A response has the next batches of the log, as many as fit, and none that is undecided.
+        """A response has the next batches of the log, and none that is undecided.
 
         Behind a gap, a replica may know only a later start of an open transaction. So it must return what is before
         `safe_end`, and may return what is before `end`.
@@ -109,6 +110,10 @@ class ReadRules:
             data = data[len(batches[last].data) :]
             last += 1
         is_wrongly_empty = last == first < len(batches) and batches[first].header.next_offset <= safe_end
+        has_room = has_room_for_more(result, batches[last : last + 1], safe_end, part.partition_max_bytes)
+        note_convention(
+            "a fetch has room for another batch", has_room and last - first < FETCH_BATCHES_MAX, usual=False
+        )
         if NEXT_BATCHES.fails_if(data or is_wrongly_empty):
             self.report(NEXT_BATCHES, f"a fetch at offset {part.fetch_offset} does not return the next batches")
         elif last > first and REPLICATED.fails_if(replica.log.ends[last - 1] > replica.high_watermark):
@@ -121,10 +126,6 @@ class ReadRules:
             self.report(FETCHES_RETURN_WHAT_IS_DECIDED, f"a fetch goes beyond the last stable offset {end}")
         elif last > first + 1 and FETCH_LIMIT.fails_if(len(result.records) > part.partition_max_bytes):
             self.report(FETCH_LIMIT, "a fetch returns more bytes than were asked for")
-        elif last - first < FETCH_BATCHES_MAX and FULL_FETCH.fails_if(
-            has_room_for_more(result, batches[last : last + 1], safe_end, part.partition_max_bytes)
-        ):
-            self.report(FULL_FETCH, "a fetch leaves out a batch for which it has room")
         elif last > first and (is_read_committed or result.aborted_transactions):
             self.check_aborted(producers, [batch.header for batch in batches[first:last]], result)
 
