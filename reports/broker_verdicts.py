@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
@@ -14,8 +15,8 @@ from logproof.checkers.results.clauses import IN_PART, judge_clauses
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.verdict import VerdictName
 from logproof.specs.catalogue.guarantees import GUARANTEES
-from logproof.systems.blackbox.expected import NOT_CHECKED, PROTOCOL, RANDOM, Entry, Expected, missing_entries
-from logproof.systems.blackbox.played import Played
+from logproof.systems.blackbox.expected import NOT_CHECKED, PROTOCOL, RANDOM, TRACE, Entry, Expected, missing_entries
+from logproof.systems.blackbox.played import LAST_REQUEST, Played
 from logproof.systems.blackbox.protocol import Comparison
 from logproof.systems.blackbox.steps import Script
 from logproof.systems.blackbox.suite import NOT_REPEATED, REPEATS, Failure, Verdict
@@ -30,6 +31,7 @@ TITLES: Final = {
     "OFF-1": "committed offsets", "OFF-5": "offsets of old topics", "TXN-1": "idempotence", "TXN-2": "fencing",
     "TXN-3": "atomic visibility", "TXN-4": "offsets in transactions", "TXN-5": "no hanging transaction",
     "TXN-6": "transaction timeout", RANDOM: "random scripts", PROTOCOL: "Kafka's responses",
+    TRACE: "the brokers' own steps",
 }  # fmt: skip
 DIFFERENCES_SHOWN: Final = 12
 EXAMPLE_LENGTH: Final = 100
@@ -55,7 +57,7 @@ def failure_lines(failure: Failure) -> Iterator[str]:
 
 def random_verdict(played: Sequence[Played]) -> Verdict:
     """The verdict on the random scripts. Their violations are reported under the guarantees that they break."""
-    stuck = [result.stuck for result in played if result.stuck]
+    stuck = [result.problem for result in played if result.stuck]
     failed = sum(result.violation is not None for result in played)
     if stuck:
         return Verdict(RANDOM, NOT_CHECKED, f"{len(stuck)} of {len(played)} are stuck, the first at {stuck[0]}")
@@ -95,7 +97,7 @@ def difference_lines(comparison: Comparison, *, everything: bool) -> Iterator[st
 
 def entries_of(verdict: Verdict) -> Sequence[Entry]:
     """What a file of expected failures must accept, for this verdict to pass."""
-    if verdict.guarantee in GUARANTEES:
+    if verdict.guarantee in GUARANTEES or verdict.entries:
         return verdict.entries
     if verdict.status == "violated":
         return [Entry(verdict.guarantee)]
@@ -111,7 +113,9 @@ def unexpected(verdict: Verdict, expected: Expected) -> list[Entry]:
 
 
 def is_outdated(entry: Entry, verdict: Verdict) -> bool:
-    """Whether the run has shown that an entry no longer applies."""
+    """Whether the run has shown that an entry no longer applies. What a trace shows depends on chance."""
+    if entry.guarantee == TRACE:
+        return False
     if entry.is_rare or entry.guarantee != verdict.guarantee or any(map(entry.accepts, entries_of(verdict))):
         return False
     if any(map(entry.is_about, verdict.undecided)):
@@ -203,20 +207,24 @@ def verdict_lines(verdicts: Sequence[Verdict], expected: Expected) -> Iterator[s
     for verdict in verdicts:
         if shown_status(verdict) == IN_PART:
             yield from judge_clauses(verdict.guarantee, verdict.clauses).sentences()
-    for rest in dict.fromkeys(_after_first_line(verdict.reason) for verdict in verdicts):
-        yield from rest.splitlines()
+    for paragraph in dict.fromkeys(
+        paragraph for verdict in verdicts for paragraph in _after_first_line(verdict.reason)
+    ):
+        yield from paragraph.splitlines()
 
 
-def _after_first_line(text: str) -> str:
+def _after_first_line(text: str) -> list[str]:
+    """A request is a paragraph of its own, since the scripts that share a broker's last output differ in that."""
     _, _, rest = text.partition("\n")
-    return rest
+    return re.split(f"\n(?={LAST_REQUEST})", rest)
 
 
 def summary_lines(verdicts: Sequence[Verdict], expected: Expected) -> Iterator[str]:
     """What is out of date, what to add to the file, and the counts. A run that broke off suggests no entry."""
     yield from (problem for verdict in verdicts for problem in outdated(verdict, expected))
     finished = (verdict for verdict in verdicts if not any(text in verdict.reason for text in (TIME_IS_UP, HAS_ENDED)))
-    if missing := [f"  {entry}" for verdict in finished for entry in unexpected(verdict, expected)]:
+    lacking = (entry for verdict in finished for entry in unexpected(verdict, expected))
+    if missing := [f"  {entry}" for entry in lacking if entry != Entry(TRACE)]:  # only rules can be accepted
         yield from ("To accept this for now, put into the file of --expected-failures:", *missing)
     statuses = [verdict.status for verdict in verdicts if verdict.guarantee in GUARANTEES]
     counts = (f"{statuses.count(status)} {status}" for status in ("holds", "violated", "not supported", NOT_CHECKED))

@@ -33,6 +33,8 @@ def add_for_verify(parser: ArgumentParser) -> None:
     add = group.add_argument
     add("--seed", type=int, metavar="N", help="the seed of the random scripts (0)")
     add("--strict", action="store_true", help="fail if responses differ from those of Apache Kafka")
+    text = "also check the steps that the brokers log to {trace} or to their output against this spec; may be repeated"
+    add("--spec", action="append", dest="specs", metavar="SPEC", help=text)
     add(
         "--expected-failures",
         type=Path,

@@ -103,6 +103,10 @@ def run(arguments: Namespace) -> int:
     ids = select_guarantees(arguments.ids)
     if arguments.list:
         return emit(list_guarantees(ids), arguments)
+    if arguments.specs and arguments.start is None:
+        raise UserError(
+            "--spec needs --start COMMAND; for the logs of a cluster that runs already, use `logproof check`"
+        )
     if arguments.kafka is not None:
         from logproof.cli.verify_kafka import verify_kafka  # noqa: PLC0415 - --help starts without
 

@@ -17,6 +17,7 @@ from logproof.checkers.host.files.json_input import Node
 from logproof.checkers.results.printable import printable
 from logproof.checkers.results.verdict import UserError, VerdictName
 from logproof.cli.broker_options import SCRIPTS
+from logproof.cli.broker_traces import TraceCheck
 from logproof.cli.connection import connection_settings
 from logproof.cli.interruption import interrupt_on_sigterm
 from logproof.cli.report import Report, emit
@@ -24,14 +25,15 @@ from logproof.cli.verify_output import publish
 from logproof.reports import broker_verdicts as reported
 from logproof.reports.evidence.machine_readable import as_json
 from logproof.specs.catalogue.guarantees import GUARANTEES
-from logproof.systems.blackbox.expected import Expected, read_expected
+from logproof.systems.blackbox.expected import TRACE, Expected, read_expected
 from logproof.systems.blackbox.oracle import VISIBLE
 from logproof.systems.blackbox.played import Played
 from logproof.systems.blackbox.protocol import Comparison, compare_protocol
 from logproof.systems.blackbox.runner import Runner
 from logproof.systems.blackbox.steps import SavedScript, Script, read_script
 from logproof.systems.blackbox.suite import REPEATS, Failure, Verdict, obstacle, verify
-from logproof.systems.blackbox.targets import TargetOptions
+from logproof.systems.blackbox.targets import StartedNodes, TargetOptions
+from logproof.systems.faults.command import PLACEHOLDER
 
 
 class Checked(NamedTuple):
@@ -101,7 +103,9 @@ def check_broker(arguments: Namespace, ids: Collection[str]) -> Checked:
         raise UserError(f"clients can't see {', '.join(sorted(ids))}; they can see {', '.join(VISIBLE)}")
     expected = read_expected(arguments.expected_failures) if arguments.expected_failures else ()
     seed = arguments.seed or 0
+    trace_check = trace_check_of(arguments, expected)
     comparison = None
+    replays = {}
 
     with running(arguments) as runner:
         verdicts, random_runs = verify(runner, wanted, arguments.effort, seed, report, expected=expected)
@@ -111,22 +115,37 @@ def check_broker(arguments: Namespace, ids: Collection[str]) -> Checked:
             report("comparing its responses with those of Apache Kafka")
             comparison = compare_protocol(runner, is_strict=arguments.strict)
             verdicts.append(reported.protocol_verdict(comparison, is_strict=arguments.strict))
+        if trace_check is not None:
+            assert isinstance(runner.target, StartedNodes)
+            report("checking the steps that it has logged")
+            trace_verdict, replays[TRACE] = trace_check.run(runner.target.end_traces())
+            verdicts.append(trace_verdict)
 
     for line in reported.warning_lines(verdicts, expected):
         report(line)
-    replays = {
+    replays |= {
         failure.violation.property: save(failure, arguments) for verdict in verdicts for failure in verdict.failures
     }
     results = [reported.result_of(verdict, expected, command_for(verdict, replays, arguments)) for verdict in verdicts]
     return Checked(verdicts, comparison, expected, replays, results)
 
 
+def trace_check_of(arguments: Namespace, expected: Expected) -> TraceCheck | None:
+    """The check of the brokers' own steps, if the options ask for it. Raises UserError."""
+    if not arguments.specs and "trace" in PLACEHOLDER.findall(arguments.start or ""):
+        raise UserError("--start has {trace}: say what the steps must follow, as with --spec isr_contract")
+    return TraceCheck(arguments.specs, expected, (arguments.scripts or SCRIPTS) / "traces") if arguments.specs else None
+
+
 def command_for(verdict: Verdict, replays: Mapping[str, str], arguments: Namespace) -> str:
     """The command that repeats the first failure of a verdict, or else its check."""
     if verdict.failures:
         return replays[verdict.failures[0].violation.property]
+    if verdict.guarantee == TRACE and replays[TRACE]:
+        return replays[TRACE]
     only = [verdict.guarantee] if verdict.guarantee in VISIBLE else []
-    return shlex.join(["logproof", "verify", *only, *target_words(arguments)])
+    specs = [word for spec in arguments.specs or () for word in ("--spec", spec)]
+    return shlex.join(["logproof", "verify", *only, *target_words(arguments), *specs])
 
 
 def verify_broker(arguments: Namespace, ids: Collection[str]) -> int:
@@ -201,7 +220,7 @@ def report_of_replay(script: Script, runs: Sequence[Played]) -> Report:
     """The story of a run with a violation, or else of one that is stuck or skipped, or else of any."""
     played = min(runs, key=lambda run: (run.violation is None, not (run.stuck or run.skipped)))
     failed = sum(run.violation is not None for run in runs)
-    problem = played.stuck or played.skipped
+    problem = played.problem
     verdict: VerdictName = "holds"
     if played.violation:
         verdict = "violated"

@@ -7,6 +7,7 @@ TXN-3 aborted_read                           # in any script, which also hides n
 TXN-4                                        # any property of a guarantee, likewise
 random not checked                           # random scripts that get stuck
 protocol                                     # differences, with --strict
+trace isr_has_committed                      # a rule of a contract that the brokers' steps break, with --spec
 """
 
 from __future__ import annotations
@@ -19,13 +20,15 @@ from typing import Final, NamedTuple
 from logproof.checkers.host.files.decompress import read_chunks
 from logproof.checkers.results.printable import printable
 from logproof.checkers.results.verdict import UserError
+from logproof.checkers.traces.reading.settings import require_rule
 from logproof.systems.blackbox.oracle import PROPERTIES, VISIBLE
 from logproof.systems.blackbox.steps import Script, Step, faults_of, parse_step, text_of
 
 NOT_CHECKED: Final = "not checked"
 RANDOM = "random"
 PROTOCOL = "protocol"
-FIRST_WORDS: Final = (*VISIBLE, RANDOM, PROTOCOL)
+TRACE = "trace"
+FIRST_WORDS: Final = (*VISIBLE, RANDOM, PROTOCOL, TRACE)
 BYTES_MAX: Final = 1 << 20
 SHOWN_MAX: Final = 60
 """How many characters of a wrong text an error shows."""
@@ -104,7 +107,7 @@ def read_entry(line: str, place: str) -> Entry:
     head, _, steps = text.partition(" in ")
 
     first_word, *detail_words = words_of(head)
-    guarantee = first_word if first_word in (RANDOM, PROTOCOL) else first_word.upper()
+    guarantee = first_word if first_word in (RANDOM, PROTOCOL, TRACE) else first_word.upper()
     if guarantee not in FIRST_WORDS:
         shown = printable(line.strip()[:SHOWN_MAX])
         raise UserError(f"{place}: {shown!r} must begin with one of {', '.join(FIRST_WORDS)}")
@@ -117,7 +120,10 @@ def read_entry(line: str, place: str) -> Entry:
 
 
 def require_detail(guarantee: str, detail: str, place: str) -> None:
-    """Raise UserError unless the detail is empty, `NOT_CHECKED` or a property of the guarantee."""
+    """Raise UserError unless the detail is empty, `NOT_CHECKED` or a property. A trace needs a contract's rule."""
+    if guarantee == TRACE and detail != NOT_CHECKED:
+        require_rule(detail, place)
+        return
     properties = [rule.name for rule in PROPERTIES.values() if rule.guarantee == guarantee]
     if detail not in ("", NOT_CHECKED, *properties):
         shown = printable(detail[:SHOWN_MAX])

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection
 from dataclasses import dataclass, field
+from typing import Final
 
 from logproof.checkers.results.violation import Violation
 from logproof.systems.blackbox.steps import (
@@ -11,6 +12,9 @@ from logproof.systems.blackbox.steps import (
     Script,
     Step,
 )
+
+LAST_REQUEST: Final = "the last request"
+"""How `Played.request` begins."""
 
 
 @dataclass(slots=True)
@@ -25,6 +29,8 @@ class Played:
     """Why the script has not come to its end."""
     skipped: str = ""
     """The first step that was skipped, with the reason."""
+    request: str = ""
+    """The request at which the script is stuck, or else has skipped, with its fields."""
     untried: Collection[str] = ()
     """What the script's steps have left out, since this broker's layout does not allow it."""
     lacks: str = ""
@@ -42,6 +48,11 @@ class Played:
     def has_passed(self) -> bool:
         """Whether all steps have done what they are for, with right responses."""
         return not (self.violation or self.stuck or self.skipped)
+
+    @property
+    def problem(self) -> str:
+        """Why the script is stuck or has skipped a step, with the request in a further line; or nothing."""
+        return "\n".join(filter(None, (self.stuck or self.skipped, self.request)))
 
     @property
     def may_have_missed_controller(self) -> bool:

@@ -1,6 +1,7 @@
 """The steps of `librdkafka`, a real client, whose results the same oracle checks. Each returns what has happened.
 
 It does what no script has thought of. Its producers live on across a fault, and its consumers last for one step.
+They run in a child process, so that a crash of the library costs only one script.
 """
 
 from __future__ import annotations
@@ -22,6 +23,7 @@ from logproof.systems.blackbox.scripts import CLASSIC_APIS, LOG_APIS, TRANSACTIO
 from logproof.systems.blackbox.stage import TRANSACTION, Stage, Unsupported
 from logproof.systems.faults.process import LOOPBACK
 from logproof.systems.kafka_client import librdkafka
+from logproof.systems.kafka_client.client_process import ClientLost, ClientProcess
 from logproof.systems.kafka_client.library import Endpoint
 from logproof.systems.kafka_client.librdkafka import BEGINNING, LibraryError, Outgoing, Received
 from logproof.systems.kafka_client.raw_client import TIME_IS_UP, Cluster, Stuck
@@ -31,6 +33,8 @@ RECORDS: Final = 20
 """How many records are written to each partition at a time, in five batches."""
 POLL_RECORDS_MAX: Final = 1000
 POLL_SECONDS: Final = 0.1
+START_SECONDS: Final = 10.0
+"""What a call may take beyond its timeouts, since the first one waits for the process to start."""
 USED_APIS: Final = {**LOG_APIS, **CLASSIC_APIS, **TRANSACTION_APIS}
 COMMON_CONFIG: Final = {"enable.metrics.push": False, "reconnect.backoff.max.ms": 500}
 PRODUCER_CONFIG: Final = {"batch.num.messages": RECORDS // 5, "compression.type": "lz4"}
@@ -65,6 +69,8 @@ def explains_errors(step: Callable[[RealClient], str]) -> Callable[[RealClient],
         except LibraryError as error:
             kind = Unsupported if "UNSUPPORTED" in error.name else Stuck
             problem = kind(f"librdkafka gets {error}")
+        except ClientLost as loss:
+            raise Stuck(TIME_IS_UP if client.is_time_up() else f"librdkafka {loss}") from None
         except NoProgress as stuck:
             problem = stuck
         if dropped := dropped_versions(client.stage.cluster):
@@ -90,13 +96,14 @@ class RealClient:
         self._producer: librdkafka.Producer | None = None
         self._transactional: librdkafka.Producer | None = None
         self._is_idempotent = True
+        self._process = ClientProcess(2 * self._seconds + START_SECONDS, self.is_time_up)
+
+    def is_time_up(self) -> bool:
+        return now() >= self.stage.cluster.deadline
 
     def close(self) -> None:
-        """End the threads of the producers."""
-        for producer in filter(None, (self._producer, self._transactional)):
-            producer.close()
-        self._producer = None
-        self._transactional = None
+        """End the process."""
+        self._process.close()
 
     # -- writing
 
@@ -110,7 +117,7 @@ class RealClient:
                 self._is_idempotent = False
                 self.stage.untried.add("librdkafka with idempotence")
             ordering_config = {"enable.idempotence": True} if self._is_idempotent else {"max.in.flight": 1}
-            self._producer = librdkafka.Producer(self._config | PRODUCER_CONFIG | ordering_config)
+            self._producer = self._process.producer(self._config | PRODUCER_CONFIG | ordering_config)
         return self._write(self._producer, transaction=None)
 
     @explains_errors
@@ -118,7 +125,7 @@ class RealClient:
         """Abort a transaction, and commit one."""
         if self._transactional is None:
             transactional_id = self.stage.coordinator(self.name, TRANSACTION).key
-            self._transactional = librdkafka.Producer(
+            self._transactional = self._process.producer(
                 self._config | PRODUCER_CONFIG | {"transactional.id": transactional_id}
             )
             self._transactional.init_transactions(self._seconds)
@@ -162,11 +169,8 @@ class RealClient:
             record = write.record
             partition = self.stage.topic, write.partition
             outgoing.append(Outgoing(partition, record.value, record.key, record.timestamp, record.headers))
-        deadline = self.stage.cluster.deadline
-        deliveries = list(filter(None, producer.deliver(outgoing, min(self._seconds, deadline - now()))))
+        deliveries = list(filter(None, producer.deliver(outgoing, self._seconds)))
         if len(deliveries) < len(writes):
-            if now() >= deadline:
-                raise Stuck(TIME_IS_UP)
             delivered = f"{len(deliveries)} of {len(writes)} records"
             raise NoProgress(f"librdkafka has delivered {delivered} in {self._seconds:.0f} s")
         for delivery in deliveries:
@@ -178,7 +182,9 @@ class RealClient:
 
     def _consumer(self, group: str) -> librdkafka.Consumer:
         isolation = "read_committed" if self.stage.oracle.transactions else "read_uncommitted"
-        return librdkafka.Consumer(self._config | CONSUMER_CONFIG | {"group.id": group, "isolation.level": isolation})
+        return self._process.consumer(
+            self._config | CONSUMER_CONFIG | {"group.id": group, "isolation.level": isolation}
+        )
 
     def _log_of(self, partition: int) -> list[Record]:
         return self.stage.eventually(partial(Reader(self.stage).check_partition, partition)).records

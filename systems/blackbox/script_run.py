@@ -13,7 +13,7 @@ from logproof.systems.blackbox.admin import Admin
 from logproof.systems.blackbox.members import Group
 from logproof.systems.blackbox.oracle import Violated
 from logproof.systems.blackbox.pipelines import BusyClient
-from logproof.systems.blackbox.played import Played
+from logproof.systems.blackbox.played import LAST_REQUEST, Played
 from logproof.systems.blackbox.producers import Producer
 from logproof.systems.blackbox.readers import UNKNOWN_TOPIC, Reader
 from logproof.systems.blackbox.real_client import RealClient
@@ -32,7 +32,7 @@ from logproof.systems.blackbox.steps import (
 from logproof.systems.blackbox.tail import Tail
 from logproof.systems.blackbox.transactions import TransactionalProducer
 from logproof.systems.kafka_client.connection import Address
-from logproof.systems.kafka_client.raw_client import Stuck, error_name
+from logproof.systems.kafka_client.raw_client import TIME_IS_UP, Stuck, error_name
 from logproof.systems.wire.codec import ErrorCode
 
 RUN_PATIENCES = 3
@@ -97,6 +97,7 @@ class ScriptRun:
         except Stuck as stuck:
             self._note_cause(stuck)
             played.stuck = f"`{step}`: {stuck}" if step else str(stuck)
+            played.request = self._describe_request(step, stuck)
             played.failed_steps.append(step)
         finally:
             try:
@@ -106,11 +107,24 @@ class ScriptRun:
                     self.faults.wait(arrival=None)
         return played
 
-    def _note_skip(self, step: Step, reason: str) -> None:
+    def _note_skip(self, step: Step, reason: str, request: str = "") -> None:
         """Note only the first skipped step, since the later ones may follow from it."""
         if not self.played.skipped:
             self.played.skipped = reason
+            self.played.request = request
             self.played.failed_steps.append(step)
+
+    def _describe_request(self, step: Step | None, problem: Stuck | Skipped) -> str:
+        """The request that a problem names, or else the last one of a step that is stuck at its own requests."""
+        dialogue = self.stage.client.dialogue
+        if str(problem) in (TIME_IS_UP, self.faults.problem):
+            return ""
+        request = dialogue.request_named_in(str(problem))
+        is_raw = step is None or step.kind != "librdkafka"
+        if request is None and isinstance(problem, Stuck) and is_raw and dialogue.requests:
+            request = dialogue.requests[-1]
+        place = f"of `{step}`" if step else "before the first step"
+        return f"{LAST_REQUEST} {place}: {request}" if request else ""
 
     def _note_cause(self, problem: Stuck | Skipped) -> None:
         """Note the refusals behind a step that is stuck or skipped."""
@@ -138,7 +152,7 @@ class ScriptRun:
     def _play_step(self, step: Step) -> str:
         stage = self.stage
         summary = FAULT_SUMMARIES.get(step.fault, "")
-        stage.client.dialogue.refused.clear()
+        stage.client.dialogue.begin_step()
         stage.fault = partial(self._await_fault, step) if step.fault in BROKER_FAULTS else step.fault
         try:
             if stage.is_cut and step.client and step.action not in WITHOUT_FOLLOWERS:
@@ -148,7 +162,7 @@ class ScriptRun:
                 summary = action(*self._arguments(step))
         except Skipped as skipped:
             self._note_cause(skipped)
-            self._note_skip(step, f"`{step}`: {skipped}")
+            self._note_skip(step, f"`{step}`: {skipped}", self._describe_request(step, skipped))
             summary = f"skipped: {skipped}"
         except Stuck as stuck:
             if stuck.code in UNKNOWN_TOPIC:

@@ -302,7 +302,7 @@ def verdict_of(runner: Runner, guarantee: str, scripts: Sequence[Played | Script
     undecided = tuple(result.script for result in (*unfinished, *violating_others))
 
     if stuck := [result for result in unfinished if not is_explained(runner, result, has_any_passed=bool(passed))]:
-        reason = f"{len(passed)} of {quantity(len(played), 'script')} passed; {stuck[0].stuck or stuck[0].skipped}"
+        reason = f"{len(passed)} of {quantity(len(played), 'script')} passed; {stuck[0].problem}"
         entries = tuple(Entry(guarantee, NOT_CHECKED, result.script, has_race(result.script)) for result in stuck)
         return Verdict(guarantee, NOT_CHECKED, reason, entries=entries, undecided=undecided)
 

@@ -12,6 +12,7 @@ from typing import Final, Protocol
 from logproof.checkers.results.verdict import UserError
 from logproof.systems.blackbox.steps import BROKER_FAULTS, CUTS, LAGS, RESTARTS
 from logproof.systems.faults.command import NODES_MAX, PORTS, PORTS_PER_NODE, check_placeholders, fill_in, free_block
+from logproof.systems.faults.node_traces import NodeTrace
 from logproof.systems.faults.nodes import Link, LocalNodes, can_cut_links
 from logproof.systems.faults.process import LOOPBACK, Service
 from logproof.systems.kafka_client.connection import Address, open_connection
@@ -123,7 +124,8 @@ class StartedNodes:
         self.security = security
         self._first_port = 0
         self._local = LocalNodes[Service]("broker")
-        placeholders = self._placeholder_values(0, directory=Path(), hosts=Path())
+        self._traces: dict[int, NodeTrace] = {}
+        placeholders = self._placeholder_values(0, directory=Path(), hosts=Path(), trace=Path())
         used = check_placeholders(command, placeholders, "--start", f"--nodes {nodes}")
         if "port" not in used:
             raise UserError(f"--start {command!r}: must have {{port}}, where the broker is to listen for clients")
@@ -139,7 +141,7 @@ class StartedNodes:
     def _port(self, node: int, name: str) -> int:
         return self._first_port + PORTS_PER_NODE * node + PORTS[name]
 
-    def _placeholder_values(self, node: int, directory: Path, hosts: Path) -> dict[str, object]:
+    def _placeholder_values(self, node: int, directory: Path, hosts: Path, trace: Path) -> dict[str, object]:
         peers = range(self.nodes)
         return {
             "directory": directory,
@@ -147,6 +149,7 @@ class StartedNodes:
             **{name: self._port(node, name) for name in PORTS},
             "peers": ",".join(f"{self._local.host(node, peer)}:{self._port(peer, 'peer_port')}" for peer in peers),
             "hosts": hosts,
+            "trace": trace,
             **{f"host_{peer}": self._local.host(node, peer) for peer in peers},
             **{f"{name}_{peer}": self._port(peer, name) for name in PORTS for peer in peers},
         }
@@ -163,8 +166,10 @@ class StartedNodes:
     def _create_service(self, node: int) -> Service:
         directory = self._local.folder / f"data-{node}"
         directory.mkdir()
-        values = self._placeholder_values(node, directory, self._local.write_hosts_file(node, range(self.nodes)))
+        trace = self._local.folder / f"trace-{node}.jsonl"
         log = self._local.folder / f"node-{node}.log"
+        self._traces[node] = NodeTrace(trace, log)
+        values = self._placeholder_values(node, directory, self._local.write_hosts_file(node, range(self.nodes)), trace)
         return Service(f"node {node}", fill_in(self._command, values), [self._port(node, "port")], log)
 
     def start(self) -> list[Address]:
@@ -172,6 +177,9 @@ class StartedNodes:
         if not self._local.services:
             self._prepare()
         self._local.heal()
+        for node, service in self._local.services.items():
+            if not service.is_running:
+                self._traces[node].prepare_start()
         self._local.start()
         return [(LOOPBACK, self._port(node, "port")) for node in range(self.nodes)]
 
@@ -216,6 +224,12 @@ class StartedNodes:
             if not service.is_running:
                 return f"{service.name} {HAS_ENDED}; {service.log.tail()}"
         return ""
+
+    def end_traces(self) -> list[NodeTrace]:
+        """Kill the nodes, so that each step that a trace has follows only from steps that the others have."""
+        for service in self._local.services.values():
+            service.kill()
+        return list(self._traces.values())
 
     def close(self) -> None:
         """Kill the nodes."""

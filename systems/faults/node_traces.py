@@ -32,6 +32,7 @@ class NodeTrace:
         self._positions = {trace: 0, output: 0}
         self._head = b""
         """How the trace began when the node was last started."""
+        self._is_overwritten = False
 
     @property
     def path(self) -> Path:
@@ -40,15 +41,18 @@ class NodeTrace:
 
     def prepare_start(self) -> None:
         """Call this while the node is down, so that its next line does not continue one that a kill has torn."""
-        self.require_whole()
+        self._is_overwritten = self._has_lost_steps()
         for path in filter(Path.exists, self._positions):
             end_last_line(path)
         self._head = self._read_head()
 
     def require_whole(self) -> None:
         """Raise UserError if the node has overwritten its trace. The steps that are left would raise false alarms."""
-        if not self._read_head().startswith(self._head):
+        if self._has_lost_steps():
             raise UserError(f"{self.trace.name} was overwritten after a restart: open {{trace}} for appending")
+
+    def _has_lost_steps(self) -> bool:
+        return self._is_overwritten or not self._read_head().startswith(self._head)
 
     def _read_head(self) -> bytes:
         if not self.trace.exists():

@@ -9,16 +9,20 @@ Source: Apache Kafka's protocol guide; the subclasses of RetriableException.
 from __future__ import annotations
 
 import math
+import re
 import select
 import socket
+from collections import deque
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
+from functools import partial
 from typing import Final, Literal, NamedTuple
 
 from logproof.checkers.host.clock import now, sleep
 from logproof.systems.kafka_client.connection import Address, error_of, read_frame, receive, send
 from logproof.systems.kafka_client.features import CLIENT, features_in
+from logproof.systems.kafka_client.sent_request import SentRequest
 from logproof.systems.kafka_client.versions import choose_version
 from logproof.systems.wire.codec import (
     API_KEYS,
@@ -74,6 +78,7 @@ RETRIABLE: Final[frozenset[int]] = frozenset(
 )
 BACKOFF_SECONDS = 0.02
 BACKOFF_SECONDS_MAX = 1.0
+REQUESTS_KEPT: Final = 100
 TIME_IS_UP: Final = "the time is up"
 
 
@@ -105,6 +110,17 @@ class Dialogue:
     """Whether the connections send the newest versions, as Java's client does."""
     refused: dict[tuple[str, int], int | None] = field(default_factory=dict)
     """For the APIs and versions whose last request in this step has failed, the error; None for a closed connection."""
+    requests: deque[SentRequest] = field(default_factory=partial(deque, maxlen=REQUESTS_KEPT))
+    """The last requests of this step, each after those that were needed to find its broker."""
+
+    def begin_step(self) -> None:
+        self.refused.clear()
+        self.requests.clear()
+
+    def request_named_in(self, problem: str) -> SentRequest | None:
+        """The last request of an API that a message names."""
+        words = re.findall(r"\w+", problem)
+        return next((request for request in reversed(self.requests.copy()) if request.api in words), None)
 
 
 @dataclass(slots=True)
@@ -253,6 +269,16 @@ class Client:
         """The first response that has no error, or one that is `final` or not retriable."""
         if version is None:
             version = self.version(api)
+        request = SentRequest(api, version, fields)
+        try:
+            return self._send_until_final(route, request, final, fault)
+        finally:
+            self.dialogue.requests.append(request)
+
+    def _send_until_final(
+        self, route: Route, request: SentRequest, final: Collection[int], fault: str | Strike
+    ) -> Fields:
+        api, version, fields = request
         copies = 0
         if callable(fault) or (fault and self.locate(route) != self.cluster.avoided):
             response = self._send_with_fault(route, api, version, fields, fault)
@@ -302,12 +328,14 @@ class Client:
             header = Header(API_KEYS[api], self.version(api), correlation_id)
             frames += encode_request(header, "logproof", fields)
             if fields.get("acks") != 0:
-                awaited.append((api, header))
+                awaited.append((header, SentRequest(api, header.version, fields)))
         address = self.locate(route)
         responses = []
         try:
             self.connection(address).sendall(frames)
-            for api, header in awaited:
+            for header, request in awaited:
+                api = request.api
+                self.dialogue.requests.append(request)
                 frame = read_frame(self._await(route, address, api))
                 found_id = int.from_bytes(frame[:4])  # a response begins with its correlation id
                 if found_id != header.correlation_id:

@@ -95,7 +95,9 @@ def test_a_request_that_fails_only_in_some_scripts_may_be_a_bug(verdicts_of):
     intercept = refusing("EndTxn", 42, lambda request: request["committed"])
     (verdict,) = verdicts_of(intercept, ("TXN-3", "txn send 0; txn abort"), ("TXN-3", "txn send 0; txn commit"))
     assert (verdict.status, verdict.is_skipped) == ("not checked", False)
-    assert verdict.reason == "1 of 2 scripts passed; `txn commit`: EndTxn is refused with INVALID_REQUEST"
+    reason, request = verdict.reason.splitlines()
+    assert reason == "1 of 2 scripts passed; `txn commit`: EndTxn is refused with INVALID_REQUEST"
+    assert request.endswith("committed: True}")
 
 
 def one_partition(request):
