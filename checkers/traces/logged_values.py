@@ -15,6 +15,7 @@ DECIMAL: Final = re.compile(r"[0-9]{1,19}\.[0-9]{1,19}")
 ABSENT: Final = frozenset(
     {"null", "None", "<nil>", "undefined", "Optional.empty", "OptionalInt.empty", "OptionalLong.empty"}
 )
+PRESENT: Final = re.compile(r'Some\("(.*)"\)|Some\((.*)\)|Optional\[(.*)\]')
 PRINTED_LIST: Final = re.compile(r"(?:\w*[\[({])?([^\[\](){}]*)[\])}]*")
 PYTHON_RANGE: Final = re.compile(r"range\(([0-9]{1,5}), ([0-9]{1,5})(?:, ([1-9][0-9]{0,4}))?\)")
 NO_LIST: Final = re.compile(r"^(?i:range)[ (]|^map\[|\.\.|[<=>]|: |@[0-9a-f]{6,8}\b")
@@ -39,6 +40,12 @@ def as_number(value: Any) -> Any:
     if found := INTEGER.fullmatch(value):
         return int(found[1])
     return None if value in ABSENT else {"true": True, "false": False}.get(value, value)
+
+
+def as_name(value: Any) -> Any:
+    """The name in an optional value that is present, as Rust and Java print it: `Some("a")` or `Optional[a]`."""
+    found = PRESENT.fullmatch(value) if type(value) is str else None
+    return value if found is None else found[found.lastindex or 0]
 
 
 def as_list(value: Any) -> Any:

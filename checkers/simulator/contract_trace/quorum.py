@@ -4,12 +4,13 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+from logproof.checkers.simulator.checks.check import Check
 from logproof.checkers.simulator.contract_trace.steps import Step
+from logproof.checkers.simulator.run import Run
 from logproof.model.events import Event
 from logproof.model.quorum import events
 from logproof.model.quorum.messages import Snapshot
 from logproof.model.quorum.node import Node
-from logproof.model.quorum.quorum import Quorum
 
 
 @dataclass(slots=True)
@@ -25,31 +26,37 @@ class Logged:
     voters: frozenset[int] = frozenset()
 
 
-class QuorumSteps:
-    """Logs what each event has changed. The quorum must begin with empty logs.
+class QuorumTraceWriter(Check):
+    """Logs what each event has changed in a quorum that runs alone. It judges nothing.
 
     A voter is an id with the id of its disk (KIP-853). So a node that has lost its disk is another replica.
     """
 
-    def __init__(self, quorum: Quorum) -> None:
+    def __init__(self, run: Run) -> None:
+        super().__init__(run)
         self.lines: list[Step] = []
-        self._nodes = quorum.nodes
         self._logged: dict[int, Logged] = {}
-        for node in self._nodes.values():
+
+    @classmethod
+    def applies_to(cls, run: Run) -> bool:
+        return not run.has_cluster
+
+    def begin(self) -> None:
+        self.run.scheduler.check_step = self._log_event
+        for node in self.run.quorum.nodes.values():
             self._begin(node, str(node.number))
-        self.log_changes()
+        self._log_changes(takes_snapshot=False)
 
-    def log_event(self, event: Event) -> None:
-        """Call this after each event that the quorum has performed."""
+    def _log_event(self, event: Event) -> None:
         if isinstance(event, events.LoseDisk):
-            self._begin(self._nodes[event.node], f"{event.node} with a new disk")
+            self._begin(self.run.quorum.nodes[event.node], f"{event.node} with a new disk")
         elif isinstance(event, events.Restart):
-            self._restart(self._nodes[event.node])
-        self.log_changes(takes_snapshot=isinstance(event, events.TakeSnapshot))
+            self._restart(self.run.quorum.nodes[event.node])
+        self._log_changes(takes_snapshot=isinstance(event, events.TakeSnapshot))
 
-    def log_changes(self, *, takes_snapshot: bool = False) -> None:
+    def _log_changes(self, *, takes_snapshot: bool) -> None:
         """Without `takes_snapshot`, a new snapshot is one that a leader has sent."""
-        for number, node in self._nodes.items():
+        for number, node in self.run.quorum.nodes.items():
             logged = self._logged[number]
             if node.leads and logged.leader_epoch != node.epoch:
                 logged.leader_epoch = node.epoch

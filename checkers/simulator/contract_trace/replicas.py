@@ -13,7 +13,7 @@ from logproof.model.cluster.partition import ALL, Partition
 from logproof.model.cluster.partition_observer import PartitionObserver
 from logproof.model.cluster.replica import Replica
 
-SKIPPED: Final = "a replica has skipped records that were removed"
+COMPACTED: Final = "compaction has left a gap in what a replica fetches"
 
 
 @dataclass(slots=True)
@@ -56,9 +56,10 @@ class ReplicaSteps(PartitionObserver):
             self._steps.ended.setdefault(partition.id, "min.insync.replicas crashes have lost all copies of a record")
         self.restart(number)
 
-    def take_response(self, _follower: int, response: AnyFetchResponse) -> None:
-        if isinstance(response, OutOfRangeResponse):  # it starts over at the leader's log start
-            self._steps.ended.setdefault(self._partition.id, SKIPPED)
+    def take_response(self, follower: int, response: AnyFetchResponse) -> None:
+        if isinstance(response, OutOfRangeResponse) and follower in self._logged:  # it starts over with an empty log
+            self._logged[follower].end_offset = response.log_start_offset
+            self._log("load_snapshot", replica=follower, end_offset=response.log_start_offset)
 
     def log_changes(self) -> None:
         if not self._steps.is_traced(self._partition.id):
@@ -103,7 +104,7 @@ class ReplicaSteps(PartitionObserver):
         elif end_offset > logged.end_offset:
             records = records_of(replica.log.read(logged.end_offset, ALL))
             if len(records) < end_offset - logged.end_offset:
-                self._steps.ended.setdefault(self._partition.id, SKIPPED)
+                self._steps.ended.setdefault(self._partition.id, COMPACTED)
             for offset, value, _, epoch in records:
                 self._log("append", replica=replica.number, record=record_name(value), offset=offset, epoch=epoch)
         logged.end_offset = end_offset

@@ -23,7 +23,7 @@ from logproof.checkers.traces.contracts.vocabulary import Kind, Signature, vocab
 from logproof.checkers.traces.ids import name_of
 from logproof.checkers.traces.lines import Line, Stream, shared_names, short_json
 from logproof.checkers.traces.logged_steps import BadValue, unknown
-from logproof.checkers.traces.logged_values import as_clock, as_list, as_number, as_object, is_absent
+from logproof.checkers.traces.logged_values import as_clock, as_list, as_name, as_number, as_object, is_absent
 from logproof.checkers.traces.machine import INITIAL
 from logproof.checkers.traces.reading.missing_steps import MissingSteps
 from logproof.checkers.traces.reading.settings import Settings
@@ -389,6 +389,8 @@ def take_parameters(signature: Signature, values: Fields) -> Fields:
             value = values.pop(name)
             if kind != "other" and name != "record" and is_absent(value):  # a record's text may be "null"
                 value = None
+            elif kind == "name" and name != "record":
+                value = as_name(value)
             if value is not None or name in signature.required:
                 parameters[name] = value if type(value) is int and kind != "set" else convert(name, kind, value)
     return parameters

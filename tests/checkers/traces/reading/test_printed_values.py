@@ -62,6 +62,11 @@ def test_a_printed_null_is_no_name(check_log, text):
         check_log(ASSIGN | {"member": text}, spec="offsets_contract")
 
 
+@pytest.mark.parametrize("text", ['Some("a")', "Some(a)", "Optional[a]"])
+def test_an_optional_name_that_is_present_is_that_name(check_log, text):
+    assert check_log(ASSIGN, COMMIT | {"member": text}, FETCH, spec="offsets_contract").verdict == "holds"
+
+
 def test_a_range_has_its_members():
     assert (as_list("range(0, 3)"), as_list("range(1, 6, 2)"), as_list("None")) == ([0, 1, 2], [1, 3, 5], [])
 
