@@ -14,6 +14,7 @@ from logproof.reproductions import (
     librdkafka_reused_sequence,
     nats_revived_messages,
     persist_queue_unfinished_item,
+    pysyncobj_false_success,
     refused_records,
 )
 from logproof.reproductions.apache_kafka.catalogue import REPRODUCTIONS
@@ -36,6 +37,7 @@ STORIES: Mapping[str, Story] = {
     "librdkafka-reused-sequence": librdkafka_reused_sequence.STORY,
     "nats-revived-messages": nats_revived_messages.STORY,
     "persist-queue-unfinished-item": persist_queue_unfinished_item.STORY,
+    "pysyncobj-false-success": pysyncobj_false_success.STORY,
 }
 
 
