@@ -2,10 +2,13 @@
 
 import json
 import shlex
+from contextlib import closing
 from pathlib import Path
 
 import pytest
 
+from logproof.systems.blackbox.targets import StartedNodes
+from logproof.systems.faults.log_file import LogFile
 from tests.command_line import logproof, logproof_json
 from tests.systems.blackbox.test_verify import SERVE
 
@@ -53,6 +56,22 @@ def test_a_wrong_step_fails_the_run_is_saved_and_can_be_expected():
 def test_a_trace_without_a_verdict_costs_no_other_verdict(steps):
     code, result = logproof_json(*options(*steps))
     assert (code, result["trace"]["status"], result["guarantees"][0]["status"]) == (2, "not checked", "holds")
+
+
+@pytest.mark.slow
+def test_a_step_that_a_kill_has_torn_is_removed_before_the_restart():
+    Path("steps").write_text(json.dumps(SEND) + '\n{"action": "se')
+    started = LogFile(Path("started"))
+    started.path.touch()
+    command = "cat steps >> {trace}; echo {port} >> started; sleep 600"
+    with closing(StartedNodes(command, 1, {}, in_memory=False)) as target:
+        for _ in range(2):
+            since = started.end()
+            (address,) = target.start()
+            started.wait_for(r"\d", since)
+            target.inject("kill", address)
+        (trace,) = target.end_traces()
+        assert trace.path.read_text().splitlines() == [json.dumps(SEND), json.dumps(SEND), '{"action": "se']
 
 
 @pytest.mark.parametrize(
