@@ -103,6 +103,19 @@ class Beginning:
         ends = self.logged_ends.values()
         return not any(ends) and (0 in ends or self.first_epoch in (0, 1))
 
+    def first_logs(self) -> ReplicaLogs:
+        """The replicas before the first line."""
+        return ReplicaLogs(self.first_ends, self._labelled_records)
+
+    @cached_property
+    def _labelled_records(self) -> set[str]:
+        appends = [line for line in self.lines if line.action == "append"]
+        labelled = {name_of(line.parameters.get("record", "?")) for line in appends if "client_offset" in line.names}
+        if not labelled:
+            return labelled
+        plain = (line for line in appends if "client_offset" not in line.names)
+        return labelled.difference(name_of(line.parameters.get("record", "?")) for line in plain)
+
     @property
     def unplaced_replicas(self) -> list[str]:
         """The replicas whose first record is at offset 0 only if the trace begins with the system."""

@@ -10,6 +10,7 @@ from types import FunctionType
 from typing import Any, Final
 
 from logproof.checkers.traces.contracts import clients, commits, groups, replicas
+from logproof.checkers.traces.contracts.replica_logs import ReplicaLogs
 from logproof.checkers.traces.contracts.watcher import Watcher
 from logproof.checkers.traces.reads import definition_of
 from logproof.specs.contract_rules import Rule
@@ -55,8 +56,10 @@ APPEND_IN_EPOCH: Final = logs.append_in_epoch.__name__
 """The action of the specs for an `append` that has an `epoch`. No line has this name."""
 
 
-def spec_step(action: str, logged: dict[str, Any]) -> tuple[str, dict[str, Any]]:
+def spec_step(action: str, logged: dict[str, Any], replica_logs: ReplicaLogs) -> tuple[str, dict[str, Any]]:
     """The action and the parameters with which a spec takes a line. A negative epoch is none."""
+    if action == "append" and "client_offset" in logged and "record" in logged:
+        logged = logged | {"record": replica_logs.entry_of(logged)}
     if action == "append" and logged.get("epoch", -1) >= 0:
         return APPEND_IN_EPOCH, logged
     return action, DEFAULTS[action] | logged if action in DEFAULTS else logged

@@ -168,8 +168,9 @@ class ClientsSeeCommitted(Watcher):
 
     def _append(self, step: Parameters) -> None:
         if "client_offset" in step:
-            record = name_of(step["record"])
-            self._note(step["client_offset"], Place(record, self.context.logs.replica_of(step).end_offset, record))
+            logs = self.context.logs
+            place = Place(name_of(step["record"]), logs.replica_of(step).end_offset, logs.entry_of(step))
+            self._note(step["client_offset"], place)
 
     def _assign_offset(self, step: Parameters) -> None:
         self._note(step["client_offset"], Place(name_of(step["record"]), step["offset"], None))

@@ -15,7 +15,7 @@ from logproof.checkers.traces.contracts.beginning import NEEDED_FACTS, Beginning
 from logproof.checkers.traces.contracts.catalogue import spec_step
 from logproof.checkers.traces.contracts.follower import unbounded_machine
 from logproof.checkers.traces.contracts.given_offsets import is_given, with_given_offsets
-from logproof.checkers.traces.contracts.replica_logs import REPLICA_ACTIONS, ReplicaLogs
+from logproof.checkers.traces.contracts.replica_logs import REPLICA_ACTIONS
 from logproof.checkers.traces.lines import Line
 from logproof.checkers.traces.logged_steps import BadValue
 from logproof.checkers.traces.machine import INITIAL, Machine
@@ -49,7 +49,7 @@ class Rehearsal:
     def __init__(self, instances: Sequence[Instance], options: TraceOptions, lines: Sequence[Line]) -> None:
         lines = with_given_offsets(instances, lines)
         self._beginning = Beginning(lines)
-        self._logs = ReplicaLogs(self._beginning.first_ends)
+        self._logs = self._beginning.first_logs()
         self._machines = [unbounded_machine(one, self._beginning.names, options.bounds)[:2] for one in instances]
         excused = NEEDED_FACTS if options.is_partial else ()
         enforced = {rule for rule in Rule if rule not in excused and rule.label not in options.expected_failures}
@@ -65,7 +65,7 @@ class Rehearsal:
         changes: Changes = []
         if shifted is None:
             return changes
-        name, parameters = spec_step(line.action, shifted)
+        name, parameters = spec_step(line.action, shifted, self._logs)
         for machine, translator in self._machines:
             if (action := machine.actions.get(name)) is None:
                 continue

@@ -10,7 +10,7 @@ from typing import Final
 from logproof.checkers.traces.contracts.beginning import Beginning
 from logproof.checkers.traces.contracts.groups import MEMBER_ACTIONS, Members
 from logproof.checkers.traces.contracts.leading_lines import lines_leading_to
-from logproof.checkers.traces.contracts.replica_logs import REPLICA_ACTIONS, ReplicaLog, ReplicaLogs
+from logproof.checkers.traces.contracts.replica_logs import REPLICA_ACTIONS, ReplicaLog
 from logproof.checkers.traces.ids import in_natural_order, name_of
 from logproof.checkers.traces.lines import Line
 from logproof.checkers.traces.results import Frame, Row
@@ -35,7 +35,7 @@ class Replay:
 
     def __init__(self, lines: Sequence[Line], beginning: Beginning) -> None:
         self._lines = lines
-        self._logs = ReplicaLogs(beginning.first_ends)
+        self._logs = beginning.first_logs()
         self._members = Members()
         self._active: dict[str, int] = {}
         """For each member, the index of its last line."""
@@ -43,12 +43,17 @@ class Replay:
         self._seen: dict[int, tuple[int, str]] = {}
         """For each offset, the index of the first line in which a client has seen a record there, and the record."""
         self._read = set[int]()
+        self._entry_offsets: dict[int, int] = {}
+        """For each offset of the clients, the offset in the replicas' logs, if the two differ."""
 
     def take(self, index: int, line: Line) -> None:
         action = line.action
         step = line.parameters
         if "member" in step:
             self._active[name_of(step["member"])] = index
+        if "client_offset" in step:
+            end = self._logs.replica_of(step).end_offset if "replica" in step else 0
+            self._entry_offsets[step["client_offset"]] = step.get("offset", end)
         if action in REPLICA_ACTIONS:
             self._logs.take(action, step)
         elif action in MEMBER_ACTIONS:
@@ -104,7 +109,7 @@ class Replay:
                 records = {offset: record for offset, since, record in known if since <= snapshot.index}
                 is_last = snapshot is snapshots[-1]
                 status = f"not read: offset {listed(list(map(str, unread)))}" if unread and is_last else ""
-                rows.append(Row("clients saw", status, records))
+                rows.append(Row("clients saw (own offsets)" if self._entry_offsets else "clients saw", status, records))
             yield Frame(self._lines[snapshot.index], tuple(rows))
 
     def _offsets_that_matter(self, line: Line) -> Iterator[int]:
@@ -114,6 +119,8 @@ class Replay:
         committed = logs.committed
         end = logs.replica_of(step).end_offset if "replica" in step else committed.end_offset
         yield next((step[name] for name in OFFSET_NAMES if name in step), end) or 0
+        if line.action in ("acknowledge", "read") and step.get("offset") in self._entry_offsets:
+            yield self._entry_offsets[step["offset"]]
         involved = [logs.replicas[name] for name in logs.isr] + ([logs.replica_of(step)] if "replica" in step else [])
         if involved:
             yield min(log.agrees_until(committed, 0, committed.end_offset) for log in involved)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field
 from typing import Any, Final
 
@@ -81,8 +81,12 @@ class ReplicaLog:
 class ReplicaLogs:
     """Takes the steps of replicas, whether or not they are allowed."""
 
-    def __init__(self, first_ends: Mapping[str, int]) -> None:
-        """`first_ends` has each replica, with the end of its log before the trace."""
+    def __init__(self, first_ends: Mapping[str, int], labelled: Collection[str]) -> None:
+        """`first_ends` has each replica, with the end of its log before the trace.
+
+        `labelled` has the records that have a `client_offset` in each of their appends.
+        """
+        self._labelled = labelled
         self.replicas = {name: ReplicaLog(end) for name, end in first_ends.items()}
         self.isr = list(first_ends)
         self.voters = list(first_ends)
@@ -92,6 +96,11 @@ class ReplicaLogs:
 
     def replica_of(self, step: Mapping[str, Any]) -> ReplicaLog:
         return self.replicas[name_of(step["replica"])]
+
+    def entry_of(self, append: Mapping[str, Any]) -> str:
+        """The name of what is appended. It includes the clients' offset, as in `x#7`, on which replicas must agree."""
+        record = name_of(append.get("record", "?"))
+        return f"{record}#{append['client_offset']}" if record in self._labelled else record
 
     def take(self, action: str, step: Mapping[str, Any]) -> None:
         """What a line leaves out stays as it is."""
@@ -105,7 +114,7 @@ class ReplicaLogs:
     def _change(self, log: ReplicaLog, action: str, step: Mapping[str, Any]) -> None:
         committed = self.committed
         if action == "append":
-            log.records.append(name_of(step.get("record", "?")))
+            log.records.append(self.entry_of(step))
             log.epochs.append(step.get("epoch"))
         elif action == "advance_high_watermark":
             log.high_watermark = step.get("high_watermark", log.high_watermark)

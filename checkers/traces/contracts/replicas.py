@@ -66,7 +66,7 @@ class Appends(Watcher):
             if other.epoch_at(offset) != epoch:
                 continue
             previous_epochs = {other.epoch_at(offset - 1), log.epoch_at(offset - 1)} - {None}
-            if other.record_at(offset) != name_of(step["record"]):
+            if other.record_at(offset) != self.context.logs.entry_of(step):
                 self.report(Rule.LOGS_MATCH, f"replica {name} has {other.record_at(offset)} at offset {offset}")
             elif len(previous_epochs) > 1:
                 self.report(Rule.LOGS_MATCH, f"replica {name} has a record of another epoch at offset {offset - 1}")

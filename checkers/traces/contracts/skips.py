@@ -5,12 +5,20 @@ Both log `advance_log_start`. The second kind then appends the records below tha
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
+from typing import Any, NamedTuple
 
 from logproof.checkers.traces.contracts.beginning import Beginning
-from logproof.checkers.traces.contracts.replica_logs import REPLICA_ACTIONS, ReplicaLogs
+from logproof.checkers.traces.contracts.replica_logs import LOG_ACTIONS, REPLICA_ACTIONS, ReplicaLogs
 from logproof.checkers.traces.ids import name_of
 from logproof.checkers.traces.lines import Line
+
+
+class Skip(NamedTuple):
+    """The lines at which a replica has skipped records, if it has not changed its log since."""
+
+    former_end: int
+    indexes: list[int]
 
 
 def without_refilled_skips(lines: Sequence[Line], beginning: Beginning) -> Sequence[Line]:
@@ -18,27 +26,31 @@ def without_refilled_skips(lines: Sequence[Line], beginning: Beginning) -> Seque
     if not any(line.action == "advance_log_start" for line in lines):
         return lines
     changed = list(lines)
-    logs = ReplicaLogs(beginning.first_ends)
-    skips: dict[str, tuple[int, list[int]]] = {}
-    """For a replica that has not appended since it skipped records: its former end, and the indexes of these lines."""
+    logs = beginning.first_logs()
+    skips: dict[str, Skip] = {}
     for index, line in enumerate(lines):
-        if line.action not in REPLICA_ACTIONS:
+        if line.action not in REPLICA_ACTIONS or "replica" not in line.names:
             continue
         step = line.parameters
-        replica = name_of(step.get("replica"))
+        replica = name_of(step["replica"])
+        log = logs.replicas[replica]
         if line.action == "advance_log_start":
-            end = logs.replicas[replica].end_offset if "replica" in step else 0
-            if end < step.get("start_offset", 0) <= logs.committed.end_offset and "replica" in step:
-                skips.setdefault(replica, (end, []))[1].append(index)
-        elif line.action in ("truncate", "restart", "load_snapshot"):
-            skips.pop(replica, None)
-        elif line.action == "append" and replica in skips:
-            end, indexes = skips.pop(replica)
-            is_next_record = logs.committed.record_at(end) == name_of(step.get("record"))
-            is_last_record = logs.committed.record_at(logs.replicas[replica].end_offset) == name_of(step.get("record"))
-            if step.get("offset") == end or ("offset" not in step and is_next_record and not is_last_record):
-                logs.replicas[replica].cut(end)
-                for skip in indexes:
-                    changed[skip] = lines[skip].with_values(lines[skip].parameters | {"start_offset": end}, {})
+            if log.end_offset < step.get("start_offset", 0) <= logs.committed.end_offset:
+                skips.setdefault(replica, Skip(log.end_offset, [])).indexes.append(index)
+        elif line.action in LOG_ACTIONS:
+            skip = skips.pop(replica, None)
+            if skip is not None and line.action == "append" and is_at(skip.former_end, step, logs):
+                log.cut(skip.former_end)
+                for earlier in skip.indexes:
+                    parameters = lines[earlier].parameters | {"start_offset": skip.former_end}
+                    changed[earlier] = lines[earlier].with_values(parameters, lines[earlier].state)
         logs.take(line.action, step)
     return changed
+
+
+def is_at(offset: int, append: Mapping[str, Any], logs: ReplicaLogs) -> bool:
+    """Whether an append is at an earlier offset than the end of its log. Without an `offset`, its record tells."""
+    if "offset" in append:
+        return bool(append["offset"] == offset)
+    at_the_end = logs.committed.record_at(logs.replica_of(append).end_offset)
+    return logs.committed.record_at(offset) == logs.entry_of(append) != at_the_end

@@ -17,7 +17,7 @@ from logproof.checkers.traces.contracts.findings import UNPLACED, Finding, Findi
 from logproof.checkers.traces.contracts.follower import ID_BOUNDS, Follower
 from logproof.checkers.traces.contracts.frames import frames_before
 from logproof.checkers.traces.contracts.given_offsets import is_given, with_given_offsets
-from logproof.checkers.traces.contracts.replica_logs import REPLICA_ACTIONS, ReplicaLogs
+from logproof.checkers.traces.contracts.replica_logs import REPLICA_ACTIONS
 from logproof.checkers.traces.contracts.skips import without_refilled_skips
 from logproof.checkers.traces.contracts.watcher import Context
 from logproof.checkers.traces.fitting import ARRAY_BOUND_MAX
@@ -40,7 +40,7 @@ def check_stream(instances: Sequence[Instance], options: TraceOptions, lines: Se
     if beginning.unplaced_replicas and (beginning.replica_base or options.is_partial):
         reason = f"the trace does not say where the log of {beginning.unplaced_replicas[0]} begins; {UNPLACED}"
         return [SpecResult(instance.spec.name, "unknown", reason) for instance in instances]
-    context = Context(lines, beginning, ReplicaLogs(beginning.first_ends), options.is_partial)
+    context = Context(lines, beginning, beginning.first_logs(), options.is_partial)
     survey = Survey(lines, instances, options.hidden)
     progress = Progress()
     checks = [ContractCheck(instance, options, context, survey, progress) for instance in instances]
@@ -120,7 +120,7 @@ class ContractCheck:
         shifted = self._context.beginning.shift(line.action, logged, self._context.logs) if self._base else logged
         if shifted is None:
             return
-        action, parameters = spec_step(line.action, shifted)
+        action, parameters = spec_step(line.action, shifted, self._context.logs)
         if self._follower is not None:
             self._follower.take(line, action, parameters)
         else:

@@ -51,6 +51,21 @@ def test_clients_may_have_other_offsets_than_the_replicas(text, verdict):
     assert (result.verdict, broken_rules(result)) == (verdict, ["clients_see_committed"] * (verdict == "violated"))
 
 
+@pytest.mark.parametrize(("follower", "rules"), [("7", []), ("", []), ("8", ["logs_match", "majority_has_committed"])])
+def test_replicas_agree_on_the_offsets_of_clients(follower, rules):
+    text = f"{AFTER_NO_OP}; append b noop; append b x 1 1 {follower}; advance_high_watermark a 2; acknowledge x 7"
+    assert broken_rules(check_trace(steps_of(text), "log_contract", "majority_contract")) == rules
+
+
+def test_the_picture_has_the_entry_behind_the_offset_of_a_client():
+    text = "send y; become_leader a 1; append a x 0 1 70; advance_high_watermark a 1; acknowledge y 70"
+    rows = check_trace(steps_of(text), "log_contract", "majority_contract").specs[0].mismatch.frames[-1].rows
+    assert [(row.name, row.records) for row in rows[1:]] == [
+        ("committed", {0: "x#70"}),
+        ("clients saw (own offsets)", {70: "y"}),
+    ]
+
+
 def test_a_snapshot_whose_state_is_compared_with_none_is_counted():
     def check_snapshot(text):
         result = check("majority_contract", f"{COMMITTED}; {text}")
