@@ -37,7 +37,7 @@ class KafkaReproduction:
     needs_proxies: bool = False
     """Whether requests to a broker must be held back."""
     needs_controller_proxy: bool = False
-    """Whether requests of broker 0 to the controller must be lost."""
+    """Whether requests to the controller must be lost."""
     brokers: int = 3
     plugin: Path | None = None
     """The source of a Java class that the brokers load."""

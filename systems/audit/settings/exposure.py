@@ -36,6 +36,11 @@ class Usage(NamedTuple):
         java = (client for client in self.clients if client.library.startswith("java") and client.in_flight > 1)
         return any(client.producer is not None and client.producer.is_idempotent for client in java)
 
+    def has_rebootstrapping_producer(self) -> bool:
+        """Whether an idempotent producer of Kafka 4 has the default strategy for outdated metadata."""
+        java = (client for client in self.clients_of("java") if client.value("metadata.recovery.strategy") != "none")
+        return any(client.producer is not None and client.producer.is_idempotent for client in java)
+
     def has_idempotent_librdkafka(self) -> bool:
         """Whether a producer of librdkafka is idempotent."""
         producers = (client.producer for client in self.clients_of("librdkafka"))
@@ -136,6 +141,9 @@ CONDITIONS: Final[Mapping[str, tuple[Callable[[Usage], bool], tuple[str, ...]]]]
     ),
     "Java's idempotent producer with several requests in flight": (
         Usage.has_java_producer, ("suspended-producer", "overtaken-batches", "renumbered-batch"),
+    ),
+    "Java's idempotent producer with metadata.recovery.strategy=rebootstrap": (
+        Usage.has_rebootstrapping_producer, ("forgotten-leader-epoch",),
     ),
     "transactions": (Usage.has_transactions, ("missed-marker", "skipped-marker")),
     "transactions in replicated topics": (

@@ -33,6 +33,7 @@ OF_TRANSACTIONS: Final = (
 )  # fmt: skip
 DOCUMENTED: Final = {
     "poll": ("Wakeup", "Serialization", "RecordDeserialization", *STATIC),
+    "unsubscribe": STATIC,  # the consumer of KIP-848 reports a fatal error in its next call
     "commitSync": ("Wakeup", "Timeout", *OF_COMMITS),
     "commitAsync": ("RetriableCommitFailed", *OF_COMMITS),
     **dict.fromkeys(("position", "committed", "partitionsFor"), ("Wakeup", "Timeout")),

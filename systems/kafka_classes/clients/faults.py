@@ -163,12 +163,15 @@ class MessageFaults:
         return response
 
     def _note_refused_batches(self, call: Call, response: Fields) -> None:
-        """Note each batch that is called out of sequence although the leader's log has it."""
+        """Note each batch that is called out of sequence although the log of the current leader has it."""
         results = [result for topic in response["responses"] for result in topic["partition_responses"]]
         for batch, result in zip(batches_in(call), results, strict=True):
             if result.get("error_code") != ErrorCode.out_of_order_sequence_number or batch.partition is None:
                 continue
-            log = call.endpoints.cluster.model.partitions[batch.partition].replicas[call.broker].log
+            model = call.endpoints.cluster.model
+            leader = model.metadata.partitions[batch.partition].leader
+            log = model.partitions[batch.partition].replicas[call.broker if leader is None else leader].log
             written = {record.value for stored in log.batches for record in records(stored.data)}
             if written.issuperset(record.value for record in records(bytes(batch.fields["records"]))):
-                self._note(call.client_id, "written-batch-refused", (name_of(batch),))
+                kind = "written-batch-refused" if leader in (None, call.broker) else "former-leader-refuses"
+                self._note(call.client_id, kind, (name_of(batch),))

@@ -15,6 +15,7 @@ INTERRUPTED: Final = "interrupted-rebalance"
 STALE_LISTENER: Final = "stale-listener"
 OVERTAKEN: Final = "overtaken-batches"
 RENUMBERED: Final = "renumbered-batch"
+FORGOTTEN_EPOCH: Final = "forgotten-leader-epoch"
 UNFENCED: Final = "unfenced-abort"
 SECOND_CALLBACK: Final = "second-callback"
 OUTDATED_COORDINATOR: Final = "outdated-coordinator"
@@ -29,7 +30,16 @@ OF_PRODUCERS: Final = {
 }
 """Patterns for a call and its exception, or for a line of the log."""
 MINOR_FAULTS: Final = (SECOND_CALLBACK, OUTDATED_COORDINATOR, *OF_KIP_848, *OF_PRODUCERS)
-FINDINGS_OF_CLIENTS: Final = (EARLY_COMMIT, INTERRUPTED, STALE_LISTENER, OVERTAKEN, RENUMBERED, UNFENCED, *MINOR_FAULTS)
+FINDINGS_OF_CLIENTS: Final = (
+    EARLY_COMMIT,
+    INTERRUPTED,
+    STALE_LISTENER,
+    OVERTAKEN,
+    RENUMBERED,
+    FORGOTTEN_EPOCH,
+    UNFENCED,
+    *MINOR_FAULTS,
+)
 
 
 def fault_behind_exception(record: Record, index: int) -> str | None:

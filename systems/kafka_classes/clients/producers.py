@@ -10,7 +10,13 @@ from itertools import pairwise
 from typing import Final
 
 from logproof.checkers.results.violation import Property
-from logproof.systems.kafka_classes.clients.known_faults import OVERTAKEN, RENUMBERED, SECOND_CALLBACK, UNFENCED
+from logproof.systems.kafka_classes.clients.known_faults import (
+    FORGOTTEN_EPOCH,
+    OVERTAKEN,
+    RENUMBERED,
+    SECOND_CALLBACK,
+    UNFENCED,
+)
 from logproof.systems.kafka_classes.clients.record import Record
 
 HAS_OUTCOME: Final = Property(
@@ -40,6 +46,7 @@ COPIED: Final = Property(
 LAST_RESPONSE: Final = re.compile("Disconnected from node|^(Network|NotEnoughReplicas|NotLeaderOrFollower)")
 """The errors of a batch whose request fails after its delivery timeout."""
 FIRST_WITH_VERSION_2: Final = (4, 0)
+FIRST_WITH_REBOOTSTRAP: Final = (4, 0)
 OUTPUT: Final = "out-0"
 NO_OFFSET: Final = -1
 """A producer may acknowledge a duplicate without its offset."""
@@ -71,9 +78,11 @@ class Transaction:
 
 
 def finding_in(record: Record, partition: str) -> str | None:
-    """`overtaken-batches`, if its rule has hit a partition: a batch that is in the log is called out of sequence."""
-    has_hit = any(event.kind == "written-batch-refused" and partition in event.words for event in record.events)
-    return OVERTAKEN if has_hit else None
+    """The finding that has hit a partition, if a batch that is in its log was called out of sequence."""
+    kinds = {event.kind for event in record.events if partition in event.words}
+    if "former-leader-refuses" in kinds and record.release >= FIRST_WITH_REBOOTSTRAP:
+        return FORGOTTEN_EPOCH
+    return OVERTAKEN if "written-batch-refused" in kinds else None
 
 
 class ProducerChecks:

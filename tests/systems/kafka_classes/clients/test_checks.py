@@ -119,6 +119,12 @@ def test_a_refused_batch_explains_only_the_copies_in_its_partition(partition, fi
     assert found == {"sends_are_written_once": finding}
 
 
+@pytest.mark.parametrize(("release", "finding"), [((4, 0), "forgotten-leader-epoch"), ((3, 9), None)])
+def test_a_former_leader_explains_copies_only_since_clients_rebootstrap(release, finding):
+    found = symptoms("producer", f"{SENT}; p former-leader-refuses a", {"a": {0: "x", 1: "x"}}, release=release)
+    assert found == {"sends_are_written_once": finding}
+
+
 @pytest.mark.parametrize(("error", "finding"), [("Disconnected from node 0", "renumbered-batch"), ("Expiring", None)])
 def test_a_batch_that_fails_with_its_connection_explains_later_copies(error, finding):
     lines = f"p opens; p sends w a; p sends x a; p failed w TimeoutException: {error}"
