@@ -143,7 +143,7 @@ CONDITIONS: Final[Mapping[str, tuple[Callable[[Usage], bool], tuple[str, ...]]]]
         Usage.has_java_producer, ("suspended-producer", "overtaken-batches", "renumbered-batch"),
     ),
     "Java's idempotent producer with metadata.recovery.strategy=rebootstrap": (
-        Usage.has_rebootstrapping_producer, ("forgotten-leader-epoch",),
+        lambda usage: usage.has_rebootstrapping_producer() and usage.is_replicated(), ("forgotten-leader-epoch",),
     ),
     "transactions": (Usage.has_transactions, ("missed-marker", "skipped-marker")),
     "transactions in replicated topics": (
