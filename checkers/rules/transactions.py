@@ -9,6 +9,7 @@ from logproof.checkers.results.violation import Property
 from logproof.specs.catalogue.assumptions import (
     CLEAN_ELECTIONS,
     INPUTS_OUTLAST_THEIR_READER,
+    LAST_BATCHES_STAY_LAST,
     NO_LATE_REQUEST_OF_VERSION_1,
     REPLACED_COORDINATORS_ARE_SILENT,
     REPLICAS_SURVIVE,
@@ -75,6 +76,12 @@ FENCEABLE = Property(
 )
 EPOCH = Property("TXN-2", "producers_use_their_epoch", "a request has the producer's version and its last epoch")
 FENCING = Property("TXN-2", "replicas_know_producer_epochs", "a replica knows the epoch of each producer")
+CLEANERS_KEEP_LAST_BATCHES = Property(
+    "TXN-2.log",
+    "cleaners_keep_last_batches",
+    "a cleaning keeps the batch from which a new replica learns a producer's epoch and sequence number",
+    unless=(LAST_BATCHES_STAY_LAST,),
+)
 
 # TXN-3: Transactions are seen whole or not at all
 

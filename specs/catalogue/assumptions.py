@@ -105,6 +105,12 @@ REPLACED_COORDINATORS_ARE_SILENT: Final = Assumption(
     "transactional processor an offset, and answers no transactional request of version 1.",
     share_max=0.1,
 )
+LAST_BATCHES_STAY_LAST: Final = Assumption(
+    "last_batches_stay_last",
+    "No truncation makes a batch the last one of its producer after compaction has removed that batch. Otherwise the "
+    "next cleaning can remove all that is left of the producer, as in Apache Kafka.",
+    share_max=0.1,
+)
 CURRENT_CLAIMS: Final = Assumption(
     "current_claims",
     "No member claims a partition that another member has had since. If one does, only the rules of ownership are "
@@ -130,6 +136,7 @@ ASSUMPTIONS: Final[Mapping[str, Assumption]] = {
         NO_LATE_COMMIT,
         NO_LATE_REQUEST_OF_VERSION_1,
         REPLACED_COORDINATORS_ARE_SILENT,
+        LAST_BATCHES_STAY_LAST,
         CURRENT_CLAIMS,
     )
 }

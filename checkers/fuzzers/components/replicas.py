@@ -18,9 +18,10 @@ from logproof.checkers.fuzzers.aging import age_cluster
 from logproof.checkers.fuzzers.components.harness import Harness
 from logproof.checkers.refinement.clients.consumer_states import visible_records
 from logproof.checkers.refinement.services.records.producers import SEQUENCES, Producers
+from logproof.checkers.results.excuses import broken_if
 from logproof.checkers.rules.log import COMPACTED, RETAINED, SOUND
 from logproof.checkers.rules.replication import LEADER_EPOCHS_FOLLOW_THE_BATCHES, MATCHING
-from logproof.checkers.rules.transactions import FENCING, READS, RETRIES
+from logproof.checkers.rules.transactions import CLEANERS_KEEP_LAST_BATCHES, FENCING, READS, RETRIES
 from logproof.checkers.simulator.bugs import SystemSwitches, bugs_of
 from logproof.checkers.simulator.disks import KILLED, storage_of
 from logproof.model.cluster import events
@@ -34,9 +35,10 @@ from logproof.model.events import CONTROLLER, Event
 from logproof.model.log.records.batch import Batch, Producer, encode, records
 from logproof.model.log.records.control import ControlType, EndTransaction, encode_control
 from logproof.model.log.records.encoded_batch import EncodedBatch
-from logproof.model.log.records.header import NO_SEQUENCE
+from logproof.model.log.records.header import NO_SEQUENCE, BatchHeader
 from logproof.model.log.records.record import Record
 from logproof.model.protocol import Error, FetchPartition, FetchRequest, Topic
+from logproof.specs.catalogue.assumptions import LAST_BATCHES_STAY_LAST
 
 BROKERS: Final = range(3)
 PARTITION: Final = 0
@@ -71,10 +73,10 @@ def last_values(contents: Iterable[Content]) -> dict[bytes | None, bytes]:
     return {key: value for key, value in with_tombstones.items() if value is not None}
 
 
-def last_batches(log: Log) -> dict[int, tuple[int, int]]:
+def last_batches(headers: Iterable[BatchHeader]) -> dict[int, tuple[int, int]]:
     """Each producer's last epoch in a log, and the offset of its last batch of records in that epoch, or else -1."""
     by_producer: dict[int, tuple[int, int]] = {}
-    for header in log.headers():
+    for header in headers:
         offset = -1 if header.is_control else header.base_offset
         last = header.producer_epoch, offset
         by_producer[header.producer_id] = max(last, by_producer.get(header.producer_id, last))
@@ -322,15 +324,13 @@ class ReplicasDriver:
         for replica in self.leader, *self.running_followers:
             if not self.choices.flag("a replica is cleaned"):
                 continue
-            last_batches_before = last_batches(replica.log)
+            last_batches_before = last_batches(replica.log.headers())
             self.announce(f"{self.now} ms: broker {replica.number} applies retention and compaction")
             self.perform(
                 self.choices.one_of(events.CleanLog(replica.number, PARTITION), events.CheckLogs(replica.number))
             )
             if self.topic.is_compacted:
-                FENCING.require_equal(
-                    "the last batches that a new replica would get", last_batches(replica.log), last_batches_before
-                )
+                self.check_last_batches(replica, last_batches_before)
             if replica.log.files is None or self.is_all_cleanable(replica):
                 self.check_removal(replica)
             self.check_bookkeeping(replica)
@@ -338,6 +338,22 @@ class ReplicasDriver:
             self.compare(replica)
 
     # -- checks
+
+    def check_last_batches(self, replica: Replica, before: dict[int, tuple[int, int]]) -> None:
+        """A cleaning keeps each producer's last batch, unless the one that the replica has got last was gone before.
+
+        1. A producer writes batch A, a marker, and batch B. B is not committed.
+        2. The cleaner removes A, since B is the last batch.
+        3. B is truncated. The producer's state names A again.
+        4. The next cleaning keeps only A for that producer, and so removes the marker.
+        """
+        after = last_batches(replica.log.headers())
+        received = last_batches(batch.header for batch in self.received[replica.number])
+        for producer_id, last in before.items():
+            broken = broken_if(received.get(producer_id, last) != last, LAST_BATCHES_STAY_LAST)
+            if not CLEANERS_KEEP_LAST_BATCHES.is_excused(broken):
+                what = f"the epoch and the last batch of producer {producer_id} that a new replica would get"
+                CLEANERS_KEEP_LAST_BATCHES.require_equal(what, after.get(producer_id), last)
 
     def check_bookkeeping(self, replica: Replica) -> None:
         """Other replicas rely on how far one has cleaned, and readers on its index of aborted transactions."""

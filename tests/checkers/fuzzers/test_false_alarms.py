@@ -34,5 +34,12 @@ def test_the_seed_has_no_violation(cause):
 
 
 @pytest.mark.slow
+def test_a_producer_whose_last_batch_was_cleaned_before_a_truncation_is_excused():
+    totals = run_seeds(FUZZERS["replicas"].with_bug(), [930_202])
+    assert totals.failure is None
+    assert totals.excused_runs == {"last_batches_stay_last": 1}
+
+
+@pytest.mark.slow
 def test_the_last_sends_wait_for_an_isr_that_has_shrunk_after_an_idle_time():
     assert run_with_options(RunOptions("cluster", events=300), choices_from_seed(208)).violation is None
