@@ -41,10 +41,12 @@ RUN_SPECS = {
     "checkers/compiler/translation/source.py",
     "checkers/compiler/translation/overflow.py",
     "checkers/counterexample/false_part.py",
+    "checkers/evidence/edits/rewriting.py",
     "checkers/prove/mining/atoms.py",
     "checkers/traces/split_properties.py",
 }
-"""The modules that compile functions of a spec, which Python has run already, or invariants guessed from its fields."""
+"""The modules that compile functions of a spec, which Python has run already, or invariants guessed from its fields,
+or another version of the model."""
 LOOK_UP_BY_NAME = {"getattr", "setattr", "attrgetter", "methodcaller"}
 CHECK_THEIR_FIELDS = {"model/log/config.py", "model/theory/capacity.py", "model/theory/durability.py"}
 """The modules of the model that go over the numbers in their own settings."""

@@ -13,15 +13,18 @@ from dataclasses import replace
 from functools import partial
 from math import inf
 from pathlib import Path
-from typing import Final
+from typing import TYPE_CHECKING, Final
+
+import msgspec
 
 from logproof.checkers.evidence.check import EFFORTS, Evidence, GuaranteeCheck, simulated
 from logproof.checkers.evidence.results.coverage import Coverage, all_evidence, coverage_of, overall_verdict, verdict_of
+from logproof.checkers.evidence.results.git_revisions import checkout_root, is_run_from_checkout
 from logproof.checkers.evidence.results.kept_results import KeptResults
 from logproof.checkers.evidence.results.model_changes import ModelChanges
 from logproof.checkers.evidence.results.runner import FollowUp, Resources, Result, is_violation, run_checks
 from logproof.checkers.host.clock import now
-from logproof.checkers.host.worker_processes import prepare_processes
+from logproof.checkers.host.worker_processes import prepare_processes, processors
 from logproof.checkers.results.printable import printable
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.verdict import UserError
@@ -36,7 +39,9 @@ from logproof.cli.options import (
 )
 from logproof.cli.report import Report, emit, print_text, render
 from logproof.cli.verify_output import publish
+from logproof.reports.evidence.advice import advice_lines
 from logproof.reports.evidence.causes import cause_of
+from logproof.reports.evidence.github import annotate_advice
 from logproof.reports.evidence.known_breaks import OPENING, VERIFIED
 from logproof.reports.evidence.machine_readable import as_json, check_as_json
 from logproof.reports.evidence.text import count_problems, describe_failures, failures, list_statements, report
@@ -44,6 +49,9 @@ from logproof.reports.paragraphs import indented, text_width
 from logproof.reports.progress import check_progress
 from logproof.specs.catalogue.guarantees import AREA_WORDS, AREAS, GUARANTEES
 from logproof.specs.language.nearest_names import hint_for
+
+if TYPE_CHECKING:
+    from logproof.checkers.evidence.edits.advice import Advice
 
 RESULTS: Final = "results"
 """The folder of the kept results, in that of the compiled specs."""
@@ -83,6 +91,8 @@ def add(parser: ArgumentParser) -> None:
         "the specs and the reference implementation (default)", "logproof verify REP-3 --fresh"
     )
     add_flag(reference, "--fresh", "repeat all checks, not only those for which something has changed")
+    text = "take the edit of model/ since this git revision (default: since the last whole run that has passed)"
+    reference.add_argument("--since", metavar="REVISION", help=text)
     add_executor(reference, "checks")
     kafka = parser.add_argument_group(
         "Apache Kafka's own classes, with --seed, --expected-failures and --scripts",
@@ -107,6 +117,8 @@ def run(arguments: Namespace) -> int:
         raise UserError(
             "--spec needs --start COMMAND; for the logs of a cluster that runs already, use `logproof check`"
         )
+    if arguments.since is not None and (arguments.kafka is not None or broker.is_named(arguments)):
+        raise UserError("--since is about edits of the reference implementation; leave it out to check other code")
     if arguments.kafka is not None:
         from logproof.cli.verify_kafka import verify_kafka  # noqa: PLC0415 - --help starts without
 
@@ -125,7 +137,7 @@ def verify_reference(arguments: Namespace, ids: frozenset[str]) -> int:
     print_text(arguments, *indented(OPENING, indent=0, width=text_width()))
     deadline = now() + (arguments.max_seconds or inf)
     kept = KeptResults(results_folder(), reuse=not arguments.fresh)
-    changes = ModelChanges(results_folder(), kept.sources.copies)
+    changes = ModelChanges(results_folder(), kept.sources.copies, arguments.since)
     results = run_first_seeds(changes, ids, deadline)
     left_out: list[GuaranteeCheck] = []
     if not (results and arguments.exitfirst):
@@ -141,13 +153,32 @@ def verify_reference(arguments: Namespace, ids: frozenset[str]) -> int:
     covered = [coverage for coverage in coverage_of(results, omitted) if coverage.guarantee.id in ids]
     all_hold = all(verdict_of(coverage, results) == "holds" for coverage in covered)
     is_whole = ids == frozenset(GUARANTEES) and arguments.effort != "quick"
+    advice = find_advice(changes, kept, results, deadline, arguments)
     changes.remember(results, has_passed_all=is_whole and all_hold)
     result = Report(
         verdict=overall_verdict(results, has_enough_evidence=all_hold),
-        lines=partial(lines_of, covered, results, arguments),
-        json=lambda: {"verified": VERIFIED, "guarantees": [as_json(coverage, results) for coverage in covered]},
+        lines=lambda: [*lines_of(covered, results, arguments), *advice_lines(advice, is_verbose=arguments.verbose)],
+        json=partial(json_of, covered, results, advice),
     )
-    return publish(arguments, result, covered, results)
+    annotations = () if advice is None else annotate_advice(advice.notes, checkout_root())
+    return publish(arguments, result, covered, results, annotations)
+
+
+def find_advice(
+    changes: ModelChanges, kept: KeptResults, results: Sequence[Result], deadline: float, arguments: Namespace
+) -> Advice | None:
+    """The advice on an edit that no check has caught. The upgrade of an installed logproof is no edit."""
+    is_edit = bool(changes.functions or changes.files) and (arguments.since is not None or is_run_from_checkout())
+    if not is_edit or any(is_violation(result.outcome) for result in results):
+        return None
+    from logproof.checkers.evidence.edits.kept_advice import advice_on  # noqa: PLC0415 - most runs have no edit
+
+    return advice_on(changes, kept, arguments.effort, deadline, arguments.jobs or processors())
+
+
+def json_of(covered: Sequence[Coverage], results: Sequence[Result], advice: Advice | None) -> dict[str, object]:
+    fields: dict[str, object] = {"verified": VERIFIED, "guarantees": [as_json(each, results) for each in covered]}
+    return fields if advice is None else fields | {"advice": msgspec.to_builtins(advice.notes)}
 
 
 def lines_of(covered: Sequence[Coverage], results: Sequence[Result], arguments: Namespace) -> Iterator[str]:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 from argparse import Namespace
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from pathlib import Path
 
@@ -17,7 +17,13 @@ from logproof.reports.evidence.github import SUMMARY_VARIABLE, annotate, job_sum
 from logproof.reports.evidence.machine_readable import as_junit
 
 
-def publish(arguments: Namespace, report: Report, covered: Sequence[Coverage], results: Sequence[Result]) -> int:
+def publish(
+    arguments: Namespace,
+    report: Report,
+    covered: Sequence[Coverage],
+    results: Sequence[Result],
+    further_annotations: Iterable[str] = (),
+) -> int:
     """Emit a report with its page, JUnit's file, and GitHub's annotations and summary. Returns the exit code."""
 
     def page() -> str:
@@ -32,7 +38,7 @@ def publish(arguments: Namespace, report: Report, covered: Sequence[Coverage], r
     finally:  # after the file, which a closed pipe must not prevent
         code = emit(replace(report, page=page), arguments)
     if arguments.format == "github" and shows_text(arguments):
-        for line in annotate(results):
+        for line in (*annotate(results), *further_annotations):
             print_command(line)
         if os.environ.get(SUMMARY_VARIABLE):
             with Path(os.environ[SUMMARY_VARIABLE]).open("a", encoding="utf-8", errors="backslashreplace") as file:

@@ -10,15 +10,20 @@ import os
 import re
 from collections.abc import Iterator, Sequence
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from logproof.checkers.evidence.check import FAILED, UNKNOWN
 from logproof.checkers.evidence.results.coverage import Coverage
 from logproof.checkers.evidence.results.runner import Result
 from logproof.checkers.results.printable import printable, printable_lines
+from logproof.reports.evidence.advice import TITLES
 from logproof.reports.evidence.causes import cause_of, place_of
 from logproof.reports.evidence.known_breaks import closing_sentence
 from logproof.reports.evidence.table import HEADINGS, REMARK, cell_of, verdict_word
 from logproof.reports.evidence.text import summary
+
+if TYPE_CHECKING:
+    from logproof.checkers.evidence.edits.advice import Note
 
 SUMMARY_VARIABLE = "GITHUB_STEP_SUMMARY"
 """The environment variable that names the file of the summary."""
@@ -45,9 +50,20 @@ def _annotation(level: str, first: Result, others: Sequence[Result]) -> str:
     message = [str(first.outcome.problem), f"to reproduce: {first.check.command}"]
     if others:
         message.append(f"likewise: {', '.join(other.check.name for other in others)}")
-    parameters = {"file": in_workspace(file), "line": str(line), "title": first.check.name}
+    return _command(level, in_workspace(file), line, first.check.name, "\n".join(message))
+
+
+def annotate_advice(notes: Sequence[Note], root: Path) -> Iterator[str]:
+    """An annotation for each note on an edit. `root` is the checkout that has the model."""
+    for note in notes:
+        level = "notice" if note.kind == "not_tried" else "warning"
+        yield _command(level, in_workspace(root / note.file), note.line, TITLES[note.kind], note.message)
+
+
+def _command(level: str, file: str, line: int, title: str, message: str) -> str:
+    parameters = {"file": file, "line": str(line), "title": title}
     assignments = ",".join(f"{name}={escape(text, ESCAPED_IN_TITLES)}" for name, text in parameters.items())
-    return f"::{level} {assignments}::" + escape("\n".join(message), ESCAPED_IN_MESSAGES)
+    return f"::{level} {assignments}::" + escape(message, ESCAPED_IN_MESSAGES)
 
 
 def in_workspace(file: Path) -> str:

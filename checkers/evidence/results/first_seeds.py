@@ -6,7 +6,7 @@ They run in the main process, so a violation shows within seconds. They never gi
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from itertools import chain, count
 from typing import Final
 
@@ -16,54 +16,45 @@ from logproof.checkers.evidence.results.runner import Result, run_one
 from logproof.checkers.fuzzers.catalogue import FUZZERS
 from logproof.checkers.host.clock import now
 from logproof.checkers.host.time_limit import TimeIsUp, time_limit
+from logproof.checkers.search.turns import Candidate, Turns
 
-SECONDS_MAX: Final = 20.0
-SECONDS_FOR_AN_EASIER_STORY: Final = 2.0
+BUDGET: Final = 20_000
+"""In the units of `cost_of_a_run`: 50 runs of `cluster`, or 200 of `replicas`, or 2,000 of `elections`."""
+BUDGET_FOR_AN_EASIER_STORY: Final = 2_000
 """After a violation at an internal topic, the search goes on for so long to find one at a topic of the user."""
 FIRST_FRESH_SEED: Final = 30_002
 """No budget has these seeds, so the time is not spent twice."""
 
 
-@dataclass(slots=True)
-class Candidate:
-    """A fuzzer that reaches the edit. It gets time in proportion to the share of its seeds that do."""
-
-    name: str
-    seeds: Iterator[int]
-    share: float
-    seconds: float
-
-
 def find_first_violation(changes: ModelChanges, guarantees: frozenset[str], seconds_max: float) -> Result | None:
     """The result of the first seed that fails, among those of the fuzzers that can examine some guarantees."""
-    candidates = list(candidates_for(changes, guarantees))
-    deadline = now() + min(seconds_max, SECONDS_MAX)
-    hard_deadline = now() + seconds_max
+    turns = Turns(list(candidates_for(changes, guarantees)), BUDGET)
+    deadline = now() + seconds_max
     fallback = None
-    while candidates and now() < deadline:
-        candidate = min(candidates, key=lambda fuzzer: fuzzer.seconds / fuzzer.share)
-        seed = next(candidate.seeds)
-        check = check_of_seeds(candidate.name, range(seed, seed + 1))
+    for candidate, seed in turns:
+        if now() >= deadline:
+            break
+        check = check_of_seeds(candidate.entry.name, range(seed, seed + 1))
         try:
-            with time_limit(hard_deadline - now()):
+            with time_limit(deadline - now()):
                 outcome, seconds = run_one(check.run)
         except TimeIsUp:  # the edit may have made a loop endless
             break
-        candidate.seconds += seconds
         if outcome.failing_seed is None:
             continue
-        failure = Result(replace(check, name=f"fuzz-{candidate.name}-seed-{seed}"), outcome, seconds)
+        failure = Result(replace(check, name=f"fuzz-{candidate.entry.name}-seed-{seed}"), outcome, seconds)
         if not outcome.failing_seed.is_at_internal_topic:
             return failure
         fallback = fallback or failure
-        candidates.remove(candidate)
-        deadline = min(deadline, now() + SECONDS_FOR_AN_EASIER_STORY)
+        turns.candidates.remove(candidate)
+        turns.budget = min(turns.budget, BUDGET_FOR_AN_EASIER_STORY)
     return fallback
 
 
 def candidates_for(changes: ModelChanges, guarantees: frozenset[str]) -> Iterator[Candidate]:
+    """The fuzzers that reach the edit, each with the share of its recorded seeds that do."""
     for name, record in sorted(changes.read_records().items()):
         reaching = sorted(changes.reaching_seeds(record))
         if reaching and name in FUZZERS and FUZZERS[name].guarantees & guarantees:
             share = len(reaching) / len(record.functions_by_seed)
-            yield Candidate(name, chain(reaching, count(FIRST_FRESH_SEED)), share, record.seconds_per_seed)
+            yield Candidate(FUZZERS[name], chain(reaching, count(FIRST_FRESH_SEED)), share)

@@ -1,14 +1,14 @@
 """Which functions of the model have changed, and which checks are therefore the likeliest to fail.
 
-The functions are compared with those of the last whole `verify` that has passed, or else with the last commit. Some
-seeds of each fuzzer record the functions that they run. That record only orders the checks, and gives extra seeds to
-the fuzzers that reach a change. It never lets a check be skipped.
+The functions are compared with those of a git revision if one is named. Otherwise they are compared with those of the
+last whole `verify` that has passed, or else with the last commit. Some seeds of each fuzzer record the functions that
+they run. That record only orders the checks, and gives extra seeds to the fuzzers that reach a change. It never lets a
+check be skipped.
 """
 
 from __future__ import annotations
 
-import subprocess
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
@@ -17,9 +17,9 @@ from typing import Final
 import msgspec
 
 from logproof.checkers.evidence.check import GuaranteeCheck
+from logproof.checkers.evidence.results.git_revisions import model_at, model_at_last_commit
 from logproof.checkers.evidence.results.runner import Result
 from logproof.checkers.host.cache_key import digest_of
-from logproof.checkers.host.cache_key.code import PACKAGE, folders
 from logproof.checkers.host.cache_key.source_tree import Copies, load_copies, store_copies
 from logproof.checkers.host.cache_key.syntax import REST_OF_MODULE, parts_of
 from logproof.checkers.host.files.atomic_write import write_atomically
@@ -28,7 +28,6 @@ from logproof.checkers.results.verdict import UserError
 PASSED_MODEL: Final = "passed-model.zst"
 RECORDS: Final = "reach.json"
 FUZZERS_WITH_EXTRA_SEEDS: Final = 4
-GIT_SECONDS_MAX: Final = 10
 
 
 class FuzzerRecord(msgspec.Struct):
@@ -41,7 +40,8 @@ class FuzzerRecord(msgspec.Struct):
 class ModelChanges:
     """The changes of the model, from the files in a folder of the cache and the sources as they are now."""
 
-    def __init__(self, folder: Path, sources: Copies) -> None:
+    def __init__(self, folder: Path, sources: Copies, revision: str | None = None) -> None:
+        """Raises UserError if git does not know the revision."""
         self.folder = folder
         self.model = {name: copy for name, copy in sources.items() if name.startswith("model/")}
         self.functions = set[str]()
@@ -49,7 +49,9 @@ class ModelChanges:
         self.files = set[str]()
         """The files in which something outside of functions has changed, such as a constant."""
         passed = {name: copy.source for name, copy in load_copies(folder / PASSED_MODEL).items()}
-        for file, earlier in (passed or dict(committed_sources())).items():
+        self.earlier = (passed or model_at_last_commit()) if revision is None else model_at(revision)
+        """The sources to compare with; none if there are no earlier ones."""
+        for file, earlier in self.earlier.items():
             if file in self.model and self.model[file].source != earlier:
                 self.compare(file, parts_of(earlier), parts_of(self.model[file].source))
 
@@ -136,19 +138,3 @@ class ModelChanges:
         return {
             name: record for name, record in records.items() if record.functions_by_seed and record.seconds_per_seed
         }
-
-
-def committed_sources() -> Iterator[tuple[str, bytes]]:
-    """The files of the model that differ from the last commit, as they are there. None outside of a checkout."""
-    root = folders()[f"{PACKAGE}.model"].parent
-    if not (root / ".git").exists():
-        return
-    with suppress(OSError, subprocess.SubprocessError):
-        modified_files = "diff", "--name-only", "--diff-filter=M", "HEAD", "--", "model"
-        for file in ask_git(root, *modified_files).decode().splitlines():
-            yield file, ask_git(root, "show", f"HEAD:{file}")
-
-
-def ask_git(root: Path, *words: str) -> bytes:
-    command = ["git", "--no-optional-locks", "-C", str(root), *words]
-    return subprocess.run(command, capture_output=True, check=True, timeout=GIT_SECONDS_MAX).stdout  # noqa: S603

@@ -1,0 +1,52 @@
+"""The sources of the model as git has them."""
+
+from __future__ import annotations
+
+import subprocess
+import tarfile
+from contextlib import suppress
+from io import BytesIO
+from pathlib import Path
+from typing import Final
+
+from logproof.checkers.host.cache_key.code import PACKAGE, folders
+from logproof.checkers.results.verdict import UserError
+
+GIT_SECONDS_MAX: Final = 60
+
+
+def is_run_from_checkout() -> bool:
+    """Whether the model is beside the package, and not installed in it."""
+    return folders()[f"{PACKAGE}.model"].parent != folders()[PACKAGE]
+
+
+def checkout_root() -> Path:
+    """The checkout from which logproof runs. For an installed logproof, the current directory."""
+    return folders()[f"{PACKAGE}.model"].parent if is_run_from_checkout() else Path.cwd()
+
+
+def model_at_last_commit() -> dict[str, bytes]:
+    """The files of the model in the last commit. There are none outside of a checkout."""
+    if is_run_from_checkout() and (checkout_root() / ".git").exists():
+        with suppress(UserError):
+            return model_at("HEAD")
+    return {}
+
+
+def model_at(revision: str) -> dict[str, bytes]:
+    """The Python files of the model by names such as `model/log/segment.py`. Raises UserError."""
+    root = checkout_root()
+    command = ["git", "--no-optional-locks", "-C", str(root), "archive", "--format=tar", "--", revision, "model"]
+    try:
+        git = subprocess.run(command, capture_output=True, check=False, timeout=GIT_SECONDS_MAX)  # noqa: S603
+    except (OSError, subprocess.SubprocessError) as error:
+        raise UserError(f"--since {revision}: git can't be run: {error}") from error
+    if git.returncode != 0:
+        reason = git.stderr.decode(errors="replace").strip().partition("\n")[0]
+        raise UserError(
+            f"--since {revision}: git finds no model/ at this revision in {root} ({reason}); "
+            "name a commit such as HEAD or origin/main, and fetch it first if the clone is shallow"
+        )
+    with tarfile.open(fileobj=BytesIO(git.stdout)) as archive:
+        files = ((member.name, archive.extractfile(member)) for member in archive if member.isfile())
+        return {name: file.read() for name, file in files if file is not None and name.endswith(".py")}

@@ -1,0 +1,36 @@
+"""The advice on an edit of the model, as text."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import TYPE_CHECKING, Final
+
+from logproof.checkers.results.printable import printable
+from logproof.checkers.results.quantity import quantity
+from logproof.reports.paragraphs import indented, text_width
+
+if TYPE_CHECKING:
+    from logproof.checkers.evidence.edits.advice import Advice
+
+NOTES_MAX: Final = 20
+TITLES: Final = {"fails": "fails", "untested": "untested", "not_tried": "not tried"}
+
+
+def advice_lines(advice: Advice | None, *, is_verbose: bool) -> Iterator[str]:
+    """A paragraph for each note, and one on what the runs for the advice were."""
+    if advice is None:
+        return
+    yield ""
+    yield "Advice on the edit of model/ (it changes no verdict):"
+    shown = advice.notes if is_verbose else advice.notes[:NOTES_MAX]
+    paragraphs = [f"{note.file}:{note.line}: {TITLES[note.kind]}: {note.message}" for note in shown]
+    if len(shown) < len(advice.notes):
+        paragraphs.append(f"--verbose shows {quantity(len(advice.notes) - len(shown), 'more note')}.")
+    if advice.runs:
+        has_gaps = any(note.kind == "untested" for note in advice.notes)
+        ending = "." if has_gaps else ", with each outcome of its new conditions, `min`, `max` and slices."
+        paragraphs.append(f"The changed code was watched in {quantity(advice.runs, 'run')}{ending}")
+    if advice.passed_limits:
+        paragraphs.append(f"Runs have passed with small values of `{'`, `'.join(advice.passed_limits)}`.")
+    for paragraph in paragraphs or ["It has no function and no large constant to try."]:
+        yield from indented(printable(paragraph), indent=2, width=text_width())

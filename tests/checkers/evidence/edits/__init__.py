@@ -1,0 +1,1 @@
+"""Tests of the advice after an edit of the model."""
