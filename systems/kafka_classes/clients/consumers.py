@@ -209,6 +209,8 @@ class ConsumerChecks:
         self._give_up(event, member)
 
     def _on_lost(self, event: Event, member: Member) -> None:
+        """A classic consumer that closes during a rebalance loses its partitions, so its listener can't commit."""
+        self._is_orderly &= self._plan.is_modern
         self._give_up(event, member)
 
     def _give_up(self, event: Event, member: Member) -> None:
