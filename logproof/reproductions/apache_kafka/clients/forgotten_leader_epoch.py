@@ -35,11 +35,11 @@ def play(stage: Stage) -> None:
         interrupt_network(stage)
     finally:
         stage.cluster.controller_proxy.lose_requests(None)
+        wait_for_election(stage, stage.brokers[0])
         for proxy in stage.cluster.proxies:
             proxy.lose_responses(None)
             proxy.accept()
     stage.report(f"the network is healed, and record 2 ends as: {sending.result().error or 'acknowledged'}")
-    wait_for_election(stage, stage.brokers[0])
     stage.read_everything()
 
 
