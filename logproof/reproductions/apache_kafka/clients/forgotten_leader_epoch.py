@@ -23,7 +23,11 @@ STEP_SECONDS = 5.0
 def play(stage: Stage) -> None:
     """Play one round. In the control, the former leader stays out of reach. The remedy turns the rebootstrap off."""
     stage.create_topic(replicas=(0, 1, 2))
-    producer = stage.java_producer(BACKOFF | ({"metadata.recovery.strategy": "none"} if stage.has_remedy else {}))
+    settings = {
+        "bootstrap.servers": f"127.0.0.1:{stage.brokers[0].port}",  # so that chance does not decide whom it asks first
+        "metadata.recovery.strategy": "none" if stage.has_remedy else "rebootstrap",
+    }
+    producer = stage.java_producer(settings | BACKOFF)
     require_acknowledged(stage, producer, 0)
     try:
         replace_leader(stage)
