@@ -35,6 +35,7 @@ MISSES = {
         "generation_reused",
         "instance_joins_twice",
         "missed_generation_ignored",
+        "unknown_member_joins",
     ),
     "the contracts know neither the retention time nor group.max.size": (
         "empty_since_lost_on_load",
@@ -46,6 +47,7 @@ MISSES = {
         "position_not_validated",
         "unclean_election_fills_isr",
     ),
+    "the trace has no offset in `seek`, so a consumer's first read may be anywhere": ("fetch_returns_whole_batch",),
     "the early acknowledgement has no offset, so it is not logged": ("old_batch_confirmed_at_once",),
 }
 SAMPLE = {

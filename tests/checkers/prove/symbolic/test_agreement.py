@@ -42,7 +42,14 @@ SIZES: Mapping[str, Mapping[str, int]] = {
 }
 """Of specs whose symbolic run takes long at their own bounds."""
 
-NOT_PROVED = ("quorum", "quorum_snapshots", "unclean_election", "classic_group", "group_type_replay")
+NOT_PROVED = (
+    "quorum",
+    "quorum_snapshots",
+    "unclean_election",
+    "classic_group",
+    "group_type_replay",
+    "majority_contract",
+)
 """No proof is about these specs. Their steps have so many paths that a symbolic run takes minutes."""
 COMPARED = [name for name in NAMES if name not in NOT_PROVED]
 
