@@ -9,12 +9,12 @@ Source: refinement checking by traces.
 from __future__ import annotations
 
 from functools import cache
-from typing import Final
+from typing import Any, Final
 
 from msgspec.structs import replace
 
 from logproof.model.group.partitions import set_of
-from logproof.model.protocol import NO_PRODUCER_ID, AddPartitionsToTxnRequest, EndTxnRequest, Error
+from logproof.model.protocol import NO_PRODUCER_ID, AddPartitionsToTxnRequest, EndTxnRequest, Error, TransactionRequest
 from logproof.model.transactions.metadata import Decision, State, TransactionMetadata
 from logproof.model.transactions.observer import Change
 from logproof.specs.language import OutOfRange
@@ -37,10 +37,10 @@ ERRORS: Final = {
 
 
 @cache
-def instance_for(max_epoch: int, variant: str) -> Instance:
+def instance_for(max_epoch: int, variant: str, max_producer_id: int = PRODUCER_ID_MAX) -> Instance:
     """The spec, with room for the ids and partitions that `renumber` leaves."""
     spec = coordinator.SPEC
-    bounds = {"partitions": PARTITIONS_MAX, "max_epoch": max_epoch, "max_producer_id": PRODUCER_ID_MAX}
+    bounds = {"partitions": PARTITIONS_MAX, "max_epoch": max_epoch, "max_producer_id": max_producer_id}
     return Instance(spec, {bound.name: bound.default for bound in spec.bounds} | bounds, variants(spec)[variant])
 
 
@@ -131,6 +131,22 @@ def objection_to(change: Change, version: int, max_epoch: int) -> str:
     if written != expected_written:
         return f"the transaction coordinator writes another record than the spec {cause}"
     return ""
+
+
+def decision_of_spec(
+    old: TransactionMetadata, request: TransactionRequest | None, version: int, max_epoch: int, new_id: int
+) -> Decision:
+    """What the spec decides on a request, or by itself. `new_id` is the next producer id, and the largest of all."""
+    instance = instance_for(max_epoch, FIXED, new_id)
+    state: Any = instance.struct.default()
+    change = Change("", old, request, Decision(Error.NONE))
+    prepare(state.coordinator, change, version)
+    state.coordinator.unused_id = new_id
+    error = apply_rule(instance, state.coordinator, change)
+    if not state.coordinator.is_pending:
+        return Decision(error)
+    written = dict(zip(FIELDS, compared_fields(state.coordinator.pending), strict=True))
+    return Decision(error, replace(old, **written | {"state": State(written["state"])}))
 
 
 def prepare(spec_coordinator: rules.Coordinator, change: Change, cluster_version: int) -> None:

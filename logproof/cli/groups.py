@@ -26,7 +26,7 @@ from logproof.systems.brokers.kafka_install import VERSION
 from logproof.systems.group_coordinator.checked_coordinator import CheckedCoordinator
 from logproof.systems.group_coordinator.consumers import PARTITIONS, TOPIC
 from logproof.systems.group_coordinator.kafka_coordinator import KafkaCoordinator
-from logproof.systems.group_coordinator.search import STEPS_OF_A_RUN, CoordinatorViolation, finding_of
+from logproof.systems.group_coordinator.search import STEPS_OF_A_RUN, UNDISCLOSED, CoordinatorViolation, finding_of
 from logproof.systems.group_coordinator.stored_log import Contents, load_folder
 from logproof.systems.group_coordinator.subject import LOADS, case_in, run_consumers
 
@@ -141,7 +141,7 @@ def lines(survey: Survey[str], smallest: Mapping[str, CoordinatorViolation], sec
     for kind, count in survey.counts.most_common():
         problem = smallest[kind]
         yield f"\n{quantity(count, 'run')}: {problem.reason}"
-        if problem.finding is not None:
+        if problem.finding not in {None, UNDISCLOSED}:
             command = "bugs" if problem.finding in {bug.id for bug in KNOWN_BUGS} else "findings"
             yield f"  see: logproof {command} {problem.finding}"
         yield from (f"  {number}. {step}" for number, step in enumerate(problem.describe(), 1))

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import shlex
+import sys
 from argparse import Namespace
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
@@ -13,6 +14,7 @@ from typing import Final
 
 from logproof.checkers.host.clock import now
 from logproof.checkers.host.files.atomic_write import explained_errors
+from logproof.checkers.results.printable import printable
 from logproof.checkers.results.verdict import UserError
 from logproof.checkers.search.saved import SavedChoices, save
 from logproof.checkers.search.story import describe_violation, end_of_story
@@ -26,7 +28,7 @@ from logproof.reports.progress import status_line
 from logproof.specs.catalogue.guarantees import GUARANTEES
 from logproof.specs.language.nearest_names import hint_for
 from logproof.systems.brokers.kafka_install import java
-from logproof.systems.kafka_classes.build import VERSION_PATTERN, find_build
+from logproof.systems.kafka_classes.build import VERSION_PATTERN, KafkaBuild, find_build
 from logproof.systems.kafka_classes.expected import knows_the_clients, read_expected
 from logproof.systems.kafka_classes.jvm import DriverError
 from logproof.systems.kafka_classes.outcomes import Run
@@ -53,6 +55,7 @@ def verify_kafka(arguments: Namespace, ids: frozenset[str]) -> int:
     expected = read_expected(arguments.expected_failures, all_parts) if arguments.expected_failures else {}
     java()
     build = find_build(arguments.kafka)
+    warn_of_old_jars(build)
 
     verdicts = KafkaVerdicts(build, command_of(arguments), ids, expected, is_verbose=bool(arguments.verbose))
     verdicts.is_whole = ids == set(GUARANTEES) and not arguments.part and arguments.effort != "quick"
@@ -63,6 +66,12 @@ def verify_kafka(arguments: Namespace, ids: frozenset[str]) -> int:
         searcher.search(part)
     report = Report(verdict=verdicts.verdict, lines=verdicts.lines, json=verdicts.as_json)
     return publish(arguments, report, verdicts.covered(), list(verdicts.results()))
+
+
+def warn_of_old_jars(build: KafkaBuild) -> None:
+    """The report has these warnings too, but only after minutes."""
+    for warning in build.warnings:
+        print(printable(f"warning: {warning}"), file=sys.stderr)
 
 
 def select_parts(parts: dict[str, Part], names: Sequence[str], ids: frozenset[str]) -> list[Part]:

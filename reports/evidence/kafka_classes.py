@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from itertools import filterfalse
 from typing import Any, Final, NamedTuple
 
 from logproof.checkers.evidence.check import CheckOutcome, Evidence, GuaranteeCheck
@@ -17,8 +18,9 @@ from logproof.checkers.results.verdict import VerdictName
 from logproof.reports.paragraphs import indented, text_width
 from logproof.specs.catalogue.findings import findings_that_break
 from logproof.specs.catalogue.guarantees import GUARANTEES
+from logproof.systems.kafka_classes.assumptions import ASSUMPTIONS
 from logproof.systems.kafka_classes.build import KafkaBuild
-from logproof.systems.kafka_classes.expected import RARE, Entry, entry_for_fault, entry_for_part
+from logproof.systems.kafka_classes.expected import RARE, Entry, entries_for_fault, entry_for_fault, entry_for_part
 from logproof.systems.kafka_classes.parts import KNOWN_CAUSES
 from logproof.systems.kafka_classes.search import Fault, Search
 
@@ -57,7 +59,7 @@ class KafkaVerdicts:
         return sorted((fault for fault in search.counts if self.ids.intersection(fault.broken_guarantees())), key=str)
 
     def is_expected(self, fault: Fault) -> bool:
-        return entry_for_fault(fault) in self.expected
+        return not entries_for_fault(fault).isdisjoint(self.expected)
 
     def has_gap(self, search: Search) -> bool:
         """Whether a part has no verdict, although it should have."""
@@ -83,7 +85,7 @@ class KafkaVerdicts:
         gaps = {entry_for_part(search.part.name) for search in self.searches if search.problem}
         if not self.is_whole or any(map(self.has_gap, self.searches)):
             return []
-        seen = gaps.union(map(entry_for_fault, self.faults))
+        seen = gaps.union(*map(entries_for_fault, self.faults))
         return [entry for entry in self.expected.values() if not entry.is_rare and entry.text not in seen]
 
     def cases_of(self, guarantee: str) -> int:
@@ -141,18 +143,52 @@ class KafkaVerdicts:
             note = " (expected)" if gap and not self.has_gap(search) else ""
             runs = quantity(search.totals.runs, "run")
             yield from indented(printable(f"{search.part.name}: {runs}{gap}{note}"), 0, width)
+            for sentence in self.remarks_on(search):
+                yield from indented(sentence, 2, width)
         yield from map(printable, self.build.notes)
         if self.unexamined_ids:
             yield from indented(f"not examined: {', '.join(self.unexamined_ids)}", 0, width)
-        yield from (f"{entry.place}: `{entry.text}` is out of date" for entry in self.outdated)
-        if not all(map(self.is_expected, self.faults)):
-            yield "To accept this for now, put into the file of --expected-failures:"
-            yield from (f"  {entry}" for entry in self.suggested_entries())
         counts = Counter(map(self.status_of, self.examined_ids))
         yield (
             f"The classes of {self.build}: {counts['holds']} hold, {counts[IN_PART]} hold in part, "
             f"{counts['violated']} violated, {counts['unknown']} unknown, {len(self.unexamined_ids)} not examined"
         )
+        yield from (printable(f"warning: {warning}") for warning in self.build.warnings)
+        yield from (f"{entry.place}: `{entry.text}` is out of date" for entry in self.outdated)
+        if not all(map(self.is_expected, self.faults)):
+            yield "To accept this for now, put into the file of --expected-failures:"
+            yield from (f"  {entry}" for entry in self.suggested_entries())
+        yield self.conclusion()
+
+    def remarks_on(self, search: Search) -> Iterator[str]:
+        """How Kafka has differed from the reference, and what the runs have left out."""
+        for difference, runs in search.reference_differences.most_common():
+            yield f"differs from the reference in {quantity(runs, 'run')}, as the specs allow: {difference}"
+        for name, (excused, runs) in search.excused_runs().items():
+            sentence = f": {ASSUMPTIONS[name].sentence}" if self.is_verbose else ""
+            yield f"assumes {name}, which leaves cases out of {excused:,} of {quantity(runs, 'run')}{sentence}"
+
+    @property
+    def new_entries(self) -> list[str]:
+        """The violations that neither a finding explains, nor an entry accepts."""
+        new = (fault for fault in self.faults if fault.finding is None and not self.is_expected(fault))
+        return sorted(set(map(entry_for_fault, new)))
+
+    def conclusion(self) -> str:
+        """Whether the gate has passed, and what is new."""
+        if self.verdict == "holds":
+            expected = " Each violation is expected." if self.faults else ""
+            return f"The gate has passed, and nothing is new.{expected}"
+        if self.verdict == "unknown":
+            gaps = ", ".join(search.part.name for search in self.searches if self.has_gap(search))
+            reason = f"there is no verdict on {gaps}" if gaps else "the runs have not examined each guarantee"
+            return f"The gate has not passed: {reason}. Nothing is new in the runs that there were."
+        if self.new_entries:
+            return f"The gate has failed. New: {', '.join(self.new_entries)}."
+        if known := {fault.finding for fault in self.faults if not self.is_expected(fault)}:
+            lacking = quantity(len(known), "known finding")
+            return f"The gate has failed, but nothing is new: the expected failures lack {lacking}."
+        return "The gate has failed, but nothing is new: the expected failures are out of date."
 
     def lines_of_runs(self) -> Iterator[str]:
         """New violations in full, and then known findings in one line each."""
@@ -169,14 +205,18 @@ class KafkaVerdicts:
         """The missing entries. A first file also gets the known findings that only other seeds may show."""
         runs = Counter(dict.fromkeys(() if self.expected else KNOWN_CAUSES, 0))
         for search in self.searches:
-            for fault in self.faults_of(search):
+            for fault in filterfalse(self.is_expected, self.faults_of(search)):
                 runs[entry_for_fault(fault)] += search.counts[fault]
         missing = sorted(runs.keys() - self.expected.keys())
         return [entry if runs[entry] >= RELIABLE_RUNS else entry + RARE for entry in missing]
 
+    def cause_of(self, fault: Fault) -> str:
+        """The finding of a fault, or its property. A fault that is expected is not new."""
+        return fault.finding or (fault.property if self.is_expected(fault) else f"{NEW} ({fault.property})")
+
     def line_of(self, guarantee: str) -> str:
         faults = [fault for fault in self.faults if guarantee in fault.broken_guarantees()]
-        reason = ", ".join(sorted({fault.finding or f"{NEW} ({fault.property})" for fault in faults}))
+        reason = ", ".join(sorted(set(map(self.cause_of, faults))))
         if not faults:
             reason = f"examined {quantity(self.cases_of(guarantee), 'time')}"
         elif all(map(self.is_expected, faults)):
@@ -200,6 +240,8 @@ class KafkaVerdicts:
             "verdict": self.verdict,
             "kafka": self.build.version,
             "notes": list(self.build.notes),
+            "warnings": list(self.build.warnings),
+            "new": self.new_entries,
             "guarantees": guarantees,
             "not_examined": self.unexamined_ids,
             "parts": [
@@ -208,6 +250,13 @@ class KafkaVerdicts:
                     "runs": search.totals.runs,
                     "no_verdict": search.problem,
                     "violations": [self.fault_as_json(search, fault) for fault in self.faults_of(search)],
+                    "differences_from_reference": [
+                        {"difference": text, "runs": runs} for text, runs in search.reference_differences.most_common()
+                    ],
+                    "assumptions": [
+                        {"name": name, "sentence": ASSUMPTIONS[name].sentence, "excused_runs": excused, "runs": runs}
+                        for name, (excused, runs) in search.excused_runs().items()
+                    ],
                 }
                 for search in self.searches
             ],

@@ -1,37 +1,60 @@
-"""A group of KIP-848 in Apache Kafka's coordinator, behind the interface of the reference's group.
-
-Kafka makes each decision. The reference's class only replays Kafka's records, so that a fuzzer can see the group.
+"""A group of KIP-848 in Apache Kafka's coordinator, whose topics change. The spec judges each request and each timer.
 
 Source: GroupCoordinatorShard, run by `KafkaCoordinator.java`.
 """
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import contextmanager
+from functools import reduce
 from itertools import chain
-from typing import Any, Final
+from operator import or_
+from typing import Any, Final, NamedTuple
 
+from logproof.checkers.refinement.groups.single_step import Refused
+from logproof.checkers.results.violation import Property, PropertyViolated
 from logproof.checkers.rules.offsets import MEMBER_EPOCHS_FENCE_OFFSETS
-from logproof.checkers.rules.rebalancing import CONSUMER_GROUPS_ARE_LOADED
-from logproof.model import protocol
-from logproof.model.group.coordinator.consumer_group import ConsumerGroup, ConsumerGroupObserver
-from logproof.model.group.coordinator.encoding.group_log_reader import GroupLogReader
+from logproof.checkers.rules.rebalancing import CONSUMER_GROUPS_ARE_LOADED, HEARTBEATS_GET_WHAT_IS_FREE, TARGET
 from logproof.model.group.coordinator.encoding.messages import decode_record
 from logproof.model.group.coordinator.encoding.names import GroupNames, id_text
-from logproof.model.group.coordinator.outbox import Outbox
+from logproof.model.group.coordinator.reconciliation import Member
 from logproof.model.group.partitions import PartitionSet, partitions_of, set_of
-from logproof.model.group.settings import Settings
-from logproof.model.protocol import JOINS, NO_MEMBER, Error
-from logproof.systems.group_coordinator.checked_coordinator import CONSUMER_GROUP_KINDS
+from logproof.model.protocol import JOINS, NO_MEMBER
+from logproof.systems.group_coordinator.consumer_spec import Heartbeat, Rules
 from logproof.systems.group_coordinator.consumers import GROUP, PRODUCER_ID
-from logproof.systems.group_coordinator.kafka_coordinator import KafkaCoordinator, Reply, topic_id
+from logproof.systems.group_coordinator.kafka_coordinator import KafkaCoordinator, RawRecord, topic_id
+from logproof.systems.group_coordinator.logged_group import Data, LoggedGroup, has_assignment_epochs
+from logproof.systems.kafka_classes.exchanges import Exchange
 
 PARTITIONS: Final = tuple((topic, index) for topic in "tuv" for index in range(3))
-"""The topic and the index of each partition that there can be, in the order of the reference's numbers."""
+"""The topic and the index of each partition that there can be, in the order of their numbers."""
 TOPIC_IDS: Final = {topic: id_text(topic_id(topic)) for topic, _ in PARTITIONS}
-MEMBER_IDS: Final = tuple(f"m{number}" for number in range(256))
-TIME_FACTOR: Final = 1_000
-"""A millisecond of the fuzzer is a second for Kafka, which resolves patterns at most every ten seconds."""
+HEARTBEATS_FOLLOW_THE_SPEC: Final = Property(
+    HEARTBEATS_GET_WHAT_IS_FREE.clause, HEARTBEATS_GET_WHAT_IS_FREE.name, "the spec allows what each heartbeat does"
+)
+"""It has the name that files of expected failures and saved runs know."""
+
+
+class GroupSettings(NamedTuple):
+    """The settings of a group. A size of 0 stands for no limit."""
+
+    assignor: str
+    session_seconds: int
+    max_size: int = 0
+    has_patterns: bool = False
+
+
+class HeartbeatRequest(NamedTuple):
+    """A heartbeat with all fields, so that its response has the assignment."""
+
+    member: int
+    instance: int | None
+    epoch: int
+    owned: PartitionSet
+    topics: tuple[str, ...]
+    rebalance_seconds: int
+    pattern: str | None = None
 
 
 def indexes_by_topic(partitions: PartitionSet) -> dict[str, list[int]]:
@@ -42,138 +65,153 @@ def indexes_by_topic(partitions: PartitionSet) -> dict[str, list[int]]:
     return indexes
 
 
-def read_assignment(assignment: Mapping[str, Any]) -> PartitionSet:
-    indexes = {topic["topicId"]: topic["partitions"] for topic in assignment["topicPartitions"]}
-    return set_of(
-        number for number, (topic, index) in enumerate(PARTITIONS) if index in indexes.get(TOPIC_IDS[topic], ())
-    )
-
-
-def member_name(member_id: int) -> str:
-    return "" if member_id == NO_MEMBER else MEMBER_IDS[member_id]
+def member_name(member: int) -> str:
+    return "" if member == NO_MEMBER else f"m{member}"
 
 
 def instance_name(instance: int | None) -> str | None:
     return None if instance is None else f"i{instance}"
 
 
-class MirroredGroup(ConsumerGroup):
-    """Its methods raise CoordinatorCrash."""
+@contextmanager
+def refusals_violate(rule: Property) -> Iterator[None]:
+    rule.count()
+    try:
+        yield
+    except Refused as refusal:
+        raise PropertyViolated(rule.violated(str(refusal))) from None
 
-    topics: dict[str, tuple[int, ...]]
 
-    def __init__(self, coordinator: KafkaCoordinator, settings: Settings, topics: dict[str, tuple[int, ...]]) -> None:
-        super().__init__(settings, Outbox(), ConsumerGroupObserver(), topics)
-        self.deleted_topics = set[str]()
+class MirroredGroup:
+    """Its methods raise PropertyViolated and CoordinatorCrash."""
+
+    def __init__(
+        self, coordinator: KafkaCoordinator, settings: GroupSettings, announce: Callable[[object], None]
+    ) -> None:
         self.coordinator = coordinator
-        self.now = 0
-        names = {topic_id(topic): topic for topic in TOPIC_IDS}
-        self.reader = GroupLogReader(GroupNames(GROUP, names, list(PARTITIONS), list(MEMBER_IDS), instances=[]))
+        self.settings = settings
+        self.announce = announce
+        self.topics: dict[str, tuple[int, ...]] = {"t": (0, 1, 2)}
+        self.deleted_topics = set[str]()
+        self.ever_existing = set_of(self.topics["t"])
+        topic_names = {topic_id(topic): topic for topic in TOPIC_IDS}
+        names = GroupNames(GROUP, topic_names, list(PARTITIONS), members=[], instances=[])
+        rules = Rules(
+            settings.max_size,
+            has_fixed_topics=False,
+            has_assignment_epochs=has_assignment_epochs(coordinator.build),
+            has_patterns=settings.has_patterns,
+        )
+        self.log = LoggedGroup(names, rules)
         coordinator.begin(
             settings={
                 "group.consumer.assignment.interval.ms": 0,
-                "group.consumer.max.size": settings.group_max_size,
+                "group.consumer.max.size": settings.max_size or (1 << 31) - 1,
                 "group.consumer.min.session.timeout.ms": 1,
-                "group.consumer.session.timeout.ms": settings.session_timeout_ms * TIME_FACTOR,
+                "group.consumer.session.timeout.ms": 1000 * settings.session_seconds,
             }
         )
 
-    def follow(self, reply: Reply) -> None:
-        for key, value in chain.from_iterable(reply.written):
-            stored = decode_record(key, value)
-            is_own = stored.kind in CONSUMER_GROUP_KINDS and stored.key["group_id"] == GROUP
-            if is_own and (record := self.reader.translate(stored)):
-                self.replay(record)
+    @property
+    def epoch(self) -> int:
+        return self.log.group.epoch
 
-    def age_topic(self, name: str) -> str:
-        """Create a topic, add a partition to it, or at last delete it. Returns what has happened."""
+    def member(self, member: int) -> Member | None:
+        return self.log.member(member_name(member))
+
+    def partitions_of(self, topics: Iterable[str]) -> PartitionSet:
+        return set_of(number for topic in topics for number in self.topics.get(topic, ()))
+
+    def follow(self, records: Iterable[RawRecord], heartbeat: Heartbeat | None = None) -> None:
+        with refusals_violate(HEARTBEATS_FOLLOW_THE_SPEC):
+            self.log.follow([decode_record(*record) for record in records], heartbeat)
+        assigned = (member.assigned for member in self.log.group.members.values())
+        invented = reduce(or_, (*self.log.group.target.values(), *assigned), 0) & ~self.ever_existing
+        partitions = (self.log.names.partitions[number] for number in partitions_of(invented))
+        names = [f"{topic}-{index}" for topic, index in partitions]
+        TARGET.require(not names, f"a member is to get {', '.join(names)}, which has never existed")
+
+    def age_topic(self, name: str) -> None:
+        """Create a topic, add a partition to it, or at last delete it."""
         numbers = tuple(number for number, (topic, _) in enumerate(PARTITIONS) if topic == name)
         old = self.topics.pop(name, ())
         if old == numbers:
             self.deleted_topics.add(name)
         if name not in self.deleted_topics:
             self.topics[name] = numbers[: len(old) + 1]
-        self.coordinator.change_topics({topic: len(partitions) for topic, partitions in self.topics.items()})
-        return f"the topics and their partitions are {self.topics}"
+        self.ever_existing |= self.partitions_of(self.topics)
+        sizes = {topic: len(partitions) for topic, partitions in self.topics.items()}
+        self.announce(f"the topics and their numbers of partitions are {sizes}")
+        self.coordinator.change_topics(sizes)
 
     def fail_over(self) -> None:
+        self.announce("another coordinator loads the group")
         live = self.coordinator.state(GROUP)
         self.coordinator.fail_over()
         loaded = self.coordinator.state(GROUP)
         for name in live:
             CONSUMER_GROUPS_ARE_LOADED.require_equal(f"the loaded group's {name}", loaded.get(name), live[name])
 
-    def ask(self, api: str, version: int, data: Mapping[str, Any]) -> dict[str, Any]:
-        reply = self.coordinator.request(api, version, {"groupId": GROUP, **data}, "client", "sender")
-        self.follow(reply)
-        return dict(reply.responses)["sender"]
+    def wait(self, seconds: int) -> None:
+        self.announce(f"{seconds} s pass")
+        for batch in self.coordinator.wait(1000 * seconds).written:
+            self.follow(batch)
 
-    def send_heartbeat(
-        self, request: protocol.ConsumerGroupHeartbeatRequest, pattern: str | None = None
-    ) -> protocol.ConsumerGroupHeartbeatResponse:
-        """Send a heartbeat with all fields, so that the response has the assignment."""
+    def ask(self, api: str, version: int, data: Data) -> tuple[dict[str, Any], Sequence[Sequence[RawRecord]]]:
+        """The response, and the batches that the request has written."""
+        reply = self.coordinator.request(api, version, {"groupId": GROUP, **data}, "client", "sender")
+        response = dict(reply.responses)["sender"]
+        self.announce(Exchange(api, data, response, self.log.topic_names))
+        return response, reply.written
+
+    def send_heartbeat(self, request: HeartbeatRequest, group_id: str = GROUP) -> tuple[int, Heartbeat]:
+        """The error code of the response, and the exchange as the spec has it."""
         owned = indexes_by_topic(request.owned)
         data = {
-            "groupId": request.group_id or GROUP,
-            "memberId": member_name(request.member_id),
-            "memberEpoch": request.member_epoch,
-            "instanceId": instance_name(request.instance_id),
+            "groupId": group_id,
+            "memberId": member_name(request.member),
+            "memberEpoch": request.epoch,
+            "instanceId": instance_name(request.instance),
             "rackId": None,
-            "rebalanceTimeoutMs": (request.rebalance_timeout_ms or self.settings.max_poll_interval_ms) * TIME_FACTOR,
-            "subscribedTopicNames": self.settings.topics if request.topics is None else request.topics,
-            "subscribedTopicRegex": pattern,
-            "serverAssignor": self.settings.assignor.removeprefix("server-"),
+            "rebalanceTimeoutMs": 1000 * request.rebalance_seconds,
+            "subscribedTopicNames": request.topics,
+            "subscribedTopicRegex": request.pattern,
+            "serverAssignor": self.settings.assignor,
             "topicPartitions": [{"topicId": TOPIC_IDS[topic], "partitions": owned[topic]} for topic in owned],
         }
-        response = self.ask("ConsumerGroupHeartbeat", version=1, data=data)
-        error = Error(response["errorCode"])
-        if error or request.member_epoch < JOINS:
-            return protocol.ConsumerGroupHeartbeatResponse(error, request.member_epoch)
-        assignment = read_assignment(response["assignment"]) if response["assignment"] else 0
-        return protocol.ConsumerGroupHeartbeatResponse(error, response["memberEpoch"], assignment)
+        response, written = self.ask("ConsumerGroupHeartbeat", version=1, data=data)
+        heartbeat = self.log.read_heartbeat(data, response)
+        if group_id == GROUP:
+            self.follow(chain.from_iterable(written[:1]), heartbeat)
+            for batch in written[1:]:  # of a task that the heartbeat has begun
+                self.follow(batch)
+        return response["errorCode"], heartbeat
 
-    def handle(self, request_id: protocol.RequestId, request: protocol.Request, now: int) -> None:  # noqa: ARG002 - Kafka has its clock
-        assert isinstance(request, protocol.ConsumerGroupHeartbeatRequest)
-        self.outbox.responses.append((request_id, self.send_heartbeat(request)))
-
-    def check_time(self, now: int) -> None:
-        self.follow(self.coordinator.wait((now - self.now) * TIME_FACTOR))
-        self.now = now
-
-    def commit_error(self, request: protocol.OffsetCommitRequest, now: int) -> Error | None:  # noqa: ARG002 - Kafka has its clock
+    def commit(self, member: int, instance: int | None, epoch: int, partitions: PartitionSet) -> None:
+        """Commit offsets. A member also does so through a producer (KIP-447), whose transaction is aborted."""
         offset = {"committedOffset": 0, "committedLeaderEpoch": 0, "committedMetadata": ""}
-        committed = indexes_by_topic(set_of(entry.partition for entry in request.offsets))
         topics = [
             {
                 "name": topic,
                 "topicId": TOPIC_IDS[topic],
-                "partitions": [offset | {"partitionIndex": index} for index in indexes],
+                "partitions": [offset | {"partitionIndex": n} for n in indexes],
             }
-            for topic, indexes in committed.items()
+            for topic, indexes in indexes_by_topic(partitions).items()
         ]
-        data = {
-            "memberId": member_name(request.member_id),
-            "groupInstanceId": instance_name(request.instance_id),
-            "generationIdOrMemberEpoch": request.generation,
-            "topics": topics,
-        }
-        error = Error(self.ask("OffsetCommit", version=9, data=data).get("errorCode", Error.NONE))
-        if request.member_id != NO_MEMBER:
-            MEMBER_EPOCHS_FENCE_OFFSETS.require_equal(
-                "whether it may commit in a transaction", self.accepts_in_transaction(data), not error
-            )
-        return error or None
+        identity = {"memberId": member_name(member), "groupInstanceId": instance_name(instance)}
+        data = identity | {"generationIdOrMemberEpoch": epoch, "topics": topics}
+        response, _ = self.ask("OffsetCommit", version=9, data=data)
+        with refusals_violate(MEMBER_EPOCHS_FENCE_OFFSETS):
+            self.log.judge_commit(data, response)
+        if member != NO_MEMBER:
+            producer = {"transactionalId": "id", "producerId": PRODUCER_ID, "producerEpoch": 0}
+            response, _ = self.ask("TxnOffsetCommit", version=3, data=data | producer | {"generationId": epoch})
+            self.coordinator.end_transaction(PRODUCER_ID, commits=False)
+            with refusals_violate(MEMBER_EPOCHS_FENCE_OFFSETS):
+                self.log.judge_commit(data, response)
 
-    def accepts_in_transaction(self, commit: Mapping[str, Any]) -> bool:
-        """Send a commit as a producer that works for the member (KIP-447), and abort it."""
-        producer = {"transactionalId": "id", "producerId": PRODUCER_ID, "producerEpoch": 0}
-        data = {**commit, **producer, "generationId": commit["generationIdOrMemberEpoch"]}  # its name in older versions
-        response = self.ask("TxnOffsetCommit", version=3, data=data)
-        self.coordinator.end_transaction(PRODUCER_ID, commits=False)
-        return "errorCode" not in response
-
-    def fetch_error(self, request: protocol.OffsetFetchRequest) -> Error | None:
-        is_admin = request.member_id == NO_MEMBER and request.generation < 0
-        member = None if is_admin else member_name(request.member_id)
-        response = self.ask("OffsetFetch", version=9, data={"memberId": member, "memberEpoch": request.generation})
-        return Error(response["errorCode"]) or None
+    def may_fetch(self, member: int, epoch: int) -> bool:
+        is_admin = member == NO_MEMBER and epoch < JOINS
+        data = {"memberId": None if is_admin else member_name(member), "memberEpoch": epoch}
+        response, _ = self.ask("OffsetFetch", version=9, data=data)
+        return not response["errorCode"]

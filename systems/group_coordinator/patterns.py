@@ -1,7 +1,7 @@
 """Consumers of KIP-848 subscribe to patterns, while topics come and go. The reference's groups have no patterns.
 
 Kafka resolves a pattern some time after the heartbeat. So the assignment must be complete only after some rounds of
-heartbeats, but no response may give a partition a second owner.
+heartbeats. The spec judges each of them.
 
 Source: KIP-848, on regular expressions.
 """
@@ -14,21 +14,21 @@ from itertools import count
 from typing import Final
 
 from logproof.checkers.fuzzers.components.harness import Harness
-from logproof.checkers.rules.rebalancing import HEARTBEATS_GET_WHAT_IS_FREE
 from logproof.model.group.partitions import PartitionSet, partitions_of
-from logproof.model.group.settings import Protocol, Settings
-from logproof.model.protocol import JOINS, LEAVES, ConsumerGroupHeartbeatRequest
+from logproof.model.protocol import JOINS, LEAVES
 from logproof.systems.group_coordinator.kafka_coordinator import KafkaCoordinator
-from logproof.systems.group_coordinator.mirrored_group import MirroredGroup
+from logproof.systems.group_coordinator.mirrored_group import GroupSettings, HeartbeatRequest, MirroredGroup
 from logproof.systems.group_coordinator.subject import KEEPS_MEMBERS, SETTLES
 
 UNMATCHED: Final = "unmatched-pattern"
 PATTERNS: Final = "", "t", "[uv]", ".*"
 TOPIC_NAMES: Final = (), ("t",), ("u",)
 MEMBERS: Final = 3
+VISITOR: Final = 99
 EPISODES: Final = 6
 CHANGES_MAX: Final = 4
 SETTLING_ROUNDS: Final = 5
+REBALANCE_SECONDS: Final = 60
 ROUND_SECONDS: Final = 11
 """Kafka resolves the patterns of a group again only after ten seconds."""
 
@@ -44,7 +44,6 @@ class Subscriber:
     topics: tuple[str, ...] = ()
     epoch: int = JOINS
     assigned: PartitionSet = 0
-    owned: PartitionSet = 0
 
     def reads(self, topic: str) -> bool:
         return topic in self.topics or bool(re.fullmatch(self.pattern, topic))
@@ -56,9 +55,10 @@ class Patterns:
     def __init__(self, harness: Harness, coordinator: KafkaCoordinator) -> None:
         self.choices = harness.choices
         self.announce = harness.announce
-        assignor = self.choices.pick(("server-uniform", "server-range"), "assignor")
-        settings = Settings(Protocol.CONSUMER, assignor, session_timeout_ms=45, max_poll_interval_ms=60)
-        self.group = MirroredGroup(coordinator, settings, {"t": (0, 1, 2)})
+        settings = GroupSettings(
+            self.choices.pick(("uniform", "range"), "assignor"), session_seconds=45, has_patterns=True
+        )
+        self.group = MirroredGroup(coordinator, settings, harness.announce)
         self.member_ids = count()
         self.members = list[Subscriber]()
         self.finding: str | None = None
@@ -80,21 +80,11 @@ class Patterns:
         self.send_heartbeat(member)
 
     def send_heartbeat(self, member: Subscriber) -> None:
-        request = ConsumerGroupHeartbeatRequest(member.member_id, None, member.epoch, member.assigned, member.topics)
-        subscription = f"the topics {list(member.topics)} and the pattern {member.pattern!r}"
-        self.announce(f"member {member.member_id} sends a heartbeat with epoch {member.epoch}, {subscription}")
-        response = self.group.send_heartbeat(request, member.pattern)
-        if response.assignment != member.assigned:
-            self.announce(f"  it is assigned {list(partitions_of(response.assignment))}")
-        KEEPS_MEMBERS.require(not response.error, f"the heartbeat gets {response.error.name}")
-        member.epoch = response.member_epoch
-        member.owned = member.assigned | response.assignment
-        member.assigned = response.assignment
-        for other in self.members:
-            shared = list(partitions_of(other.owned & member.assigned))
-            HEARTBEATS_GET_WHAT_IS_FREE.require(
-                other is member or not shared, f"member {other.member_id} still owns {shared}"
-            )
+        sent = member.epoch, member.assigned, member.topics, REBALANCE_SECONDS, member.pattern
+        error, heartbeat = self.group.send_heartbeat(HeartbeatRequest(member.member_id, None, *sent))
+        KEEPS_MEMBERS.require(not error, f"the heartbeat of member m{member.member_id} is refused")
+        member.epoch = heartbeat.member_epoch
+        member.assigned = heartbeat.assignment
 
     def subscribe(self) -> None:
         member = self.choices.pick(self.members, "member")
@@ -107,7 +97,7 @@ class Patterns:
         self.send_heartbeat(member)
 
     def change_topic(self) -> None:
-        self.announce(self.group.age_topic(self.choices.pick("uv", "topic")))
+        self.group.age_topic(self.choices.pick("uv", "topic"))
 
     def replace_member(self) -> None:
         member = self.choices.pick(self.members, "member")
@@ -119,11 +109,10 @@ class Patterns:
     def visit(self) -> None:
         self.announce("a member of another group subscribes to all topics, and leaves")
         for epoch in JOINS, LEAVES:
-            request = ConsumerGroupHeartbeatRequest(0, None, epoch, owned=0, topics=("t", "u", "v"), group_id="other")
-            self.group.send_heartbeat(request)
+            request = HeartbeatRequest(VISITOR, None, epoch, 0, ("t", "u", "v"), REBALANCE_SECONDS)
+            self.group.send_heartbeat(request, group_id="other")
 
     def fail_over(self) -> None:
-        self.announce("another coordinator loads the group")
         self.group.fail_over()
 
     def readable_by(self, member: Subscriber) -> set[int]:
@@ -136,8 +125,7 @@ class Patterns:
 
     def settle(self) -> None:
         for _ in range(SETTLING_ROUNDS):
-            self.announce(f"{ROUND_SECONDS} s pass")
-            self.group.check_time(self.group.now + ROUND_SECONDS)
+            self.group.wait(ROUND_SECONDS)
             for member in self.members:
                 self.send_heartbeat(member)
         for member in self.members:

@@ -13,11 +13,17 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import NamedTuple
 
 from logproof.checkers.environment.choices import Choices
-from logproof.systems.group_coordinator.checked_coordinator import LATE_COMMIT, RETENTION_SETTING, CheckedCoordinator
+from logproof.systems.group_coordinator.checked_coordinator import (
+    LATE_COMMIT,
+    NOT_AS_LOGGED,
+    RETENTION_SETTING,
+    CheckedCoordinator,
+)
 from logproof.systems.group_coordinator.compaction import Compaction, Log, load, problem
 from logproof.systems.group_coordinator.consumers import (
     GROUP,
@@ -44,6 +50,8 @@ EPISODES_OF_A_RUN = 10
 SHORT_RETENTION = {RETENTION_SETTING: 2, "offsets.retention.check.interval.ms": 20_000}
 COMMON_STEPS = {"heartbeat": 3, "commit": 3, "wait": 2}
 """The steps that each run has, and how often. Half of the others are left out, so that runs differ (swarm testing)."""
+UNDISCLOSED = "undisclosed-1"
+"""A known fault that is not described until Kafka's maintainers know of it."""
 KNOWN = {
     "the partition is still owned at epoch": "unloadable-offsets",
     "is not a consumer group": "missed-upgrade",
@@ -54,6 +62,7 @@ KNOWN = {
     REMOVAL_AFTER_UPGRADE: "leftover-timer",
     LATE_COMMIT: "rewound-offsets",
     "is REFUSED, where ASSIGNED would be right (Static member": "G13",
+    NOT_AS_LOGGED: UNDISCLOSED,
 }
 """The name of each known finding or known bug, by a text that its errors contain."""
 
@@ -137,6 +146,9 @@ class CoordinatorViolation:
     def describe(self) -> Iterator[str]:
         """The run and what was compacted, in words."""
         yield from self.plan.describe()
+        yield from self.describe_end()
+
+    def describe_end(self) -> Iterator[str]:
         if self.compaction is not None:
             start, end, removes_tombstones = self.compaction
             stretch = f"batch {start} is" if end == start + 1 else f"batches {start} to {end - 1} are"
@@ -226,6 +238,21 @@ def perform(coordinator: CheckedCoordinator, plan: Plan) -> Consumers:
             consumers.crashes.append(crash)
             break
     return consumers
+
+
+def tell_story(coordinator: CheckedCoordinator, violation: CoordinatorViolation) -> Iterator[str]:
+    """Play the steps again. Each is followed by its requests and responses."""
+    plan = violation.plan
+    lines = list(plan.describe())
+    yield from lines[: len(lines) - len(plan.steps)]
+    consumers = perform(coordinator, plan._replace(steps=()))
+    for step, line in zip(plan.steps, lines[len(lines) - len(plan.steps) :], strict=True):
+        yield line
+        coordinator.exchanges.clear()
+        with suppress(CoordinatorCrash):
+            consumers.perform(step)
+        yield from (f"  {exchange}" for exchange in coordinator.exchanges)
+    yield from violation.describe_end()
 
 
 def problems_of_run(coordinator: CheckedCoordinator, choices: Choices) -> Iterator[CoordinatorViolation]:

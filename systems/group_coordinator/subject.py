@@ -7,7 +7,7 @@ from typing import Final
 
 from logproof.checkers.environment.choices import Choices
 from logproof.checkers.results.violation import Property
-from logproof.checkers.rules.offsets import OFFSETS_FETCHED, OFFSETS_STAY
+from logproof.checkers.rules.offsets import MEMBER_EPOCHS_FENCE_OFFSETS, OFFSETS_FETCHED, OFFSETS_STAY
 from logproof.checkers.rules.rebalancing import GROUP_IN_LOG
 from logproof.checkers.search.shrinking import shrink_case
 from logproof.checkers.search.story import number_steps
@@ -16,14 +16,15 @@ from logproof.systems.group_coordinator.checked_coordinator import (
     ENDLESS_SYNC,
     LATE_COMMIT,
     OFFSETS_OF_OTHER_EPOCH,
+    OTHER_EPOCH,
     OTHER_GROUP,
-    UNFENCED_COMMIT,
     Cases,
     CheckedCoordinator,
 )
+from logproof.systems.group_coordinator.logged_group import REFUSED_COMMIT, UNFENCED_COMMIT
 from logproof.systems.group_coordinator.offsets import EXPIRED_OFFSET, LOST_OFFSET, WRONG_OFFSET
 from logproof.systems.group_coordinator.problem_case import ProblemCase
-from logproof.systems.group_coordinator.search import UNSETTLED, CoordinatorViolation, problems_of_run
+from logproof.systems.group_coordinator.search import UNSETTLED, CoordinatorViolation, problems_of_run, tell_story
 from logproof.systems.group_coordinator.sessions import (
     EARLY_CLASSIC_REMOVAL,
     EARLY_MODERN_REMOVAL,
@@ -48,8 +49,6 @@ OFFSET_RULES: Final = {
     LOST_OFFSET: Property("OFF-1.kept", "offsets_survive_fail_overs", "a new coordinator has the committed offsets"),
     EXPIRED_OFFSET: OFFSETS_STAY,
 }
-OTHER_EPOCH: Final = ": epoch is "
-"""How the spec refuses the epoch of a group."""
 RULES_BY_TEXT: Final = {
     **OFFSET_RULES,
     UNSETTLED: SETTLES,
@@ -62,6 +61,7 @@ RULES_BY_TEXT: Final = {
     "where FENCED would be right": FENCES_MEMBERS,
     LATE_COMMIT: FENCES_COMMITS,
     UNFENCED_COMMIT: FENCES_COMMITS,
+    REFUSED_COMMIT: MEMBER_EPOCHS_FENCE_OFFSETS,
 }
 """A problem violates the property of the first text that its reason contains."""
 
@@ -80,7 +80,7 @@ def outcome_of(case: ProblemCase) -> Outcome:
     return Outcome(
         violation=property_of(problem).violated(problem.reason),
         reached=frozenset(filter(None, [problem.finding])),
-        story=cache(lambda: number_steps(list(shrink_case(case).problem.describe()))),
+        story=cache(lambda: number_steps(list(tell_story(case.coordinator, shrink_case(case).problem)))),
         case=case,
     )
 

@@ -40,6 +40,8 @@ class KafkaBuild:
     """A sentence for each jar that is left out, and differs from the one that is used in its place."""
     replacements: Replacements = ()
     """What fits the drivers to these jars."""
+    warnings: tuple[str, ...] = ()
+    """A sentence for each jar that is older than the compiled classes of its module."""
 
     def __str__(self) -> str:
         place = "" if self.argument == self.version else f" in {self.argument}"
@@ -82,4 +84,19 @@ def build_in(folder: Path, version: str, jars: Sequence[Path]) -> KafkaBuild:
             notes.append(f"{used.relative_to(folder)} is checked, and not {jar.relative_to(folder)}, which differs")
     own_adapter = folder / ADAPTER.name
     replacements = read_replacements(own_adapter if own_adapter.exists() else ADAPTER, version)
-    return KafkaBuild(str(folder), version, tuple(chosen.values()), tuple(notes), replacements)
+    warnings = tuple(
+        f"{jar.relative_to(folder)} is older than {newer.relative_to(folder)}, and only the jar is checked; "
+        "run `./gradlew jar`"
+        for jar in chosen.values()
+        if (newer := find_newer_class(jar, folder))
+    )
+    return KafkaBuild(str(folder), version, tuple(chosen.values()), tuple(notes), replacements, warnings)
+
+
+def find_newer_class(jar: Path, folder: Path) -> Path | None:
+    """A class that Gradle has compiled for the module of a jar after it has built the jar."""
+    if not jar.relative_to(folder).match("*/build/libs/*.jar"):
+        return None
+    built = jar.stat().st_mtime_ns
+    classes = sorted(jar.parent.parent.glob("classes/*/main/**/*.class"))
+    return next((compiled for compiled in classes if compiled.stat().st_mtime_ns > built), None)

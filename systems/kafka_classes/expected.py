@@ -20,7 +20,7 @@ from logproof.specs.catalogue.guarantees import GUARANTEES
 from logproof.specs.language.nearest_names import hint_for
 from logproof.systems.kafka_classes.clients.known_faults import FINDINGS_OF_CLIENTS
 from logproof.systems.kafka_classes.parts import CLIENTS, KNOWN_CAUSES
-from logproof.systems.kafka_classes.search import Fault
+from logproof.systems.kafka_classes.search import NAMED_LATER, Fault
 
 BYTES_MAX: Final = 1 << 20
 SHOWN_MAX: Final = 60
@@ -37,6 +37,13 @@ class Entry(NamedTuple):
 
 def entry_for_fault(fault: Fault) -> str:
     return fault.finding or f"{fault.guarantee} {fault.property}"
+
+
+def entries_for_fault(fault: Fault) -> set[str]:
+    """The entries that accept a fault. One that had no name in an earlier release is also known by its property."""
+    if fault.finding in NAMED_LATER:
+        return {entry_for_fault(fault), entry_for_fault(fault._replace(finding=None))}
+    return {entry_for_fault(fault)}
 
 
 def entry_for_part(name: str) -> str:

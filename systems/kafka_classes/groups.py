@@ -18,7 +18,7 @@ from logproof.systems.group_coordinator.consumers import PARTITIONS, TOPIC
 from logproof.systems.group_coordinator.kafka_coordinator import CoordinatorCrash, KafkaCoordinator
 from logproof.systems.group_coordinator.patterns import Patterns
 from logproof.systems.group_coordinator.subject import THROWS_NOTHING, run_consumers
-from logproof.systems.group_coordinator.subscriptions import KafkaSubscriptions, SmallHarness
+from logproof.systems.group_coordinator.subscriptions import KafkaSubscriptions
 from logproof.systems.kafka_classes.build import KafkaBuild
 from logproof.systems.kafka_classes.outcomes import Run, observe, run_with_short_story
 
@@ -42,7 +42,7 @@ def start_groups(build: KafkaBuild) -> Iterator[Run]:
 
 def run_subscriptions(coordinator: KafkaCoordinator, choices: Choices) -> Outcome:
     steps: list[object] = []
-    driver = KafkaSubscriptions(SmallHarness(choices, None, steps.append), coordinator)
+    driver = KafkaSubscriptions(Harness(choices, None, steps.append), coordinator)
     return observe(partial(run_without_crash, driver.run), steps, lambda _violation: None)
 
 

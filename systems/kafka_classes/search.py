@@ -18,15 +18,22 @@ from logproof.checkers.search.subject import Outcome, Subject
 from logproof.checkers.search.survey import Survey
 from logproof.checkers.search.table import version_of_checks
 from logproof.systems.group_coordinator import consumers
+from logproof.systems.group_coordinator.search import UNDISCLOSED
+from logproof.systems.kafka_classes.assumptions import ASSUMPTIONS
 from logproof.systems.kafka_classes.brokers.logs import FINAL
 from logproof.systems.kafka_classes.build import KafkaBuild
 from logproof.systems.kafka_classes.outcomes import Run
 from logproof.systems.kafka_classes.parts import Part
+from logproof.systems.kafka_classes.reference_differences import collect_differences
 
 PREFIX: Final = "kafka-"
 """Begins the name of a part in a saved run."""
 FOLDERS_OF_RUNS: Final = Path(__file__).parent, Path(consumers.__file__).parent
 """The code that turns choices into a run, besides `checkers/` and `specs/`."""
+NAMED_LATER: Final = frozenset({UNDISCLOSED})
+"""The known faults that release 0.7.0 has reported as new. Its files have no finding for them."""
+EXCUSED_BY_CHANCE: Final = 10
+"""Extra runs allowed above the share of an assumption, because small samples vary."""
 
 
 class Fault(NamedTuple):
@@ -53,7 +60,8 @@ class Fault(NamedTuple):
         if outcome.violation is None:
             return False
         other = Fault.of(outcome)
-        return (other.property, other.finding) == (self.property, self.finding)
+        has_same_finding = other.finding == self.finding or (self.finding is None and other.finding in NAMED_LATER)
+        return other.property == self.property and has_same_finding
 
 
 def subject_of(part: Part, build: KafkaBuild, run: Run, wanted: Fault) -> Subject:
@@ -85,6 +93,8 @@ class Search:
     survey: Survey[Fault] = field(default_factory=lambda: Survey(Fault.of))
     problem: str | None = None
     """Why it has no verdict."""
+    reference_differences: Counter[str] = field(default_factory=Counter)
+    """In how many runs Kafka has differed from the reference in each way that the specs allow."""
 
     @property
     def totals(self) -> Totals:
@@ -104,7 +114,25 @@ class Search:
                 if must_stop():
                     return
 
-        self.survey.run_seeds(Subject(PREFIX + self.part.name, run), allowed_seeds())
+        def run_and_count(choices: Choices) -> Outcome:
+            with collect_differences() as differences:
+                outcome = run(choices)
+            self.reference_differences.update(sorted(differences))
+            return outcome
+
+        self.survey.run_seeds(Subject(PREFIX + self.part.name, run_and_count), allowed_seeds())
+        self.problem = self.problem or next(self.excesses(), None)
+
+    def excused_runs(self) -> dict[str, tuple[int, int]]:
+        """For each assumption of `assumptions`, how many runs it has excused, and to how many it could apply."""
+        totals = self.totals
+        names = (name for name in ASSUMPTIONS if totals.assuming_runs[name])
+        return {name: (totals.excused_runs[name], totals.assuming_runs[name]) for name in names}
+
+    def excesses(self) -> Iterator[str]:
+        for name, (excused, runs) in self.excused_runs().items():
+            if excused > ASSUMPTIONS[name].share_max * runs + EXCUSED_BY_CHANCE:
+                yield f"the assumption {name} has left cases out of {excused} of {runs} runs, which is too many"
 
     def shortest(self, fault: Fault) -> FailingRun:
         return self.survey.examples[fault][0]

@@ -11,15 +11,17 @@ from pathlib import Path
 import pytest
 
 from logproof.checkers.fuzzers.controller.reference import CONTROLLER_BUGS, ReferenceController
+from logproof.checkers.results.excuses import excuses
 from logproof.checkers.results.verdict import UserError
 from logproof.cli import verify_kafka
 from logproof.specs.catalogue.findings import FINDINGS
 from logproof.systems.brokers.kafka_install import java
-from logproof.systems.kafka_classes import parts
+from logproof.systems.kafka_classes import assumptions, parts
 from logproof.systems.kafka_classes.build import KafkaBuild, find_build
 from logproof.systems.kafka_classes.clients.known_faults import MINOR_FAULTS
 from logproof.systems.kafka_classes.controller import KafkaController
 from logproof.systems.kafka_classes.jvm import DriverError
+from logproof.systems.kafka_classes.reference_differences import note_difference
 from tests.command_line import logproof
 
 CONTROLLER = "verify", "--kafka", "4.4.0", "--part", "controller"
@@ -57,7 +59,7 @@ def with_expected(text, *arguments):
 
 def test_each_rule_of_the_controller_has_its_finding():
     assert set(parts.FINDINGS_OF_BUGS) == set(CONTROLLER_BUGS)
-    assert parts.KNOWN_CAUSES - {finding.name for finding in FINDINGS} == {"G13", *MINOR_FAULTS}
+    assert parts.KNOWN_CAUSES - {finding.name for finding in FINDINGS} == {"G13", "undisclosed-1", *MINOR_FAULTS}
 
 
 @pytest.mark.slow
@@ -143,6 +145,8 @@ def test_a_file_for_the_servers_does_not_start_the_clients(monkeypatch):
 def test_an_expected_failure_passes_until_it_is_gone(bugs):
     code, text = with_expected(f"{FINDING}  # known\n")
     assert (code, f"{FINDING} (expected)" in text) == (0, True)
+    assert text.endswith("The gate has passed, and nothing is new. Each violation is expected.")
+    assert text_of(*CONTROLLER)[1].endswith("failed, but nothing is new: the expected failures lack 1 known finding.")
     bugs.clear()
     code, text = with_expected(FINDING)
     assert (code, f"line 1: `{FINDING}` is out of date" in text) == (1, True)
@@ -156,7 +160,35 @@ def test_a_violation_without_a_finding_is_new(monkeypatch):
     monkeypatch.setattr(parts, "find_cause", lambda *_: None)
     code, text = with_expected(f"{FINDING} sometimes")
     assert (code, "NEW, no finding explains it" in text) == (1, True)
+    assert text.endswith("The gate has failed. New: REP-8 reassignments_reach_their_target.")
     assert with_expected("REP-8 reassignments_reach_their_target")[0] == 0
+
+
+@pytest.mark.slow
+def test_a_fault_that_has_got_a_name_keeps_its_entry_and_its_saved_run(bugs, monkeypatch):
+    monkeypatch.setattr(parts, "find_cause", lambda *_: None)
+    text_of(*CONTROLLER)
+    (saved,) = Path("logproof-scripts").iterdir()
+    monkeypatch.setattr(parts, "find_cause", lambda *_: bugs[0])
+    monkeypatch.setitem(parts.FINDINGS_OF_BUGS, bugs[0], "undisclosed-1")
+    assert with_expected("REP-8 reassignments_reach_their_target")[0] == 0
+    assert text_of("replay", str(saved))[0] == 1
+
+
+@pytest.mark.slow
+def test_a_difference_from_the_reference_passes_and_too_many_excuses_do_not(bugs, monkeypatch):
+    class Different(ReferenceController):
+        def perform(self, call):
+            note_difference("it takes its time")
+            excuses(assumptions.HEIRS_COMMIT_IN_TIME, is_broken=bool(bugs))
+            return super().perform(call)
+
+    monkeypatch.setattr(parts, "KafkaController", lambda _: nullcontext(Different()))
+    code, text = text_of(*CONTROLLER)
+    assert (code, "heirs_commit_in_time has left cases out of 60 of 60 runs" in text) == (2, True)
+    bugs.clear()
+    code, text = text_of(*CONTROLLER)
+    assert (code, "differs from the reference in 60 runs, as the specs allow: it takes its time" in text) == (0, True)
 
 
 @pytest.mark.usefixtures("bugs")

@@ -75,8 +75,6 @@ class ExpectedMember:
 class ConsumerGroupDriver:
     """Drives one group, whose log never refuses or loses a record. `group_offsets` covers those faults."""
 
-    epoch_rule = EPOCHS
-
     def __init__(self, harness: Harness) -> None:
         self.choices = harness.choices
         self.announce = harness.announce
@@ -124,7 +122,7 @@ class ConsumerGroupDriver:
             self.choices.pick_by_weight(weights, "step")()
             self.compare()
             has_new_epoch = self.group.epoch > epoch
-            self.epoch_rule.require(has_new_epoch or not self.has_changed, "the group has changed, and keeps its epoch")
+            EPOCHS.require(has_new_epoch or not self.has_changed, "the group has changed, and keeps its epoch")
             note_convention("whether an epoch has begun", has_new_epoch, self.has_changed)
 
     def next_deadline_ms(self) -> int:

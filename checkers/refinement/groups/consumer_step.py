@@ -82,7 +82,7 @@ def snapshot_of(group: ConsumerGroup) -> Snapshot:
 class Translation:
     """The states of the spec for one step. Raises TooLarge."""
 
-    def __init__(self, before: Snapshot, step: Step, after: Snapshot) -> None:
+    def __init__(self, before: Snapshot, step: Step, after: Snapshot, spec: SmallSpec = SPEC) -> None:
         members = (*before.members, *after.members)
         used = step.owned
         for member in members:
@@ -90,7 +90,7 @@ class Translation:
         self.ids = Ids((*(member.number for member in members), *step.arguments))
         self.partitions = Ids(partitions_of(used))
         self.instances = Ids((*(member.instance for member in members), step.instance))
-        self.instance = SPEC.at(max(self.ids.bound, self.instances.bound), self.partitions.bound)
+        self.instance = spec.at(max(self.ids.bound, self.instances.bound), self.partitions.bound)
 
     def set_of(self, partitions: PartitionSet) -> int:
         """Partitions as the spec has them."""

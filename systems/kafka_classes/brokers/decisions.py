@@ -1,9 +1,10 @@
 """Kafka's transaction coordinator gets the requests of the reference's fuzzer: of any epoch, and in any state.
 
-Meanwhile its log lags or refuses writes, transactions time out, and the coordinator moves.
+The spec judges each decision. Meanwhile the log lags or refuses writes, transactions time out, and the coordinator
+moves.
 
 Source: `checkers.fuzzers.coordinators.transaction_coordinator`.
-Left out: the requests of `is_known_difference`; two-phase commit.
+Left out: the requests of `is_assumed_away`; two-phase commit.
 """
 
 from __future__ import annotations
@@ -15,6 +16,8 @@ from msgspec.structs import replace
 
 from logproof.checkers.environment.choices import Choices
 from logproof.checkers.fuzzers.coordinators.transaction_coordinator import NAME, STEPS, choose_request
+from logproof.checkers.results.excuses import excuses
+from logproof.checkers.results.violation import Property
 from logproof.checkers.rules.transactions import DECIDED, LOADED, RESPONSES
 from logproof.model.group.partitions import partitions_of
 from logproof.model.protocol import (
@@ -25,14 +28,18 @@ from logproof.model.protocol import (
     InitTransactionsRequest,
     TransactionRequest,
 )
-from logproof.model.transactions.metadata import DEAD, State, TransactionMetadata, complete
+from logproof.model.transactions.metadata import DEAD, State, TransactionMetadata
+from logproof.systems.kafka_classes.assumptions import CURRENT_EPOCHS_INITIALIZE, VERSIONS_END_THEIR_OWN
 from logproof.systems.kafka_classes.brokers.aimed_faults import AimedRun
 from logproof.systems.kafka_classes.brokers.cluster import TOPIC, TRANSACTIONS_TOPIC, Cluster
 from logproof.systems.kafka_classes.brokers.expected_transaction import ExpectedTransaction, Stored, is_described_by
 from logproof.systems.kafka_classes.brokers.producers import RETRIABLE, TIMED_OUT, produce_records
 from logproof.systems.kafka_classes.brokers.state import Response, TransactionRecord
-from logproof.systems.kafka_classes.brokers.takeover import LAST_EPOCH
+from logproof.systems.kafka_classes.brokers.takeover import LAST_EPOCH, TIMES_OUT
+from logproof.systems.kafka_classes.reference_differences import note_difference
 
+SERVED = Property("TXN-6.served", "right_requests_are_served", "a request is accepted if the spec accepts it")
+LATER_DECISION: Final = "the transaction coordinator lets a producer repeat a request that it could decide on"
 COORDINATORS: Final = 0, 1
 PARTITIONS: Final = range(2)
 """The topic has only partition 0. Partition 1 stands for a partition that was deleted."""
@@ -65,20 +72,16 @@ def encode(request: TransactionRequest, repeated: Iterable[int]) -> tuple[str, d
     return "InitProducerId", fields | {"timeout_ms": request.transaction_timeout_ms}
 
 
-def is_known_difference(request: TransactionRequest, current: TransactionMetadata) -> bool:
-    """Whether a request has an outdated epoch, and Kafka 4.4.0 is known to handle it differently in this state.
-
-    For InitProducerId, Kafka aborts an open transaction (fenced-successor), gives an expired id away (T26), and throws
-    at the last epoch. It takes any EndTxn of version 2 with the previous epoch for a retry, even if the successor has
-    ended the transaction, with version 1. The sender then has no records, or else its epoch would be still older.
-    """
+def is_assumed_away(request: TransactionRequest, current: TransactionMetadata) -> bool:
+    """Whether a request has an outdated epoch, and one of `kafka_classes.assumptions` leaves it out in this state."""
     producer_id, _ = request.producer
-    if producer_id == NO_PRODUCER_ID or current.is_of(request.producer):
-        return False
+    is_outdated = producer_id != NO_PRODUCER_ID and not current.is_of(request.producer)
     if isinstance(request, InitTransactionsRequest):
-        return current.state in {State.ONGOING, State.DEAD} or current.epoch >= LAST_EPOCH
+        is_mishandled = current.state in {State.ONGOING, State.DEAD} or current.epoch >= LAST_EPOCH
+        return excuses(CURRENT_EPOCHS_INITIALIZE, is_outdated and is_mishandled)
     has_ended_in_version_1 = current.version == 1 and current.state >= State.PREPARE_COMMIT
-    return isinstance(request, EndTxnRequest) and request.version == 2 and has_ended_in_version_1
+    ends_in_version_2 = isinstance(request, EndTxnRequest) and request.version == 2
+    return excuses(VERSIONS_END_THEIR_OWN, is_outdated and ends_in_version_2 and has_ended_in_version_1)
 
 
 class Decisions:
@@ -119,7 +122,7 @@ class Decisions:
         while self.cluster.transaction_writes:
             write = self.cluster.transaction_writes.popleft()
             if write.error is None:
-                expected.begin_write(write.record, complete(expected.current) if expected.current.is_ending else None)
+                expected.begin_write(write.record, expected.completion_of(expected.current))
             else:
                 self.cluster.announce(f"  the write of {write.record} ends with {write.error}")
                 self.end_write(write.error)
@@ -145,8 +148,11 @@ class Decisions:
 
     def check_response(self, request: TransactionRequest, response: Response, right_error: Error) -> None:
         found = f"the response is {response.error}, where {right_error.name} would be right"
-        DECIDED.require((response.error == "NONE") == (right_error is Error.NONE), found)
-        DECIDED.require((response.error in RETRIABLE) == (right_error.name in RETRIABLE), found)
+        if right_error is Error.NONE:
+            SERVED.require(response.error == "NONE", found)
+        else:
+            DECIDED.require(response.error != "NONE", found)
+            SERVED.require(response.error in RETRIABLE or right_error.name not in RETRIABLE, found)
         has_identity = request.version == 2 or isinstance(request, InitTransactionsRequest)
         if right_error is Error.NONE and has_identity:
             told = response.producer_id, response.epoch
@@ -160,10 +166,10 @@ class Decisions:
     def send_any(self) -> None:
         expected = self.expected
         request = choose_request(self.choices, expected.current, expected.producers, PARTITIONS, LAST_EPOCH + 1)
-        if not is_known_difference(request, expected.current):
+        if not is_assumed_away(request, expected.current):
             self.send(replace(request, version=expected.settings.version_of(request)))
 
-    def send(self, request: TransactionRequest) -> None:
+    def send(self, request: TransactionRequest, *, is_retry: bool = False) -> None:
         expected = self.expected
         self.cluster.announce(f"{request} arrives at broker {self.leader}")
         adds = isinstance(request, AddPartitionsToTxnRequest) and not request.verify_only
@@ -180,6 +186,13 @@ class Decisions:
             if response.error != "NONE" and expected.may_refuse(request):
                 return
         error, record = expected.decide(request, writes=written is not None)
+        if written is None and response.error != "NONE" and (record or error.name not in RETRIABLE):
+            if response.error in RETRIABLE and not is_retry:
+                note_difference(LATER_DECISION)
+                self.retry(request)
+                return
+            is_served = record is None and error is not Error.NONE and response.error not in RETRIABLE
+            SERVED.require(is_served, f"the response is {response.error}, where the spec decides on the request")
         expected.begin_write(written, record)
         if record is None:
             self.check_response(request, response, error)
@@ -188,13 +201,20 @@ class Decisions:
             expected.is_fenced |= error is Error.CONCURRENT_TRANSACTIONS
         self.follow_writes()
 
+    def retry(self, request: TransactionRequest) -> None:
+        """Send a request again when the coordinator has nothing left to do."""
+        if not self.cluster.fenced:
+            self.settle()
+            if not is_assumed_away(request, self.expected.current):
+                self.send(request, is_retry=True)
+
     def wait(self) -> None:
         ms = self.choices.pick(WAITS_MS, "time in ms")
         self.cluster.announce(f"{ms // 1000} s pass, and the coordinator looks for transactions whose time is up")
         self.expected.now_ms += ms
         self.cluster.check_transactions_after(ms)
         abort = self.expected.abort_if_overdue()
-        self.expected.begin_write(self.take_new_record(), abort)
+        self.expected.begin_write(self.take_new_record(), abort, TIMES_OUT)
         self.expected.is_fenced |= abort is not None
         self.follow_writes()
 

@@ -1,9 +1,9 @@
-"""What Kafka's transaction coordinator must write and respond, by the reference's rules, which the spec checks.
+"""What Kafka's transaction coordinator must write and respond, by the rules of the spec.
 
 The expected state follows from the requests and from the results of writes.
 After a fail-over, DescribeTransactions only tells which of two records was loaded.
 
-Source: `model.transactions.metadata`.
+Source: `specs.transactions.coordinator_rules`.
 Left out: which error a refusal has, unless a retry would succeed.
 """
 
@@ -14,21 +14,27 @@ from typing import Final, NamedTuple
 from msgspec import UNSET
 from msgspec.structs import replace
 
+from logproof.checkers.refinement.transaction_coordinator import decision_of_spec
+from logproof.checkers.results.violation import Property
 from logproof.checkers.rules.transactions import DECIDED, LOADED
 from logproof.model.protocol import (
     NO_EPOCH,
     NO_PRODUCER_ID,
     AddPartitionsToTxnRequest,
+    EndTxnRequest,
     InitTransactionsRequest,
     TransactionRequest,
 )
-from logproof.model.transactions.metadata import BUSY, DEAD, DONE, Decision, Rules, State, TransactionMetadata, complete
+from logproof.model.transactions.metadata import BUSY, DEAD, DONE, Decision, State, TransactionMetadata
 from logproof.model.transactions.settings import TransactionSettings
 from logproof.systems.kafka_classes.brokers.state import Response, TransactionRecord
+from logproof.systems.kafka_classes.brokers.takeover import LAST_EPOCH
+from logproof.systems.kafka_classes.reference_differences import note_difference
 
 DEFAULT_TIMEOUT_MS: Final = 60_000
-UNKNOWN_ID: Final = 1 << 62
+UNKNOWN_ID: Final = 1 << 30
 """Stands for a new producer id until Kafka has chosen one."""
+REPEATED_RECORD: Final = "the transaction coordinator writes a record that changes nothing"
 
 
 class Stored(NamedTuple):
@@ -59,7 +65,6 @@ class ExpectedTransaction:
 
     def __init__(self, version: int) -> None:
         self.settings = TransactionSettings(version)
-        self.rules = Rules(self.settings, new_producer_id=lambda: UNKNOWN_ID)
         self.now_ms = 0
         self.producers = [(NO_PRODUCER_ID, NO_EPOCH)]
         """Each producer id and epoch that the transactional id has had."""
@@ -70,6 +75,22 @@ class ExpectedTransaction:
     @property
     def current(self) -> TransactionMetadata:
         return self.stored.metadata
+
+    def apply(self, old: TransactionMetadata, request: TransactionRequest | None = None) -> Decision:
+        """The spec's decision on a request, or by itself. The version and the timeout, which it lacks, are added."""
+        error, record = decision_of_spec(old, request, self.settings.version, LAST_EPOCH + 1, UNKNOWN_ID)
+        if record is None:
+            return Decision(error)
+        if isinstance(request, InitTransactionsRequest) and record.state is State.EMPTY:
+            record = replace(record, timeout_ms=request.transaction_timeout_ms or UNSET)
+        elif not old.is_ending:
+            is_of_producer = isinstance(request, AddPartitionsToTxnRequest | EndTxnRequest)
+            version = request.version if request and is_of_producer else self.settings.version
+            record = replace(record, version=version if version < self.settings.version else UNSET)
+        return Decision(error, record)
+
+    def completion_of(self, metadata: TransactionMetadata) -> TransactionMetadata | None:
+        return self.apply(metadata).record if metadata.is_ending else None
 
     def adopt(self, stored: Stored) -> None:
         self.stored = stored
@@ -102,18 +123,21 @@ class ExpectedTransaction:
         if not (self.pending or self.current.is_ending):
             return False
         latest = (self.pending or self.stored).metadata
-        error, record = self.rules.apply(complete(latest) if latest.is_ending else latest, request)
+        error, record = self.apply(self.completion_of(latest) or latest, request)
         return bool(error) and record is None
 
     def decide(self, request: TransactionRequest, *, writes: bool) -> Decision:
-        """The right decision. For a repeated InitProducerId, Kafka `writes` a record, which is right too."""
+        """The right decision. A coordinator that `writes` what it has already takes no step of the spec."""
         only_verifies = isinstance(request, AddPartitionsToTxnRequest) and request.verify_only
         if self.pending and not only_verifies:
             return BUSY
-        decision = self.rules.apply(self.current, request)
+        decision = self.apply(self.current, request)
         if writes and decision == DONE and isinstance(request, InitTransactionsRequest):
             timeout_ms = request.transaction_timeout_ms or UNSET
             return DONE._replace(record=replace(self.current, state=State.EMPTY, timeout_ms=timeout_ms))
+        if writes and decision == DONE:
+            note_difference(REPEATED_RECORD)
+            return DONE._replace(record=self.current)
         return decision
 
     def abort_if_overdue(self) -> TransactionMetadata | None:
@@ -122,13 +146,15 @@ class ExpectedTransaction:
         is_overdue = self.current.state is State.ONGOING and self.stored.start_ms + timeout_ms < self.now_ms
         if self.pending or not is_overdue:
             return None
-        return self.rules.decide(self.current, State.PREPARE_ABORT, fences=True)
+        return self.apply(self.current).record
 
-    def begin_write(self, written: TransactionRecord | None, right: TransactionMetadata | None) -> None:
+    def begin_write(
+        self, written: TransactionRecord | None, right: TransactionMetadata | None, rule: Property = DECIDED
+    ) -> None:
         """Compare what the coordinator writes, if anything, with the right record."""
         if written and right:
             right = self.with_new_id(right, written)
-        DECIDED.require_equal("the record that the coordinator writes", written, right and record_of(right))
+        rule.require_equal("the record that the coordinator writes", written, right and record_of(right))
         if right:
             start_ms = self.stored.start_ms if self.current.state is State.ONGOING else self.now_ms
             self.pending = Stored(right, start_ms)

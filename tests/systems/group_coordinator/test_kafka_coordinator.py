@@ -11,14 +11,11 @@ import pytest
 from logproof.checkers.environment.choices import choices_from_seed
 from logproof.checkers.search.shrinking import shrink_case
 from logproof.systems.brokers.kafka_install import installed_jars, java
-from logproof.systems.group_coordinator.checked_coordinator import (
-    OFFSETS_OF_OTHER_EPOCH,
-    UNFENCED_COMMIT,
-    CheckedCoordinator,
-)
+from logproof.systems.group_coordinator.checked_coordinator import CheckedCoordinator
 from logproof.systems.group_coordinator.compaction import Compaction, compactions, load, problem
 from logproof.systems.group_coordinator.consumers import GROUP, OUTDATED_COMMITS, PARTITIONS, TOPIC, Step
 from logproof.systems.group_coordinator.kafka_coordinator import CoordinatorCrash, KafkaCoordinator, Reply
+from logproof.systems.group_coordinator.logged_group import UNFENCED_COMMIT
 from logproof.systems.group_coordinator.problem_case import ProblemCase
 from logproof.systems.group_coordinator.search import (
     Plan,
@@ -64,8 +61,6 @@ SMALLEST = {
     "G13": Plan((True, False, False), MODERN, (("miss an answer", 0), ("heartbeat", 0))),
 }
 """The fewest steps that lead to each finding, and to a known bug."""
-NEW_KIND = "N is violated: epoch is N, where N would be right"
-"""The kind of problem that `docs/guides/group-logs.md` calls new."""
 pytestmark = pytest.mark.real
 
 
@@ -160,8 +155,7 @@ def test_a_group_that_returns_to_the_classic_protocol_needs_no_removed_tombstone
 def test_random_runs_show_only_what_is_known(coordinator: CheckedCoordinator) -> None:
     found = [problem for seed in range(SEEDS) for problem in problems_of_run(coordinator, choices_from_seed(seed))]
     known = {"early-upgrade", "missed-upgrade", "unloadable-offsets", "G13"}
-    new_kinds = {NEW_KIND, f"{OFFSETS_OF_OTHER_EPOCH}: partition N has N, where N would be right"}
-    assert {problem.finding or problem.kind for problem in found} == known | new_kinds
+    assert {problem.finding or problem.kind for problem in found} == known | {"undisclosed-1"}
     for finding, steps in ("early-upgrade", 2), ("G13", 5):
         first = next(problem for problem in found if problem.finding == finding)
         assert len(shrink_case(ProblemCase(coordinator, first)).plan.steps) == steps
@@ -172,7 +166,7 @@ Tamper = Callable[[CheckedCoordinator, Mapping[str, Any]], dict[str, Any]]
 
 def any_epoch(coordinator: CheckedCoordinator, heartbeat: Mapping[str, Any]) -> dict[str, Any]:
     """The heartbeat for a coordinator that does not look at epochs."""
-    member = coordinator.group.members.get(coordinator.number(heartbeat["memberId"]))
+    member = coordinator.log.member(heartbeat["memberId"])
     return {} if member is None or heartbeat["memberEpoch"] <= 0 else {"memberEpoch": member.epoch}
 
 
@@ -183,7 +177,7 @@ def owns_nothing(coordinator: CheckedCoordinator, heartbeat: Mapping[str, Any]) 
 
 def any_commit(coordinator: CheckedCoordinator, commit: Mapping[str, Any]) -> dict[str, Any]:
     """The commit for a coordinator that does not look at epochs."""
-    member = coordinator.group.members.get(coordinator.number(commit["memberId"]))
+    member = coordinator.log.member(commit["memberId"])
     return {} if member is None else {"generationIdOrMemberEpoch": member.epoch}
 
 

@@ -1,5 +1,6 @@
 """Which jars of a source tree are checked, and how the drivers are fitted to them."""
 
+import os
 from dataclasses import replace
 from pathlib import Path
 
@@ -14,7 +15,6 @@ from logproof.systems.kafka_classes.build import find_build
 from logproof.systems.kafka_classes.jvm import SOURCES, DriverError
 from logproof.systems.kafka_classes.parts import list_parts
 
-UNEXPLAINED_IN_KAFKA = {"epochs_follow_the_spec", "offsets_follow_the_epoch"}
 BROKER = "core/build/libs/kafka_2.13-4.4.0.jar"
 MODULE = "metadata/build/libs/kafka-metadata-4.4.0.jar"
 
@@ -38,6 +38,16 @@ def test_the_jar_of_a_module_wins_over_a_copy(tmp_path, copy, content, notes):
     build = build_of(tmp_path, {MODULE: "new", copy: content})
     assert build.jars == (tmp_path / BROKER, tmp_path / MODULE)
     assert [copy in note for note in build.notes] == [True] * notes
+
+
+@pytest.mark.parametrize(("folder", "seconds", "warnings"), [("main", 10, 1), ("main", -10, 0), ("test", 10, 0)])
+def test_a_class_that_is_newer_than_its_jar_gets_a_warning(tmp_path, folder, seconds, warnings):
+    compiled = f"metadata/build/classes/java/{folder}/org/A.class"
+    build_of(tmp_path, {MODULE: "", compiled: ""})
+    modified = (tmp_path / MODULE).stat().st_mtime + seconds
+    os.utime(tmp_path / compiled, (modified, modified))
+    found = find_build(str(tmp_path)).warnings
+    assert [warning.startswith(f"{MODULE} is older than {compiled}") for warning in found] == [True] * warnings
 
 
 def test_a_folder_with_only_the_clients_is_a_build(tmp_path):
@@ -70,7 +80,7 @@ def test_a_renamed_field_gives_no_verdict(kafka_build):
         pass
 
 
-FIXED_SINCE = "GROUP_MAX_SIZE_REACHED", "lacks a new producer id"
+FIXED_SINCE = "is REFUSED, where ASSIGNED would be right", "lacks a new producer id"
 """What KAFKA-20601 and KAFKA-20090 look like."""
 
 
@@ -88,4 +98,4 @@ def test_the_drivers_fit_earlier_releases(version, part):
     failures = (one for outcome in outcomes for one in (outcome, *outcome.further) if one.violation)
     new = [failure.violation for failure in failures if not failure.reached]
     unfixed = (violation for violation in new if not any(text in str(violation) for text in FIXED_SINCE))
-    assert {violation.property for violation in unfixed} <= UNEXPLAINED_IN_KAFKA
+    assert {violation.property for violation in unfixed} == set()

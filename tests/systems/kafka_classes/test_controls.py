@@ -15,6 +15,7 @@ from logproof.specs.catalogue.guarantees import CLAUSES
 from logproof.systems.group_coordinator import subject
 from logproof.systems.kafka_classes.brokers import (
     cluster,
+    decisions,
     listed_offsets,
     logs,
     producer_states,
@@ -23,10 +24,12 @@ from logproof.systems.kafka_classes.brokers import (
     takeover,
 )
 from logproof.systems.kafka_classes.parts import list_parts
+from logproof.systems.kafka_classes.reference_differences import collect_differences
 from tests.systems.kafka_classes.agent import new_violations
 
 TABLE = tomllib.loads(Path(__file__).with_name("controls.toml").read_text(encoding="utf-8"))
 CONTROLS = TABLE["controls"]
+LEGAL_RUNS = 40
 
 
 def for_agent(change):
@@ -58,8 +61,20 @@ def test_no_control_is_caught_without_its_change(name, kafka_build):
     assert found.isdisjoint(control["violates"] for control in CONTROLS.values())
 
 
+@pytest.mark.real
+@pytest.mark.parametrize("name", TABLE["legal"])
+def test_a_legal_change_is_at_most_a_difference(name, agent):
+    change = TABLE["legal"][name]
+    part = list_parts(FOLDER)[change["part"]]
+    applied = agent.applying(list(map(for_agent, change["changes"])))
+    with applied, part.start(agent.build) as run, collect_differences() as differences:
+        found = {rule for seed in range(LEGAL_RUNS) for rule in new_violations(run(choices_from_seed(seed)))}
+    assert found == set()
+    assert "differs" not in change or change["differs"] in differences
+
+
 def test_each_property_of_a_clause_has_a_control():
-    modules = properties, subject, cluster, listed_offsets, logs, producer_states, producers, runs, takeover
+    modules = properties, subject, cluster, decisions, listed_offsets, logs, producer_states, producers, runs, takeover
     values = [
         *(value for module in modules for value in vars(module).values()),
         *subject.OFFSET_RULES.values(),

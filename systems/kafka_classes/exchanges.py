@@ -1,0 +1,59 @@
+"""Requests, responses and records in words, for stories. Their fields have the names of Kafka's schemas."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from types import MappingProxyType
+from typing import Any, Final, NamedTuple
+
+from logproof.model.protocol import Error
+
+NO_NAMES: Final[Mapping[str, str]] = MappingProxyType({})
+ERROR_NAMES: Final = {-1: "UNKNOWN_SERVER_ERROR"} | {error.value: error.name for error in Error}
+UNSAID_FIELDS: Final = {"throttleTimeMs", "heartbeatIntervalMs"}
+
+
+def describe_value(value: object, names: Mapping[str, str] = NO_NAMES) -> str:
+    """A value of JSON without its empty fields. `names` has the names of ids."""
+    if isinstance(value, Mapping):
+        return "{" + describe_fields(value, names) + "}"
+    if isinstance(value, list | tuple):
+        return "[" + ", ".join(describe_value(item, names) for item in value) + "]"
+    if isinstance(value, str):
+        return names.get(value, value) or '""'
+    return "null" if value is None else str(value)
+
+
+def describe_fields(fields: Mapping[str, Any], names: Mapping[str, str] = NO_NAMES) -> str:
+    texts = []
+    for name, value in fields.items():
+        if name.lower().endswith("errorcode"):
+            if value:
+                texts.append(ERROR_NAMES.get(value, f"error {value}"))
+        elif value not in (None, "") and name not in UNSAID_FIELDS:
+            texts.append(f"{name}={describe_value(value, names)}")
+    return ", ".join(texts)
+
+
+class Exchange(NamedTuple):
+    """A line of a story. Most lines are never read, so the text is made on demand."""
+
+    api: str
+    request: Mapping[str, Any]
+    response: Mapping[str, Any] | None
+    names: Mapping[str, str] = NO_NAMES
+
+    def __str__(self) -> str:
+        sent = f"{self.api}({describe_fields(self.request, self.names)})"
+        if self.response is None:
+            return f"{sent} waits for its response"
+        return f"{sent} -> {describe_fields(self.response, self.names) or 'no error'}"
+
+
+class LateResponse(NamedTuple):
+    """The line of a response to an earlier request."""
+
+    response: Mapping[str, Any]
+
+    def __str__(self) -> str:
+        return f"a request that has waited gets its response: {describe_fields(self.response) or 'no error'}"
