@@ -101,6 +101,8 @@ def add(parser: ArgumentParser) -> None:
     kafka.add_argument("--kafka", metavar="VERSION", help="check this version, or the build in a folder; needs Java 17")
     text = "only this part: controller, groups, counterexamples, replication, transactions or clients"
     kafka.add_argument("--part", action="append", metavar="NAME", help=text)
+    text = "check no property, and show where the responses and records differ from those of this version or folder"
+    kafka.add_argument("--against", metavar="OLD", help=text)
     broker.add_for_verify(parser)
 
 
@@ -125,6 +127,8 @@ def run(arguments: Namespace) -> int:
         return verify_kafka(arguments, ids)
     if arguments.part:
         raise UserError("--part needs --kafka VERSION")
+    if arguments.against is not None:
+        raise UserError("--against needs --kafka VERSION")
     if broker.is_named(arguments):
         from logproof.cli.verify_broker import verify_broker  # noqa: PLC0415 - it needs the extra `wire`
 

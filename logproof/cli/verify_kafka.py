@@ -56,6 +56,10 @@ def verify_kafka(arguments: Namespace, ids: frozenset[str]) -> int:
     java()
     build = find_build(arguments.kafka)
     warn_of_old_jars(build)
+    if arguments.against is not None:
+        from logproof.cli.verify_against import verify_against  # noqa: PLC0415 - it imports this module
+
+        return verify_against(arguments, build, parts, expected)
 
     verdicts = KafkaVerdicts(build, command_of(arguments), ids, expected, is_verbose=bool(arguments.verbose))
     verdicts.is_whole = ids == set(GUARANTEES) and not arguments.part and arguments.effort != "quick"

@@ -20,7 +20,14 @@ from logproof.specs.catalogue.findings import findings_that_break
 from logproof.specs.catalogue.guarantees import GUARANTEES
 from logproof.systems.kafka_classes.assumptions import ASSUMPTIONS
 from logproof.systems.kafka_classes.build import KafkaBuild
-from logproof.systems.kafka_classes.expected import RARE, Entry, entries_for_fault, entry_for_fault, entry_for_part
+from logproof.systems.kafka_classes.expected import (
+    DIFFERS,
+    RARE,
+    Entry,
+    entries_for_fault,
+    entry_for_fault,
+    entry_for_part,
+)
 from logproof.systems.kafka_classes.parts import KNOWN_CAUSES
 from logproof.systems.kafka_classes.search import Fault, Search
 
@@ -86,7 +93,8 @@ class KafkaVerdicts:
         if not self.is_whole or any(map(self.has_gap, self.searches)):
             return []
         seen = gaps.union(*map(entries_for_fault, self.faults))
-        return [entry for entry in self.expected.values() if not entry.is_rare and entry.text not in seen]
+        entries = (entry for entry in self.expected.values() if not entry.text.startswith(DIFFERS))
+        return [entry for entry in entries if not entry.is_rare and entry.text not in seen]
 
     def cases_of(self, guarantee: str) -> int:
         return sum(sum(search.examined(guarantee).values()) for search in self.searches)

@@ -6,9 +6,6 @@ import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.net.InetAddress;
 import java.nio.ByteBuffer;
-import java.security.Provider;
-import java.security.SecureRandomSpi;
-import java.security.Security;
 import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
@@ -19,13 +16,18 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import java.util.stream.IntStream;
 import logproof.Driver;
+import logproof.Repeatable;
+import logproof.Wire;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.Uuid;
 import org.apache.kafka.common.config.AbstractConfig;
 import org.apache.kafka.common.message.*;
+import org.apache.kafka.common.protocol.ApiMessage;
 import org.apache.kafka.common.protocol.Errors;
+import org.apache.kafka.common.requests.JoinGroupResponse;
 import org.apache.kafka.common.requests.TransactionResult;
 import org.apache.kafka.common.security.auth.KafkaPrincipal;
 import org.apache.kafka.common.security.auth.SecurityProtocol;
@@ -52,11 +54,14 @@ import org.apache.kafka.timeline.SnapshotRegistry;
  * {"do": "groups"} lists all groups with their members and committed offsets.
  * {"do": "state", "group": "g", "offsets": [["t", 0], ...]} tells all that it knows of a group.
  * {"do": "request", "api": "Heartbeat", "version": 4, "data": {...}, "client": "c", "sender": "c-7"} lets it handle a
- * request of a client. The response is reported with its sender.
- * {"do": "wait", "ms": 1000} lets time pass, and what is due happen.
+ * request of a client. The response is reported with its sender. With "fails": true, the log refuses its records.
+ * {"do": "wait", "ms": 1000} lets time pass, and what is due happen. With "one_timer": true, time stops at the first timer
+ * that has an effect.
+ * {"do": "classic", "group": "g"} tells the members of a classic group, with what they wait for.
  * {"do": "load"} replaces it by a coordinator that has yet to read the log, at the same time and with the same topics.
  * {"do": "fail over"} replaces it by a coordinator that has read all that was written or read before.
- * {"do": "change topics", "topics": {"t": 4}} tells it which topics there are now.
+ * {"do": "change topics", "topics": {"t": 4}} tells it which topics there are now. With "deletes_offsets": true, it is
+ * also told to delete the offsets of the topics that are gone.
  * {"do": "fetch", "group": "g", "topic": "t"} tells the partition, the error and the offset that OffsetFetch returns.
  */
 public class KafkaCoordinator extends Driver {
@@ -71,6 +76,9 @@ public class KafkaCoordinator extends Driver {
     private final Clock clock = new Clock();
     private Image image;
     private Map<String, Object> settings = Map.of();
+    private SnapshotRegistry registry;
+    /** Whether the log refuses the records of the present request. */
+    private boolean refusesRecords;
     private GroupCoordinatorShard shard;
     private GroupMetadataManager groups;
     private OffsetMetadataManager offsets;
@@ -84,7 +92,6 @@ public class KafkaCoordinator extends Driver {
     private ArrayNode responses;
 
     public static void main(String[] arguments) throws Exception {
-        Security.insertProviderAt(new Repeatable(), 1);
         new KafkaCoordinator().serve();
     }
 
@@ -95,6 +102,7 @@ public class KafkaCoordinator extends Driver {
         try {
             perform(command, result);
         } catch (Exception | StackOverflowError error) {
+            observeException(error);
             java.io.StringWriter trace = new java.io.StringWriter();
             error.printStackTrace(new java.io.PrintWriter(trace));
             result.put("crash", trace.toString());
@@ -107,7 +115,7 @@ public class KafkaCoordinator extends Driver {
     private void perform(JsonNode command, ObjectNode result) {
         switch (command.get("do").asText()) {
             case "begin" -> {
-                RepeatableRandom.count = 0;
+                Repeatable.count = 0;
                 image = readImage(command.get("topics"), 1);
                 Map<String, Object> given = new TreeMap<>();
                 command.path("settings").properties().forEach(entry -> given.put(entry.getKey(), entry.getValue().asText()));
@@ -118,9 +126,10 @@ public class KafkaCoordinator extends Driver {
             case "load" -> load();
             case "replay" -> replay(command.get("records"), result);
             case "serve" -> shard.onLoaded(image);
-            case "change topics" -> changeTopics(command.get("topics"));
+            case "change topics" -> changeTopics(command.get("topics"), command.path("deletes_offsets").asBoolean());
             case "fail over" -> {
                 ArrayNode records = log;
+                shard.onUnloaded();
                 load();
                 replay(records, result);
                 shard.onLoaded(image);
@@ -129,7 +138,11 @@ public class KafkaCoordinator extends Driver {
             case "groups" -> result.set("groups", list());
             case "state" -> result.set("state", state(command.get("group").asText(), command.get("offsets")));
             case "request" -> request(command);
-            case "wait" -> pass(command.get("ms").asLong());
+            case "classic" -> result.set("state", describeClassic(command.get("group").asText()));
+            case "wait" -> {
+                pass(command.get("ms").asLong(), command.path("one_timer").asBoolean());
+                result.put("now", clock.now);
+            }
             default -> throw new IllegalArgumentException(command.toString());
         }
     }
@@ -144,7 +157,7 @@ public class KafkaCoordinator extends Driver {
         AbstractConfig config = new AbstractConfig(
             org.apache.kafka.common.utils.Utils.mergeConfigs(List.of(GroupCoordinatorConfig.CONFIG_DEF, ShareGroupConfig.CONFIG_DEF)), settings, false);
         GroupCoordinatorConfig groupConfig = new GroupCoordinatorConfig(config);
-        SnapshotRegistry registry = new SnapshotRegistry(new LogContext());
+        registry = new SnapshotRegistry(new LogContext());
         shard = (GroupCoordinatorShard) new GroupCoordinatorShard.Builder(
                 groupConfig, new GroupConfigManager(groupConfig, new ShareGroupConfig(config)))
             .withAuthorizerPlugin(Optional.empty())
@@ -169,6 +182,7 @@ public class KafkaCoordinator extends Driver {
             } catch (Deserializer.UnknownRecordTypeException ignored) {
                 // A newer version may have written it. Brokers go on, too.
             } catch (RuntimeException error) {
+                observeException(error);
                 result.put("failed_at", offset);
                 result.put("error", error.toString());
                 return;
@@ -196,10 +210,23 @@ public class KafkaCoordinator extends Driver {
     }
 
     private void append(CoordinatorResult<?, CoordinatorRecord> result, long producerId) {
+        if (refusesRecords && !result.records().isEmpty()) {
+            registry.revertToSnapshot(offset);
+            RuntimeException refusal = Errors.COORDINATOR_NOT_AVAILABLE.exception();
+            if (result.appendFuture() == null) {
+                throw refusal;
+            }
+            result.appendFuture().completeExceptionally(refusal);
+            return;
+        }
         if (!result.records().isEmpty()) {
             ArrayNode batch = written.addArray();
             for (CoordinatorRecord record : result.records()) {
                 byte[] value = SERDE.serializeValue(record);
+                observe(record.key(), (short) 0);
+                if (value != null) {
+                    observe(record.value().message(), record.value().version());
+                }
                 ArrayNode entry = batch.addArray().add(HEX.formatHex(SERDE.serializeKey(record))).add(value == null ? null : HEX.formatHex(value));
                 log.add(entry.deepCopy().add(producerId));
                 if (result.replayRecords()) {
@@ -225,68 +252,76 @@ public class KafkaCoordinator extends Driver {
     // ------------------------------------------------------------------------------------------- requests and time
 
     private void request(JsonNode command) {
+        String api = command.get("api").asText();
         short version = (short) command.get("version").asInt();
-        JsonNode data = command.get("data");
         String sender = command.get("sender").asText();
-        Context context = new Context(version, command.get("client").asText());
+        ApiMessage request = Wire.read(api, command.get("data"), version);
+        refusesRecords = command.path("fails").asBoolean();
+        long start = offset;
+        registry.idempotentCreateSnapshot(start);
         try {
-            switch (command.get("api").asText()) {
-                case "ConsumerGroupHeartbeat" -> {
-                    var result = shard.consumerGroupHeartbeat(context, ConsumerGroupHeartbeatRequestDataJsonConverter.read(data, version));
-                    append(result);
-                    respond(sender, ConsumerGroupHeartbeatResponseDataJsonConverter.write(result.response(), version));
-                }
-                case "JoinGroup" -> {
-                    var future = new CompletableFuture<JoinGroupResponseData>();
-                    future.thenAccept(response -> respond(sender, JoinGroupResponseDataJsonConverter.write(response, version)));
-                    append(shard.classicGroupJoin(context, JoinGroupRequestDataJsonConverter.read(data, version), future, false));
-                }
-                case "SyncGroup" -> {
-                    var future = new CompletableFuture<SyncGroupResponseData>();
-                    future.thenAccept(response -> respond(sender, SyncGroupResponseDataJsonConverter.write(response, version)));
-                    append(shard.classicGroupSync(context, SyncGroupRequestDataJsonConverter.read(data, version), future));
-                }
-                case "Heartbeat" -> {
-                    var result = shard.classicGroupHeartbeat(context, HeartbeatRequestDataJsonConverter.read(data, version));
-                    append(result);
-                    respond(sender, HeartbeatResponseDataJsonConverter.write(result.response(), version));
-                }
-                case "LeaveGroup" -> {
-                    var result = shard.classicGroupLeave(context, LeaveGroupRequestDataJsonConverter.read(data, version));
-                    append(result);
-                    respond(sender, LeaveGroupResponseDataJsonConverter.write(result.response(), version));
-                }
-                case "OffsetCommit" -> {
-                    var result = shard.commitOffset(context, OffsetCommitRequestDataJsonConverter.read(data, version));
-                    append(result);
-                    respond(sender, OffsetCommitResponseDataJsonConverter.write(result.response(), version));
-                }
-                case "TxnOffsetCommit" -> {
-                    var request = TxnOffsetCommitRequestDataJsonConverter.read(data, version);
-                    var result = shard.commitTransactionalOffset(context, request);
-                    append(result, request.producerId());
-                    respond(sender, TxnOffsetCommitResponseDataJsonConverter.write(result.response(), version));
-                }
-                case "OffsetFetch" -> {
-                    var request = new OffsetFetchRequestData.OffsetFetchRequestGroup().setGroupId(data.get("groupId").asText())
-                        .setMemberId(data.get("memberId").textValue()).setMemberEpoch(data.get("memberEpoch").asInt());
-                    respond(sender, JSON.objectNode().put("errorCode", offsets.fetchAllOffsets(request, Long.MAX_VALUE).errorCode()));
-                }
-                case "OffsetDelete" -> {
-                    var result = shard.deleteOffsets(context, OffsetDeleteRequestDataJsonConverter.read(data, version));
-                    append(result);
-                    respond(sender, OffsetDeleteResponseDataJsonConverter.write(result.response(), version));
-                }
-                case "DeleteGroups" -> {
-                    var result = shard.deleteGroups(context, List.of(data.get("group").asText()));
-                    append(result);
-                    respond(sender, JSON.objectNode().put("errorCode", result.response().iterator().next().errorCode()));
-                }
-                default -> throw new IllegalArgumentException(command.toString());
-            }
+            handle(new Context(version, command.get("client").asText()), request, response -> {
+                JsonNode fields = Wire.write(response, version);
+                observe(api + "Response", fields);
+                respond(sender, fields);
+            });
         } catch (org.apache.kafka.common.errors.ApiException error) {
+            if (IS_COMPARED) {
+                observe(api + "Response", Wire.refusal(api, request, version, error));
+            }
             respond(sender, JSON.objectNode().put("errorCode", Errors.forException(error).code()).put("errorMessage", error.getMessage()));
+        } finally {
+            refusesRecords = false;
+            registry.deleteSnapshot(start);
         }
+    }
+
+    private void handle(Context context, ApiMessage request, Consumer<ApiMessage> respond) {
+        if (request instanceof JoinGroupRequestData data) {
+            var future = new CompletableFuture<JoinGroupResponseData>();
+            future.thenAccept(response -> respond.accept(new JoinGroupResponse(response, (short) context.requestVersion).data()));
+            append(shard.classicGroupJoin(context, data, future, false));
+        } else if (request instanceof SyncGroupRequestData data) {
+            var future = new CompletableFuture<SyncGroupResponseData>();
+            future.thenAccept(respond);
+            append(shard.classicGroupSync(context, data, future));
+        } else if (request instanceof TxnOffsetCommitRequestData data) {
+            var result = shard.commitTransactionalOffset(context, data);
+            append(result, data.producerId());
+            respond.accept(result.response());
+        } else {
+            respond.accept(responseTo(context, request));
+        }
+    }
+
+    private ApiMessage responseTo(Context context, ApiMessage request) {
+        if (request instanceof ConsumerGroupHeartbeatRequestData data) return write(shard.consumerGroupHeartbeat(context, data));
+        if (request instanceof HeartbeatRequestData data) return write(shard.classicGroupHeartbeat(context, data));
+        if (request instanceof LeaveGroupRequestData data) return write(shard.classicGroupLeave(context, data));
+        if (request instanceof OffsetCommitRequestData data) return write(shard.commitOffset(context, data));
+        if (request instanceof OffsetDeleteRequestData data) return write(shard.deleteOffsets(context, data));
+        if (request instanceof DeleteGroupsRequestData data) {
+            return new DeleteGroupsResponseData().setResults(write(shard.deleteGroups(context, data.groupsNames())));
+        }
+        if (request instanceof OffsetFetchRequestData data) {
+            long readEnd = data.requireStable() ? Long.MAX_VALUE : offset;
+            return new OffsetFetchResponseData().setGroups(data.groups().stream().map(group -> shard.fetchOffsets(group, readEnd)).toList());
+        }
+        if (request instanceof DescribeGroupsRequestData data) {
+            return new DescribeGroupsResponseData().setGroups(shard.describeGroups(context, data.groups(), offset));
+        }
+        if (request instanceof ConsumerGroupDescribeRequestData data) {
+            return new ConsumerGroupDescribeResponseData().setGroups(shard.consumerGroupDescribe(data.groupIds(), offset));
+        }
+        if (request instanceof ListGroupsRequestData data) {
+            return new ListGroupsResponseData().setGroups(shard.listGroups(data.statesFilter(), data.typesFilter(), offset));
+        }
+        throw new DoesNotFit("unknown request " + request);
+    }
+
+    private <T> T write(CoordinatorResult<T, CoordinatorRecord> result) {
+        append(result);
+        return result.response();
     }
 
     /** An OffsetFetch that requires stable offsets. */
@@ -298,6 +333,7 @@ public class KafkaCoordinator extends Driver {
         for (var fetched : shard.fetchOffsets(request, Long.MAX_VALUE).topics()) {
             fetched.partitions().forEach(it -> found.addArray().add(it.partitionIndex()).add(it.errorCode()).add(it.committedOffset()));
         }
+        observe("OffsetFetchResponse", Map.of("offsets", found));
         return found;
     }
 
@@ -305,8 +341,9 @@ public class KafkaCoordinator extends Driver {
         responses.addArray().add(sender).add(response);
     }
 
-    private void pass(long milliseconds) {
+    private void pass(long milliseconds, boolean stopsAtTimer) {
         long end = clock.now + milliseconds;
+        List<Object> before = stopsAtTimer ? outline() : null;
         while (true) {
             var next = timeouts.entrySet().stream()
                 .min(java.util.Comparator.comparing((Map.Entry<String, Timeout> e) -> e.getValue().at).thenComparing(e -> e.getValue().number));
@@ -318,7 +355,17 @@ public class KafkaCoordinator extends Driver {
             clock.now = Math.max(clock.now, due.at);
             timeouts.remove(next.get().getKey());
             append(due.operation.generateRecords());
+            if (stopsAtTimer && !outline().equals(before)) {
+                return;
+            }
         }
+    }
+
+    /** What a timer changes if it has an effect. */
+    private List<Object> outline() {
+        List<Object> outline = new ArrayList<>(List.of(written.size(), responses.size()));
+        groups.groupIds().forEach(id -> outline.add(List.of(groups.group(id).stateAsString(), groups.group(id).numMembers())));
+        return outline;
     }
 
     private class Timer implements CoordinatorTimer<CoordinatorRecord> {
@@ -378,28 +425,6 @@ public class KafkaCoordinator extends Driver {
         }
     }
 
-    /** Random numbers that are the same in each run. The ids of classic members come from them. */
-    public static class RepeatableRandom extends SecureRandomSpi {
-        static long count;
-
-        protected void engineSetSeed(byte[] seed) {}
-
-        protected byte[] engineGenerateSeed(int size) {
-            return new byte[size];
-        }
-
-        protected void engineNextBytes(byte[] bytes) {
-            new java.util.Random(count++).nextBytes(bytes);
-        }
-    }
-
-    private static class Repeatable extends Provider {
-        Repeatable() {
-            super("repeatable", "1", "random numbers that are the same in each run");
-            put("SecureRandom.repeatable", RepeatableRandom.class.getName());
-        }
-    }
-
     private static class Clock implements Time {
         long now;
 
@@ -454,7 +479,7 @@ public class KafkaCoordinator extends Driver {
         return new Image(topics, version);
     }
 
-    private void changeTopics(JsonNode sizes) {
+    private void changeTopics(JsonNode sizes, boolean deletesOffsets) {
         Image old = image;
         image = readImage(sizes, old.version + 1);
         Set<Uuid> created = new TreeSet<>(image.topicIds());
@@ -465,6 +490,9 @@ public class KafkaCoordinator extends Driver {
         deleted.removeAll(image.topicIds());
         Delta delta = new Delta(old, created, changed, deleted);
         shard.onMetadataUpdate(delta, image);
+        if (deletesOffsets && !deleted.isEmpty()) {
+            append(shard.onTopicsDeleted(deleted.stream().map(id -> new GroupCoordinatorShard.DeletedTopic(id, old.topicMetadata(id).get().name())).toList()));
+        }
     }
 
     private record Delta(Image image, Set<Uuid> createdTopicIds, Set<Uuid> changedTopicIds, Set<Uuid> deletedTopicIds)
@@ -569,6 +597,17 @@ public class KafkaCoordinator extends Driver {
         Map<Uuid, Set<Integer>> found = new TreeMap<>();
         partitions.forEach((topic, numbers) -> found.put(topic, new TreeSet<>(numbers)));
         return found.toString();
+    }
+
+    private JsonNode describeClassic(String id) {
+        ObjectNode state = JSON.objectNode();
+        Group found = groups.maybeGroup(id, Long.MAX_VALUE);
+        if (found instanceof ClassicGroup group) {
+            describe(group, state);
+            group.allMembers().forEach(member -> ((ObjectNode) state.get("members").get(member.memberId()))
+                .put("awaits join", member.isAwaitingJoin()).put("awaits sync", member.isAwaitingSync()));
+        }
+        return state;
     }
 
     private void describe(ClassicGroup group, ObjectNode state) {

@@ -33,7 +33,7 @@ from logproof.systems.group_coordinator.logged_group import (
 from logproof.systems.group_coordinator.offsets import EXPIRED_OFFSET, LOST_OFFSET, WRONG_OFFSET, Offsets
 from logproof.systems.group_coordinator.sessions import Sessions
 from logproof.systems.kafka_classes.build import KafkaBuild
-from logproof.systems.kafka_classes.exchanges import Exchange, LateResponse
+from logproof.systems.kafka_classes.exchanges import Exchange, Received
 
 LATE_COMMIT: Final = "a member commits the offset of a partition that it does not have"
 OTHER_GROUP: Final = "a fail-over changes the group"
@@ -145,7 +145,7 @@ class CheckedCoordinator(KafkaCoordinator):
 
     def tell_late_responses(self, reply: Reply, sender: str = "") -> None:
         late = (response for waiting, response in reply.responses if waiting != sender)
-        self.exchanges += (LateResponse(response) for response in late)
+        self.exchanges += (Received(response) for response in late)
 
     def note_upgrade(self, before: Mapping[str, Any]) -> None:
         """Note the causes of known findings, if a classic group in a rebalance has become one of KIP-848."""
@@ -181,7 +181,7 @@ class CheckedCoordinator(KafkaCoordinator):
                 self.offsets.note_deletion(response)
             self.check_offsets(WRONG_OFFSET)
         elif api == "DeleteGroups":
-            if not response["errorCode"]:
+            if not response["results"][0]["errorCode"]:
                 self.offsets.delete()
                 self.sync_starts.clear()
             self.check_offsets(WRONG_OFFSET)

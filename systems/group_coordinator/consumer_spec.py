@@ -211,10 +211,18 @@ class Explanation:
         if is_waiting and new.assigned != old.assigned:  # a second revocation begins before the first has ended
             old.assigned = old.assigned | old.pending_revocation
             old.pending_revocation = 0
+        self.act_on_result(index, is_waiting=is_waiting)
+
+    def act_on_result(self, index: int, *, is_waiting: bool) -> None:
+        s = self.expected
+        old = s.members[index]
+        new = self.reached.members[index]
         for partition in range(self.states.partitions.bound):
             s.target[partition] = index if (new.assigned >> partition) & 1 else NONE
         if old.epoch == new.epoch and new.previous_epoch == new.epoch:
-            old.previous_epoch = old.epoch  # the member has advanced within its epoch, and waits for a partition
+            old.previous_epoch = old.epoch  # the member has advanced within its epoch, which the spec never needs
+            if not is_waiting and not new.pending_revocation:
+                old.pending_revocation = 0
 
     def compare(self) -> None:
         for member in self.change.after.members:

@@ -99,7 +99,7 @@ class Consumers:
         elif step == OUTDATED_COMMITS:
             self.send_outdated_commits()
         elif action == "delete the group":
-            self.send(None, "DeleteGroups", version=2, data={"group": GROUP})
+            self.send(None, "DeleteGroups", version=2, data={"groupsNames": [GROUP]})
         elif action == "fail over":
             self.coordinator.fail_over()
             for consumer in self.consumers:

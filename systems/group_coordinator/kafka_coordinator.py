@@ -4,7 +4,7 @@ Time passes only in calls of `wait`, and nothing is left to chance but the ids o
 give the same log, up to these ids. It takes milliseconds to read a log, and every log gets a coordinator of its own.
 
 Source: org.apache.kafka.coordinator.group.GroupCoordinatorShard, run by `KafkaCoordinator.java` in the same folder.
-Left out: appends that fail; share groups and streams groups.
+Left out: share groups and streams groups.
 """
 
 from __future__ import annotations
@@ -111,9 +111,9 @@ class KafkaCoordinator(Jvm):
         """Let a new coordinator read all that this one has written."""
         self.send_request({"do": "fail over"})
 
-    def change_topics(self, topics: Mapping[str, int]) -> None:
+    def change_topics(self, topics: Mapping[str, int], *, deletes_offsets: bool = False) -> None:
         """Create, enlarge and delete topics, until the next `begin`."""
-        self.send_request({"do": "change topics", "topics": topics})
+        self.send_request({"do": "change topics", "topics": topics, "deletes_offsets": deletes_offsets})
 
     def end_transaction(self, producer_id: int, *, commits: bool) -> None:
         """Append the marker of a transaction."""
@@ -137,6 +137,16 @@ class KafkaCoordinator(Jvm):
     def wait(self, ms: int) -> Reply:
         """Let time pass."""
         return reply(self.send_request({"do": "wait", "ms": ms})[0])
+
+    def wait_for_timer(self, ms: int) -> tuple[int, Reply]:
+        """Let time pass, at most until a timer has an effect. Returns the time then."""
+        (response,) = self.send_request({"do": "wait", "ms": ms, "one_timer": True})
+        return response["now"], reply(response)
+
+    def classic_group(self, group: str) -> dict[str, Any]:
+        """The state of a classic group, with the requests that wait. It is empty if there is no such group."""
+        state: dict[str, Any] = self.send_request({"do": "classic", "group": group})[0]["state"]
+        return state
 
     def _state_command(self, group: str) -> dict[str, Any]:
         partitions = [(topic, number) for topic, count in self.topics.items() for number in range(count)]

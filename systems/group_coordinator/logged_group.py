@@ -84,7 +84,8 @@ class LoggedGroup:
 
     def partitions_in(self, topics: Iterable[Data]) -> PartitionSet:
         """The partitions of a heartbeat or its response. Those that do not exist get numbers, too."""
-        named = ((self.topic_names.get(topic["topicId"], topic["topicId"]), topic["partitions"]) for topic in topics)
+        ids = ((str(topic["topicId"]), topic["partitions"]) for topic in topics)
+        named = ((self.topic_names.get(topic_id, topic_id), indexes) for topic_id, indexes in ids)
         return set_of(number_of(self.names.partitions, (name, index)) for name, indexes in named for index in indexes)
 
     def replay(self, records: Iterable[StoredRecord]) -> None:
@@ -99,7 +100,10 @@ class LoggedGroup:
     def follow(self, records: Sequence[StoredRecord], heartbeat: Heartbeat | None = None) -> bool:
         """Take what a heartbeat, a timer or another request has written. Returns whether the spec could judge it."""
         before = snapshot_of(self.group)
+        is_new = self.group.is_unknown
         self.replay(records)
+        if is_new and self.group.epoch:
+            before = before._replace(epoch=self.group.epoch - 1)  # a group may begin with any epoch
         is_deleted = self.group.is_unknown and not before.members
         if any(map(is_classic, records)) or (heartbeat is None and not (records and before.members)):
             return False

@@ -212,6 +212,7 @@ class MirroredGroup:
 
     def may_fetch(self, member: int, epoch: int) -> bool:
         is_admin = member == NO_MEMBER and epoch < JOINS
-        data = {"memberId": None if is_admin else member_name(member), "memberEpoch": epoch}
+        group = {"groupId": GROUP, "memberId": None if is_admin else member_name(member), "memberEpoch": epoch}
+        data = {"groups": [group | {"topics": None}], "requireStable": True}
         response, _ = self.ask("OffsetFetch", version=9, data=data)
-        return not response["errorCode"]
+        return "groups" in response and not response["groups"][0]["errorCode"]

@@ -109,7 +109,9 @@ class Patterns:
     def visit(self) -> None:
         self.announce("a member of another group subscribes to all topics, and leaves")
         for epoch in JOINS, LEAVES:
-            request = HeartbeatRequest(VISITOR, None, epoch, 0, ("t", "u", "v"), REBALANCE_SECONDS)
+            request = HeartbeatRequest(
+                VISITOR, None, epoch, 0, topics=("t", "u", "v"), rebalance_seconds=REBALANCE_SECONDS
+            )
             self.group.send_heartbeat(request, group_id="other")
 
     def fail_over(self) -> None:

@@ -13,6 +13,7 @@ from typing import Final
 from logproof.checkers.results.verdict import UserError
 from logproof.systems.brokers.kafka_install import VERSION, installed_jars
 from logproof.systems.kafka_classes.adapter import ADAPTER, Replacements, read_replacements
+from logproof.systems.kafka_classes.recorder import Recorder
 
 LAYOUTS: Final = (
     ("*.jar",),
@@ -42,6 +43,8 @@ class KafkaBuild:
     """What fits the drivers to these jars."""
     warnings: tuple[str, ...] = ()
     """A sentence for each jar that is older than the compiled classes of its module."""
+    recorder: Recorder | None = None
+    """Gets each event of each driver, with what could be observed of it, if builds are compared."""
 
     def __str__(self) -> str:
         place = "" if self.argument == self.version else f" in {self.argument}"
@@ -90,7 +93,9 @@ def build_in(folder: Path, version: str, jars: Sequence[Path]) -> KafkaBuild:
         for jar in chosen.values()
         if (newer := find_newer_class(jar, folder))
     )
-    return KafkaBuild(str(folder), version, tuple(chosen.values()), tuple(notes), replacements, warnings)
+    return KafkaBuild(
+        str(folder), version, tuple(chosen.values()), tuple(notes), replacements=replacements, warnings=warnings
+    )
 
 
 def find_newer_class(jar: Path, folder: Path) -> Path | None:

@@ -22,7 +22,7 @@ class KafkaController(Jvm):
     """A JVM with the controller. The call `Begin` replaces the controller by a new one."""
 
     def __init__(self, build: KafkaBuild) -> None:
-        super().__init__(build, SOURCES / "ControllerDriver.java")
+        super().__init__(build, SOURCES / "ControllerDriver.java", SOURCES / "ControllerApis.java")
 
     def perform(self, call: AnyCall) -> State:
         """Let the controller decide, and commit the decision. Raises DriverError."""

@@ -10,7 +10,12 @@ from logproof.model.protocol import Error
 
 NO_NAMES: Final[Mapping[str, str]] = MappingProxyType({})
 ERROR_NAMES: Final = {-1: "UNKNOWN_SERVER_ERROR"} | {error.value: error.name for error in Error}
+TEXT_CHARACTERS_MAX: Final = 160
 UNSAID_FIELDS: Final = {"throttleTimeMs", "heartbeatIntervalMs"}
+
+
+def shorten(text: str, characters: int) -> str:
+    return text if len(text) <= characters else f"{text[:characters]}... ({len(text):,} characters)"
 
 
 def describe_value(value: object, names: Mapping[str, str] = NO_NAMES) -> str:
@@ -20,7 +25,7 @@ def describe_value(value: object, names: Mapping[str, str] = NO_NAMES) -> str:
     if isinstance(value, list | tuple):
         return "[" + ", ".join(describe_value(item, names) for item in value) + "]"
     if isinstance(value, str):
-        return names.get(value, value) or '""'
+        return shorten(names.get(value, value), TEXT_CHARACTERS_MAX) or '""'
     return "null" if value is None else str(value)
 
 
@@ -44,16 +49,28 @@ class Exchange(NamedTuple):
     names: Mapping[str, str] = NO_NAMES
 
     def __str__(self) -> str:
-        sent = f"{self.api}({describe_fields(self.request, self.names)})"
+        sent = Sent(self.api, self.request, self.names)
         if self.response is None:
             return f"{sent} waits for its response"
         return f"{sent} -> {describe_fields(self.response, self.names) or 'no error'}"
 
 
-class LateResponse(NamedTuple):
-    """The line of a response to an earlier request."""
+class Sent(NamedTuple):
+    """The line of a request whose effects come before its response."""
 
-    response: Mapping[str, Any]
+    api: str
+    request: Mapping[str, Any]
+    names: Mapping[str, str] = NO_NAMES
 
     def __str__(self) -> str:
-        return f"a request that has waited gets its response: {describe_fields(self.response) or 'no error'}"
+        return f"{self.api}({describe_fields(self.request, self.names)})"
+
+
+class Received(NamedTuple):
+    """The line of a response that does not follow its request at once."""
+
+    response: Mapping[str, Any]
+    names: Mapping[str, str] = NO_NAMES
+
+    def __str__(self) -> str:
+        return f"  a response: {describe_fields(self.response, self.names) or 'no error'}"

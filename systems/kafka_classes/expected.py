@@ -3,6 +3,7 @@
 removed-replica                  # the violations that this finding explains
 REP-8 isrs_grow_back             # the violations of this property that no finding explains
 transactions not checked         # a part whose driver does not fit the build
+differs HeartbeatResponse.errorCode    # a kind of difference that `--against` shows
 delayed-marker sometimes         # any entry may end with this word, and then is never out of date
 """
 
@@ -25,6 +26,7 @@ from logproof.systems.kafka_classes.search import NAMED_LATER, Fault
 BYTES_MAX: Final = 1 << 20
 SHOWN_MAX: Final = 60
 RARE: Final = " sometimes"
+DIFFERS: Final = "differs "
 
 
 class Entry(NamedTuple):
@@ -65,9 +67,11 @@ def read_expected(path: Path, parts: Collection[str]) -> dict[str, Entry]:
         text = words.removesuffix(RARE)
         place = f"{path}, line {number}"
         named_property = re.fullmatch(r"(\S+) [a-z_]+", text)
-        if text in names or (named_property and named_property[1] in GUARANTEES):
+        names_difference = re.fullmatch(DIFFERS + r"[A-Z][\w.-]*", text)
+        if text in names or names_difference or (named_property and named_property[1] in GUARANTEES):
             entries[text] = Entry(text, words.endswith(RARE), place)
         elif text:
-            hint = hint_for(text, names, "write the name of a finding, `GUARANTEE PROPERTY` or `PART not checked`")
+            forms = "write the name of a finding, `GUARANTEE PROPERTY`, `PART not checked` or `differs KIND`"
+            hint = hint_for(text, names, forms)
             raise UserError(f"{place}: {printable(text[:SHOWN_MAX])!r} is no entry; {hint}")
     return entries

@@ -1,39 +1,43 @@
-"""The part `groups`. Each seed has runs of consumers of both protocols, of changing subscriptions, and of patterns."""
+"""The part `groups`. A seed has runs of mixed groups, subscriptions, patterns, classic groups and random requests."""
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from functools import partial
+from typing import Final
 
 from logproof.checkers.environment.choices import Choices
 from logproof.checkers.fuzzers.components.harness import Harness
-from logproof.checkers.results.violation import Property, PropertyViolated
+from logproof.checkers.results.violation import PropertyViolated
 from logproof.checkers.search.subject import Outcome
 from logproof.systems.group_coordinator.checked_coordinator import (
     CheckedCoordinator,
 )
+from logproof.systems.group_coordinator.classic.run import ClassicRun
 from logproof.systems.group_coordinator.consumers import PARTITIONS, TOPIC
 from logproof.systems.group_coordinator.kafka_coordinator import CoordinatorCrash, KafkaCoordinator
 from logproof.systems.group_coordinator.patterns import Patterns
+from logproof.systems.group_coordinator.schema_requests import GroupRequests
 from logproof.systems.group_coordinator.subject import THROWS_NOTHING, run_consumers
 from logproof.systems.group_coordinator.subscriptions import KafkaSubscriptions
 from logproof.systems.kafka_classes.build import KafkaBuild
-from logproof.systems.kafka_classes.outcomes import Run, observe, run_with_short_story
+from logproof.systems.kafka_classes.outcomes import Run, combine, observe, run_with_short_story
+
+CLASSIC_RUNS: Final = 2
 
 
 @contextmanager
 def start_groups(build: KafkaBuild) -> Iterator[Run]:
     def run(choices: Choices) -> Outcome:
-        outcomes = (
+        outcomes = [
             run_consumers(checked, choices),
             run_with_short_story(partial(run_subscriptions, plain), choices),
             run_with_short_story(partial(run_patterns, plain), choices),
-        )
-        examined = sum((Counter(outcome.examined) for outcome in outcomes), Counter[Property]())
-        failures = [one for outcome in outcomes for one in (outcome, *outcome.further) if one.violation]
-        return Outcome(examined=examined).with_violations(failures)
+        ]
+        outcomes += [run_with_short_story(partial(run_classic_group, plain), choices) for _ in range(CLASSIC_RUNS)]
+        outcomes.append(run_with_short_story(partial(run_group_requests, plain), choices))
+        return combine(outcomes)
 
     topics = {TOPIC: PARTITIONS}
     with CheckedCoordinator(topics, build=build) as checked, KafkaCoordinator(topics, build=build) as plain:
@@ -50,6 +54,18 @@ def run_patterns(coordinator: KafkaCoordinator, choices: Choices) -> Outcome:
     steps: list[object] = []
     driver = Patterns(Harness(choices, None, steps.append), coordinator)
     return observe(partial(run_without_crash, driver.run), steps, lambda _violation: driver.finding)
+
+
+def run_classic_group(coordinator: KafkaCoordinator, choices: Choices) -> Outcome:
+    steps: list[object] = []
+    driver = ClassicRun(Harness(choices, None, steps.append), coordinator)
+    return observe(partial(run_without_crash, driver.run), steps, lambda _violation: None)
+
+
+def run_group_requests(coordinator: KafkaCoordinator, choices: Choices) -> Outcome:
+    steps: list[object] = []
+    driver = GroupRequests(Harness(choices, None, steps.append), coordinator)
+    return observe(partial(run_without_crash, driver.run), steps, lambda _violation: None)
 
 
 def run_without_crash(run: Callable[[], None]) -> None:

@@ -7,6 +7,7 @@ import re
 import select
 import subprocess
 from collections.abc import Sequence
+from contextlib import ExitStack
 from pathlib import Path
 from tempfile import TemporaryDirectory, TemporaryFile
 from typing import Final, Self
@@ -21,7 +22,7 @@ from logproof.systems.kafka_classes.adapter import adapt
 from logproof.systems.kafka_classes.build import KafkaBuild
 
 SOURCES: Final = Path(__file__).with_name("java")
-SHARED_SOURCE: Final = SOURCES / "Driver.java"
+SHARED_SOURCES: Final = tuple(SOURCES / f"{name}.java" for name in ("Driver", "Repeatable", "Wire"))
 JVM_OPTIONS: Final = (
     "-Xmx512m",
     "-XX:+UseSerialGC",
@@ -32,9 +33,12 @@ JVM_OPTIONS: Final = (
     "-Dorg.slf4j.simpleLogger.defaultLogLevel=off",
     "-Dlog4j2.level=OFF",
 )
+COMPARISON_OPTIONS: Final = "-Dlogproof.compared=true", "-XX:+UnlockExperimentalVMOptions", "-XX:hashCode=2"
+"""With the last one, the order of a hash table does not depend on how many objects the JVM has hashed before."""
+MEMORY: Final = Path("/dev/shm")  # noqa: S108 - only as the parent of a private temporary folder
 RESPONSE_SECONDS: Final = 120
 """How long one event may take. Most take less than a millisecond."""
-READ_BYTES: Final = 1 << 13
+READ_BYTES: Final = 1 << 16
 FAILURE_PREFIX: Final = b"!"
 """Begins the response of a driver that can't do its own work. An exception of Kafka's code is a normal response."""
 
@@ -45,7 +49,7 @@ class DriverError(UserError):
 
 def compile_driver(sources: Sequence[Path], build: KafkaBuild) -> Path:
     """The folder with the classes of a driver that exchanges JSON. Raises DriverError."""
-    return compile_sources((*sources, SHARED_SOURCE), build)
+    return compile_sources((*sources, *SHARED_SOURCES), build)
 
 
 def compile_sources(sources: Sequence[Path], build: KafkaBuild) -> Path:
@@ -89,7 +93,10 @@ def main_class(source: Path) -> str:
 
 
 class Jvm:
-    """A JVM that runs one driver. Use it in a `with` statement. It also ends by itself if this process is killed."""
+    """A JVM that runs one driver. Use it in a `with` statement. It also ends by itself if this process is killed.
+
+    It has a temporary folder for logs, which is in memory where the system offers that.
+    """
 
     def __init__(self, build: KafkaBuild, *sources: Path) -> None:
         """The first source has the main class."""
@@ -100,11 +107,18 @@ class Jvm:
     def __enter__(self) -> Self:
         """Start the JVM. Raises UserError if there is no Java, or if the driver does not compile."""
         class_path = os.pathsep.join(map(str, (compile_driver(self.sources, self.build), *self.build.jars)))
-        command = [java(), *JVM_OPTIONS, "-cp", class_path, main_class(self.sources[0])]
-        self.errors = TemporaryFile()
-        self.process = subprocess.Popen(  # noqa: S603 - fixed
-            command, bufsize=0, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=self.errors
-        )
+        with ExitStack() as stack:
+            parent = MEMORY if MEMORY.is_dir() else None
+            folder = stack.enter_context(TemporaryDirectory(prefix="logproof-kafka-", dir=parent))
+            self.errors = stack.enter_context(TemporaryFile())
+            options = [*JVM_OPTIONS, f"-Dlogproof.folder={folder}"]
+            if self.build.recorder is not None:
+                options += COMPARISON_OPTIONS
+            command = [java(), *options, "-cp", class_path, main_class(self.sources[0])]
+            self.process = subprocess.Popen(  # noqa: S603 - fixed
+                command, bufsize=0, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=self.errors
+            )
+            self.cleanup = stack.pop_all()
         assert self.process.stdin is not None
         assert self.process.stdout is not None
         self.input = self.process.stdin.fileno()
@@ -114,23 +128,33 @@ class Jvm:
         return self
 
     def __exit__(self, *_exception: object) -> None:
-        self.process.kill()
-        self.process.communicate()
-        self.errors.close()
+        with self.cleanup:
+            self.process.kill()
+            self.process.communicate()
 
     def exchange(self, event: object) -> bytes:
         """Send an event as JSON, and return the JSON of the response. Raises DriverError."""
-        unsent = self.encode(event) + b"\n"
+        line = self.encode(event)
+        recorder = self.build.recorder
+        if recorder is None:
+            response = self.exchange_line(line)
+        else:
+            line = recorder.with_seed(line)
+            response, _, observations = self.exchange_line(line).partition(b"\t")
+            recorder.note(self.sources, line, observations)
+        if response.startswith(FAILURE_PREFIX):
+            cause = response.removeprefix(FAILURE_PREFIX).decode(errors="replace").strip()
+            raise DriverError(f"the driver does not fit the classes of {self.build}: {cause}")
+        return response
+
+    def exchange_line(self, line: bytes) -> bytes:
+        unsent = line + b"\n"
         try:
             while unsent:
                 unsent = unsent[os.write(self.input, unsent) :]
         except BrokenPipeError:
             raise DriverError(self.describe_end()) from None
-        response = self.read_line()
-        if response.startswith(FAILURE_PREFIX):
-            cause = response.removeprefix(FAILURE_PREFIX).decode(errors="replace").strip()
-            raise DriverError(f"the driver does not fit the classes of {self.build}: {cause}")
-        return response
+        return self.read_line()
 
     def read_line(self) -> bytes:
         line = b""

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections import Counter
+from collections.abc import Callable, Sequence
 from dataclasses import replace
 from functools import cache, partial
 from typing import Final
 
 from logproof.checkers.environment.choices import Choices
-from logproof.checkers.results.violation import PropertyViolated, Violation, count_examined
+from logproof.checkers.results.violation import Property, PropertyViolated, Violation, count_examined
 from logproof.checkers.search.choice_case import shrink
 from logproof.checkers.search.seeds import FailingRun
 from logproof.checkers.search.story import number_steps
@@ -27,6 +28,13 @@ def observe(run: Callable[[], None], steps: list[object], explain: Callable[[Vio
             reached = frozenset(filter(None, [explain(error.violation)]))
             return Outcome(error.violation, examined, reached, size=len(steps), story=partial(number_steps, steps))
     return Outcome(None, examined)
+
+
+def combine(outcomes: Sequence[Outcome]) -> Outcome:
+    """The outcome of a seed that has several runs."""
+    examined = sum((Counter(outcome.examined) for outcome in outcomes), Counter[Property]())
+    failures = [one for outcome in outcomes for one in (outcome, *outcome.further) if one.violation]
+    return Outcome(examined=examined).with_violations(failures)
 
 
 def run_with_short_story(run: Run, choices: Choices) -> Outcome:

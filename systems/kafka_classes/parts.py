@@ -8,7 +8,7 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, contextmanager
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from functools import partial
 from itertools import pairwise
 from pathlib import Path
@@ -27,16 +27,20 @@ from logproof.systems.kafka_classes.brokers.counterexamples import read_countere
 from logproof.systems.kafka_classes.brokers.runs import (
     BrokersRun,
     CounterexampleRun,
+    FollowersRun,
     ReplicationRun,
+    SchemaRequestsRun,
     draw_run_of_producers,
 )
 from logproof.systems.kafka_classes.build import KafkaBuild
 from logproof.systems.kafka_classes.clients.known_faults import FINDINGS_OF_CLIENTS
 from logproof.systems.kafka_classes.clients.part import start_clients
 from logproof.systems.kafka_classes.controller import KafkaController
+from logproof.systems.kafka_classes.controller_requests.run import ControllerRequests
 from logproof.systems.kafka_classes.groups import start_groups
-from logproof.systems.kafka_classes.outcomes import Run, observe
+from logproof.systems.kafka_classes.outcomes import Run, combine, observe
 
+CreateRun = Callable[[KafkaBrokers, Choices, Callable[[object], None]], BrokersRun]
 FINDINGS_OF_BUGS: Final = {
     "removed_replica_stays_in_elr": "removed-replica",
     "elr_index_is_stale": "stale-elr-index",
@@ -73,6 +77,8 @@ class Part:
     shrinking_runs: int
     start: Callable[[KafkaBuild], AbstractContextManager[Run]]
     """Starts a JVM. Raises DriverError, as do its runs."""
+    compared_runs: Mapping[str, int] = field(default_factory=dict)
+    """How many seeds each effort has if two builds are compared. It is empty if they can't be."""
 
 
 CLIENTS: Final = Part(
@@ -92,19 +98,14 @@ def list_parts(gallery: Path) -> dict[str, Part]:
     counterexamples = read_counterexamples(gallery)
     replication = "LOG-1", "LOG-3", "LOG-5", "LOG-9", "REP-1", "REP-2", "REP-4", "REP-6", "REP-8"
     parts = (
-        Part(
-            "controller",
-            guarantees=("REP-1", "REP-5", "REP-6", "REP-7", "REP-8", "REP-9"),
-            runs={"quick": 500, "default": 6_000, "deep": 200_000},
-            shrinking_runs=300,
-            start=start_controller,
-        ),
+        CONTROLLER,
         Part(
             "groups",
-            guarantees=("GRP-1", "GRP-4", "GRP-5", "OFF-1", "OFF-3"),
+            guarantees=("GRP-1", "GRP-3", "GRP-4", "GRP-5", "OFF-1", "OFF-3"),
             runs={"quick": 10, "default": 100, "deep": 3_000},
             shrinking_runs=0,  # its stories shrink themselves
             start=start_groups,
+            compared_runs={"quick": 5, "default": 60, "deep": 1_500},
         ),
         Part(
             "counterexamples",
@@ -112,20 +113,23 @@ def list_parts(gallery: Path) -> dict[str, Part]:
             runs=dict.fromkeys(("quick", "default", "deep"), len(counterexamples)),
             shrinking_runs=0,  # they are the shortest ones
             start=partial(start_brokers, partial(CounterexampleRun, counterexamples)),
+            compared_runs=dict.fromkeys(("quick", "default", "deep"), len(counterexamples)),
         ),
         Part(
             "replication",
             guarantees=(*replication, "LOG-7", "REP-5"),
             runs={"quick": 5, "default": 150, "deep": 3_000},
             shrinking_runs=30,
-            start=partial(start_brokers, ReplicationRun),
+            start=partial(start_brokers, ReplicationRun, create_second=FollowersRun),
+            compared_runs={"quick": 4, "default": 50, "deep": 1_500},
         ),
         Part(
             "transactions",
             guarantees=(*replication, "TXN-1", "TXN-2", "TXN-3", "TXN-5", "TXN-6"),
             runs={"quick": 10, "default": 200, "deep": 6_000},
             shrinking_runs=30,
-            start=partial(start_brokers, draw_run_of_producers),
+            start=partial(start_brokers, draw_run_of_producers, create_second=SchemaRequestsRun),
+            compared_runs={"quick": 8, "default": 100, "deep": 3_000},
         ),
         CLIENTS,
     )
@@ -138,9 +142,21 @@ def without_idle_fetches(steps: Sequence[object]) -> list[str]:
     return [line for line, effect in lines if not re.search("Fetch.* arrives$", line) or effect.startswith(" ")]
 
 
+def run_controller_requests(controller: KafkaController, choices: Choices) -> Outcome:
+    steps: list[object] = []
+    driver = ControllerRequests(Harness(choices, None, steps.append), controller)
+    return observe(driver.run, steps, lambda _violation: driver.finding)
+
+
 @contextmanager
 def start_controller(build: KafkaBuild) -> Iterator[Run]:
     def run(choices: Choices) -> Outcome:
+        outcome = run_elections(choices)
+        if choices.happens("there are random requests too", once_in=20 if build.recorder is None else 4):
+            return combine((outcome, run_controller_requests(controller, choices)))
+        return outcome
+
+    def run_elections(choices: Choices) -> Outcome:
         steps: list[object] = []
         driver = ElectionsDriver(Harness(choices, None, steps.append), controller)
         return observe(driver.run, steps, lambda violation: FINDINGS_OF_BUGS.get(find_cause(violation, steps) or ""))
@@ -150,14 +166,30 @@ def start_controller(build: KafkaBuild) -> Iterator[Run]:
 
 
 @contextmanager
-def start_brokers(
-    create: Callable[[KafkaBrokers, Choices, Callable[[object], None]], BrokersRun], build: KafkaBuild
-) -> Iterator[Run]:
+def start_brokers(create: CreateRun, build: KafkaBuild, create_second: CreateRun | None = None) -> Iterator[Run]:
+    """A third of the seeds have a second run, if there is one."""
+
     def run(choices: Choices) -> Outcome:
+        outcome = run_one(create, choices)
+        if create_second is not None and choices.happens("there is a second run", once_in=3):
+            return combine((outcome, run_one(create_second, choices)))
+        return outcome
+
+    def run_one(create_one: CreateRun, choices: Choices) -> Outcome:
         steps: list[object] = []
-        driver = create(brokers, choices, steps.append)
+        driver = create_one(brokers, choices, steps.append)
         outcome = observe(driver.run, steps, driver.find_finding)
         return replace(outcome, story=lambda: number_steps(without_idle_fetches(steps)))
 
     with KafkaBrokers(build) as brokers:
         yield run
+
+
+CONTROLLER: Final = Part(
+    "controller",
+    guarantees=("REP-1", "REP-5", "REP-6", "REP-7", "REP-8", "REP-9"),
+    runs={"quick": 500, "default": 6_000, "deep": 200_000},
+    shrinking_runs=300,
+    start=start_controller,
+    compared_runs={"quick": 100, "default": 1_500, "deep": 40_000},
+)

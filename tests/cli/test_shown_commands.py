@@ -38,6 +38,7 @@ PLACEHOLDERS = {
     r"^prove --deep$": "prove index_search --deep",  # `verify --deep` has all deep proofs
     r"^verify --deep --executor": "verify CAP-1 --deep --fresh --executor",
     r"~/kafka --expected-failures expected.txt": "4.4.0 --quick --expected-failures known.txt",
+    r"~/kafka --against 4.4.0": "4.4.0 --against 4.4.0 --quick",
     r"verify( --quick)? ID": r"verify\1 PART-2",
     r"failure NAME": "failure leader-cut-off",
     r"--bug NAME(.*) \S+NAME.json": r"--bug stale_fetch_response\1 saved.json",
@@ -68,7 +69,7 @@ EXIT_CODES = {
     r"^assignor --promise cooperative": {1, 2},  # the shorter search may end before its first move
     r"^replay \S+ --start": {0},
     r"^prove voting.py": {2},
-    r"^verify --kafka": {1},
+    r"^verify --kafka(?!.*--against)": {1},
     r"^check trace.jsonl --spec isr_contract$": {1},
     r"^replay|^app|^model failure last-replica|^groups --seeds": {1},
     r"^simulate (?=.*--bug ).*--events 300": {0, 1},  # a shorter form may miss the bug

@@ -197,7 +197,7 @@ class AimedRun:
             response = self.cluster.responses.get(self.response_id or 0)
             if response is None and self.round < self.sent_round + PATIENCE_ROUNDS:
                 return
-            if response is not None and (self.request.api != "Produce" or response.error != "NONE"):
+            if response is not None and self.request.api != "Produce":
                 self.cluster.announce(f"  the response to {self.request} is {response.error}")
             self.request = self.program.send(response or TIMED_OUT)
             self.sent_round = None

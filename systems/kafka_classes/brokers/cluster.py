@@ -11,10 +11,7 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Callable, Mapping
-from contextlib import ExitStack
-from pathlib import Path
-from tempfile import TemporaryDirectory
-from typing import Final, Self
+from typing import Final
 
 import msgspec
 
@@ -26,7 +23,9 @@ from logproof.systems.kafka_classes.brokers.logs import LogChecker
 from logproof.systems.kafka_classes.brokers.markers import MarkerFaults
 from logproof.systems.kafka_classes.brokers.state import CONTROLLER, Entry, Message, Response, State, TransactionWrite
 from logproof.systems.kafka_classes.build import KafkaBuild
+from logproof.systems.kafka_classes.exchanges import Received, Sent
 from logproof.systems.kafka_classes.jvm import SOURCES, Jvm
+from logproof.systems.kafka_classes.random_requests import Data, Drawn
 
 EQUAL = Property("REP-4", "followers_get_the_leaders_log", "when faults have ended, all replicas have the same log")
 MIN_ISR = Property("REP-6.commit", "commits_need_min_isr", "appends and commits need min.insync.replicas")
@@ -43,28 +42,18 @@ RETENTION_MS: Final = 600_000
 TRANSACTION_TIMEOUT_MS: Final = 61_000
 ID_EXPIRATION_MS: Final = 3_601_000
 ALL_RECORDS: Final = 1 << 40
-MEMORY: Final = Path("/dev/shm")  # noqa: S108 - only as the parent of a private temporary folder
-SOURCE_NAMES: Final = "BrokerDriver", "DrivenBroker", "DrivenLog", "DrivenTransactions", "ControllerDriver"
+SOURCE_NAMES: Final = (
+    "BrokerDriver", "BrokerApis", "DrivenBroker", "DrivenLog", "DrivenTransactions",
+    "ControllerDriver", "ControllerApis",
+)  # fmt: skip
 DECODER: Final = msgspec.json.Decoder(State)
 
 
 class KafkaBrokers(Jvm):
-    """A JVM with the brokers, and a temporary folder for their logs. That is in memory where the system offers it."""
+    """A JVM with the brokers."""
 
     def __init__(self, build: KafkaBuild) -> None:
         super().__init__(build, *(SOURCES / f"{name}.java" for name in SOURCE_NAMES))
-
-    def __enter__(self) -> Self:
-        with ExitStack() as stack:
-            parent = MEMORY if MEMORY.is_dir() else None
-            self.folder = stack.enter_context(TemporaryDirectory(prefix="logproof-kafka-", dir=parent))
-            super().__enter__()
-            self.cleanup = stack.pop_all()
-        return self
-
-    def __exit__(self, *exception: object) -> None:
-        with self.cleanup:
-            super().__exit__(*exception)
 
     def perform(self, event: Mapping[str, object]) -> State:
         return DECODER.decode(self.exchange(event))
@@ -74,11 +63,11 @@ class Cluster:
     """One run. Each method is an event, or a few, and does nothing if that is impossible now."""
 
     def __init__(
-        self, jvm: KafkaBrokers, announce: Callable[[str], None], transaction_version: int = 2, min_isr: int = 2
+        self, jvm: KafkaBrokers, announce: Callable[[object], None], transaction_version: int = 2, min_isr: int = 2
     ) -> None:
         self.jvm = jvm
         self.announce = announce
-        begin = {"brokers": len(BROKERS), "folder": jvm.folder, "transaction_version": transaction_version}
+        begin = {"brokers": len(BROKERS), "transaction_version": transaction_version}
         self.min_isr = min_isr
         self.state = jvm.perform({"call": "Begin", "min_isr": min_isr, "retention_ms": RETENTION_MS, **begin})
         self.running = set(BROKERS)
@@ -127,7 +116,11 @@ class Cluster:
 
     def take_response(self, response: Response) -> None:
         self.responses[response.id] = response
+        if response.data:
+            self.announce(Received(response.data, {self.state.topic_id: TOPIC}))
         value = self.awaited_values.pop(response.id, None)
+        if value is not None and response.error != "NONE":
+            self.announce(f"  the response to the Produce of record {value} is {response.error}")
         if value is not None and response.error == "NONE":
             self.announce(f"  record {value} is acknowledged at offset {response.offset}")
             self.logs.acknowledge(response.offset, value)
@@ -251,14 +244,16 @@ class Cluster:
                 self.fenced.add(broker)
                 self.perform("ShutDown", broker=broker)
 
-    def crash(self, broker: int, kept: int = ALL_RECORDS) -> None:
+    def crash(self, broker: int, kept: int = ALL_RECORDS, *, loses_derived_files: bool = False) -> None:
         """Kill a broker. Its log of the topic keeps the records before an offset."""
         if broker in self.running:
             loss = "" if kept == ALL_RECORDS else f", and loses its records from offset {kept} on"
+            if loses_derived_files:
+                loss += ", and loses its indexes, its snapshots of producers and its checkpoint of leader epochs"
             self.announce(f"broker {broker} crashes{loss}")
             self.running.remove(broker)
             self.crashed.add(broker)
-            self.perform("Crash", broker=broker, kept=kept)
+            self.perform("Crash", broker=broker, kept=kept, loses_derived_files=loses_derived_files)
 
     def restart(self, broker: int) -> None:
         """Start a broker that is down. It stays fenced."""
@@ -277,11 +272,11 @@ class Cluster:
         """Let each thread of some brokers send what it has to send. Fetches that can't bring news may be left out."""
         self.perform("Poll", brokers=sorted(self.running.intersection(brokers)), holds_fetches_back=holds_fetches_back)
 
-    def check_isr(self, broker: int) -> None:
-        """Let the time pass after which a follower lags, and a broker check the ISRs of its partitions."""
+    def check_isr(self, broker: int, ms: int = LAG_MS) -> None:
+        """Let time pass, by default so much that a follower lags, and a broker check the ISRs of its partitions."""
         if broker in self.running:
-            self.announce(f"{LAG_MS // 1000} s pass, and broker {broker} checks its ISRs")
-            self.perform("Wait", ms=LAG_MS)
+            self.announce(f"{ms / 1000:g} s pass, and broker {broker} checks its ISRs")
+            self.perform("Wait", ms=ms)
             self.perform("CheckIsr", broker=broker)
 
     def check_transactions_after(self, ms: int) -> None:
@@ -298,15 +293,16 @@ class Cluster:
 
     # -- the log of the topic
 
-    def delete_records(self) -> None:
-        """Ask the leader to delete the records up to its high watermark."""
+    def delete_records(self, kept: int = 0) -> None:
+        """Ask the leader to delete the records up to its high watermark, but for the last `kept` of these."""
         leader = self.leader()
         if leader is not None and (replica := self.state.replicas[leader]):
-            self.announce(f"broker {leader} is asked to delete the records before offset {replica.high_watermark}")
-            self.logs.deletable_end = max(self.logs.deletable_end, replica.high_watermark)
-            self.request(leader, "DeleteRecords", offset=replica.high_watermark)
+            offset = max(replica.high_watermark - kept, replica.log_start)
+            self.announce(f"broker {leader} is asked to delete the records before offset {offset}")
+            self.logs.deletable_end = max(self.logs.deletable_end, offset)
+            self.request(leader, "DeleteRecords", offset=offset)
             if replica.leads and (after := self.state.replicas[leader]):
-                LOG_START.require_equal(f"the log start of broker {leader}", after.log_start, replica.high_watermark)
+                LOG_START.require_equal(f"the log start of broker {leader}", after.log_start, offset)
 
     def roll_segment(self, broker: int) -> None:
         if self.state.replicas[broker]:
@@ -345,19 +341,26 @@ class Cluster:
             MIN_ISR.require(after.log == before.log, f"broker {broker} appends a record, with too small an ISR")
         return self.request_count
 
+    def send(self, broker: int, request: Drawn) -> Data | None:
+        """Deliver a request from Kafka's schemas. Returns its response, unless that waits."""
+        names = {self.state.topic_id: TOPIC}
+        self.announce(Sent(f"at broker {broker}, {request.api} v{request.version}", request.data, names))
+        response_id = self.request(broker, "Schema", name=request.api, version=request.version, data=request.data)
+        return self.responses[response_id].data if response_id in self.responses else None
+
     def deliver(self, message: Message) -> None:
         """Let a message arrive. It is lost if its receiver is down."""
         if message.receiver in self.running or message.receiver == CONTROLLER:
             self.announce(f"{message} arrives{'' if message.is_awaited else ', though its sender has given it up'}")
-            self.perform("Deliver", message=message.id)
+            self.perform("Deliver", **message.fields)
         else:
-            self.perform("Lose", message=message.id)
+            self.perform("Lose", **message.fields)
 
     def lose(self, message: Message) -> None:
         self.announce(f"{message} is lost")
-        self.perform("Lose", message=message.id)
+        self.perform("Lose", **message.fields)
 
     def give_up(self, message: Message) -> None:
         """Let the sender of a message stop waiting for its response. The message may still arrive."""
         self.announce(f"{message} times out")
-        self.perform("GiveUp", message=message.id)
+        self.perform("GiveUp", **message.fields)

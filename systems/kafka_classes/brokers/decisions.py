@@ -10,6 +10,7 @@ Left out: the requests of `is_assumed_away`; two-phase commit.
 from __future__ import annotations
 
 from collections.abc import Iterable
+from functools import partial
 from typing import Final, NamedTuple
 
 from msgspec.structs import replace
@@ -32,10 +33,16 @@ from logproof.model.transactions.metadata import DEAD, State, TransactionMetadat
 from logproof.systems.kafka_classes.assumptions import CURRENT_EPOCHS_INITIALIZE, VERSIONS_END_THEIR_OWN
 from logproof.systems.kafka_classes.brokers.aimed_faults import AimedRun
 from logproof.systems.kafka_classes.brokers.cluster import TOPIC, TRANSACTIONS_TOPIC, Cluster
-from logproof.systems.kafka_classes.brokers.expected_transaction import ExpectedTransaction, Stored, is_described_by
+from logproof.systems.kafka_classes.brokers.expected_transaction import (
+    DEFAULT_TIMEOUT_MS,
+    ExpectedTransaction,
+    Stored,
+    is_described_by,
+)
 from logproof.systems.kafka_classes.brokers.producers import RETRIABLE, TIMED_OUT, produce_records
 from logproof.systems.kafka_classes.brokers.state import Response, TransactionRecord
 from logproof.systems.kafka_classes.brokers.takeover import LAST_EPOCH, TIMES_OUT
+from logproof.systems.kafka_classes.random_requests import draw_up_to
 from logproof.systems.kafka_classes.reference_differences import note_difference
 
 SERVED = Property("TXN-6.served", "right_requests_are_served", "a request is accepted if the spec accepts it")
@@ -43,8 +50,10 @@ LATER_DECISION: Final = "the transaction coordinator lets a producer repeat a re
 COORDINATORS: Final = 0, 1
 PARTITIONS: Final = range(2)
 """The topic has only partition 0. Partition 1 stands for a partition that was deleted."""
+WRITE_ROUNDS: Final = 4
 TRUNCATION_ROUNDS: Final = 2
 """In so many rounds, a former leader removes the record that its successor lacks."""
+TRANSACTION_MS_MAX: Final = 900_000
 WAITS_MS: Final = 0, 35_000, 35_000, 61_000
 
 
@@ -102,7 +111,7 @@ class Decisions:
         if self.choices.flag("the epochs run out"):
             self.skip_epochs()
         weights = {self.send_any: 28, self.wait: 3, self.refuse_write: 2, self.fail_over: 2, self.expire: 1}
-        weights[self.add_slowly] = 1
+        weights |= {self.add_slowly: 1, self.expire_in_vain: 1, self.return_during_markers: 1}
         for _ in range(STEPS):
             self.choices.pick_by_weight(weights, "step")()
             if self.expected.pending or self.expected.current.is_ending:
@@ -167,6 +176,9 @@ class Decisions:
         expected = self.expected
         request = choose_request(self.choices, expected.current, expected.producers, PARTITIONS, LAST_EPOCH + 1)
         if not is_assumed_away(request, expected.current):
+            if isinstance(request, InitTransactionsRequest) and self.choices.flag("it has any timeout"):
+                timeout_ms = 1 + draw_up_to(self.choices, TRANSACTION_MS_MAX - 1, "transaction timeout")
+                request = replace(request, transaction_timeout_ms=timeout_ms)
             self.send(replace(request, version=expected.settings.version_of(request)))
 
     def send(self, request: TransactionRequest, *, is_retry: bool = False) -> None:
@@ -210,7 +222,11 @@ class Decisions:
 
     def wait(self) -> None:
         ms = self.choices.pick(WAITS_MS, "time in ms")
-        self.cluster.announce(f"{ms // 1000} s pass, and the coordinator looks for transactions whose time is up")
+        if self.choices.happens("the time stops near the timeout", once_in=4):
+            timeout_ms = self.expected.current.timeout_ms or DEFAULT_TIMEOUT_MS
+            left_ms = self.expected.stored.start_ms + timeout_ms - self.expected.now_ms
+            ms = min(max(left_ms + self.choices.one_of(-1, 1), 0), WAITS_MS[-1])
+        self.cluster.announce(f"{ms / 1000:g} s pass, and the coordinator looks for transactions whose time is up")
         self.expected.now_ms += ms
         self.cluster.check_transactions_after(ms)
         abort = self.expected.abort_if_overdue()
@@ -269,6 +285,49 @@ class Decisions:
             self.expected.adopt(Stored(DEAD))
             self.settle()
             LOADED.require(is_described_by(DEAD, self.describe()), "the transactional id has not expired")
+
+    def expire_in_vain(self) -> None:
+        """The log refuses the tombstone of the id. A new producer must get the id all the same."""
+        self.settle()
+        if self.expected.current.state in {State.ONGOING, State.DEAD}:
+            return
+        self.cluster.fence(self.follower)
+        self.cluster.read_metadata(self.leader)
+        self.cluster.expire_transactional_ids()
+        self.cluster.unfence(self.follower)
+        self.settle()
+        self.send(InitTransactionsRequest(NAME, self.expected.producers[0], version=self.expected.settings.version))
+        self.settle()
+
+    def return_during_markers(self) -> None:
+        """The coordinator moves away and back while a marker is under way. That arrives after the next one is due."""
+        cluster = self.cluster
+        expected = self.expected
+        self.settle()
+        if expected.current.state is State.DEAD or expected.current.epoch >= LAST_EPOCH:
+            return
+        version = expected.settings.version
+        self.send(AddPartitionsToTxnRequest(NAME, expected.current.producer, 0, version=version))
+        self.settle()
+        self.send(EndTxnRequest(NAME, expected.current.producer, self.choices.flag("commit"), version=version))
+        for _ in range(WRITE_ROUNDS):
+            if expected.pending:
+                self.rounds.play(1)
+                self.follow_writes()
+        cluster.poll(self.leader, holds_fetches_back=True)
+        markers = [message for message in cluster.state.messages if message.kind == "WriteTxnMarkers"]
+        if expected.pending or not markers:
+            return
+        for coordinator in self.follower, self.leader:
+            cluster.elect(TRANSACTIONS_TOPIC, coordinator)
+            cluster.read_metadata(self.leader)
+        cluster.poll(self.leader)
+        expected.load(self.describe(), None)
+        for marker in markers:
+            self.rounds.held_messages.add(marker.id)
+            self.rounds.later(self.choices.between(0, 2, "rounds of the old marker"), partial(cluster.deliver, marker))
+        self.rounds.heal()
+        self.settle()
 
     def skip_epochs(self) -> None:
         start = InitTransactionsRequest(NAME, self.expected.producers[0])

@@ -45,12 +45,13 @@ def check_lookup(broker: int, replica: Replica, lookup: Lookup) -> None:
 
 
 def explain_lookup(replica: Replica, lookup: Lookup, truncations: AbstractSet[int]) -> str | None:
-    """The finding for a search that ends in a segment that is deleted, or has lost its timestamps in a truncation."""
+    """The finding for a search that ends in a segment whose match is deleted, or that has lost its timestamps."""
     if lookup.timestamp < 0 or lookup.result != NOT_FOUND:
         return None
     for (_, largest_timestamp), (end, _) in pairwise(replica.segments):
         if largest_timestamp >= lookup.timestamp:
-            return UNSEARCHED if end <= replica.log_start else None
+            kept = replica.log[replica.log_start : end]
+            return None if any(entry.timestamp >= lookup.timestamp for entry in kept) else UNSEARCHED
         if largest_timestamp < 0 and end in truncations and end <= right_offset(replica, lookup):
             return UNSEARCHED
     return None

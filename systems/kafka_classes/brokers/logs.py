@@ -20,7 +20,19 @@ READABLE = Property("LOG-1.read", "leaders_serve_their_records", "a consumer get
 MATCHING = Property("LOG-3.epoch", "logs_match", "two logs with the same offset and epoch agree up to there")
 START = Property("LOG-7.bound", "logs_start_at_committed_records", "no log starts after its high watermark")
 PREFIX = Property("LOG-9.prefix", "followers_serve_committed_records", "a follower serves only what is committed")
+EPOCH_ENDS = Property(
+    "LOG-3", "epochs_end_with_their_records", "a replica knows where each leader epoch of its log ends"
+)
 ONCE = Property("TXN-1.once", "records_are_appended_once", "a record that is sent again is in the log once")
+
+
+def check_epoch_ends(broker: int, replica: Replica) -> None:
+    epochs = [entry.leader_epoch for entry in replica.log]
+    for epoch, *found in replica.epoch_ends:
+        end = len(epochs) - epochs[::-1].index(epoch)
+        EPOCH_ENDS.require_equal(
+            f"the epoch and the end that broker {broker} finds for epoch {epoch}", found, [epoch, end]
+        )
 
 
 class LogChecker:
@@ -37,6 +49,8 @@ class LogChecker:
         """The first violation of each finding that has not ended the run."""
         self.truncations: dict[int, set[int]] = {}
         """For each broker that has restarted, the offsets to which it has truncated its log since then."""
+        self.may_serve_lost_records = set[int]()
+        """The followers that have yet to learn of an unclean election."""
         self.finding: str | None = None
         """The finding that explains the violation that was raised."""
 
@@ -77,6 +91,8 @@ class LogChecker:
                 FINAL.require(replica.log_start <= self.deletable_end, f"{found}, though nobody has deleted that much")
             if replica.leads:
                 self.check_leader(broker, replica)
+            if not self.deletable_end:  # a crash can bring deleted records back, but not their epochs
+                check_epoch_ends(broker, replica)
         for broker, other in combinations(replicas, 2):
             self.check_match(f"brokers {broker} and {other}", replicas[broker].records(), replicas[other].records())
         for broker, replica in replicas.items():
@@ -117,7 +133,7 @@ class LogChecker:
             raise PropertyViolated(violation)
 
     def check_follower(self, broker: int, replica: Replica) -> None:
-        if not replica.served:
+        if not replica.served or broker in self.may_serve_lost_records:
             return
         wrong = {}
         for position, (offset, value) in enumerate(replica.served, replica.log_start):

@@ -55,7 +55,7 @@ class KafkaProducerStates(ProducerStatesDriver):
         """Up to this offset, Kafka may know the producers only from a snapshot."""
 
     def run(self) -> None:
-        self.perform("Begin", folder=self.jvm.folder, offset=self.log.start_offset)
+        self.perform("Begin", offset=self.log.start_offset)
         weights = {self.send_batch: 12, self.send_marker: 5, self.roll: 1, self.restart: 1, self.truncate: 1}
         for _ in range(STEPS):
             self.choices.pick_by_weight(weights, "step")()

@@ -26,6 +26,7 @@ from logproof.systems.kafka_classes.brokers.cluster import (
 )
 from logproof.systems.kafka_classes.brokers.counterexamples import Counterexample, Player
 from logproof.systems.kafka_classes.brokers.decisions import Decisions
+from logproof.systems.kafka_classes.brokers.followers import Followers
 from logproof.systems.kafka_classes.brokers.markers import MarkerFaults
 from logproof.systems.kafka_classes.brokers.producer_states import KafkaProducerStates
 from logproof.systems.kafka_classes.brokers.producers import (
@@ -38,6 +39,7 @@ from logproof.systems.kafka_classes.brokers.producers import (
 )
 from logproof.systems.kafka_classes.brokers.purge import play_purge
 from logproof.systems.kafka_classes.brokers.requests import Requests
+from logproof.systems.kafka_classes.brokers.schema_requests import SchemaRequests
 from logproof.systems.kafka_classes.brokers.state import Entry, Response
 from logproof.systems.kafka_classes.brokers.takeover import Takeover
 from logproof.systems.kafka_classes.brokers.terms import Terms
@@ -204,6 +206,33 @@ class DecisionsRun(BrokersRun):
         self.cluster = Cluster(self.jvm, self.announce, version)
         self.announce(f"transactions have version {version}")
         Decisions(self.cluster, self.choices, version).play()
+
+
+class FollowersRun(BrokersRun):
+    """Episodes of followers, on a new log."""
+
+    def run(self) -> None:
+        self.cluster = Cluster(self.jvm, self.announce)
+        self.cluster.create_topic(TOPIC, tuple(BROKERS))
+        rounds = AimedRun(self.cluster, produce_records(), aims=())
+        rounds.settle()
+        Followers(self.cluster, self.choices, rounds).play()
+        self.check_service(rounds)
+
+
+class SchemaRequestsRun(BrokersRun):
+    """Random requests from Kafka's schemas, without faults."""
+
+    def run(self) -> None:
+        version = self.choices.pick((2, 1), "version of the transactions")
+        self.cluster = Cluster(self.jvm, self.announce, version)
+        self.announce(f"transactions have version {version}")
+        for topic in TOPIC, TRANSACTIONS_TOPIC:
+            self.cluster.create_topic(topic, tuple(BROKERS[:2]))
+        rounds = AimedRun(self.cluster, produce_records(), aims=())
+        rounds.settle()
+        SchemaRequests(self.cluster, self.choices, rounds, version).play()
+        check_nothing_hangs(*self.cluster.read_committed())
 
 
 def draw_run_of_producers(jvm: KafkaBrokers, choices: Choices, announce: Callable[[object], None]) -> BrokersRun:

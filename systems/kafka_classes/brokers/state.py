@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Final
+from typing import Any, Final
 
 from msgspec import Struct
 
@@ -12,7 +12,7 @@ CONTROLLER: Final = -1
 
 
 class Entry(Struct, frozen=True, array_like=True):
-    """A batch with one record. The value of a marker is COMMIT or ABORT."""
+    """A record. The value of a marker is COMMIT or ABORT."""
 
     value: str
     leader_epoch: int
@@ -54,6 +54,8 @@ class Replica(Struct, frozen=True, array_like=True):
     lookups: tuple[Lookup, ...] = ()
     segments: tuple[tuple[int, int], ...] = ()
     """The base offset and the largest timestamp of each. Only a leader reports its epoch, lookups and segments."""
+    epoch_ends: tuple[tuple[int, int, int], ...] = ()
+    """Each leader epoch of the records, with the epoch and the end offset that OffsetForLeaderEpoch finds for it."""
 
     def end_of_first_segment(self) -> int | None:
         """None unless a leader's first segment is closed and committed, and knows its largest timestamp."""
@@ -75,6 +77,11 @@ class Message(Struct, frozen=True, array_like=True):
     sender: int
     receiver: int
     is_awaited: bool
+
+    @property
+    def fields(self) -> dict[str, object]:
+        """What names the message in an event."""
+        return {"message": self.id, "kind": self.kind, "sender": self.sender, "receiver": self.receiver}
 
     def __str__(self) -> str:
         if self.kind == "FetchResponse":
@@ -100,6 +107,8 @@ class Response(Struct, frozen=True):
     """The state of a described transaction, such as PrepareCommit."""
     partitions: int = 0
     timeout_ms: int = 0
+    data: dict[str, Any] = {}
+    """The response to a request from Kafka's schemas."""
 
 
 class TransactionRecord(Struct, frozen=True, array_like=True):
@@ -127,6 +136,8 @@ class State(Struct, frozen=True):
     messages: tuple[Message, ...]
     responses: tuple[Response, ...]
     metadata_offset: int
+    broker_epochs: tuple[int, ...] = ()
+    topic_id: str = ""
     exception: str | None = None
     transaction_writes: tuple[TransactionWrite, ...] = ()
     before_truncation: dict[int, Replica] = {}

@@ -1,7 +1,7 @@
 """Short terms of leaders, in which followers fetch a little, a lot or nothing, and records are deleted.
 
 With aimed faults, all followers fetch in each round, so logs seldom diverge and high watermarks seldom lag. Here they
-mostly do. An idempotent producer has one record in flight, and retries it only when the faults have ended.
+mostly do. An idempotent producer has one batch in flight, and retries it only when the faults have ended.
 """
 
 from __future__ import annotations
@@ -10,6 +10,7 @@ from typing import Final
 
 from logproof.checkers.environment.choices import Choices
 from logproof.systems.kafka_classes.brokers.aimed_faults import AimedRun
+from logproof.systems.kafka_classes.brokers.batches import SEQUENCES, draw_batch_size, draw_first_sequence
 from logproof.systems.kafka_classes.brokers.cluster import ALL_RECORDS, BROKERS, TOPIC, Cluster
 
 TERMS: Final = 5
@@ -30,6 +31,8 @@ class Terms:
         """For the number of each record, the broker to which it was sent first."""
         self.producers: list[list[int]] = []
         """The numbers of the records of each producer. The first one is also the producer id."""
+        self.batches: dict[int, tuple[int, int]] = {}
+        """For the number of each record, the sequence number and the size of the batch that begins with it."""
 
     def play(self) -> None:
         deletes = self.choices.pick((False, True, True), "records are deleted")
@@ -79,7 +82,10 @@ class Terms:
             for _ in range(records):
                 number = self.cluster.request_count
                 self.receivers[number] = leader
-                self.find_idle_producer().append(number)
+                earlier = self.find_idle_producer()
+                sequence = sum(self.batches[earlier[-1]]) % SEQUENCES if earlier else draw_first_sequence(self.choices)
+                self.batches[number] = sequence, draw_batch_size(self.choices)
+                earlier.append(number)
                 self.send(number, leader)
 
     def find_idle_producer(self) -> list[int]:
@@ -91,10 +97,12 @@ class Terms:
         return self.producers[-1]
 
     def send(self, number: int, broker: int) -> None:
-        self.cluster.announce(f"an idempotent producer sends record i{number} to broker {broker}")
+        sequence, count = self.batches[number]
+        batch = f"record i{number}" if count == 1 else f"{count} records from i{number} on"
+        self.cluster.announce(f"an idempotent producer sends {batch} to broker {broker}, with sequence {sequence}")
         records = next(records for records in self.producers if number in records)
-        sequence = records.index(number)
-        self.cluster.request(broker, "Produce", value=f"i{number}", producer_id=records[0], epoch=0, sequence=sequence)
+        producer = {"producer_id": records[0], "epoch": 0, "sequence": sequence}
+        self.cluster.request(broker, "Produce", value=f"i{number}", count=count, **producer)
 
     def replicate(self) -> None:
         cluster = self.cluster

@@ -7,6 +7,7 @@ import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Consumer;
 import kafka.server.KafkaRequestHandler;
@@ -65,7 +66,8 @@ public class BrokerDriver extends ControllerDriver {
     private int batchCount;
     long now;
     long producerIds;
-    File folder;
+    static final File FOLDER = new File(System.getProperty("logproof.folder"));
+    final File folder = new File(FOLDER, "brokers");
     boolean holdsFetchesBack;
     /** Whether in this event a coordinator has taken the partition for deleted, because it has no leader. */
     boolean skipsMarker;
@@ -107,8 +109,11 @@ public class BrokerDriver extends ControllerDriver {
     private Object performOnSingleLog(JsonNode event) {
         now = START_MS;
         try {
-            return singleLog.perform(event);
+            Object response = singleLog.perform(event);
+            observe("Log" + event.get("log").asText(), response);
+            return response;
         } catch (Exception exception) {
+            observeException(exception);
             return Map.of("exception", describe(exception));
         }
     }
@@ -123,6 +128,7 @@ public class BrokerDriver extends ControllerDriver {
             carryOut(event);
             brokers.values().forEach(DrivenBroker::completeActions);
         } catch (Exception exception) {
+            observeException(exception);
             result.put("exception", describe(exception));
         }
         result.put("responses", responses);
@@ -131,6 +137,8 @@ public class BrokerDriver extends ControllerDriver {
         result.put("skips_marker", skipsMarker);
         result.put("metadata_offset", log.size());
         result.put("partitions", partitions());
+        result.put("broker_epochs", brokers.keySet().stream().map(this::epochOf).toList());
+        result.put("topic_id", String.valueOf(replication.getTopicId(TOPIC)));
         result.put("replicas", brokers.values().stream().map(DrivenBroker::describe).toList());
         List<Object> waiting = new ArrayList<>();
         messages.forEach((id, it) -> waiting.add(List.of(id, it.kind, it.sender.id, it.receiver, it.isAwaited())));
@@ -140,6 +148,10 @@ public class BrokerDriver extends ControllerDriver {
 
     private void carryOut(JsonNode event) throws Exception {
         DrivenBroker broker = brokers.get(event.path("broker").asInt());
+        Integer message = event.has("message") ? find(event) : null;
+        if (IS_COMPARED && isImpossible(event, broker, message)) {
+            return;
+        }
         switch (event.get("call").asText()) {
             case "Begin" -> begin(event);
             case "Start" -> brokers.put(event.get("broker").asInt(), new DrivenBroker(this, event.get("broker").asInt()));
@@ -148,13 +160,13 @@ public class BrokerDriver extends ControllerDriver {
                 disconnect(broker);
             }
             case "Crash" -> {
-                broker.crash(event.get("kept").asLong());
+                broker.crash(event.get("kept").asLong(), event.path("loses_derived_files").asBoolean());
                 disconnect(broker);
             }
-            case "ReadMetadata" -> broker.readMetadata(event.get("offset").asInt());
+            case "ReadMetadata" -> broker.readMetadata(Math.min(event.get("offset").asInt(), log.size()));
             case "Poll" -> {
                 holdsFetchesBack = event.get("holds_fetches_back").asBoolean();
-                integers(event.get("brokers")).forEach(id -> brokers.get(id).poll());
+                integers(event.get("brokers")).stream().map(brokers::get).filter(it -> it.isRunning).forEach(DrivenBroker::poll);
             }
             case "Wait" -> now += event.get("ms").asLong();
             case "CheckIsr" -> broker.checkIsr();
@@ -169,11 +181,34 @@ public class BrokerDriver extends ControllerDriver {
             case "RollSegment" -> broker.rollSegment();
             case "ApplyRetention" -> broker.applyRetention();
             case "Request" -> broker.handle(event);
-            case "Deliver" -> deliver(messages.remove(event.get("message").asInt()));
-            case "GiveUp" -> giveUp(messages.get(event.get("message").asInt()));
-            case "Lose" -> giveUp(messages.remove(event.get("message").asInt()));
+            case "Deliver" -> deliver(messages.remove(message));
+            case "GiveUp" -> giveUp(messages.get(message));
+            case "Lose" -> giveUp(messages.remove(message));
             default -> decide(event);
         }
+    }
+
+    /** The id of an event's message. If shrinking has removed earlier messages, it is the oldest one of the same route. */
+    private Integer find(JsonNode event) {
+        List<Integer> fitting = messages.keySet().stream().filter(id -> {
+            Message it = messages.get(id);
+            return it.kind.equals(event.get("kind").asText()) && it.sender.id == event.get("sender").asInt() && it.receiver == event.get("receiver").asInt();
+        }).toList();
+        int id = event.get("message").asInt();
+        return fitting.contains(id) ? (Integer) id : fitting.stream().findFirst().orElse(null);
+    }
+
+    /** Whether shrinking has removed what an event needs. */
+    private boolean isImpossible(JsonNode event, DrivenBroker broker, Integer message) {
+        String call = event.get("call").asText();
+        if (event.has("message")) {
+            int receiver = event.get("receiver").asInt();
+            return message == null || call.equals("Deliver") && receiver != CONTROLLER && !brokers.get(receiver).isRunning;
+        }
+        if (call.equals("Start")) {
+            return broker != null && broker.isRunning;
+        }
+        return Set.of("Stop", "Crash", "ReadMetadata", "CheckIsr", "Request").contains(call) && (broker == null || !broker.isRunning);
     }
 
     private void begin(JsonNode event) throws Exception {
@@ -190,7 +225,6 @@ public class BrokerDriver extends ControllerDriver {
         minIsr = event.get("min_isr").asText();
         retentionMs = event.get("retention_ms").asLong();
         heldVerifications = null;
-        folder = new File(event.get("folder").asText(), "brokers");
         Utils.delete(folder);
         begin(event.get("brokers").asInt());
         // Only the brokers read this feature.

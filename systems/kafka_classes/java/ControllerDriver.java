@@ -8,9 +8,11 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.OptionalLong;
+import java.util.Random;
 import java.util.Set;
 import java.util.StringJoiner;
 import logproof.Driver;
+import logproof.Repeatable;
 import org.apache.kafka.clients.admin.AlterConfigOp;
 import org.apache.kafka.clients.admin.FeatureUpdate;
 import org.apache.kafka.common.ElectionType;
@@ -32,13 +34,14 @@ import org.apache.kafka.image.writer.RecordListWriter;
 import org.apache.kafka.metadata.BrokerHeartbeatReply;
 import org.apache.kafka.metadata.KafkaConfigSchema;
 import org.apache.kafka.metadata.PartitionRegistration;
+import org.apache.kafka.metadata.placement.StripedReplicaPlacer;
 import org.apache.kafka.server.common.ApiMessageAndVersion;
 import org.apache.kafka.server.common.MetadataVersion;
 
 /**
- * Apache Kafka's controller without its quorum: each decision is committed at once, and the clock stands still.
+ * Apache Kafka's controller without its quorum: each decision is committed at once, and the clock moves only when it is told to.
  *
- * The events and the state are those of checkers/fuzzers/controller/calls.py.
+ * The events and the state are those of checkers/fuzzers/controller/calls.py. ControllerApis has those of random requests.
  */
 public class ControllerDriver extends Driver {
     static final String TOPIC = "t";
@@ -49,9 +52,8 @@ public class ControllerDriver extends Driver {
     private static final int CONTROLLER_ID = 3000;
     /** The offset that a broker reports to say that it has read the whole metadata log. */
     private static final long CAUGHT_UP = 1L << 40;
+    private static final long SESSION_MS = 9_000;
     private static final long LONG_AGO = -1L << 50;
-    private static final Time STANDING_CLOCK = (Time) Proxy.newProxyInstance(
-        Time.class.getClassLoader(), new Class<?>[] {Time.class}, (self, method, arguments) -> 0L);
     private static final ConfigDef SETTINGS = new ConfigDef()
         .define(MIN_ISR, ConfigDef.Type.INT, 1, ConfigDef.Importance.LOW, "")
         .define(UNCLEAN, ConfigDef.Type.BOOLEAN, false, ConfigDef.Importance.LOW, "");
@@ -62,8 +64,12 @@ public class ControllerDriver extends Driver {
     private static final QuorumFeatures QUORUM_FEATURES =
         new QuorumFeatures(CONTROLLER_ID, QuorumFeatures.defaultSupportedFeatureMap(true), List.of(CONTROLLER_ID));
 
-    private FeatureControlManager features;
-    private ConfigurationControlManager configs;
+    long nowMs;
+    private final Time controllerClock = (Time) Proxy.newProxyInstance(Time.class.getClassLoader(), new Class<?>[] {Time.class},
+        (self, method, arguments) -> method.getName().equals("nanoseconds") ? nowMs * 1_000_000 : nowMs);
+    private final ControllerApis apis = new ControllerApis(this);
+    FeatureControlManager features;
+    ConfigurationControlManager configs;
     ClusterControlManager cluster;
     ReplicationControlManager replication;
     final List<ApiMessage> log = new ArrayList<>();
@@ -80,9 +86,13 @@ public class ControllerDriver extends Driver {
     }
 
     protected Object perform(JsonNode event) {
+        if (event.has("controller")) {
+            return apis.perform(event);
+        }
         try {
             return state(decide(event), null);
         } catch (RuntimeException exception) {
+            observeException(exception);
             return state(Errors.NONE, describe(exception));
         }
     }
@@ -119,16 +129,26 @@ public class ControllerDriver extends Driver {
     private void createManagers() {
         features = new FeatureControlManager.Builder().setQuorumFeatures(QUORUM_FEATURES).build();
         configs = new ConfigurationControlManager.Builder()
-            .setNodeId(CONTROLLER_ID).setKafkaConfigSchema(SCHEMA).setFeatureControl(features).build();
+            .setNodeId(CONTROLLER_ID).setKafkaConfigSchema(SCHEMA).setFeatureControl(features)
+            .setExistenceChecker(this::requireResource).build();
         cluster = new ClusterControlManager.Builder()
-            .setClusterId("c").setTime(STANDING_CLOCK).setFeatureControlManager(features)
+            .setClusterId("c").setTime(controllerClock).setFeatureControlManager(features)
+            .setSessionTimeoutNs(SESSION_MS * 1_000_000).setReplicaPlacer(new StripedReplicaPlacer(new Random(0)))
             .setBrokerShutdownHandler((broker, isClean, records) -> replication.handleBrokerShutdown(broker, isClean, records))
             .build();
         replication = new ReplicationControlManager.Builder()
             .setConfigurationControl(configs).setClusterControl(cluster).setFeatureControl(features).build();
     }
 
+    private void requireResource(ConfigResource resource) {
+        if (resource.type() == ConfigResource.Type.TOPIC && replication.getTopicId(resource.name()) == null) {
+            throw Errors.UNKNOWN_TOPIC_OR_PARTITION.exception();
+        }
+    }
+
     void begin(int brokers) {
+        Repeatable.count = 0;
+        nowMs = 0;
         log.clear();
         image = MetadataImage.EMPTY;
         imageOffset = 0;
@@ -148,6 +168,7 @@ public class ControllerDriver extends Driver {
     @SuppressWarnings("unchecked")
     <T> T commit(Object decision) {
         ControllerResult<T> result = (ControllerResult<T>) decision;
+        result.records().forEach(record -> observe(record.message(), record.version()));
         result.records().forEach(record -> append(record.message()));
         return result.response();
     }
@@ -161,6 +182,7 @@ public class ControllerDriver extends Driver {
         if (message instanceof PartitionChangeRecord record) replication.replay(record);
         else if (message instanceof BrokerRegistrationChangeRecord record) cluster.replay(record);
         else if (message instanceof RegisterBrokerRecord record) cluster.replay(record, offset);
+        else if (message instanceof UnregisterBrokerRecord record) cluster.replay(record);
         else if (message instanceof ConfigRecord record) configs.replay(record);
         else if (message instanceof TopicRecord record) replication.replay(record);
         else if (message instanceof PartitionRecord record) replication.replay(record);
@@ -170,8 +192,18 @@ public class ControllerDriver extends Driver {
         else throw new DoesNotFit("the controller has written an unknown record: " + message);
     }
 
+    MetadataImage readLog() {
+        if (imageOffset < log.size()) {
+            MetadataDelta delta = new MetadataDelta.Builder().setImage(image).build();
+            log.subList(imageOffset, log.size()).forEach(delta::replay);
+            imageOffset = log.size();
+            image = delta.apply(MetadataProvenance.EMPTY);
+        }
+        return image;
+    }
+
     /** Writes a snapshot as a node does, from its image of the log, and lets new managers load it. */
-    private void failOver() {
+    List<ApiMessageAndVersion> loadSnapshot() {
         for (; imageOffset < log.size(); imageOffset++) {
             MetadataDelta delta = new MetadataDelta.Builder().setImage(image).build();
             delta.replay(log.get(imageOffset));
@@ -181,9 +213,22 @@ public class ControllerDriver extends Driver {
         image.write(snapshot, new ImageWriterOptions.Builder(image).build());
         createManagers();
         for (ApiMessageAndVersion record : snapshot.records()) {
-            replay(record.message(), 0);
+            observe(record.message(), record.version());
+            replay(record.message(), record.message() instanceof RegisterBrokerRecord broker ? broker.brokerEpoch() : 0);
         }
         cluster.activate();
+        return snapshot.records();
+    }
+
+    /** From now on, the image is that of a node that has loaded a snapshot. */
+    void readSnapshot(List<ApiMessageAndVersion> records) {
+        MetadataDelta delta = new MetadataDelta.Builder().setImage(MetadataImage.EMPTY).build();
+        records.forEach(record -> delta.replay(record.message()));
+        image = delta.apply(MetadataProvenance.EMPTY);
+    }
+
+    private void failOver() {
+        loadSnapshot();
         for (int broker = 0; broker < epochs.size(); broker++) {
             cluster.heartbeatManager().touch(broker, !cluster.isUnfenced(broker), CAUGHT_UP);
         }
@@ -291,6 +336,7 @@ public class ControllerDriver extends Driver {
         var request = new CreateTopicsRequestData();
         request.topics().add(topic);
         CreateTopicsResponseData response = commit(call(replication, "createTopics", CONTEXT, request, Set.of()));
+        observe(response, response.highestSupportedVersion());
         Errors.forCode(response.topics().find(name).errorCode()).maybeThrow();
         topics.add(replication.getTopicId(name));
     }
@@ -318,7 +364,8 @@ public class ControllerDriver extends Driver {
         ElectionType type = isUnclean ? ElectionType.UNCLEAN : ElectionType.PREFERRED;
         var request = new ElectLeadersRequestData().setElectionType(type.value);
         request.topicPartitions().add(new ElectLeadersRequestData.TopicPartitions().setTopic(topic).setPartitions(List.of(partition)));
-        commit(replication.electLeaders(request));
+        ElectLeadersResponseData response = commit(replication.electLeaders(request));
+        observe(response, response.highestSupportedVersion());
     }
 
     private Errors reassign(String name, int index, JsonNode target) {
@@ -327,6 +374,7 @@ public class ControllerDriver extends Driver {
         var topic = new AlterPartitionReassignmentsRequestData.ReassignableTopic().setName(name).setPartitions(List.of(partition));
         AlterPartitionReassignmentsResponseData response =
             commit(replication.alterPartitionReassignments(new AlterPartitionReassignmentsRequestData().setTopics(List.of(topic))));
+        observe(response, response.highestSupportedVersion());
         Errors error = Errors.forCode(response.responses().get(0).partitions().get(0).errorCode());
         if (error == Errors.UNKNOWN_SERVER_ERROR) {
             throw new IllegalStateException("AlterPartitionReassignments gets UNKNOWN_SERVER_ERROR");
@@ -349,6 +397,7 @@ public class ControllerDriver extends Driver {
         int leader = event.get("leader").asInt();
         var request = new AlterPartitionRequestData().setBrokerId(leader).setBrokerEpoch(epochOf(leader)).setTopics(List.of(topic));
         AlterPartitionResponseData response = commit(replication.alterPartition(CONTEXT, request));
+        observe(response, response.highestSupportedVersion());
         return Errors.forCode(response.topics().get(0).partitions().get(0).errorCode());
     }
 }

@@ -13,6 +13,7 @@ import java.util.Collection;
 import java.util.Collections;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -38,6 +39,7 @@ import org.apache.kafka.common.metrics.Metrics;
 import org.apache.kafka.common.protocol.ApiKeys;
 import org.apache.kafka.common.protocol.Errors;
 import org.apache.kafka.common.record.internal.*;
+import org.apache.kafka.common.record.internal.Record;
 import org.apache.kafka.common.replica.ClientMetadata;
 import org.apache.kafka.common.requests.FetchRequest;
 import org.apache.kafka.common.requests.ListOffsetsRequest;
@@ -85,7 +87,7 @@ class DrivenBroker implements AlterPartitionManager {
     private static final Metrics METRICS = new Metrics();
     private static final Map<String, LogConfig> LOG_CONFIGS = new HashMap<>();
     /** With this, a consumer may fetch from a follower. */
-    private static final Optional<ClientMetadata> CONSUMER = Optional.of(new ClientMetadata.DefaultClientMetadata("", "", null, null, ""));
+    static final Optional<ClientMetadata> CONSUMER = Optional.of(new ClientMetadata.DefaultClientMetadata("", "", null, null, ""));
     private static final List<Object> DELETED = List.of("-", -1, -1);
 
     final BrokerDriver driver;
@@ -189,6 +191,7 @@ class DrivenBroker implements AlterPartitionManager {
     void completeActions() {
         if (isRunning) {
             replicas.tryCompleteActions();
+            transactions.observeLog();
         }
     }
 
@@ -225,8 +228,11 @@ class DrivenBroker implements AlterPartitionManager {
         logs.shutdown(epoch);
     }
 
-    /** Ends without a checkpoint. The active segment of the topic loses its batches from an offset on. */
-    void crash(long kept) throws IOException {
+    /**
+     * Ends without a checkpoint. The active segment of the topic loses its batches from an offset on. The derived files are
+     * those that recovery builds from the segments: indexes, snapshots of producers, and the checkpoint of leader epochs.
+     */
+    void crash(long kept, boolean losesDerivedFiles) throws IOException {
         Option<UnifiedLog> log = replicas.getLog(PARTITION);
         FileRecords file = log.isEmpty() ? null : log.get().activeSegment().log();
         long size = file == null ? 0 : Utils.toList(file.batches()).stream().filter(it -> it.lastOffset() < kept).mapToInt(RecordBatch::sizeInBytes).sum();
@@ -234,6 +240,13 @@ class DrivenBroker implements AlterPartitionManager {
         if (file != null) {
             try (RandomAccessFile segment = new RandomAccessFile(file.file(), "rw")) {
                 segment.setLength(size);
+            }
+            if (losesDerivedFiles) {
+                File partition = file.file().getParentFile();
+                Utils.delete(new File(partition.getParentFile(), "recovery-point-offset-checkpoint"));
+                for (File derived : partition.listFiles((parent, name) -> name.matches(".*(index|snapshot|leader-epoch-checkpoint)"))) {
+                    Utils.delete(derived);
+                }
             }
         }
     }
@@ -257,12 +270,16 @@ class DrivenBroker implements AlterPartitionManager {
             response.put("id", request.get("id"));
             if (isRunning) {
                 driver.responses.add(response);
+                if (!request.has("name")) {
+                    Driver.observe(request.get("api").asText() + "Response", fields);
+                }
             }
         };
         switch (request.get("api").asText()) {
             case "Produce" -> produce(request, respond);
             case "Fetch" -> readCommitted(request, respond);
             case "DeleteRecords" -> deleteRecords(request.get("offset").asLong(), respond);
+            case "Schema" -> new BrokerApis(this, request, data -> respond.accept(Map.of("error", "NONE", "data", data))).handle(request.get("data"));
             default -> transactions.handle(request, respond);
         }
     }
@@ -280,19 +297,23 @@ class DrivenBroker implements AlterPartitionManager {
             version == 2 ? TransactionSupportedOperation.ADD_PARTITION : TransactionSupportedOperation.GENERIC_ERROR_SUPPORTED);
     }
 
-    /** A batch with one record. It is transactional if the request has a version, and idempotent if it has only a producer. */
+    /** A batch. It is transactional if the request has a version, and idempotent if it has only a producer. */
     private MemoryRecords batchOf(JsonNode request) {
-        SimpleRecord record = new SimpleRecord(driver.nextTimestamp(), Utils.utf8(request.get("value").asText()));
+        SimpleRecord[] records = new SimpleRecord[request.path("count").asInt(1)];
+        for (int index = 0; index < records.length; index++) {
+            String value = request.get("value").asText() + (index == 0 ? "" : "." + index);
+            records[index] = new SimpleRecord(driver.nextTimestamp(), Utils.utf8(value));
+        }
         if (!request.has("producer_id")) {
-            return MemoryRecords.withRecords(Compression.NONE, record);
+            return MemoryRecords.withRecords(Compression.NONE, records);
         }
         long producerId = request.get("producer_id").asLong();
         short producerEpoch = (short) request.get("epoch").asInt();
         int sequence = request.get("sequence").asInt();
         if (request.has("version")) {
-            return MemoryRecords.withTransactionalRecords(Compression.NONE, producerId, producerEpoch, sequence, record);
+            return MemoryRecords.withTransactionalRecords(Compression.NONE, producerId, producerEpoch, sequence, records);
         }
-        return MemoryRecords.withIdempotentRecords(Compression.NONE, producerId, producerEpoch, sequence, record);
+        return MemoryRecords.withIdempotentRecords(Compression.NONE, producerId, producerEpoch, sequence, records);
     }
 
     private void deleteRecords(long offset, Consumer<Map<String, Object>> respond) {
@@ -317,9 +338,11 @@ class DrivenBroker implements AlterPartitionManager {
         do {
             before = position;
             for (RecordBatch batch : ((MemoryRecords) consume(position, isolation, Optional.empty()).records()).batches()) {
-                if (batch.lastOffset() >= position) {
-                    records.add(List.of(batch.baseOffset(), valueOf(batch)));
-                    position = batch.nextOffset();
+                for (Record record : batch) {
+                    if (record.offset() >= position) {
+                        records.add(List.of(record.offset(), valueOf(batch, record)));
+                        position = record.offset() + 1;
+                    }
                 }
             }
         } while (position > before);
@@ -359,11 +382,18 @@ class DrivenBroker implements AlterPartitionManager {
 
     // ----------------------------------------------------------------------------------------------------- replication
 
-    /** Serves a fetch at once. The records are copied, since the log may be truncated before they arrive. */
+    /** Serves a fetch that does not wait. */
     private Map<TopicPartition, FetchResponseData.PartitionData> fetch(FetchParams how, Map<TopicPartition, FetchRequest.PartitionData> wanted) {
+        Map<TopicPartition, FetchResponseData.PartitionData> response = new HashMap<>();
+        fetch(how, wanted, response::putAll);
+        return response;
+    }
+
+    /** The records are copied, since the log may be truncated before they arrive. */
+    void fetch(FetchParams how, Map<TopicPartition, FetchRequest.PartitionData> wanted, Consumer<Map<TopicPartition, FetchResponseData.PartitionData>> respond) {
         var partitions = wanted.entrySet().stream()
             .map(it -> new Tuple2<>(new TopicIdPartition(it.getValue().topicId, it.getKey()), it.getValue())).toList();
-        Map<TopicPartition, FetchResponseData.PartitionData> response = new HashMap<>();
+        Map<TopicPartition, FetchResponseData.PartitionData> response = new LinkedHashMap<>();
         replicas.fetchMessages(how, CollectionConverters.asScala(partitions), quota, found -> {
             for (var entry : CollectionConverters.asJava(found)) {
                 var it = entry._2;
@@ -375,9 +405,9 @@ class DrivenBroker implements AlterPartitionManager {
                 it.divergingEpoch.ifPresent(data::setDivergingEpoch);
                 response.put(entry._1.topicPartition(), data);
             }
+            respond.accept(response);
             return BoxedUnit.UNIT;
         });
-        return response;
     }
 
     /** Serves the ListOffsets of a follower whose offset is out of range. */
@@ -464,6 +494,13 @@ class DrivenBroker implements AlterPartitionManager {
         void serve(ReplicaFetch fetch, Message request) {
             var how = new FetchParams(id, epoch, 0, 1, MEGABYTE, FetchIsolation.LOG_END, Optional.empty());
             var served = driver.brokers.get(leader).fetch(how, fetch.fetchRequest().fetchData());
+            if (Driver.IS_COMPARED) {
+                Map<String, Object> asked = new HashMap<>();
+                fetch.fetchRequest().fetchData().forEach((partition, it) -> asked.put(partition.topic(), Map.of("fetchOffset", it.fetchOffset,
+                    "logStartOffset", it.logStartOffset, "currentLeaderEpoch", it.currentLeaderEpoch.orElse(-1), "lastFetchedEpoch", it.lastFetchedEpoch.orElse(-1))));
+                Driver.observe("FetchRequest", asked);
+                Driver.observe("FetchResponse", BrokerApis.describeFetched(served));
+            }
             if (request.isAwaited()) {
                 Consumer<Message> take = message -> {
                     if (message.isAwaited()) {
@@ -522,9 +559,11 @@ class DrivenBroker implements AlterPartitionManager {
     }
 
     private void sendIsrRequest(AlterPartitionRequestData request, Consumer<AlterPartitionResponseData.PartitionData> respond) {
+        Driver.observe(request, request.highestSupportedVersion());
         Consumer<Message> decide = message -> {
             try {
                 AlterPartitionResponseData response = driver.commit(driver.replication.alterPartition(ControllerDriver.CONTEXT, request));
+                Driver.observe(response, response.highestSupportedVersion());
                 if (message.isAwaited()) {
                     respond.accept(response.topics().get(0).partitions().get(0));
                 }
@@ -573,20 +612,40 @@ class DrivenBroker implements AlterPartitionManager {
             describedVersion = version;
             List<Object> entries = new ArrayList<>(Collections.nCopies((int) start, DELETED));
             List<RecordBatch> batches = batchesOf(log);
-            batches.stream().filter(batch -> batch.lastOffset() >= start).forEach(batch -> entries.add(describe(batch)));
-            description = List.of(leads, log.highWatermark(), entries, start, consumeAll(start, FetchIsolation.HIGH_WATERMARK),
-                log.lastStableOffset(), leaderEpoch, leads ? lookUpOffsets(batches) : List.of(), leads ? segmentsOf(log) : List.of());
+            for (RecordBatch batch : batches) {
+                for (Record record : batch) {
+                    if (record.offset() >= start) {
+                        entries.add(describe(batch, record));
+                    }
+                }
+            }
+            List<Object> served = consumeAll(start, FetchIsolation.HIGH_WATERMARK);
+            List<Object> lookups = leads ? lookUpOffsets(batches) : List.of();
+            List<Object> epochEnds = epochEndsOf(log, batches);
+            description = List.of(leads, log.highWatermark(), entries, start, served,
+                log.lastStableOffset(), leaderEpoch, lookups, leads ? segmentsOf(log) : List.of(), epochEnds);
+            Driver.observe("Replica", Map.of("broker", id, "leads", leads, "highWatermark", log.highWatermark(), "logStartOffset", start,
+                "lastStableOffset", log.lastStableOffset(), "log", entries, "served", served, "listedOffsets", lookups, "epochEnds", epochEnds));
         }
         return description;
     }
 
-    private static String valueOf(RecordBatch batch) {
-        var record = batch.iterator().next();
+    /** For each leader epoch of the records, the epoch and the end offset that OffsetForLeaderEpoch finds. */
+    private static List<Object> epochEndsOf(UnifiedLog log, List<RecordBatch> batches) {
+        List<Object> ends = new ArrayList<>();
+        batches.stream().filter(batch -> batch.lastOffset() >= log.logStartOffset()).map(RecordBatch::partitionLeaderEpoch).distinct().forEach(epoch -> {
+            OffsetAndEpoch end = log.endOffsetForEpoch(epoch).orElse(new OffsetAndEpoch(-1, -1));
+            ends.add(List.of(epoch, end.epoch(), end.offset()));
+        });
+        return ends;
+    }
+
+    private static String valueOf(RecordBatch batch, Record record) {
         return batch.isControlBatch() ? ControlRecordType.parse(record.key()).name() : Utils.utf8(record.value());
     }
 
-    private static Object describe(RecordBatch batch) {
-        int coordinatorEpoch = batch.isControlBatch() ? EndTransactionMarker.deserialize(batch.iterator().next()).coordinatorEpoch() : -1;
-        return List.of(valueOf(batch), batch.partitionLeaderEpoch(), batch.producerId(), batch.producerEpoch(), coordinatorEpoch, batch.maxTimestamp());
+    private static Object describe(RecordBatch batch, Record record) {
+        int coordinatorEpoch = batch.isControlBatch() ? EndTransactionMarker.deserialize(record).coordinatorEpoch() : -1;
+        return List.of(valueOf(batch, record), batch.partitionLeaderEpoch(), batch.producerId(), batch.producerEpoch(), coordinatorEpoch, record.timestamp());
     }
 }

@@ -38,7 +38,7 @@ class DrivenLog {
     /** Returns the fields of LogResponse. */
     Map<String, Object> perform(JsonNode event) throws IOException {
         switch (event.get("log").asText()) {
-            case "Begin" -> begin(new File(event.get("folder").asText(), "log"), event.get("offset").asLong());
+            case "Begin" -> begin(new File(BrokerDriver.FOLDER, "log"), event.get("offset").asLong());
             case "Roll" -> log.roll();
             case "Restart" -> restart(event.get("is_clean").asBoolean());
             case "Truncate" -> log.truncateTo(event.get("offset").asLong());

@@ -1,6 +1,8 @@
 package org.apache.kafka.controller;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
 import java.util.HashMap;
@@ -11,10 +13,12 @@ import java.util.Set;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import kafka.coordinator.transaction.*;
+import logproof.Driver;
 import org.apache.kafka.clients.ClientResponse;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.message.AddPartitionsToTxnResponseData;
 import org.apache.kafka.common.metrics.Metrics;
+import org.apache.kafka.common.protocol.ByteBufferAccessor;
 import org.apache.kafka.common.protocol.Errors;
 import org.apache.kafka.common.record.internal.*;
 import org.apache.kafka.common.requests.*;
@@ -24,6 +28,8 @@ import org.apache.kafka.controller.BrokerDriver.Message;
 import org.apache.kafka.coordinator.transaction.PendingCompleteTxn;
 import org.apache.kafka.coordinator.transaction.TransactionConfig;
 import org.apache.kafka.coordinator.transaction.TxnTransitMetadata;
+import org.apache.kafka.coordinator.transaction.generated.TransactionLogKey;
+import org.apache.kafka.coordinator.transaction.generated.TransactionLogValue;
 import org.apache.kafka.image.MetadataImage;
 import org.apache.kafka.image.TopicImage;
 import org.apache.kafka.image.TopicsDelta;
@@ -32,12 +38,13 @@ import org.apache.kafka.server.common.TransactionVersion;
 import org.apache.kafka.server.transaction.AddPartitionsToTxnManager;
 import org.apache.kafka.server.util.RequestAndCompletionHandler;
 import org.apache.kafka.storage.internals.log.AppendOrigin;
+import org.apache.kafka.storage.internals.log.UnifiedLog;
 import scala.Option;
 import scala.jdk.javaapi.CollectionConverters;
 import scala.runtime.BoxedUnit;
 
 /**
- * Kafka's transaction coordinator on a broker's ReplicaManager, for one transactional id and one partition.
+ * Kafka's transaction coordinator on a broker's ReplicaManager, for one partition.
  *
  * The handlers of WriteTxnMarkers and AddPartitionsToTxn stand in for those of KafkaApis.
  */
@@ -53,7 +60,9 @@ class DrivenTransactions {
     private final DrivenBroker broker;
     private final BrokerDriver driver;
     private TransactionMarkerChannelManager markers;
-    private TransactionCoordinator coordinator;
+    TransactionCoordinator coordinator;
+    /** Up to this offset, the records of the coordinator's log have been observed. */
+    private long observedEnd;
     private TransactionStateManager states;
 
     DrivenTransactions(DrivenBroker broker) {
@@ -100,6 +109,32 @@ class DrivenTransactions {
         int partitions = record.topicPartitions().stream().mapToInt(it -> 1 << it.partition()).sum();
         var fields = List.of(record.txnState().name(), record.producerId(), record.producerEpoch(), record.nextProducerId(), partitions);
         driver.transactionWrites.add(Arrays.asList(fields, result));
+    }
+
+    /** Observes the records that the broker has appended to the coordinator's log as its leader. */
+    void observeLog() {
+        var partition = broker.replicas.onlinePartition(new TopicPartition(BrokerDriver.TRANSACTIONS_TOPIC, 0));
+        if (!Driver.IS_COMPARED || partition.isEmpty() || partition.get().log().isEmpty()) {
+            return;
+        }
+        UnifiedLog log = partition.get().log().get();
+        if (partition.get().isLeader() && log.logEndOffset() > observedEnd) {
+            log.logSegments().forEach(segment -> segment.log().batches().forEach(batch -> {
+                if (batch.lastOffset() >= observedEnd) {
+                    batch.forEach(record -> observeRecord(record.key(), record.value()));
+                }
+            }));
+        }
+        observedEnd = log.logEndOffset();
+    }
+
+    private static void observeRecord(ByteBuffer key, ByteBuffer value) {
+        short keyVersion = key.getShort();
+        Driver.observe(new TransactionLogKey(new ByteBufferAccessor(key), keyVersion), keyVersion);
+        if (value != null) {
+            short version = value.getShort();
+            Driver.observe(new TransactionLogValue(new ByteBufferAccessor(value), version), version);
+        }
     }
 
     /** Tells the coordinator of elections, as BrokerMetadataPublisher does. */
@@ -152,7 +187,7 @@ class DrivenTransactions {
             case "EndTxn" -> coordinator.handleEndTransaction(TRANSACTIONAL_ID, producerId, epoch,
                 TransactionResult.forId(request.get("commits").asBoolean()), version,
                 (error, newId, newEpoch) -> respond(respond, error, newId, newEpoch), local);
-            default -> throw new logproof.Driver.DoesNotFit("unknown request " + request);
+            default -> throw new Driver.DoesNotFit("unknown request " + request);
         }
     }
 
@@ -173,6 +208,10 @@ class DrivenTransactions {
     private void send(String kind, Collection<RequestAndCompletionHandler> requests,
                       BiConsumer<RequestAndCompletionHandler, Consumer<AbstractResponse>> handler) {
         for (RequestAndCompletionHandler request : requests) {
+            if (Driver.IS_COMPARED) {
+                AbstractRequest sent = request.request.build();
+                Driver.observe(sent.data(), sent.version());
+            }
             Consumer<AbstractResponse> complete = response -> {
                 var header = new RequestHeader(request.request.apiKey(), request.request.latestAllowedVersion(), "broker", 0);
                 boolean isDisconnected = response == null;
@@ -211,20 +250,27 @@ class DrivenTransactions {
         }
     }
 
-    private void addOrVerify(AddPartitionsToTxnRequest request, Consumer<AbstractResponse> respond) {
-        var transaction = request.data().transactions().find(TRANSACTIONAL_ID);
+    void addOrVerify(AddPartitionsToTxnRequest request, Consumer<AbstractResponse> respond) {
+        List<AddPartitionsToTxnResponseData.AddPartitionsToTxnResult> done = new ArrayList<>();
         scala.Function1<AddPartitionsToTxnResponseData.AddPartitionsToTxnResult, BoxedUnit> complete = result -> {
-            var results = new AddPartitionsToTxnResponseData.AddPartitionsToTxnResultCollection(List.of(result));
-            respond.accept(new AddPartitionsToTxnResponse(new AddPartitionsToTxnResponseData().setResultsByTransaction(results)));
+            done.add(result);
+            if (done.size() == request.data().transactions().size()) {
+                var response = new AddPartitionsToTxnResponseData();
+                response.resultsByTransaction().addAll(done);
+                respond.accept(new AddPartitionsToTxnResponse(response));
+            }
             return BoxedUnit.UNIT;
         };
-        if (transaction.verifyOnly()) {
-            coordinator.handleVerifyPartitionsInTransaction(
-                TRANSACTIONAL_ID, transaction.producerId(), transaction.producerEpoch(), Set.of(PARTITION), complete);
-        } else {
-            coordinator.handleAddPartitionsToTransaction(TRANSACTIONAL_ID, transaction.producerId(), transaction.producerEpoch(), Set.of(PARTITION),
-                error -> complete.apply(request.errorResponseForTransaction(TRANSACTIONAL_ID, error)),
-                TransactionVersion.transactionVersionForAddPartitionsToTxn(request), RequestLocal.noCaching());
+        for (var transaction : request.data().transactions()) {
+            String id = transaction.transactionalId();
+            Set<TopicPartition> partitions = new HashSet<>(AddPartitionsToTxnRequest.getPartitions(transaction.topics()));
+            if (transaction.verifyOnly()) {
+                coordinator.handleVerifyPartitionsInTransaction(id, transaction.producerId(), transaction.producerEpoch(), partitions, complete);
+            } else {
+                coordinator.handleAddPartitionsToTransaction(id, transaction.producerId(), transaction.producerEpoch(), partitions,
+                    error -> complete.apply(request.errorResponseForTransaction(id, error)),
+                    TransactionVersion.transactionVersionForAddPartitionsToTxn(request), RequestLocal.noCaching());
+            }
         }
     }
 }

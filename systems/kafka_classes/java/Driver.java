@@ -19,7 +19,11 @@ import java.util.Map;
 
 /** What all drivers share: they read an event as a line of JSON, and respond with a line of JSON. */
 public abstract class Driver {
-    protected static final ObjectMapper MAPPER = new ObjectMapper();
+    public static final ObjectMapper MAPPER = new ObjectMapper();
+    /** Whether two builds are compared. Each response is then followed by a tab and by the observations of its event. */
+    public static final boolean IS_COMPARED = Boolean.getBoolean("logproof.compared");
+    private static final List<Object> OBSERVATIONS = new ArrayList<>();
+    private static final int IDS_OF_AN_EVENT = 1000;
     private static final Map<Object, Method> METHODS = new HashMap<>();
 
     /** The driver can't do its own work, for example because Kafka's classes lack a method. This is no fault of Kafka. */
@@ -36,15 +40,23 @@ public abstract class Driver {
     protected void serve() throws Exception {
         OutputStream output = new FileOutputStream(FileDescriptor.out);
         System.setOut(System.err);
+        Repeatable.installRandomIds();
+        if (IS_COMPARED) {
+            Repeatable.fixOrderOfCollections();
+        }
         BufferedReader input = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
         try {
             for (String line = input.readLine(); line != null; line = input.readLine()) {
                 String response;
                 try {
-                    Object result = perform(MAPPER.readTree(line));
+                    Object result = perform(seeded(MAPPER.readTree(line)));
                     response = result instanceof String json ? json : MAPPER.writeValueAsString(result);
                 } catch (Exception | LinkageError | DoesNotFit error) {
                     response = "!" + describe(error);
+                }
+                if (IS_COMPARED) {
+                    response = response.replace('\t', ' ') + "\t" + MAPPER.writeValueAsString(OBSERVATIONS);
+                    OBSERVATIONS.clear();
                 }
                 output.write((response + "\n").getBytes(StandardCharsets.UTF_8));
             }
@@ -55,8 +67,34 @@ public abstract class Driver {
         Runtime.getRuntime().halt(0); // Kafka's classes may have started threads.
     }
 
+    /** In a comparison, each event has the seed of its random ids. So a build that draws more of them stays in step. */
+    private static JsonNode seeded(JsonNode event) {
+        if (event.has("seed")) {
+            Repeatable.count = IDS_OF_AN_EVENT * event.get("seed").asLong();
+        }
+        return event;
+    }
+
+    /** Notes something that can be seen from outside, such as a response. `--against` compares nothing else. */
+    public static void observe(String kind, Object value) {
+        if (IS_COMPARED) {
+            OBSERVATIONS.add(Arrays.asList(kind, MAPPER.valueToTree(value)));
+        }
+    }
+
+    /** Notes a request, a response or a record, as its bytes have it. */
+    public static void observe(org.apache.kafka.common.protocol.Message message, short version) {
+        if (IS_COMPARED) {
+            observe(message.getClass().getSimpleName().replaceFirst("Data$", ""), Wire.write(message, version));
+        }
+    }
+
+    public static void observeException(Throwable exception) {
+        observe("Exception", Map.of("type", exception.getClass().getName()));
+    }
+
     /** An exception with the place where it was thrown, on one line. */
-    protected static String describe(Throwable error) {
+    public static String describe(Throwable error) {
         String place = Arrays.stream(error.getStackTrace())
             .filter(frame -> frame.getClassName().contains("kafka"))
             .map(frame -> " (" + frame.getFileName() + ":" + frame.getLineNumber() + ")")
@@ -103,7 +141,7 @@ public abstract class Driver {
     }
 
     /** Calls a method that has gained parameters in later versions of Kafka. Further flags are true, and numbers 0. */
-    protected static Object call(Object target, String pattern, Object... given) {
+    public static Object call(Object target, String pattern, Object... given) {
         return call(target, target.getClass(), pattern, given);
     }
 

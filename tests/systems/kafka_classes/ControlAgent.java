@@ -1,14 +1,22 @@
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.File;
+import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.lang.instrument.ClassFileTransformer;
 import java.lang.instrument.Instrumentation;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.security.ProtectionDomain;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.Map;
+import java.util.Set;
 import javassist.CannotCompileException;
 import javassist.ClassPool;
 import javassist.CtMethod;
+import javassist.bytecode.AccessFlag;
 import javassist.bytecode.BadBytecode;
 import javassist.bytecode.Opcode;
 import javassist.expr.ExprEditor;
@@ -17,6 +25,7 @@ import javassist.expr.MethodCall;
 /** Applies the changes in a file of JSON, which controls.toml describes. A change that fits nowhere ends the JVM. */
 public class ControlAgent implements ClassFileTransformer {
     private final Map<String, byte[]> changedClasses = new HashMap<>();
+    private static final Set<String> NOTED = new HashSet<>();
     private int places;
 
     public static void premain(String file, Instrumentation instrumentation) {
@@ -64,9 +73,34 @@ public class ControlAgent implements ClassFileTransformer {
         }
     }
 
+    /** Lets a method that other classes can call write "called NAME" to a file, which gets "declared NAME" now. */
+    private void recordCalls(String file, CtMethod method) throws CannotCompileException {
+        int hidden = AccessFlag.PRIVATE | AccessFlag.SYNTHETIC | AccessFlag.ABSTRACT;
+        if ((method.getMethodInfo().getAccessFlags() & hidden) == 0 && !method.getName().contains("$")) {
+            String name = method.getDeclaringClass().getSimpleName() + "." + method.getName();
+            note(file, "declared " + name);
+            method.insertBefore("ControlAgent.note(\"" + file + "\", \"called " + name + "\");");
+            places++;
+        }
+    }
+
+    public static synchronized void note(String file, String line) {
+        try {
+            if (NOTED.add(line)) {
+                Files.writeString(Path.of(file), line + "\n", StandardOpenOption.CREATE, StandardOpenOption.APPEND);
+            }
+        } catch (IOException error) {
+            throw new UncheckedIOException(error);
+        }
+    }
+
     private void apply(JsonNode change, CtMethod method) throws CannotCompileException, BadBytecode {
         if (change.has("negated_line")) {
             negate(change.get("negated_line").asInt(), method);
+            return;
+        }
+        if (change.has("calls_file")) {
+            recordCalls(change.get("calls_file").asText(), method);
             return;
         }
         String code = "{" + change.get("code").asText() + "}";

@@ -12,7 +12,8 @@ from logproof.checkers.results.violation import Property
 from logproof.checkers.rules.offsets import CONSUMER_GROUPS_KNOW_WHEN_EMPTIED as KNOWS_WHEN_EMPTIED
 from logproof.reports.gallery import FOLDER
 from logproof.specs.catalogue.guarantees import CLAUSES
-from logproof.systems.group_coordinator import subject
+from logproof.systems.group_coordinator import stored_offsets, subject
+from logproof.systems.group_coordinator.classic import deadlines, responses
 from logproof.systems.kafka_classes.brokers import (
     cluster,
     decisions,
@@ -20,9 +21,12 @@ from logproof.systems.kafka_classes.brokers import (
     logs,
     producer_states,
     producers,
+    read_responses,
     runs,
+    schema_requests,
     takeover,
 )
+from logproof.systems.kafka_classes.controller_requests import rules
 from logproof.systems.kafka_classes.parts import list_parts
 from logproof.systems.kafka_classes.reference_differences import collect_differences
 from tests.systems.kafka_classes.agent import new_violations
@@ -75,6 +79,7 @@ def test_a_legal_change_is_at_most_a_difference(name, agent):
 
 def test_each_property_of_a_clause_has_a_control():
     modules = properties, subject, cluster, decisions, listed_offsets, logs, producer_states, producers, runs, takeover
+    modules += deadlines, responses, rules, read_responses, schema_requests, stored_offsets
     values = [
         *(value for module in modules for value in vars(module).values()),
         *subject.OFFSET_RULES.values(),
