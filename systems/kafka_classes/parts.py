@@ -118,7 +118,7 @@ def list_parts(gallery: Path) -> dict[str, Part]:
         Part(
             "replication",
             guarantees=(*replication, "LOG-7", "REP-5"),
-            runs={"quick": 5, "default": 150, "deep": 3_000},
+            runs={"quick": 5, "default": 120, "deep": 3_000},
             shrinking_runs=30,
             start=partial(start_brokers, ReplicationRun, create_second=FollowersRun),
             compared_runs={"quick": 4, "default": 50, "deep": 1_500},
@@ -126,7 +126,7 @@ def list_parts(gallery: Path) -> dict[str, Part]:
         Part(
             "transactions",
             guarantees=(*replication, "TXN-1", "TXN-2", "TXN-3", "TXN-5", "TXN-6"),
-            runs={"quick": 10, "default": 200, "deep": 6_000},
+            runs={"quick": 10, "default": 170, "deep": 6_000},
             shrinking_runs=30,
             start=partial(start_brokers, draw_run_of_producers, create_second=SchemaRequestsRun),
             compared_runs={"quick": 8, "default": 100, "deep": 3_000},

@@ -43,6 +43,7 @@ def bugs(monkeypatch):
     monkeypatch.setattr(verify_kafka, "find_build", lambda version: KafkaBuild(version, version, ()))
     monkeypatch.setattr(verify_kafka, "list_parts", lambda _: {"controller": small})
     monkeypatch.setattr(parts, "KafkaController", lambda _: nullcontext(ReferenceController(*present)))
+    monkeypatch.setattr(parts, "run_controller_requests", lambda *_: parts.observe(str, [], str))  # they need the jars
     return present
 
 
