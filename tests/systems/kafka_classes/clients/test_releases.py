@@ -29,8 +29,18 @@ TICKETS = {
     18641: ("3.9.0", "4.0.0", "consumer", "commits_cover_processed_records"),
     20321: ("4.2.0", "4.3.0", "consumer", "polls_return_own_partitions"),
 }
-SKIPPED_RUNS = {13794: 150}
+SKIPPED_RUNS = {13794: 360}
 """A rare bug's search begins later, which only saves time."""
+RESTLESS = {
+    "workload.reading": "topics",
+    "workload.commit": "auto",
+    "workload.enforce": 1,
+    "workload.calm.ms": 10**9,
+    "workload.poll.ms": 1000,
+    "workload.pause.ms": 400,
+    "partition.assignment.strategy": "org.apache.kafka.clients.consumer.CooperativeStickyAssignor",
+}
+"""A consumer that enforces a rebalance after each poll, for ever."""
 
 
 def clients_of(version):
@@ -73,12 +83,12 @@ def test_a_release_shows_its_bug_and_the_fixed_one_does_not(ticket):
         ("classic", {"workload.commit": "auto", "auto.commit.interval.ms": 10**9}, {"commits_recover"}),
         (
             "classic",
-            {"workload.reading": "topics", "internal.leave.group.on.close": "false"},
+            {"workload.reading": "topics", "group.instance.id": "stays"},
             {"closing_members_leave"},
         ),
         (
             "classic",
-            {"workload.reading": "topics", "workload.enforce": 10, "workload.calm.ms": 10**9},
+            RESTLESS,
             {"rebalances_end"},
         ),
         ("producer", {"max.request.size": 1}, {"producers_recover"}),
