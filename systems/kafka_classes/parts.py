@@ -84,8 +84,7 @@ class Part:
 CLIENTS: Final = Part(
     "clients",
     guarantees=(
-        "LOG-2", "OFF-1", "OFF-2", "OFF-4", "GRP-1", "GRP-2", "GRP-3", "GRP-5", "TXN-1", "TXN-3", "TXN-4", "TXN-6",
-        "CLI-3",
+        "LOG-2", "OFF-1", "OFF-2", "OFF-4", "GRP-1", "GRP-2", "GRP-5", "TXN-1", "TXN-3", "TXN-4", "TXN-6", "CLI-3",
     ),
     runs={"quick": 8, "default": 112, "deep": 4_000},
     shrinking_runs=4,

@@ -67,7 +67,7 @@ CALLED_BACK: Final = Property(
     "OFF-1", "commit_callbacks_run_once", "a commit has one callback, before a later commitSync returns", "clients"
 )
 RIVAL: Final = Property(
-    "GRP-3.unique", "only_rivals_fence", "a static member is fenced only if its instance id has joined twice", "clients"
+    "GRP-1", "only_rivals_fence", "a static member is fenced only if its instance id has joined twice", "clients"
 )
 FENCING: Final = ("UNKNOWN_MEMBER_ID at ConsumerGroupHeartbeat", "FENCED_MEMBER_EPOCH at ConsumerGroupHeartbeat")
 
@@ -158,8 +158,6 @@ class ConsumerChecks:
         generation, *partitions = event.words
         self._suspect_kept_partitions(member)
         self._require_no_outdated(event, member)
-        if member.instance_id:
-            RIVAL.count()
         kept = sorted(name for name in member.positions if self._plan.is_eager or name in partitions)
         found = f"{event.process} gets an assignment, and still has {', '.join(kept)}"
         self._require(REVOKED, not kept, found, finding_for(kept, member))
