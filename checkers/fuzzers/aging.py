@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from msgspec import structs
 
+from logproof.checkers.environment.domains import INT32_MAX, Domains
 from logproof.checkers.environment.scale import INT32, OFFSET_BITS, Scale
 from logproof.model.cluster.cluster import Cluster
 from logproof.model.cluster.events import ElectFirstLeaders
@@ -71,3 +72,9 @@ def fill_quorum(quorum: Quorum, count: int) -> None:
     for node in quorum.nodes.values():
         node.log.entries += (Entry(node.epoch, value) for value in range(count))
         node.log.flushed = node.log.end_offset
+
+
+def draw_first_sequence(domains: Domains, usual: int) -> int:
+    """Any sequence number, counted up from 0, or down from where the numbers wrap."""
+    from_zero = domains.number(usual, "first sequence number", low=0)
+    return INT32_MAX - domains.number(INT32_MAX - from_zero, "sequence numbers before the last one", low=0)

@@ -150,7 +150,7 @@ TABLE: Final = (
                Seeds(0, 8, 12, 120), refuse_writes, control="append_below_min_isr"),
     of_component("brokers", "the roles, timers and waits of brokers",
                  Seeds(10, 60, 200, 2000), BrokersDriver, control="former_leader_keeps_leading",
-                 examines="LOG-4 LOG-5 LOG-7 REP-1 REP-2 REP-5 REP-8 REP-9 GRP-4 GRP-5"),
+                 examines="LOG-4 LOG-5 LOG-7 REP-1 REP-2 REP-4 REP-5 REP-8 REP-9 GRP-4 GRP-5 TXN-1"),
     of_component("clients", "the timers and awaited requests of clients",
                  Seeds(4, 40, 80, 800), ClientsDriver, control="wake_forgotten",
                  examines="LOG-4 LOG-7 REP-1 REP-5 REP-8 GRP-4 GRP-5 GRP-6 OFF-4 TXN-1 TXN-6 CLI-2"),

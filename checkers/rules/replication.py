@@ -111,6 +111,9 @@ CLIENTS_KEEP_THE_NEWEST_LEADERS = Property("REP-5", "clients_keep_the_newest_lea
 RESTARTED_FOLLOWERS_JOIN_NO_ISR = Property(
     "REP-5", "restarted_followers_join_no_isr", "a follower joins the ISR only in the session that has fetched"
 )
+BROKERS_REPORT_THEIR_METADATA = Property(
+    "REP-5", "brokers_report_their_metadata", "a response to Metadata has what the broker has last read"
+)
 ROLES = Property("REP-5", "roles_follow_the_metadata", "a broker has just the replicas and roles that it has read of")
 SESSIONS_LAST = Property(
     "REP-5", "sessions_last", "a controller fences only a broker that it has not heard for a session"

@@ -26,13 +26,16 @@ class Agenda:
         self.choices = choices
         self.now = now
         self.appointments: list[Appointment] = []
-        self.cut: tuple[int, str] | None = None
-        """The broker that is cut off, and from whom: the "brokers" or the "controller"."""
+        self.cut: tuple[tuple[int, ...], str] | None = None
+        """The brokers that are cut off, and from whom: the "brokers" or the "controller"."""
 
     def is_lost(self, message: Message) -> bool:
+        if self.cut is None:
+            return False
+        brokers, cut_kind = self.cut
         ends = message.sender, message.receiver
         peer_kind = "controller" if CONTROLLER in ends else "brokers"
-        return any(self.cut == (node, peer_kind) for node in ends)
+        return peer_kind == cut_kind and any(node in brokers for node in ends)
 
     def add(self, effect: Effect) -> None:
         if isinstance(effect, Timer):

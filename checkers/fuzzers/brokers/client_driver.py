@@ -96,6 +96,7 @@ class ClientsDriver:
     def __init__(self, harness: Harness) -> None:
         self.choices = harness.choices
         self.announce = harness.announce
+        self.domains = harness.domains
         self.forgets_wakes = harness.bug == WAKE_FORGOTTEN
         self.system = Deployment(draw_system(self.choices))
         self.cluster = self.system.cluster
@@ -162,12 +163,13 @@ class ClientsDriver:
         if self.agenda.cut is not None and self.choices.flag("the network heals"):
             self.announce("the network heals")
             self.agenda.cut = None
-        self.perform(client_events.Send(self.sender.number, self.choices.between(1, 3, "records")))
+        count = self.domains.number(self.choices.between(1, 3, "records"), "records", high=32)
+        self.perform(client_events.Send(self.sender.number, count))
 
     def disturb_client(self) -> None:
         system = self.system
         client = (*system.consumers, *system.processors, *system.share_members)[0]
-        duration_ms = self.choices.pick((20, 150), "duration in ms")
+        duration_ms = self.domains.pick((20, 150), "duration in ms", high=1000)
         fault = self.choices.pick(("restart", "hang", "close"), "fault of a client")
         if fault == "restart":
             awaited_before = set(awaited(client, protocol.Request))
@@ -179,6 +181,8 @@ class ClientsDriver:
             self.perform(client_events.KeepBusy(client.number, duration_ms))
         elif system.consumers:
             self.perform(client_events.Close(client.number, duration_ms))
+        elif system.processors:
+            self.perform(client_events.AbortTransaction(client.number))
 
     def disturb_broker(self) -> None:
         broker = self.choices.pick(BROKERS, "broker")
@@ -187,7 +191,7 @@ class ClientsDriver:
             self.perform(events.Elect(self.choices.pick(list(self.cluster.partitions), "partition"), broker))
         elif fault == "cut":
             self.announce(f"broker {broker} reaches only the controller")
-            self.agenda.cut = broker, "brokers"
+            self.agenda.cut = (broker,), "brokers"
         else:
             self.perform(events.Fence(broker))
         if fault == "restart":

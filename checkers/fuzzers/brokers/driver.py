@@ -14,6 +14,7 @@ from logproof.checkers.fuzzers.brokers.pending_requests import PendingRequest
 from logproof.checkers.fuzzers.brokers.reactions import Reactions
 from logproof.checkers.fuzzers.components.harness import Harness
 from logproof.checkers.rules.replication import STOPS, TIMELY
+from logproof.checkers.rules.transactions import PRODUCER_IDS
 from logproof.checkers.simulator.bugs import bugs_of
 from logproof.checkers.simulator.disks import KILLED, storage_of
 from logproof.model import protocol
@@ -31,6 +32,11 @@ REQUEST_CHARACTERS: Final = 600
 """How much of a request a story shows."""
 ROUNDS: Final = 50
 TIMEOUTS_MS: Final = 30, 5, 12
+DURATION_MS_MAX: Final = 500
+"""With longer ones, a run would end before its timers."""
+PARTITIONS_MAX: Final = 3
+RECORDS_MAX: Final = 16
+"""Such a batch fits into a segment."""
 
 
 class BrokersDriver:
@@ -40,6 +46,8 @@ class BrokersDriver:
         choices = harness.choices
         self.choices = choices
         self.announce = harness.announce
+        domains = harness.domains
+        self.domains = domains
         self.scale = harness.scale
         self.topic = Topic(unclean_leader_election_enable=choices.flag("unclean elections"))
         self.settings = Settings(
@@ -51,14 +59,14 @@ class BrokersDriver:
             disk=DiskSettings(segment_bytes=300 + self.scale.room_for_padding)
             if choices.happens("logs on disks", once_in=3)
             else None,
-            replica_lag_time_max_ms=24,
-            replica_fetch_backoff_ms=7,
-            replica_fetch_wait_max_ms=choices.pick((15, 15, None), "wait of a fetch in ms"),
-            fetch_size=4,
+            replica_lag_time_max_ms=domains.number(24, "longest lag in ms", 24, DURATION_MS_MAX),
+            replica_fetch_backoff_ms=domains.number(7, "backoff of a fetch in ms", high=DURATION_MS_MAX),
+            replica_fetch_wait_max_ms=domains.pick((15, 15, None), "wait of a fetch in ms", high=DURATION_MS_MAX),
+            fetch_size=domains.number(4, "batches of a fetch", high=64),
             broker_heartbeat_interval_ms=16,
-            broker_session_timeout_ms=34,
+            broker_session_timeout_ms=domains.number(34, "session of a broker in ms", 34, DURATION_MS_MAX),
             log_cleanup_interval_ms=60,
-            load_batches=2,
+            load_batches=domains.number(2, "batches of a load", high=64),
             repair_ms=25,
             switches=bugs_of(harness.bug).cluster,
         )
@@ -71,11 +79,13 @@ class BrokersDriver:
         self.pending: dict[RequestId, PendingRequest] = {}
         self.sound_disks = set(BROKERS)
         self.correlation_ids = count()
+        self.producer_ids = set[int]()
 
     def run(self) -> None:
         weights = {self.produce: 8, self.fetch: 6, self.delete_records: 3, self.commit_offset: 2}
         weights |= {self.change_topic: 3, self.change_network: 2, self.inject_fault: 5}
-        weights |= {self.list_offsets: 3, self.find_coordinator: 1}
+        weights |= {self.list_offsets: 3, self.find_coordinator: 1, self.find_end_of_epoch: 2}
+        weights |= {self.ask_for_metadata: 2, self.ask_for_producer_id: 1, self.add_partitions: 1, self.clean_log: 1}
         self.perform(events.ElectFirstLeaders(self.cluster.controllers.newest))
         for _ in range(ROUNDS):
             self.choices.pick_by_weight(weights, "step")()
@@ -110,6 +120,10 @@ class BrokersDriver:
             if not pending.broker.has_stopped:
                 pending.check(outgoing.response, self.agenda.now)
                 check_lookup(pending.broker, pending.request, outgoing.response)
+            if isinstance(outgoing.response, protocol.InitProducerIdResponse) and not outgoing.response.error:
+                producer_id = outgoing.response.producer_id
+                PRODUCER_IDS.require(producer_id not in self.producer_ids, f"it gives out {producer_id} again")
+                self.producer_ids.add(producer_id)
         self.cluster.responses.clear()
         self.pending = {
             request_id: pending for request_id, pending in self.pending.items() if not pending.broker.has_stopped
@@ -146,17 +160,22 @@ class BrokersDriver:
         if replica is None:
             return 0
         edge = self.choices.one_of(replica.high_watermark, replica.log.end_offset, replica.log.start_offset)
-        return edge + self.choices.one_of(0, 0, 0, 1, -1)
+        usual = edge + self.choices.one_of(0, 0, 0, 1, -1)
+        return self.domains.number(usual, "offset", replica.log.start_offset, replica.log.end_offset)
 
     def produce(self) -> None:
         partition, broker = self.choose_replica()
         keys = self.choices.pick(((b"a",), (b"b",), (b"a", b"b")), "keys")
-        values = self.scale.padding(once_in=8), b""
+        count = self.domains.number(len(keys), "records of a batch", high=RECORDS_MAX)
+        values = self.scale.padding(once_in=8), *[b""] * count
         batch = encode(
-            Batch(0, [Record(offset, self.agenda.now, key, values[offset]) for offset, key in enumerate(keys)])
+            Batch(
+                0,
+                [Record(offset, self.agenda.now, keys[offset % len(keys)], values[offset]) for offset in range(count)],
+            )
         )
         acks = self.choices.pick((ACKS_ALL, ACKS_ALL, 1, 0), "acks")
-        timeout_ms = self.choices.pick(TIMEOUTS_MS, "timeout")
+        timeout_ms = self.domains.pick(TIMEOUTS_MS, "timeout")
         self.send(broker, protocol.ProduceRequest(acks, timeout_ms, ((partition, batch),)))
 
     def fetch(self) -> None:
@@ -165,12 +184,12 @@ class BrokersDriver:
         epoch = protocol.NO_EPOCH if state is None else self.choices.one_of(protocol.NO_EPOCH, state.leader_epoch)
         part = protocol.FetchPartition(partition, self.choose_offset(partition, broker), epoch)
         rack = self.choices.pick((None, None, *BROKERS), "rack")
-        self.send(broker, protocol.FetchRequest((part,), self.choices.pick((0, *TIMEOUTS_MS), "wait"), rack))
+        self.send(broker, protocol.FetchRequest((part,), self.domains.pick((0, *TIMEOUTS_MS), "wait", low=0), rack))
 
     def delete_records(self) -> None:
         partition, broker = self.choose_replica()
         part = protocol.DeletePartition(partition, self.choose_offset(partition, broker))
-        self.send(broker, protocol.DeleteRecordsRequest((part,), self.choices.pick(TIMEOUTS_MS, "timeout")))
+        self.send(broker, protocol.DeleteRecordsRequest((part,), self.domains.pick(TIMEOUTS_MS, "timeout")))
 
     def list_offsets(self) -> None:
         partition, broker = self.choose_replica()
@@ -178,8 +197,22 @@ class BrokersDriver:
         timestamp = self.choices.one_of(0, past_ms, protocol.EARLIEST, protocol.LATEST)
         self.send(broker, protocol.ListOffsetsRequest((protocol.OffsetQuery(partition, timestamp),)))
 
+    def find_end_of_epoch(self) -> None:
+        partition, broker = self.choose_replica()
+        state = self.cluster.metadata.partitions.get(partition)
+        newest = 0 if state is None else state.leader_epoch
+        epoch = max(newest - self.choices.between(0, 5, "epochs ago"), 0)
+        current = self.choices.pick((protocol.NO_EPOCH, newest, newest, newest - 1, newest + 1), "current epoch")
+        self.send(broker, protocol.OffsetForLeaderEpochRequest((protocol.EpochQuery(partition, epoch, current),)))
+
     def find_coordinator(self) -> None:
         self.send(self.choices.pick(BROKERS, "broker"), protocol.FindCoordinatorRequest("g"))
+
+    def ask_for_metadata(self) -> None:
+        self.send(self.choices.pick(BROKERS, "broker"), protocol.MetadataRequest())
+
+    def ask_for_producer_id(self) -> None:
+        self.send(self.choices.pick(BROKERS, "broker"), protocol.InitProducerIdRequest())
 
     def commit_offset(self) -> None:
         _, broker = self.choose_replica(OFFSETS_TOPIC)
@@ -214,10 +247,23 @@ class BrokersDriver:
             request = protocol.AlterPartitionReassignmentsRequest(((partitions[0], replicas),))
         self.send(self.choices.pick(BROKERS, "broker"), request)
 
+    def add_partitions(self) -> None:
+        """A count that is not above the present one is refused."""
+        partitions = self.choices.between(1, PARTITIONS_MAX, "partitions")
+        self.send(
+            self.choices.pick(BROKERS, "broker"), protocol.CreatePartitionsRequest(((self.topic.name, partitions),))
+        )
+
+    def clean_log(self) -> None:
+        partition, broker = self.choose_replica()
+        self.perform(events.CleanLog(broker, partition))
+
     def change_network(self) -> None:
         if self.agenda.cut is None:
-            self.agenda.cut = self.choices.pick(BROKERS, "broker"), self.choices.one_of("brokers", "controller")
-            self.announce("broker {} is cut off from the {}".format(*self.agenda.cut))
+            brokers = self.domains.subset([self.choices.pick(BROKERS, "broker")], BROKERS, "brokers")
+            peers = self.choices.one_of("brokers", "controller")
+            self.agenda.cut = brokers, peers
+            self.announce(f"the brokers {list(brokers)} are cut off from the {peers}")
         else:
             self.agenda.cut = None
             self.announce("the network heals")

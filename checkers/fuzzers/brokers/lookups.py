@@ -1,6 +1,6 @@
-"""The requests that get their responses at once: for an offset by time, and for a coordinator.
+"""The requests that get their responses at once: for an offset by time or epoch, for metadata, or for a coordinator.
 
-Source: KIP-79 and KIP-207 (ListOffsets); AutoTopicCreationManager of Apache Kafka.
+Source: KIP-79 and KIP-207 (ListOffsets); KIP-320 (OffsetForLeaderEpoch); AutoTopicCreationManager of Apache Kafka.
 """
 
 from __future__ import annotations
@@ -8,6 +8,7 @@ from __future__ import annotations
 from logproof.checkers.fuzzers.brokers.pending_requests import access_error
 from logproof.checkers.rules.log import OFFSETS
 from logproof.checkers.rules.rebalancing import COORDINATORS_ARE_FOUND
+from logproof.checkers.rules.replication import BROKERS_REPORT_THEIR_METADATA, LEADER_EPOCHS_FOLLOW_THE_BATCHES
 from logproof.model import protocol
 from logproof.model.cluster.broker import Broker
 from logproof.model.cluster.replica import Replica
@@ -38,6 +39,23 @@ def check_offset(broker: Broker, query: protocol.OffsetQuery, result: protocol.F
         OFFSETS.require_equal("the error and the offset", (result.error, result.offset), expected)
 
 
+def check_end_of_epoch(broker: Broker, query: protocol.EpochQuery, result: protocol.FoundOffset) -> None:
+    """The offset lies between the batches up to the epoch and those of later epochs."""
+    rule = LEADER_EPOCHS_FOLLOW_THE_BATCHES
+    rule.require_equal("the error", result.error, access_error(broker, query.partition, query.current_leader_epoch))
+    if result.error or result.offset == protocol.NO_OFFSET:
+        return
+    log = broker.replicas[query.partition].log
+    rule.require(result.leader_epoch <= query.leader_epoch, f"it reports the later epoch {result.leader_epoch}")
+    for header in log.headers():
+        if header.last_offset >= log.start_offset:
+            rule.require_equal(
+                f"whether offset {header.last_offset} is before the end of epoch {query.leader_epoch}",
+                header.last_offset < result.offset,
+                header.leader_epoch <= query.leader_epoch,
+            )
+
+
 def check_coordinator(broker: Broker, response: protocol.FindCoordinatorResponse) -> None:
     """The topic of the offsets has one partition here."""
     leader = None
@@ -51,10 +69,30 @@ def check_coordinator(broker: Broker, response: protocol.FindCoordinatorResponse
     COORDINATORS_ARE_FOUND.require_equal("the coordinator", None if response.error else response.node_id, leader)
 
 
+def check_metadata(broker: Broker, response: protocol.MetadataResponse) -> None:
+    metadata = broker.metadata
+    alive = set(range(broker.settings.brokers)).difference(metadata.fenced)
+    BROKERS_REPORT_THEIR_METADATA.require_equal("the brokers", sorted(response.brokers), sorted(alive))
+    topics = {topic.name: tuple(part.partition for part in topic.partitions) for topic in response.topics}
+    BROKERS_REPORT_THEIR_METADATA.require_equal("the topics", topics, dict(metadata.topics))
+    for part in (part for topic in response.topics for part in topic.partitions):
+        state = metadata.partitions[part.partition]
+        BROKERS_REPORT_THEIR_METADATA.require_equal(
+            f"partition {part.partition}",
+            (part.leader, part.replicas, part.isr),
+            (state.current_leader, state.replicas, state.isr),
+        )
+
+
 def check_lookup(broker: Broker, request: protocol.Request, response: protocol.Response) -> None:
     """Check the response to a request, if that is a lookup."""
     if isinstance(response, protocol.FindCoordinatorResponse):
         check_coordinator(broker, response)
+    elif isinstance(response, protocol.MetadataResponse):
+        check_metadata(broker, response)
     elif isinstance(request, protocol.ListOffsetsRequest) and isinstance(response, protocol.OffsetsResponse):
         for query, result in zip(request.partitions, response.partitions, strict=True):
             check_offset(broker, query, result)
+    elif isinstance(request, protocol.OffsetForLeaderEpochRequest) and isinstance(response, protocol.OffsetsResponse):
+        for epoch_query, result in zip(request.partitions, response.partitions, strict=True):
+            check_end_of_epoch(broker, epoch_query, result)

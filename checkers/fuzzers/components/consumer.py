@@ -12,11 +12,12 @@ from logproof.checkers.fuzzers.components.harness import Harness, follow_spec
 from logproof.checkers.refinement.clients.consumer_states import ConsumerStates
 from logproof.checkers.refinement.spec_checker import SpecChecker
 from logproof.checkers.results.conventions import SLACK
-from logproof.checkers.rules.offsets import APART, GOES_ON, ROUTED
+from logproof.checkers.rules.offsets import APART, GOES_ON, POSITION, ROUTED
 from logproof.checkers.simulator.bugs import bugs_of
 from logproof.model import protocol
 from logproof.model.client.fetcher import ConsumerSettings, Fetcher, FetchState, Query, ReadRequest
 from logproof.model.client.metadata import ClientMetadata
+from logproof.model.group.partitions import set_of
 from logproof.model.log.records import batch
 from logproof.model.log.records.control import ControlType, EndTransaction, encode_control
 from logproof.model.log.records.record import Record
@@ -26,6 +27,7 @@ BROKERS: Final = 3
 FOLLOWER: Final = BROKERS
 """The preferred read replica: one more broker, which never leads."""
 STEPS: Final = 150
+OFFSETS_MAX: Final = 1 << 20
 EPOCH_BITS: Final = 30
 """The spec has no room for higher leader epochs."""
 LEADER_ERRORS: Final = Error.NOT_LEADER_OR_FOLLOWER, Error.FENCED_LEADER_EPOCH, Error.UNKNOWN_LEADER_EPOCH
@@ -39,16 +41,18 @@ class ConsumerDriver:
         choices = harness.choices
         self.choices = choices
         self.announce = harness.announce
+        domains = harness.domains
+        self.domains = domains
         settings = ConsumerSettings(
             choices.pick(("earliest", "latest", "none"), "auto.offset.reset"),
-            retry_backoff_ms=5,
-            metadata_max_age_ms=40,
+            retry_backoff_ms=domains.number(5, "backoff in ms"),
+            metadata_max_age_ms=domains.number(40, "age of metadata in ms"),
             switches=bugs_of(harness.bug).consumer,
         )
         self.fetcher = Fetcher(settings, ClientMetadata())
         scale = harness.scale
         self.now = scale.first_ms(approach=200)
-        self.partitions = scale.count("partitions", 2, above=16)
+        self.partitions = scale.count("partitions", domains.number(2, "partitions", high=8), above=16)
         self.batches_max = scale.count("batches of a fetch", 5, above=128)
         self.batch_records = scale.count("records of a batch", 2, above=16)
         self.producer_ids = scale.producer_ids(scale.count("producers", 3, above=32))
@@ -76,7 +80,7 @@ class ConsumerDriver:
 
     def poll(self) -> None:
         """Each position that can send a request does so, to a follower only while that is named and has not failed."""
-        self.now += self.choices.pick((1, 6), "time in ms")
+        self.now += self.domains.pick((1, 6), "time in ms")
         for broker, request in self.fetcher.next_requests(self.now):
             self.under_way.append((broker, request))
             for query in request.partitions:
@@ -102,6 +106,8 @@ class ConsumerDriver:
         partition = self.choices.choose(self.partitions, "partition")
         choices = self.choices
         offset = choices.pick((NO_OFFSET, self.first_offset, self.first_offset + 7), "committed offset")
+        if offset != NO_OFFSET:
+            offset += self.domains.number(0, "further committed offsets", low=0, high=OFFSETS_MAX)
         self.announce(f"it gets partition {partition}, with the committed offset {offset}")
         epoch = self.first_epoch + choices.between(NO_EPOCH, 2, "its epoch") if offset > 0 else NO_EPOCH
         self.fetcher.add(partition, offset, epoch)
@@ -121,10 +127,16 @@ class ConsumerDriver:
 
     def take_records(self) -> None:
         """The application polls. It gets nothing of a paused partition."""
-        paused = self.choices.choose(self.partitions + 1, "paused partition")  # the last number pauses none
-        self.announce(f"the application polls, and partition {paused} is paused")
-        taken = self.fetcher.take_records(self.choices.between(1, 4, "records"), paused=1 << paused)
-        APART.require(all(records.partition != paused for records in taken), "it reads the paused partition")
+        one = self.choices.choose(self.partitions + 1, "paused partition")  # the last number pauses none
+        paused = self.domains.subset((one,), range(self.partitions), "paused partitions")
+        self.announce(f"the application polls, and the partitions {list(paused)} are paused")
+        count = self.domains.number(self.choices.between(1, 4, "records"), "records of a poll")
+        taken = self.fetcher.take_records(count, paused=set_of(paused))
+        APART.require(all(records.partition not in paused for records in taken), "it reads a paused partition")
+        for partition, records in taken:
+            reached = self.fetcher.positions[partition].reached
+            is_behind_them = reached.partition == partition and reached.offset > records[-1].offset
+            POSITION.require(is_behind_them, f"after offset {records[-1].offset}, it would commit {reached}")
         self.poll()
 
     def respond(self) -> None:
@@ -174,7 +186,8 @@ class ConsumerDriver:
         for _ in range(self.choices.between(0, self.batches_max, "batches")):
             producer = self.choices.pick(self.producer_ids, "producer")
             is_transactional = producer != self.producer_ids[0]
-            records = [Record(offset + number, 0, b"k", b"%d" % self.now) for number in range(self.batch_records)]
+            count = self.domains.number(self.batch_records, "records of a batch", high=16)
+            records = [Record(offset + number, 0, b"k", b"%d" % self.now) for number in range(count)]
             is_marker = producer in will_abort and self.choices.flag("a marker")
             if is_marker:
                 outcome = ControlType.ABORT if will_abort.pop(producer) else ControlType.COMMIT

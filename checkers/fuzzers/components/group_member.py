@@ -146,18 +146,19 @@ class MemberDriver:
         choices = harness.choices
         self.choices = choices
         self.announce = harness.announce
+        self.domains = harness.domains
         scale = harness.scale
         self.now = scale.first_ms(approach=600)
         self.numbers = count(1 + scale.first("committed offset", bits=52, approach=100))
         """Gives offsets, correlation ids, and ranges of member ids."""
         self.first_partition = scale.first_partition()
-        self.partitions = scale.count("partitions", 3, above=128)
+        self.partitions = scale.count("partitions", self.domains.number(3, "partitions", 2, 16), above=128)
         self.settings = Settings(
             choices.pick(list(Protocol), "protocol"),
             heartbeat_interval_ms=2,
             retry_backoff_ms=2,
-            max_poll_interval_ms=500,
-            auto_commit_interval_ms=choices.pick((9999, 3), "commit interval in ms"),
+            max_poll_interval_ms=self.domains.number(500, "max.poll.interval.ms", low=500),
+            auto_commit_interval_ms=self.domains.pick((9999, 3), "commit interval in ms"),
             commits_old_positions=choices.flag("commits again"),
             enable_auto_commit=not choices.happens("no automatic commits", once_in=8),
             topics=choices.pick((("t",), ("t", "u")), "topics"),
@@ -313,7 +314,8 @@ class MemberDriver:
             self.target = set_of(listed(self.target)[1:])
         else:
             whole = set_of(range(self.partitions))
-            self.target = self.choices.pick((0b0, 0b1, 0b11, whole - 0b1, whole), "partitions") << self.first_partition
+            usual = self.choices.pick((0b0, 0b1, 0b11, whole - 0b1, whole), "partitions")
+            self.target = self.domains.bit_set(usual, range(self.partitions), "assignment") << self.first_partition
         self.announce(f"a rebalance begins, which gives it {listed(self.target)}")
         self.is_rebalancing = True
 

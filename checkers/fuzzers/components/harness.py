@@ -10,6 +10,7 @@ from itertools import count
 from typing import Final, Protocol
 
 from logproof.checkers.environment.choices import Choices, Record, choices_from_record
+from logproof.checkers.environment.domains import Domains
 from logproof.checkers.environment.scale import Scale
 from logproof.checkers.refinement.spec_checker import SpecChecker
 from logproof.checkers.results.violation import PropertyViolated, count_examined
@@ -29,10 +30,16 @@ class Harness:
     bug: str | None
     announce: Callable[[object], None]
     """Takes the next step for the story, just before the component does it."""
+    may_be_wide: bool = False
+    """Whether values may come from their whole domains. Those of the reference may not be legal for other code."""
 
     @cached_property
     def scale(self) -> Scale:
         return Scale(self.choices, self.announce)
+
+    @cached_property
+    def domains(self) -> Domains:
+        return Domains(self.choices, self.announce, may_be_wide=self.may_be_wide)
 
 
 class Driver(Protocol):
@@ -54,7 +61,7 @@ def take_steps(create: Callable[[Harness], Driver], harness: Harness) -> None:
 
 def run_driver(create: Callable[[Harness], Driver], choices: Choices, bug: str | None) -> Outcome:
     steps: list[object] = []
-    harness = Harness(choices, bug, steps.append)
+    harness = Harness(choices, bug, steps.append, may_be_wide=True)
     with count_examined() as examined:
         try:
             take_steps(create, harness)
@@ -92,7 +99,8 @@ class FailedDriver:
     def retrace(self, begin_step: Callable[[int], None]) -> None:
         """Run again, and call a function with the number of each step just before that step."""
         numbers = count(1)
-        harness = Harness(choices_from_record(self.record), self.bug, lambda _step: begin_step(next(numbers)))
+        choices = choices_from_record(self.record)
+        harness = Harness(choices, self.bug, lambda _step: begin_step(next(numbers)), may_be_wide=True)
         with suppress(PropertyViolated):
             take_steps(self.create, harness)
 

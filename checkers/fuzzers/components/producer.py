@@ -10,6 +10,7 @@ from collections.abc import Callable, Sequence
 from typing import Final
 
 from logproof.checkers.environment.scale import INT32, INT64
+from logproof.checkers.fuzzers.aging import draw_first_sequence
 from logproof.checkers.fuzzers.components.harness import Harness, follow_spec
 from logproof.checkers.fuzzers.components.producer_duties import ProducerDuties
 from logproof.checkers.refinement.clients.producer_states import ProducerStates
@@ -19,7 +20,7 @@ from logproof.checkers.rules.transactions import IN_FLIGHT
 from logproof.checkers.simulator.bugs import bugs_of
 from logproof.model.client.producer import Producer, Sending
 from logproof.model.client.producer_batch import SendOutcome
-from logproof.model.client.settings import ProducerSettings
+from logproof.model.client.settings import IN_FLIGHT_MAX, ProducerSettings
 from logproof.model.log.records import batch
 from logproof.model.log.records.record import Record
 from logproof.model.protocol import Error, Leader, Produced
@@ -28,12 +29,40 @@ from logproof.specs.transactions.producer import SEQUENCES
 BROKERS: Final = 3
 BUFFER_BYTES: Final = 1 << 20
 STEPS: Final = 150
+DURATION_MS_MAX: Final = 1 << 29
+"""The sum of two such durations is still a legal delivery timeout."""
 EXTRA_ROUNDS: Final = 20
 """At the end, the producer gets one response for each record, and this many more."""
 PRODUCE_ERRORS: Final = (
     *(Error.OUT_OF_ORDER_SEQUENCE_NUMBER,) * 4, Error.NOT_ENOUGH_REPLICAS, Error.NOT_LEADER_OR_FOLLOWER,
     Error.REQUEST_TIMED_OUT, Error.MESSAGE_TOO_LARGE, Error.INVALID_RECORD,
 )  # fmt: skip
+
+
+def draw_settings(harness: Harness, burst: int) -> ProducerSettings:
+    choices = harness.choices
+    domains = harness.domains
+    batch_size = 16 * burst + domains.pick((1, 130), "batch size", high=BUFFER_BYTES >> 10)
+    linger_ms = domains.pick((0, 5), "linger in ms", low=0, high=DURATION_MS_MAX)
+    max_in_flight_requests = domains.pick((5, 5, 2), "requests in flight", high=IN_FLIGHT_MAX)
+    request_timeout_ms = domains.number(100, "request timeout in ms", high=DURATION_MS_MAX)
+    timeout_min_ms = linger_ms + request_timeout_ms
+    retry_backoff_ms = domains.number(2, "backoff in ms", high=DURATION_MS_MAX)
+    return ProducerSettings(
+        batch_size=batch_size,
+        linger_ms=linger_ms,
+        max_in_flight_requests=max_in_flight_requests,
+        request_timeout_ms=request_timeout_ms,
+        buffer_memory=BUFFER_BYTES,
+        delivery_timeout_ms=max(domains.pick((150, 1000), "delivery timeout in ms", timeout_min_ms), timeout_min_ms),
+        retries=domains.pick((2, 1000), "retries"),
+        retry_backoff_ms=retry_backoff_ms,
+        retry_backoff_max_ms=max(domains.number(10, "longest backoff in ms", high=DURATION_MS_MAX), retry_backoff_ms),
+        first_sequence=draw_first_sequence(
+            domains, choices.one_of(0, SEQUENCES - choices.between(1, 9, "numbers left"))
+        ),
+        switches=bugs_of(harness.bug).producer,
+    )
 
 
 class ProducerDriver:
@@ -44,24 +73,13 @@ class ProducerDriver:
         choices = harness.choices
         self.choices = choices
         self.announce = harness.announce
+        self.domains = harness.domains
         scale = harness.scale
         self.partitions = scale.count("busy partitions", 2, above=16)
         self.burst = scale.count("records of a batch", 0, above=1024)
         """How many records the application now and then sends at once."""
         self.first_offset = scale.first_offset(approach=1000)
-        settings = ProducerSettings(
-            batch_size=16 * self.burst + choices.pick((1, 130), "batch size"),
-            linger_ms=choices.pick((0, 5), "linger in ms"),
-            max_in_flight_requests=choices.pick((5, 5, 2), "requests in flight"),
-            request_timeout_ms=100,
-            buffer_memory=BUFFER_BYTES,
-            delivery_timeout_ms=choices.pick((150, 1000), "delivery timeout in ms"),
-            retries=choices.pick((2, 1000), "retries"),
-            retry_backoff_ms=2,
-            retry_backoff_max_ms=10,
-            first_sequence=choices.one_of(0, SEQUENCES - choices.between(1, 9, "numbers left")),
-            switches=bugs_of(harness.bug).producer,
-        )
+        settings = draw_settings(harness, self.burst)
         self.producer = Producer(producer_id=scale.first("producer id", INT64), settings=settings)
         self.now = scale.first_ms(approach=300)
         for partition in range(self.partitions, scale.count("partitions", 0, above=1024)):
@@ -134,7 +152,7 @@ class ProducerDriver:
 
     def send(self) -> None:
         """The application sends some records."""
-        for _ in range(self.choices.between(1, 3, "records")):
+        for _ in range(self.domains.number(self.choices.between(1, 3, "records"), "records", high=16)):
             partition = self.choices.choose(self.partitions, "partition")
             self.announce(f"the application sends record {self.tickets} to partition {partition}")
             self.send_record(partition)
@@ -151,7 +169,7 @@ class ProducerDriver:
 
     def wait(self, duration_ms: int | None = None) -> None:
         """Time passes."""
-        self.now += duration_ms or self.choices.pick((3, 10, 60), "time in ms")
+        self.now += duration_ms or self.domains.pick((3, 10, 60), "time in ms")
         wake_ms = self.duties.wake_ms
         if duration_ms is None and wake_ms is not None and self.choices.flag("time stops at its timer"):
             self.now = min(self.now, wake_ms - self.choices.choose(2, "ms before the timer"))
@@ -195,11 +213,17 @@ class ProducerDriver:
         self.announce(f"the connection to broker {broker} breaks")
         self.duties.disconnect(broker, self.now)
 
+    def pause_ms(self) -> int:
+        """How long to wait for the next response: a moment, or until the timer if no request is under way."""
+        if self.producer.requests or not self.domains.is_wide:
+            return 3
+        return max(self.producer.next_poll_ms(self.now) - self.now, 1)
+
     def finish(self) -> None:
         """Once all requests succeed, each record gets one outcome, and an acknowledged one its offset."""
         for _ in range(self.tickets + EXTRA_ROUNDS):
             if sum(len(delivery.tickets) for delivery in self.producer.deliveries) < self.tickets:
-                self.wait(duration_ms=3)
+                self.wait(duration_ms=self.pause_ms())
                 self.respond(Error.NONE)
         finished = sorted(ticket for delivery in self.producer.deliveries for ticket in delivery.tickets)
         OUTCOMES.require_equal("the records with an outcome", finished, list(range(self.tickets)))

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from heapq import heapify, heappop, heappush
-from itertools import count
+from itertools import count, permutations
 from typing import Final, NamedTuple
 
 from logproof.checkers.environment.scale import INT32
@@ -16,6 +16,8 @@ from logproof.model.quorum.events import QuorumEvent
 from logproof.model.quorum.node import Node, Settings
 
 TIMEOUT_MS: Final = 25
+DURATION_MS_MAX: Final = 1000
+"""With longer timeouts, the steps of a run would end before anything times out."""
 
 
 class Scheduled(NamedTuple):
@@ -34,18 +36,20 @@ class QuorumNetwork:
         choices = harness.choices
         self.choices = choices
         self.announce = harness.announce
+        domains = harness.domains
+        self.domains = domains
         scale = harness.scale
         nodes = scale.count("controllers", choices.between(3, 5, "nodes"), above=6)
         self.first_epoch = scale.first("quorum epoch", INT32, approach=3)
         self.settings = Settings(
             nodes,
-            voters=choices.pick((1, 2, 3, nodes, nodes), "voters"),
-            election_timeout_ms=choices.pick((20, 150), "election timeout in ms"),
-            election_backoff_max_ms=choices.pick((16, 120), "election backoff in ms"),
-            fetch_timeout_ms=60,
-            fetch_wait_max_ms=choices.pick((15, 40), "fetch wait in ms"),
+            voters=domains.pick((1, 2, 3, nodes, nodes), "voters", high=nodes),
+            election_timeout_ms=domains.pick((20, 150), "election timeout in ms", 20, DURATION_MS_MAX),
+            election_backoff_max_ms=domains.pick((16, 120), "election backoff in ms", 16, DURATION_MS_MAX),
+            fetch_timeout_ms=domains.number(60, "fetch timeout in ms", 60, DURATION_MS_MAX),
+            fetch_wait_max_ms=domains.pick((15, 40), "fetch wait in ms", high=40),
             retry_backoff_ms=5,
-            entries_max=choices.pick((1, 8), "entries of a fetch"),
+            entries_max=domains.pick((1, 8), "entries of a fetch", high=1000),
             seed=choices.seed(),
             switches=bugs_of(harness.bug).quorum,
         )
@@ -108,7 +112,7 @@ class QuorumNetwork:
             events.TakeSnapshot(leader),
             events.LearnEpoch(leader, nodes[anyone].epoch),
             choices.one_of(events.Resign(leader), events.Restart(leader, lost=2)),
-            events.Restart(anyone, lost=choices.one_of(0, 1)),
+            events.Restart(anyone, lost=self.domains.number(choices.one_of(0, 1), "lost entries", 0, 64)),
             *self.delivered[-12::4],  # up to three recent messages
         ]
         return choices.pick(candidates, "intervention")
@@ -120,4 +124,5 @@ class QuorumNetwork:
         to_anyone = {(number, anyone) for number in self.numbers}
         from_leader = {(leader, number) for number in self.numbers}
         to_leader = {(number, leader) for number in self.numbers}
-        return self.choices.one_of(no_link, no_link, one_link, to_anyone, from_leader, from_leader | to_leader)
+        usual = self.choices.one_of(no_link, no_link, one_link, to_anyone, from_leader, from_leader | to_leader)
+        return set(self.domains.subset(sorted(usual), list(permutations(self.numbers, 2)), "cut links"))

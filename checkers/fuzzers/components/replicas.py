@@ -12,9 +12,7 @@ from functools import lru_cache
 from itertools import pairwise, takewhile
 from typing import Final, NamedTuple
 
-from logproof.checkers.environment.choices import Choices
-from logproof.checkers.environment.scale import Scale
-from logproof.checkers.fuzzers.aging import age_cluster
+from logproof.checkers.fuzzers.aging import age_cluster, draw_first_sequence
 from logproof.checkers.fuzzers.components.harness import Harness
 from logproof.checkers.refinement.clients.consumer_states import visible_records
 from logproof.checkers.refinement.services.records.producers import SEQUENCES, Producers
@@ -22,7 +20,7 @@ from logproof.checkers.results.excuses import broken_if
 from logproof.checkers.rules.log import COMPACTED, RETAINED, SOUND
 from logproof.checkers.rules.replication import LEADER_EPOCHS_FOLLOW_THE_BATCHES, MATCHING
 from logproof.checkers.rules.transactions import CLEANERS_KEEP_LAST_BATCHES, FENCING, READS, RETRIES
-from logproof.checkers.simulator.bugs import SystemSwitches, bugs_of
+from logproof.checkers.simulator.bugs import bugs_of
 from logproof.checkers.simulator.disks import KILLED, storage_of
 from logproof.model.cluster import events
 from logproof.model.cluster.cluster import Cluster
@@ -43,6 +41,9 @@ from logproof.specs.catalogue.assumptions import LAST_BATCHES_STAY_LAST
 BROKERS: Final = range(3)
 PARTITION: Final = 0
 STEPS: Final = 120
+RECORDS_MAX: Final = 32
+BYTES_OF_A_RECORD_MAX: Final = 40
+"""A segment with this much for each record, and for two more, has room for a batch and its header."""
 NO_PRODUCERS: Final = Producers()
 
 
@@ -83,25 +84,29 @@ def last_batches(headers: Iterable[BatchHeader]) -> dict[int, tuple[int, int]]:
     return by_producer
 
 
-def draw_settings(choices: Choices, bugs: SystemSwitches, scale: Scale) -> Settings:
+def draw_settings(harness: Harness) -> Settings:
+    choices = harness.choices
+    scale = harness.scale
+    domains = harness.domains
+    bugs = bugs_of(harness.bug)
     is_compacted = not choices.happens("retention", once_in=3)
     topic = Topic(
         min_insync_replicas=1,
         replicas=tuple(BROKERS),
         is_compacted=is_compacted,
-        retention_ms=None if is_compacted else choices.pick((20, 150), "retention in ms"),
-        delete_retention_ms=choices.pick((0, 0, 30), "life of tombstones in ms"),
-        min_compaction_lag_ms=choices.pick((0, 0, 25), "lag of compaction in ms") if is_compacted else 0,
+        retention_ms=None if is_compacted else domains.pick((20, 150), "retention in ms"),
+        delete_retention_ms=domains.pick((0, 0, 30), "life of tombstones in ms", low=0),
+        min_compaction_lag_ms=domains.pick((0, 0, 25), "lag of compaction in ms", low=0) if is_compacted else 0,
     )
     has_disks = choices.happens("logs on disks", once_in=2 if scale.is_crowded else 4)
     return Settings(
         len(BROKERS),
         (topic,),
-        disk=DiskSettings(scale.room_for_padding + choices.pick((250, 600), "bytes of a segment"))
+        disk=DiskSettings(scale.room_for_padding + domains.pick((250, 600), "bytes of a segment", 250, 1 << 20))
         if has_disks
         else None,
-        fetch_size=50 if scale.is_crowded else choices.pick((50, 2), "batches of a fetch"),
-        first_sequence=choices.pick((0, SEQUENCES - 4), "first sequence number"),
+        fetch_size=50 if scale.is_crowded else domains.pick((50, 2), "batches of a fetch", high=1000),
+        first_sequence=draw_first_sequence(domains, choices.pick((0, SEQUENCES - 4), "first sequence number")),
         switches=bugs.cluster,
         producer_switches=bugs.state,
     )
@@ -113,8 +118,9 @@ class ReplicasDriver:
     def __init__(self, harness: Harness) -> None:
         self.choices = harness.choices
         self.announce = harness.announce
+        self.domains = harness.domains
         self.scale = harness.scale
-        self.settings = draw_settings(self.choices, bugs_of(harness.bug), self.scale)
+        self.settings = draw_settings(harness)
         self.topic = self.settings.topics[0]
         self.cluster = Cluster(self.settings, storage=storage_of(self.settings.disk))
         self.partition = self.cluster.partitions[PARTITION]
@@ -141,7 +147,7 @@ class ReplicasDriver:
             self.nest_transactions()
         for _ in range(STEPS):
             step = self.choices.pick_by_weight(weights, "step")
-            self.now += self.choices.pick((1, 10), "time in ms")
+            self.now += self.domains.pick((1, 10), "time in ms", low=0)
             step()
             if self.choices.happens("a divergence that is deleted", once_in=40):
                 self.overwrite_and_delete()
@@ -158,6 +164,14 @@ class ReplicasDriver:
     @property
     def running_followers(self) -> list[Replica]:
         return self.followers[1:] if self.has_paused_follower else self.followers
+
+    @property
+    def records_max(self) -> int:
+        """How many records a batch may have. A broker stops at a batch that is larger than a segment."""
+        if self.settings.disk is None:
+            return RECORDS_MAX
+        room = self.settings.disk.segment_bytes - self.scale.room_for_padding
+        return min(room // BYTES_OF_A_RECORD_MAX - 2, RECORDS_MAX)
 
     def producers_of(self, batches: Iterable[EncodedBatch]) -> Producers:
         """What some batches say of producers."""
@@ -200,7 +214,8 @@ class ReplicasDriver:
         if latest and not latest[-1].is_control:
             sequence = (latest[-1].base_sequence + latest[-1].record_count) % SEQUENCES
         value = b"%d" % self.now
-        pairs = [(one_of(b"a", b"b", b"c", b"d"), one_of(value, value, None)) for _ in range(one_of(1, 1, 2))]
+        count = self.domains.number(one_of(1, 1, 2), "records of a batch", high=self.records_max)
+        pairs = [(one_of(b"a", b"b", b"c", b"d"), one_of(value, value, None)) for _ in range(count)]
         padding = self.scale.padding(once_in=100)
         self.announce(f"{self.now} ms: producer {number} writes {pairs}")
         if padding:
@@ -209,7 +224,7 @@ class ReplicasDriver:
         return Batch(0, new_records, producer=Producer(number, epoch, sequence), is_transactional=is_transactional)
 
     def write(self) -> None:
-        for _ in range(self.choices.between(1, 3, "batches")):
+        for _ in range(self.domains.number(self.choices.between(1, 3, "batches"), "batches", high=8)):
             ongoing = self.producers_of(self.history).open
             self.append_for(self.choices.pick([*self.producer_ids, *ongoing, *ongoing], "producer"))
         self.compare(self.leader)

@@ -52,10 +52,11 @@ class TransactionalProducerDriver:
     def __init__(self, harness: Harness) -> None:
         self.choices = harness.choices
         self.announce = harness.announce
+        self.domains = harness.domains
         scale = harness.scale
         self.now = scale.first_ms(approach=1000)
         first_partition = scale.first_partition()
-        self.partitions = range(first_partition, first_partition + 2)
+        self.partitions = range(first_partition, first_partition + self.domains.number(2, "partitions", high=16))
         self.records_max = scale.count("records of a transaction", 3, above=256)
         self.version = self.choices.between(1, 2, "version of transactions")
         switches = bugs_of(harness.bug).transactions
@@ -127,9 +128,8 @@ class TransactionalProducerDriver:
         offsets = protocol.OffsetCommitRequest(
             member_id=0, instance_id=None, generation=1, offsets=(position,), group_id=GROUP
         )
-        values = tuple(
-            (one_of(*self.partitions), b"%d %d" % (self.now, number)) for number in range(one_of(1, self.records_max))
-        )
+        count = self.domains.number(one_of(1, self.records_max), "records of a transaction", high=32)
+        values = tuple((one_of(*self.partitions), b"%d %d" % (self.now, number)) for number in range(count))
         self.transaction = Transaction(values, one_of(None, offsets, offsets))
         self.confirmed = set()
         self.end_results = []

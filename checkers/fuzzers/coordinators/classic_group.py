@@ -32,6 +32,7 @@ from logproof.model.protocol import NO_GENERATION, NO_MEMBER, Error, GroupReques
 
 STEPS: Final = 120
 REMEMBERED_REQUESTS: Final = 12
+PARTITIONS: Final = 8
 
 
 def in_order(responses: Iterable[tuple[RequestId, Response]]) -> list[tuple[RequestId, Response]]:
@@ -52,16 +53,19 @@ class ClassicGroupDriver:
     def __init__(self, harness: Harness) -> None:
         self.choices = harness.choices
         self.announce = harness.announce
+        domains = harness.domains
+        self.domains = domains
         scale = harness.scale
         self.crowd = scale.count("members of a group", 0, above=256)
         """How many members join at the start."""
         self.first_partition = scale.first_partition()
+        self.partitions = range(self.first_partition, self.first_partition + PARTITIONS)
         self.settings = Settings(
             self.choices.pick((Protocol.EAGER, Protocol.COOPERATIVE), "protocol"),
-            group_max_size=self.crowd + self.choices.pick((9, 3, 2), "group.max.size"),
-            session_timeout_ms=20,
-            max_poll_interval_ms=12,
-            group_initial_rebalance_delay_ms=self.choices.pick((0, 4), "initial delay"),
+            group_max_size=self.crowd + domains.pick((9, 3, 2), "group.max.size", high=64),
+            session_timeout_ms=domains.number(20, "session timeout in ms"),
+            max_poll_interval_ms=domains.number(12, "rebalance timeout in ms"),
+            group_initial_rebalance_delay_ms=domains.pick((0, 4), "initial delay", low=0),
             switches=bugs_of(harness.bug).group,
         )
         self.expected = ExpectedClassicGroup(self.settings)
@@ -129,6 +133,10 @@ class ClassicGroupDriver:
             CLASSIC_COMMITS_ARE_FENCED.require_equal(
                 "the error of the commit", error.name, expected.commit_error(request).name
             )
+            fetch = protocol.OffsetFetchRequest(request.member_id, request.generation, partitions=0b1)
+            CLASSIC_RESPONSES_ARE_DUE.require_equal(
+                "the error of a fetch of offsets", self.group.fetch_error(fetch), None
+            )
             return
         self.group.handle(request_id, request, expected.now)
         expected.chosen_leader = self.group.leader
@@ -150,12 +158,23 @@ class ClassicGroupDriver:
             spare=next(self.numbers) if member_id == NO_MEMBER else member_id,
             instance_id=instance,
             generation=generation,
-            owned=one_of(0, 0, 1) << self.first_partition,
+            owned=self.domains.bit_set(one_of(0, 0, 1) << self.first_partition, self.partitions, "owned partitions"),
             user_data=protocol.UserData(generation, one_of(0, 1)),
-            timeouts_ms=one_of(None, None, (30, 6), (8, 16)),
+            timeouts_ms=self.vary_timeouts(one_of(None, None, (30, 6), (8, 16))),
             topics=one_of(None, ("u",)),
             changes_protocol=self.choices.happens("another assignor", once_in=4),
         )
+
+    def vary_timeouts(self, usual: tuple[int, int] | None) -> tuple[int, int] | None:
+        if usual is None:
+            return None
+        session_ms, rebalance_ms = usual
+        number = self.domains.number
+        return number(session_ms, "session timeout in ms"), number(rebalance_ms, "rebalance timeout in ms")
+
+    def choose_assignment(self) -> int:
+        usual = self.choices.one_of(0b001, 0b010, 0b100) << self.first_partition
+        return self.domains.bit_set(usual, self.partitions, "assignment")
 
     # -- steps
 
@@ -207,9 +226,7 @@ class ClassicGroupDriver:
         if kind == "join":
             self.send(self.join_request(*identity))
         elif kind == "sync":
-            assignments = {
-                other: self.choices.one_of(0b001, 0b010, 0b100) << self.first_partition for other in expected.members
-            }
+            assignments = {other: self.choose_assignment() for other in expected.members}
             self.send(protocol.SyncGroupRequest(*identity, self.choices.one_of(assignments, assignments, {}, None)))
         elif kind == "commit":
             sender = self.choices.one_of(identity, (NO_MEMBER, None, NO_GENERATION))
@@ -226,7 +243,7 @@ class ClassicGroupDriver:
     def wait(self) -> None:
         """Time stops at the next timeout, where a timer that is off by one shows."""
         expected = self.expected
-        end_ms = min(expected.now + self.choices.pick((1, 3, 30), "time in ms"), expected.next_deadline_ms())
+        end_ms = min(expected.now + self.domains.pick((1, 3, 30), "time in ms"), expected.next_deadline_ms())
         expected.now = max(expected.now, end_ms)
         self.announce(f"the time is {expected.now} ms")
         self.group.check_time(expected.now)

@@ -60,12 +60,13 @@ class ExpectedMember:
     assigned_in: dict[int, int] = field(default_factory=dict)
     """The epoch in which it got each partition."""
     rebalance_timeout_ms: int = REBALANCE_MS
+    session_timeout_ms: int = SESSION_MS
     heard_ms: int = 0
     revocation_end_ms: int = NEVER
 
     @property
     def deadline_ms(self) -> int:
-        return min(self.heard_ms + SESSION_MS, self.revocation_end_ms if self.revoking else NEVER)
+        return min(self.heard_ms + self.session_timeout_ms, self.revocation_end_ms if self.revoking else NEVER)
 
     def may_commit(self, partitions: Iterable[int], epoch: int) -> bool:
         held = {partition: self.assigned_in[partition] for partition in partitions_of(self.assigned | self.revoking)}
@@ -78,17 +79,20 @@ class ConsumerGroupDriver:
     def __init__(self, harness: Harness) -> None:
         self.choices = harness.choices
         self.announce = harness.announce
+        domains = harness.domains
+        self.domains = domains
         scale = harness.scale
         self.crowd = scale.count("members of a group", 0, above=64)
         """How many members join at the start."""
         first_partition = scale.first_partition()
-        self.partitions = range(first_partition, first_partition + scale.count("partitions", 3, above=256))
+        partitions = scale.count("partitions", domains.number(3, "partitions", 3, 32), above=256)
+        self.partitions = range(first_partition, first_partition + partitions)
         self.settings = Settings(
             Protocol.CONSUMER,
             self.choices.pick(("server-uniform", "server-range"), "assignor"),
-            group_max_size=self.crowd + self.choices.pick((4, 2), "group.max.size"),
-            session_timeout_ms=SESSION_MS,
-            max_poll_interval_ms=REBALANCE_MS,
+            group_max_size=self.crowd + domains.pick((4, 2), "group.max.size", high=64),
+            session_timeout_ms=domains.number(SESSION_MS, "session timeout in ms"),
+            max_poll_interval_ms=domains.number(REBALANCE_MS, "rebalance timeout in ms"),
             switches=bugs_of(harness.bug).group,
         )
         self.topics: dict[str, tuple[int, ...]] = {"t": tuple(self.partitions)}
@@ -199,7 +203,12 @@ class ConsumerGroupDriver:
             member = self.members.pop(holder)
             member.epoch = 0
         else:
-            member = ExpectedMember(request.instance_id, request.topics)
+            member = ExpectedMember(
+                request.instance_id,
+                request.topics,
+                rebalance_timeout_ms=self.settings.max_poll_interval_ms,
+                session_timeout_ms=self.settings.session_timeout_ms,
+            )
             self.has_changed = True
         self.members[request.member_id] = member
         self.has_changed |= member.topics != request.topics
@@ -260,7 +269,7 @@ class ConsumerGroupDriver:
         instance = self.choices.pick((None, *self.instances), "instance id")
         member_id = next(self.numbers)
         topics = self.choose_topics()
-        timeout_ms = self.choices.one_of(None, 5)
+        timeout_ms = self.domains.number(self.choices.one_of(None, 5), "rebalance timeout in ms")
         self.send(Heartbeat(member_id, instance, JOINS, owned=0, topics=topics, rebalance_timeout_ms=timeout_ms))
 
     def settle_crowd(self) -> None:
@@ -283,8 +292,9 @@ class ConsumerGroupDriver:
             other_epochs = member.previous_epoch, member.previous_epoch, leaves, leaves, JOINS, epoch + 1
             epoch = one_of(*other_epochs)
         owned = one_of(member.assigned, member.assigned, member.assigned | member.revoking, 0, set_of(self.partitions))
+        owned = self.domains.bit_set(owned, list(partitions_of(member.assigned | member.revoking)), "owned partitions")
         topics = self.choose_topics() if self.choices.happens("another subscription", once_in=12) else member.topics
-        rebalance_timeout_ms = one_of(None, None, None, 7)
+        rebalance_timeout_ms = self.domains.number(one_of(None, None, None, 7), "rebalance timeout in ms")
         self.send(Heartbeat(member_id, member.instance, epoch, owned, topics, rebalance_timeout_ms))
 
     def repeat(self) -> None:
@@ -301,7 +311,8 @@ class ConsumerGroupDriver:
         if member is not None:
             epoch = self.choices.one_of(member.epoch, member.epoch - 1, member.previous_epoch, member.epoch + 1, epoch)
         first, second, third = self.partitions[-3:]
-        partitions = self.choices.one_of((first,), (second,), (third,), (first, second))
+        usual = self.choices.one_of((first,), (second,), (third,), (first, second))
+        partitions = self.domains.subset(usual, self.partitions, "committed partitions")
         if self.crowd and member is not None and member.assigned and self.choices.flag("its own partitions"):
             partitions = tuple(partitions_of(member.assigned))
         instance = None if member is None else self.choose_instance(member)
@@ -324,14 +335,16 @@ class ConsumerGroupDriver:
 
     def wait(self) -> None:
         """Time stops at the next timeout, where a timer that is off by one shows."""
-        self.now = min(self.now + self.choices.pick((1, 3, 30), "time in ms"), self.next_deadline_ms())
+        self.now = min(self.now + self.domains.pick((1, 3, 30), "time in ms"), self.next_deadline_ms())
         self.announce(f"the time is {self.now} ms")
         self.group.check_time(self.now)
         for member_id in [member_id for member_id, member in self.members.items() if member.deadline_ms <= self.now]:
             self.remove(member_id)
 
     def change_topics(self) -> None:
-        self.topics["u"] = tuple(self.partitions.stop + index for index in self.choices.one_of((0,), (0, 1), (2,)))
+        usual = self.choices.one_of((0,), (0, 1), (2,))
+        indexes = self.domains.subset(usual, range(8), "partitions of u") or usual  # no topic is without partitions
+        self.topics["u"] = tuple(self.partitions.stop + index for index in indexes)
         self.announce(f"topic u has the partitions {self.topics['u']}")
 
     def fail_over(self) -> None:

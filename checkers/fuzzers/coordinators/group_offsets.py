@@ -44,6 +44,8 @@ LEADER_EPOCH: Final = 7
 INSTANCE_ID: Final = 0
 CHECK_INTERVAL_MS: Final = 400
 RETENTION_MS: Final = 800
+UNITS_MAX: Final = 1 << 20
+"""The longest duration, before it is multiplied by the unit of time."""
 
 
 class Awaited(NamedTuple):
@@ -60,23 +62,28 @@ class GroupOffsetsDriver:
     def __init__(self, harness: Harness) -> None:
         self.choices = harness.choices
         self.announce = harness.announce
+        domains = harness.domains
+        self.domains = domains
         self.bugs = bugs_of(harness.bug)
         self.group_id = self.choices.pick(GROUPS, "group")
         scale = harness.scale
         self.unit_ms = scale.time_unit_ms(RETENTION_MS)
         self.defaults = Settings(
-            session_timeout_ms=1000 * self.unit_ms,
-            max_poll_interval_ms=1000 * self.unit_ms,
+            session_timeout_ms=domains.number(1000, "session timeout", high=UNITS_MAX) * self.unit_ms,
+            max_poll_interval_ms=domains.number(1000, "rebalance timeout", high=UNITS_MAX) * self.unit_ms,
             group_initial_rebalance_delay_ms=0,
-            offsets_retention_ms=RETENTION_MS * self.unit_ms,
-            offsets_retention_check_interval_ms=CHECK_INTERVAL_MS * self.unit_ms,
+            offsets_retention_ms=domains.number(RETENTION_MS, "retention", high=UNITS_MAX) * self.unit_ms,
+            offsets_retention_check_interval_ms=domains.number(
+                CHECK_INTERVAL_MS, "interval of the expiry", high=UNITS_MAX
+            )
+            * self.unit_ms,
             switches=self.bugs.group,
         )
         self.settings = replace(self.defaults, is_removed_when_empty=self.choices.flag("it is removed when empty"))
         if self.choices.flag("the protocol of KIP-848"):
             self.settings = replace(self.settings, protocol=Protocol.CONSUMER, assignor="server-uniform")
         self.metadata = Metadata(broker_epochs=[0], next_partition=scale.first_partition())
-        self.create_topic("t", scale.count("partitions", 1, above=256))
+        self.create_topic("t", scale.count("partitions", domains.number(1, "partitions", high=8), above=256))
         self.create_topic("unread")
         self.log = LeaderLog(scale.first_offset())
         self.awaited: dict[RequestId, Awaited] = {}
@@ -202,7 +209,8 @@ class GroupOffsetsDriver:
 
     def choose_partitions(self) -> tuple[int, ...]:
         *read, unread = self.metadata.partitions
-        return self.choices.one_of((read[-1],), (unread,), (*read, unread))
+        usual = self.choices.one_of((read[-1],), (unread,), (*read, unread))
+        return self.domains.subset(usual, (*read, unread), "partitions of a request") or usual
 
     def commit(self) -> None:
         member_id, generation = self.choose_member()
@@ -275,7 +283,7 @@ class GroupOffsetsDriver:
     # -- time
 
     def wait(self) -> None:
-        end_ms = self.now + self.unit_ms * self.choices.pick((1, 200, 400, 400), "time in ms")
+        end_ms = self.now + self.unit_ms * self.domains.pick((1, 200, 400, 400), "time in ms", high=UNITS_MAX)
         self.now = max(self.now, min(end_ms, self.coordinator.next_deadline()))
         self.check_time()
 

@@ -28,9 +28,11 @@ class ShareStateDriver:
     def __init__(self, harness: Harness) -> None:
         self.choices = harness.choices
         self.announce = harness.announce
+        self.domains = harness.domains
         scale = harness.scale
         self.switches = bugs_of(harness.bug).share
-        self.records_max = scale.count("records of a poll", 3, above=4096)
+        self.records_max = scale.count("records of a poll", self.domains.number(3, "records", high=256), above=4096)
+        self.lock_ms = self.domains.number(LOCK_MS, "duration of a lock in ms")
         self.now = scale.first_ms(approach=20)
         first_offset = scale.first_offset()
         self.offsets = range(first_offset, first_offset + 8 * self.records_max)
@@ -62,7 +64,7 @@ class ShareStateDriver:
 
     def acquire(self) -> None:
         self.polls += 1
-        lock = Lock(member=self.polls, end_ms=self.now + LOCK_MS)
+        lock = Lock(member=self.polls, end_ms=self.now + self.lock_ms)
         count = self.choices.between(1, self.records_max, "records")
         self.announce(f"member {lock.member} asks for {count} records")
         acquired = self.share.acquire(lock, count, self.offsets.stop, self.now)
@@ -78,9 +80,12 @@ class ShareStateDriver:
         if not self.held:
             return
         lock = self.choices.pick(list(self.held), "member")
-        offsets = self.held.pop(lock)
+        held = self.held.pop(lock)
+        offsets = self.domains.subset(held, held, "acknowledged records")
+        if rest := tuple(sorted(set(held).difference(offsets))):
+            self.held[lock] = rest
         accepts = not self.choices.happens("a release", once_in=5)
-        self.announce(f"member {lock.member} {'accepts' if accepts else 'releases'} its records")
+        self.announce(f"member {lock.member} {'accepts' if accepts else 'releases'} {len(offsets)} of its records")
         OFFERED.require(self.share.is_held_by(lock.member, offsets), "it has lost them before its lock has ended")
         if accepts:
             self.share.hold(offsets)
@@ -89,7 +94,7 @@ class ShareStateDriver:
         self.share.release(offsets)
 
     def wait(self) -> None:
-        self.now += self.choices.pick((1, LOCK_MS - 1), "time in ms")
+        self.now += self.domains.pick((1, self.lock_ms - 1), "time in ms")
         self.announce(f"the time is {self.now} ms")
         self.held = {lock: offsets for lock, offsets in self.held.items() if self.now < lock.end_ms}
 

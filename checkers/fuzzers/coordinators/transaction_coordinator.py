@@ -11,7 +11,7 @@ from collections.abc import Sequence
 from itertools import count
 from typing import Final, NamedTuple
 
-from msgspec import json
+from msgspec import json, structs
 
 from logproof.checkers.environment.choices import Choices
 from logproof.checkers.environment.scale import INT32
@@ -37,7 +37,8 @@ NAME: Final = "app"
 STEPS: Final = 80
 SLOW_MARKERS: Final = 2
 FIRST_EPOCHS: Final = 0, 126, 254, 32_762
-"""Where the epochs of an aged run begin. It has up to five more, and Kafka's last one is 32,767."""
+"""Where the epochs of an aged run begin. It usually has up to five more, and Kafka's last one is 32,767."""
+INT16_MAX: Final = (1 << 15) - 1
 
 
 class Write(NamedTuple):
@@ -99,22 +100,25 @@ class TransactionCoordinatorDriver:
     def __init__(self, harness: Harness) -> None:
         self.choices = harness.choices
         self.announce = harness.announce
+        domains = harness.domains
+        self.domains = domains
         scale = harness.scale
         first_epoch = scale.choices.pick(FIRST_EPOCHS, "first producer epoch") if scale.is_aged else 0
         scale.note("producer epoch", first_epoch)
         self.settings = TransactionSettings(
             version=self.choices.pick((2, 2, 1), "transaction.version"),
-            transaction_timeout_ms=10,
-            transactional_id_expiration_ms=30,
-            retry_backoff_ms=2,
-            max_epoch=first_epoch + self.choices.pick((3, 5), "last epoch"),
+            transaction_timeout_ms=domains.number(10, "transaction timeout in ms"),
+            transactional_id_expiration_ms=domains.number(30, "expiration of an id in ms"),
+            retry_backoff_ms=domains.number(2, "backoff in ms"),
+            max_epoch=first_epoch + domains.pick((3, 5), "last epoch", 3, INT16_MAX - first_epoch),
             switches=bugs_of(harness.bug).transactions,
         )
         self.numbers = count(scale.first("coordinator epoch", INT32))
         self.rules = Rules(self.settings, iter(scale.producer_ids(STEPS * STEPS)).__next__)
         self.log = LeaderLog(scale.first_offset())
         first_partition = scale.first_partition()
-        self.partitions = range(first_partition, first_partition + scale.count("partitions", 2, above=256))
+        partitions = scale.count("partitions", domains.number(2, "partitions", 2, 16), above=256)
+        self.partitions = range(first_partition, first_partition + partitions)
         self.decisions = Decisions()
         self.producers = [(NO_PRODUCER_ID, NO_EPOCH)]
         """Each producer id and epoch that the transactional id has had."""
@@ -248,8 +252,18 @@ class TransactionCoordinatorDriver:
 
     # -- steps
 
-    def send(self) -> None:
+    def next_request(self) -> TransactionRequest:
         request = choose_request(self.choices, self.current, self.producers, self.partitions, self.settings.max_epoch)
+        if isinstance(request, protocol.InitTransactionsRequest):
+            timeout_ms = self.domains.number(request.transaction_timeout_ms, "transaction timeout in ms")
+            return structs.replace(request, transaction_timeout_ms=timeout_ms)
+        if isinstance(request, protocol.AddPartitionsToTxnRequest):
+            partition = self.domains.number(request.partition, "partition", self.partitions[0], self.partitions[-1])
+            return structs.replace(request, partition=partition)
+        return request
+
+    def send(self) -> None:
+        request = self.next_request()
         self.announce(request)
         request_id = RequestId(client=0, correlation_id=next(self.numbers))
         end_before = self.log.end_offset
@@ -311,7 +325,7 @@ class TransactionCoordinatorDriver:
                 self.failed_ms = self.now
 
     def wait(self) -> None:
-        end_ms = self.now + self.choices.pick((1, 4, 12, 30), "time in ms")
+        end_ms = self.now + self.domains.pick((1, 4, 12, 30), "time in ms")
         self.now = max(min(end_ms, self.wake_ms()), self.now + 1)
         self.log.is_writable = True
         self.announce(f"the time is {self.now} ms, and enough replicas are in sync")

@@ -10,7 +10,8 @@ from typing import Final
 import cramjam
 
 from logproof.checkers.crash_consistency.batches import random_batch
-from logproof.checkers.environment.scale import INT64
+from logproof.checkers.environment.domains import INT32_MAX
+from logproof.checkers.environment.scale import CLOCK_BITS, INT16, INT64
 from logproof.checkers.fuzzers.components.faulty_parts import (
     reader_under_test,
 )
@@ -20,7 +21,8 @@ from logproof.checkers.rules.log import LIMITS, ROUND_TRIP
 from logproof.model.log.records import batch as batches
 from logproof.model.log.records.batch import Batch, CorruptBatch, InvalidBatch, Producer, TimestampType, decode, encode
 from logproof.model.log.records.compression import Compression, CompressionError, compress, decompress
-from logproof.model.log.records.record import Record
+from logproof.model.log.records.header import APPEND_TIME_BIT, HEADER_BYTES
+from logproof.model.log.records.record import ITEMS_MAX, Record
 
 LENGTHS: Final = 1, 63, 64, 8191, 8192, 32_768, 70_000
 """Where varints get longer, and where codecs begin another block."""
@@ -91,11 +93,37 @@ class BatchesDriver:
         ROUND_TRIP.require_equal("its header", batches.check_batch(within, len(before)), batches.peek_header(data))
         if batch.records:
             self.try_limits(batch, data)
+            self.try_changes(batch, data)
+
+    def try_changes(self, batch: Batch, data: bytes) -> None:
+        """What a leader or a producer changes in an encoded batch shows in its header, and leaves the rest as it is."""
+        between = self.choices.between
+        header = batches.check_batch(data)
+        read = batches.checked_records(header, data, ITEMS_MAX)
+        ROUND_TRIP.require(read == list(batches.records(data)), "the records of a checked batch are others")
+        offset = between(0, 1 << (INT64 - 1), "offset")
+        epoch = between(0, INT32_MAX, "leader epoch")
+        now = between(0, 1 << CLOCK_BITS, "time in ms")
+        changes = {
+            batches.set_offset_and_epoch(data, offset, epoch): header._replace(base_offset=offset, leader_epoch=epoch),
+            batches.set_append_time(data, now): header._replace(
+                attributes=header.attributes | APPEND_TIME_BIT, max_timestamp=now
+            ),
+        }
+        if not batch.is_control:
+            producer = Producer(offset, between(0, (1 << INT16) - 1, "epoch"), between(0, INT32_MAX, "sequence number"))
+            changes[batches.set_producer(data, producer)] = header._replace(
+                producer_id=producer.id, producer_epoch=producer.epoch, base_sequence=producer.base_sequence
+            )
+        for changed, expected in changes.items():
+            self.announce(f"change its header to {expected}")
+            ROUND_TRIP.require_equal("its header", batches.check_batch(changed)._replace(crc=header.crc), expected)
+            ROUND_TRIP.require(changed[HEADER_BYTES:] == data[HEADER_BYTES:], "its records have changed")
 
     def try_limits(self, batch: Batch, data: bytes) -> None:
         """Read the records of a batch with limits that are just enough, and with either of them one too low."""
         items = sum(1 + len(record.headers) for record in batch.records)  # records and headers
-        size = len(encode(replace(batch, compression=Compression.NONE))) - batches.HEADER_BYTES
+        size = len(encode(replace(batch, compression=Compression.NONE))) - HEADER_BYTES
         limits = (items, size), (items - 1, size), (items, size - 1)
         for items_max, bytes_max in limits:
             read = partial(batches.records, items_max=items_max, uncompressed_bytes_max=bytes_max)

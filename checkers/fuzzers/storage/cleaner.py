@@ -23,7 +23,7 @@ from logproof.model.log.disk.file_names import LOG
 from logproof.model.log.partition_log import PartitionLog
 from logproof.model.log.records.batch import Batch, Producer, encode, records, set_append_time, set_offset_and_epoch
 from logproof.model.log.records.control import ControlType, EndTransaction, encode_control
-from logproof.model.log.records.header import NO_SEQUENCE, peek_header
+from logproof.model.log.records.header import HEADER_BYTES, NO_SEQUENCE, peek_header
 from logproof.model.log.records.record import Record
 
 DIRECTORY: Final = "orders-0"
@@ -32,6 +32,8 @@ RECORDS_SHOWN: Final = 3
 DELETE_RETENTION_MS: Final = 10
 WIDE_GAP: Final = 1 << 30
 """Compaction can leave such a gap. Two of them don't fit the indexes of one segment."""
+RECORD_BYTES_MAX: Final = 24
+"""Without the prefix of its key."""
 FAR_FUTURE_MS: Final = 1 << 50
 """A delete horizon that is far from the timestamps makes each record larger."""
 
@@ -42,6 +44,7 @@ class CleanerDriver:
     def __init__(self, harness: Harness) -> None:
         self.choices = harness.choices
         self.announce = harness.announce
+        self.domains = harness.domains
         scale = harness.scale
         self.crowd = scale.count("keys", 0, above=1024)
         """How many keys the first batch has."""
@@ -54,10 +57,14 @@ class CleanerDriver:
             + self.choices.between(160, 400, "bytes of a segment"),
             index_interval_bytes=0,
             cleanup_policy=CleanupPolicy.COMPACT,
-            delete_retention_ms=DELETE_RETENTION_MS,
-            min_compaction_lag_ms=self.choices.pick((0, 0, 10), "compaction lag in ms"),
+            delete_retention_ms=self.domains.number(DELETE_RETENTION_MS, "life of tombstones in ms", low=0),
+            min_compaction_lag_ms=self.domains.pick((0, 0, 10), "compaction lag in ms", low=0),
             switches=log_switches(harness.bug),
         )
+        self.records_max = min(
+            (self.config.segment_bytes - HEADER_BYTES) // (RECORD_BYTES_MAX + len(self.key_prefix)), 16
+        )
+        """A batch must fit into a segment."""
         self.disk = SimulatedDisk()
         self.log = PartitionLog.open(self.disk, DIRECTORY, self.config, now=0)
         self.appended: list[bytes] = []
@@ -72,11 +79,11 @@ class CleanerDriver:
         if self.crowd:
             self.append(Batch(0, [Record(offset, self.now, b"%d" % offset, b"v") for offset in range(self.crowd)]))
         for _ in range(ROUNDS):
-            for _ in range(self.choices.between(0, 6, "batches")):
+            for _ in range(self.domains.number(self.choices.between(0, 6, "batches"), "batches", 0, 16)):
                 self.append(self.next_batch())
                 if self.choices.happens("a new segment", once_in=3):
                     self.log.roll(self.now)
-            self.now += self.choices.pick((0, 1, 9, 10), "time in ms")
+            self.now += self.domains.pick((0, 1, 9, 10), "time in ms", low=0)
             self.clean(self.now + self.clock_offset_ms)
         self.compare_with_rebuilt()
 
@@ -84,7 +91,8 @@ class CleanerDriver:
         """An unknown control record, records without a producer, or the next batch or marker of a producer."""
         if self.choices.happens("an unknown control record", once_in=20):
             return Batch(0, [Record(0, self.now, OTHER_CONTROL_KEY, b"")], is_control=True)
-        new_records = [self.next_record(offset) for offset in range(self.choices.one_of(1, 1, 3))]
+        count = self.domains.number(self.choices.one_of(1, 1, 3), "records of a batch", high=self.records_max)
+        new_records = [self.next_record(offset) for offset in range(count)]
         producer_id = self.choices.pick((None, self.producer_ids[0], *self.producer_ids), "producer")
         if producer_id is None:
             return Batch(0, new_records)
@@ -120,6 +128,7 @@ class CleanerDriver:
             batch = replace(batch, delete_horizon_ms=0)
         data = encode(batch)
         gap = self.choices.one_of(0, 0, 0, WIDE_GAP if self.has_wide_gaps else 2)
+        gap = self.domains.number(gap, "gap before a batch", low=0)
         data = set_offset_and_epoch(data, self.log.log_end_offset + gap, leader_epoch=0)
         if self.choices.happens("the time of the append", once_in=6):
             data = set_append_time(data, self.now + 1)
@@ -155,7 +164,7 @@ class CleanerDriver:
 
     def clean(self, now: int) -> None:
         log = self.log
-        keys_max = self.crowd + self.choices.pick((9, 9, 1, 2, 3), "keys of the map")
+        keys_max = self.crowd + self.domains.pick((9, 9, 1, 2, 3), "keys of the map", high=64)
         elsewhere = self.choices.one_of(
             None, self.choices.between(log.log_start_offset, log.log_end_offset, "cleaned elsewhere")
         )
@@ -166,7 +175,7 @@ class CleanerDriver:
             dirty=range(self.first_dirty, cleanable_end(log, now)),
             keys_max=keys_max,
             now=now,
-            new_horizon_ms=now + DELETE_RETENTION_MS,
+            new_horizon_ms=now + self.config.delete_retention_ms,
             cleaned_elsewhere=log.log_end_offset if elsewhere is None else elsewhere,
         )
         bases = [segment.base_offset for segment in log.segments]

@@ -149,9 +149,10 @@ class DamagedLogDriver:
     def __init__(self, harness: Harness) -> None:
         self.choices = harness.choices
         self.announce = harness.announce
-        interval = self.choices.one_of(0, 100, 100, 4096)
+        self.domains = harness.domains
+        interval = self.domains.number(self.choices.one_of(0, 100, 100, 4096), "index.interval.bytes", 0, 1 << 13)
         self.config = LogConfig(
-            segment_bytes=self.choices.one_of(400, 600, 2000),
+            segment_bytes=self.domains.number(self.choices.one_of(400, 600, 2000), "segment.bytes", 400, 2000),
             index_interval_bytes=interval,
             switches=log_switches(harness.bug),
         )
@@ -211,7 +212,8 @@ class DamagedLogDriver:
 
     def next_batch(self, number: int) -> Batch:
         timestamp = number + self.choices.between(0, 4, "timestamp")
-        records = [Record(offset, timestamp, b"k", b"v") for offset in range(self.choices.one_of(1, 2))]
+        count = self.domains.number(self.choices.one_of(1, 2), "records of a batch", high=16)
+        records = [Record(offset, timestamp, b"k", b"v") for offset in range(count)]
         producer_id = self.choices.one_of(None, *self.producer_ids)
         if producer_id is None:
             return Batch(0, records)

@@ -24,6 +24,8 @@ from logproof.model.log.segment import Segment
 from logproof.model.log.validation import InvalidRecord, StaleLeaderEpoch, UnexpectedOffset
 
 DIRECTORY: Final = "orders-0"
+BYTES_MAX: Final = 1 << 13
+"""More than a run appends."""
 STEPS: Final = 40
 RECORDS_PER_BATCH: Final = 2
 SETTING_RANGES: Final[dict[str, tuple[int, int | None]]] = {
@@ -71,13 +73,19 @@ class LogLimitsDriver:
     def __init__(self, harness: Harness) -> None:
         self.choices = harness.choices
         self.announce = harness.announce
+        domains = harness.domains
+        self.domains = domains
         one_of = self.choices.one_of
         self.unit_ms = harness.scale.time_unit_ms(longest=2)
         self.config = LogConfig(
-            segment_bytes=one_of(2, 4) * BATCH_BYTES - one_of(0, 1),
-            segment_ms=one_of(2, 5) * self.unit_ms,
-            retention_bytes=one_of(None, 0, 3 * BATCH_BYTES, 3 * BATCH_BYTES + 1),
-            retention_ms=one_of(None, 2 * self.unit_ms, 6 * self.unit_ms),
+            segment_bytes=domains.number(
+                one_of(2, 4) * BATCH_BYTES - one_of(0, 1), "segment.bytes", BATCH_BYTES, BYTES_MAX
+            ),
+            segment_ms=domains.number(one_of(2, 5) * self.unit_ms, "segment.ms"),
+            retention_bytes=domains.number(
+                one_of(None, 0, 3 * BATCH_BYTES, 3 * BATCH_BYTES + 1), "retention.bytes", 0, BYTES_MAX
+            ),
+            retention_ms=domains.number(one_of(None, 2 * self.unit_ms, 6 * self.unit_ms), "retention.ms", low=0),
             cleanup_policy=self.choices.pick(list(CleanupPolicy), "cleanup.policy"),
             switches=log_switches(harness.bug),
         )
@@ -93,7 +101,9 @@ class LogLimitsDriver:
     def run(self) -> None:
         weights = {self.append: 10, self.apply_retention: 4, self.truncate: 1, self.delete_records: 1, self.restart: 1}
         for _ in range(STEPS):
-            self.now += self.unit_ms * self.choices.pick((0, 1, 1, 2), "time in ms")
+            self.now += self.domains.number(
+                self.unit_ms * self.choices.pick((0, 1, 1, 2), "time in ms"), "time in ms", low=0
+            )
             self.choices.pick_by_weight(weights, "step")()
             bases = [segment.base_offset for segment in self.log.segments]
             SEGMENTS.require_equal("the segments", bases, [segment.base_offset for segment in self.segments])
@@ -132,7 +142,7 @@ class LogLimitsDriver:
         return config.cleanup_policy is not CleanupPolicy.COMPACT and (is_surplus or is_old)
 
     def apply_retention(self) -> None:
-        self.log.advance_high_watermark(self.log.log_end_offset - self.choices.pick((0, 1, 4), "lag"))
+        self.log.advance_high_watermark(self.log.log_end_offset - self.domains.pick((0, 1, 4), "lag", 0, STEPS))
         self.announce(f"{self.now} ms: apply retention below {self.log.high_watermark}")
         while self.may_delete(self.segments[0]):
             self.segments = self.segments[1:] or [ExpectedSegment(self.segments[0].end_offset, self.now)]

@@ -111,6 +111,7 @@ class ProducerStatesDriver:
     def __init__(self, harness: Harness) -> None:
         self.choices = harness.choices
         self.announce = harness.announce
+        self.domains = harness.domains
         self.log = Log(bugs_of(harness.bug).state)
         self.appended: list[tuple[BatchHeader, EndTransaction | None]] = []
         self.has_snapshots = False
@@ -215,7 +216,7 @@ class ProducerStatesDriver:
         """A producer sends a batch, which may be a retry or out of order."""
         producer_id, epoch, state = self.choose_sender()
         producer = Producer(producer_id, epoch, self.choose_sequence(state, epoch))
-        records = [Record(offset, 0, None, None) for offset in range(self.choices.pick((1, 1, 2), "records"))]
+        records = [Record(offset, 0, None, None) for offset in range(self.domains.pick((1, 1, 2), "records", high=64))]
         is_transactional = not self.choices.happens("no transaction", once_in=5)
         self.announce(f"{producer} sends {len(records)} records, {'in a' if is_transactional else 'in no'} transaction")
         self.offer(self.at_end(Batch(0, records, producer=producer, is_transactional=is_transactional)), state)
@@ -226,7 +227,8 @@ class ProducerStatesDriver:
             return state.next_sequence if epoch == state.epoch else 0
         # The batches that the replica remembers, and the last one that it has forgotten.
         earlier = [header.base_sequence for header in state.batches[-BATCHES_KEPT - 1 :]]
-        return self.choices.pick([state.next_sequence + 1, state.next_sequence, *earlier], "sequence number")
+        usual = [state.next_sequence + 1, state.next_sequence, *earlier]
+        return self.domains.pick(usual, "sequence number", low=0)
 
     def offer(self, batch: EncodedBatch, state: ExpectedProducer) -> None:
         """Check that the log recognises a retry, and refuses a wrong batch. Any other batch is appended."""
@@ -296,7 +298,8 @@ class ProducerStatesDriver:
         self.log.reload_producers(takes_snapshot=self.choices.flag("a clean shutdown"))
 
     def truncate(self) -> None:
-        offset = max(self.log.end_offset - self.choices.between(1, 6, "offsets"), self.log.start_offset)
+        count = self.domains.number(self.choices.between(1, 6, "offsets"), "truncated offsets", high=256)
+        offset = max(self.log.end_offset - count, self.log.start_offset)
         self.announce(f"the log is truncated to offset {offset}")
         self.log.truncate(offset)
         self.appended = [(header, end) for header, end in self.appended if header.next_offset <= offset]

@@ -92,6 +92,12 @@ class TextFilesDriver:
             self.announce(f"store the offset {expected[partition]} of {partition.directory}")
             checkpoint.put(partition, expected[partition])
             CHECKPOINTS.require_equal("the stored offsets", checkpoint.read(), expected)
+            if self.choices.flag("a truncation"):
+                offset = self.choices.between(0, LONG_MAX, "offset") >> self.choices.choose(63, "bits less")
+                self.announce(f"lower it to {offset}")
+                checkpoint.lower(partition, offset)
+                expected[partition] = min(expected[partition], offset)
+                CHECKPOINTS.require_equal("the stored offset", checkpoint.get(partition), expected[partition])
 
     def number(self) -> str:
         return self.choices.pick(NUMBERS, "number")

@@ -1,0 +1,63 @@
+"""Values from their whole domain, in place of the few usual ones of a driver.
+
+The usual values are small and often equal, so that timers and limits meet. But a bug may need a value that nobody has
+listed. So two of five seeds are *wide*: there, each value is drawn from its domain half of the time.
+
+The further choices have names of their own, and their first alternative keeps the usual value. So a saved run without
+them stays the same run, and shrinking leads to the usual values.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from typing import Final, TypeVar
+
+from logproof.checkers.environment.choices import Choices
+
+T = TypeVar("T")
+WIDE_BY_SEED: Final = 0, 0, 0, 1, 1
+INT32_MAX: Final = (1 << 31) - 1
+"""Also the longest timeout in ms that the protocol can carry."""
+
+
+class Domains:
+    """Draws the values of one run, and announces those that are not the usual ones."""
+
+    def __init__(self, choices: Choices, announce: Callable[[object], object], *, may_be_wide: bool = True) -> None:
+        self.choices = choices
+        self.announce = announce
+        self.is_wide = may_be_wide and bool(choices.in_turn(WIDE_BY_SEED, "values from their whole domains"))
+
+    def number(self, usual: T, what: str, low: int = 1, high: int = INT32_MAX) -> T | int:
+        """The usual value, or any from `low` to `high`. All numbers of bits of `value - low` are equally likely."""
+        if not self._leaves_the_usual(what):
+            return usual
+        bits = self.choices.between(0, (high - low).bit_length(), f"bits of any {what}")
+        largest = min((1 << bits) - 1, high - low)
+        value = low + self.choices.between((1 << bits) // 2, largest, f"value of any {what}")
+        self.announce(f"{what}: {value}")
+        return value
+
+    def pick(self, usual: Sequence[T], what: str, low: int = 1, high: int = INT32_MAX) -> T | int:
+        """One of the usual values, or any number from `low` to `high`."""
+        return self.number(self.choices.pick(usual, what), what, low, high)
+
+    def subset(self, usual: Sequence[T], items: Sequence[T], what: str) -> tuple[T, ...]:
+        """The usual items, or any of all items in their order. Each size of the subset is equally likely."""
+        return self._any_subset(items, what) if self._leaves_the_usual(what) else tuple(usual)
+
+    def bit_set(self, usual: int, items: Sequence[int], what: str) -> int:
+        """Like `subset`, for a set that has a bit for each item."""
+        return sum(1 << item for item in self._any_subset(items, what)) if self._leaves_the_usual(what) else usual
+
+    def _any_subset(self, items: Sequence[T], what: str) -> tuple[T, ...]:
+        """Selection sampling, which is Knuth's Algorithm S."""
+        wanted = self.choices.between(0, len(items), f"size of any {what}")
+        chosen = list[T]()
+        for place, item in enumerate(items):
+            if self.choices.choose(len(items) - place, f"item of any {what}") < wanted - len(chosen):
+                chosen.append(item)
+        return tuple(chosen)
+
+    def _leaves_the_usual(self, what: str) -> bool:
+        return self.is_wide and self.choices.flag(f"any {what}")
