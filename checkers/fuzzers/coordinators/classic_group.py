@@ -194,7 +194,10 @@ class ClassicGroupDriver:
             if member.parked is None and expected.state is State.PREPARING_REBALANCE:
                 self.join_crowd(member_id, member.claim.instance)
         while expected.state is State.PREPARING_REBALANCE:
-            self.wait()
+            if self.domains.is_wide:  # short waits might never reach a long timeout
+                self.wait_until(expected.next_deadline_ms())
+            else:
+                self.wait()
         assignments = {member_id: 1 << index for index, member_id in enumerate(expected.members)}
         for member_id, member in list(expected.members.items()):
             assigned = assignments if member_id == expected.leader else None
@@ -243,7 +246,10 @@ class ClassicGroupDriver:
     def wait(self) -> None:
         """Time stops at the next timeout, where a timer that is off by one shows."""
         expected = self.expected
-        end_ms = min(expected.now + self.domains.pick((1, 3, 30), "time in ms"), expected.next_deadline_ms())
+        self.wait_until(min(expected.now + self.domains.pick((1, 3, 30), "time in ms"), expected.next_deadline_ms()))
+
+    def wait_until(self, end_ms: int) -> None:
+        expected = self.expected
         expected.now = max(expected.now, end_ms)
         self.announce(f"the time is {expected.now} ms")
         self.group.check_time(expected.now)
