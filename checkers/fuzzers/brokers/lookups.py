@@ -75,7 +75,8 @@ def check_metadata(broker: Broker, response: protocol.MetadataResponse) -> None:
     BROKERS_REPORT_THEIR_METADATA.require_equal("the brokers", sorted(response.brokers), sorted(alive))
     topics = {topic.name: tuple(part.partition for part in topic.partitions) for topic in response.topics}
     BROKERS_REPORT_THEIR_METADATA.require_equal("the topics", topics, dict(metadata.topics))
-    for part in (part for topic in response.topics for part in topic.partitions):
+    parts = [part for topic in response.topics for part in topic.partitions]
+    for part in parts:
         state = metadata.partitions[part.partition]
         BROKERS_REPORT_THEIR_METADATA.require_equal(
             f"partition {part.partition}",
