@@ -99,7 +99,7 @@ final class GroupMember extends Workload implements ConsumerRebalanceListener {
         for (var record : records) {
             TopicPartition partition = new TopicPartition(record.topic(), record.partition());
             emit("gets", partition, record.offset(), record.value());
-            processed.put(partition, new OffsetAndMetadata(record.offset() + 1));
+            processed.put(partition, offsetAfter(record));
         }
         pause();
         if (!records.isEmpty()) {

@@ -49,7 +49,7 @@ final class Pipeline extends TransactionalWriter implements ConsumerRebalanceLis
         for (var record : records) {
             TopicPartition partition = new TopicPartition(record.topic(), record.partition());
             starts.putIfAbsent(partition, record.offset());
-            ends.put(partition, new OffsetAndMetadata(record.offset() + 1));
+            ends.put(partition, offsetAfter(record));
         }
         boolean isCommitted = transact(() -> {
             for (var record : records) {

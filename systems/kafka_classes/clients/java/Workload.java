@@ -5,6 +5,8 @@ import java.util.List;
 import java.util.Properties;
 import java.util.Random;
 import java.util.StringJoiner;
+import org.apache.kafka.clients.consumer.ConsumerRecord;
+import org.apache.kafka.clients.consumer.OffsetAndMetadata;
 import org.apache.kafka.common.TopicPartition;
 
 /**
@@ -78,6 +80,11 @@ public abstract class Workload {
     /** Whether something happens now that an option allows once in so many times. After the faults, it never does. */
     boolean happens(String name) {
         return !option(name).isEmpty() && !isCalm() && random.nextInt(Integer.parseInt(option(name))) == 0;
+    }
+
+    /** Without the leader epoch, a successor may ask a former leader for this offset, and then resets its position. */
+    static OffsetAndMetadata offsetAfter(ConsumerRecord<?, ?> record) {
+        return new OffsetAndMetadata(record.offset() + 1, record.leaderEpoch(), "");
     }
 
     <T> T anyOf(List<T> items) {
