@@ -37,6 +37,12 @@ HEIRS_COMMIT_IN_TIME: Final = Assumption(
     "A static member does not commit with an epoch from before it took its partitions over (inherited-commit).",
     share_max=0.5,
 )
+STATIC_MEMBERS_SYNC_FIRST: Final = Assumption(
+    "static_members_sync_first",
+    "A static member of a classic group is not replaced before its SyncGroup. Kafka goes on waiting for the old member "
+    "id, and begins a rebalance after the rebalance timeout.",
+    share_max=0.3,
+)
 ASSUMPTIONS: Final = {
     assumption.name: assumption
     for assumption in (
@@ -45,5 +51,6 @@ ASSUMPTIONS: Final = {
         STATIC_MEMBERS_JOIN_ONCE,
         NO_FAIL_OVER_IN_ABSENCE,
         HEIRS_COMMIT_IN_TIME,
+        STATIC_MEMBERS_SYNC_FIRST,
     )
 }

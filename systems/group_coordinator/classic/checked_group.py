@@ -109,8 +109,9 @@ class CheckedGroup:
         self.terms = dict(change.terms)
         is_deleted = not change.before.members and change.after == Group()
         if not is_deleted and (change.member is not None or change.before != change.after):
+            is_due = self.deadlines.is_replaced_sync_due(change.before)
             with refusals_violate(FOLLOWS_SPEC):
-                Explanation(change, self.numbers).explain()
+                Explanation(change, self.numbers).explain(is_replaced_sync_due=is_due)
         if reply.written and change.api != "OffsetCommit":
             self.logged = (change.after, self.terms) if change.after.state == STABLE else (Group(), {})
         self.deadlines.follow(change, list(self.deliver(change, reply, sender)))

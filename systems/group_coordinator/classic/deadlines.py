@@ -45,6 +45,11 @@ class Deadlines:
         self.earliest_phase_end_ms = 0
         """From when on the members may be removed that have not joined, or have not asked for their assignment."""
         self.latest_phase_end_ms = 0
+        self.generation_without_sync: int | None = None
+        """The last generation in which a member was replaced that had not sent its SyncGroup."""
+
+    def is_replaced_sync_due(self, group: Group) -> bool:
+        return group.generation == self.generation_without_sync and self.now_ms >= self.earliest_phase_end_ms
 
     def coming(self) -> list[int]:
         """The times at which a timer may or must end."""
@@ -88,6 +93,8 @@ class Deadlines:
             self.sessions[name].earliest_end_ms = self.now_ms + NEW_MEMBER_MS
         else:
             self.may_renew(name, change.old_terms[change.replaced].session_ms)
+            if not self.sessions[change.replaced].has_synced:
+                self.generation_without_sync = change.before.generation
 
     def follow_phase(self, change: Change) -> None:
         after = change.after

@@ -15,8 +15,10 @@ from typing import Final
 from logproof.checkers.refinement.groups import classic_step
 from logproof.checkers.refinement.groups.classic_step import Snapshot, Step, Translation
 from logproof.checkers.refinement.groups.single_step import NO_LIMIT, Refused, SmallSpec
+from logproof.checkers.results.excuses import excuses
 from logproof.specs.rebalancing.classic import coordinator, joining, protocol, state
 from logproof.systems.group_coordinator.classic.group import COMPLETING, EMPTY, PREPARING, STABLE, Change, Group, Terms
+from logproof.systems.kafka_classes.assumptions import STATIC_MEMBERS_SYNC_FIRST
 from logproof.systems.kafka_classes.reference_differences import note_difference
 
 COMPARED: Final = "state", "awaiting_", "group.generation", "group.members", "group.assignment", "group.instance_ids"
@@ -88,7 +90,7 @@ class Explanation:
     def take(self, action: str, *members: str | None) -> None:
         SPEC.take(self.states.instance, self.expected, action, *map(self.index_of, members))
 
-    def explain(self) -> None:
+    def explain(self, *, is_replaced_sync_due: bool) -> None:
         change = self.change
         if change.member is not None:
             self.handle_request(change.member)
@@ -98,6 +100,10 @@ class Explanation:
         is_undisturbed = self.expected.state in {state.STABLE, state.COMPLETING_REBALANCE}
         if change.api == "LeaveGroup" and change.has_rebalanced and is_undisturbed:
             note_difference(REBALANCE_FOR_NOBODY)
+            self.states.instance.rebind(coordinator.prepare_rebalance)(self.expected)
+        is_excused = is_replaced_sync_due and not change.api and change.has_rebalanced and is_undisturbed
+        excuses(STATIC_MEMBERS_SYNC_FIRST, is_broken=is_excused)
+        if is_excused:
             self.states.instance.rebind(coordinator.prepare_rebalance)(self.expected)
         if change.after.generation != change.before.generation:
             self.expected.last_generation = max(self.expected.last_generation, change.after.generation - 1)
