@@ -13,6 +13,7 @@ from logproof.checkers.results.violation import Property
 from logproof.checkers.rules.replication import A_NEW_LEADER_HAS_A_NEW_EPOCH, FENCING, ONLY_IF_ALLOWED, STAYS_OUT
 from logproof.systems.kafka_classes.controller_requests.state import NO_LEADER, Metadata, Partition
 from logproof.systems.kafka_classes.random_requests import Data, Drawn
+from logproof.systems.kafka_classes.reference_differences import note_difference
 from logproof.systems.kafka_classes.schemas import ZERO_UUID
 
 WELL_FORMED = Property("REP-8", "metadata_are_well_formed", "a topic has all its partitions, and each has sound lists")
@@ -229,8 +230,13 @@ def check_elections(request: Data, before: Metadata, after: Metadata) -> None:
     for topic in after.response["replicaElectionResults"]:
         for result in topic["partitionResult"]:
             key = topic["topic"], result["partitionId"]
-            if not result["errorCode"] and not request.get("electionType"):
-                new = after.partitions()[key]
+            if result["errorCode"] or request.get("electionType"):
+                continue
+            new = after.partitions()[key]
+            old = before.partitions()[key]
+            if new.replicas[0] not in new.isr and new.leader == old.leader and new.replicas != old.replicas:
+                note_difference("a preferred election succeeds, and only completes a reassignment")
+            else:
                 EFFECTS.require(
                     new.leader in {new.replicas[0], NO_LEADER},
                     f"the election succeeds, and {key[0]}-{key[1]} has {new}",
