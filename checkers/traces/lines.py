@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import gc
 from collections import deque
-from collections.abc import Iterator, Mapping, ValuesView
+from collections.abc import Iterator, Mapping, Sequence, ValuesView
 from collections.abc import Set as AbstractSet
 from contextlib import contextmanager
 from enum import Enum
 from functools import lru_cache
+from itertools import chain
+from operator import attrgetter
 from typing import Any, Final, NamedTuple
 
 import msgspec
@@ -121,3 +123,11 @@ def rare_garbage_collection() -> Iterator[None]:
         yield
     finally:
         gc.set_threshold(*thresholds)
+
+
+Parts = Sequence[Sequence[Line]]
+"""The lines of each file."""
+
+
+def merge(parts: Parts) -> list[Line]:
+    return sorted(chain(*parts), key=attrgetter("clock"))

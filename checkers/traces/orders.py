@@ -11,17 +11,14 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from functools import partial, reduce
-from itertools import chain, islice, pairwise
-from operator import attrgetter
+from itertools import islice, pairwise
 from typing import Final
 
-from logproof.checkers.traces.lines import Line
+from logproof.checkers.traces.lines import Line, Parts, merge
 from logproof.checkers.traces.reading.files import LoggedTrace
 from logproof.checkers.traces.results import SpecResult
 
 Check = Callable[[Sequence[Line]], list[SpecResult]]
-Parts = Sequence[Sequence[Line]]
-"""The lines of each file."""
 Propose = Callable[[Parts], list[Line]]
 ROTATIONS_MAX: Final = 8
 INTERLEAVINGS_MAX: Final = 200
@@ -63,10 +60,6 @@ def check_in_order(
 def split_where(lines: Sequence[Line], is_border: Callable[[Line, Line], bool]) -> list[Sequence[Line]]:
     borders = [index for index, pair in enumerate(pairwise(lines), start=1) if is_border(*pair)]
     return [lines[start:end] for start, end in pairwise((0, *borders, len(lines)))]
-
-
-def merge(parts: Parts) -> list[Line]:
-    return sorted(chain(*parts), key=attrgetter("clock"))
 
 
 def check_merged(parts: Parts, check: Check, propose: Propose | None) -> list[SpecResult]:

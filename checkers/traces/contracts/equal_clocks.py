@@ -16,10 +16,9 @@ from logproof.checkers.traces.contracts.catalogue import spec_step
 from logproof.checkers.traces.contracts.follower import unbounded_machine
 from logproof.checkers.traces.contracts.given_offsets import is_given, with_given_offsets
 from logproof.checkers.traces.contracts.replica_logs import REPLICA_ACTIONS
-from logproof.checkers.traces.lines import Line
+from logproof.checkers.traces.lines import Line, Parts, merge
 from logproof.checkers.traces.logged_steps import BadValue
 from logproof.checkers.traces.machine import INITIAL, Machine
-from logproof.checkers.traces.orders import Parts, merge
 from logproof.checkers.traces.results import TraceOptions
 from logproof.checkers.traces.search import is_in_range
 from logproof.checkers.traces.state import Write

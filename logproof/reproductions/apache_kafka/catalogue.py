@@ -26,6 +26,7 @@ from logproof.reproductions.apache_kafka import (
 )
 from logproof.reproductions.apache_kafka.clients import (
     early_auto_commit,
+    early_end_txn,
     forgotten_leader_epoch,
     interrupted_rebalance,
     overlooked_truncation,
@@ -100,6 +101,7 @@ REPRODUCTIONS: Mapping[str, KafkaReproduction] = {
     "early-auto-commit": early_auto_commit.REPRODUCTION,
     "interrupted-rebalance": interrupted_rebalance.REPRODUCTION,
     "forgotten-leader-epoch": forgotten_leader_epoch.REPRODUCTION,
+    "early-end-txn": early_end_txn.REPRODUCTION,
     "stale-listener": stale_listener.REPRODUCTION,
     "renumbered-batch": renumbered_batch.REPRODUCTION,
     "unfenced-abort": unfenced_abort.REPRODUCTION,

@@ -152,7 +152,7 @@ CONDITIONS: Final[Mapping[str, tuple[Callable[[Usage], bool], tuple[str, ...]]]]
     "transactions of version 1": (
         Usage.has_old_transactions, ("replaced-coordinator", "delayed-marker", "fenced-successor", "unfenced-abort"),
     ),
-    "transactions of version 2": (Usage.has_new_transactions, ("fatal-late-commit",)),
+    "transactions of version 2": (Usage.has_new_transactions, ("fatal-late-commit", "early-end-txn")),
     "librdkafka's idempotent producer": (Usage.has_idempotent_librdkafka, ("librdkafka-implicit-ack",)),
     "transactions of aiokafka": (
         lambda usage: any(client.is_transactional for client in usage.clients_of("aiokafka")),

@@ -16,6 +16,7 @@ STALE_LISTENER: Final = "stale-listener"
 OVERTAKEN: Final = "overtaken-batches"
 RENUMBERED: Final = "renumbered-batch"
 FORGOTTEN_EPOCH: Final = "forgotten-leader-epoch"
+EARLY_END: Final = "early-end-txn"
 UNFENCED: Final = "unfenced-abort"
 SECOND_CALLBACK: Final = "second-callback"
 OUTDATED_COORDINATOR: Final = "outdated-coordinator"
@@ -37,6 +38,7 @@ FINDINGS_OF_CLIENTS: Final = (
     OVERTAKEN,
     RENUMBERED,
     FORGOTTEN_EPOCH,
+    EARLY_END,
     UNFENCED,
     *MINOR_FAULTS,
 )

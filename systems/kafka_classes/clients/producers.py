@@ -11,6 +11,7 @@ from typing import Final
 
 from logproof.checkers.results.violation import Property
 from logproof.systems.kafka_classes.clients.known_faults import (
+    EARLY_END,
     FORGOTTEN_EPOCH,
     OVERTAKEN,
     RENUMBERED,
@@ -199,16 +200,27 @@ class ProducerChecks:
         missing = [send.name for send in transaction.sends if not self._offsets_of(send)]
         if transaction.state == "committed" or (transaction.state == "commits" and visible):
             found = f"a committed transaction lacks {', '.join(missing)}"
-            self._record.require(WHOLE, not missing, found, transaction.at)
+            finding = EARLY_END if self._left_behind(transaction).issuperset(missing) else None
+            self._record.require(WHOLE, not missing, found, transaction.at, finding)
         elif transaction.state != "commits":
             found = f"{', '.join(visible)} can be read, although the transaction is aborted or has had no commit"
-            finding = UNFENCED if self._unfenced(transaction).issuperset(visible) else None
+            hit = {UNFENCED: self._unfenced(transaction), EARLY_END: self._left_behind(transaction)}
+            finding = next((name for name, records in hit.items() if records.issuperset(visible)), None)
             self._record.require(INVISIBLE, not visible, found, transaction.at, finding)
+
+    @property
+    def _has_version_2(self) -> bool:
+        return self._record.plan.transaction_version == 2 and self._record.release >= FIRST_WITH_VERSION_2
+
+    def _left_behind(self, transaction: Transaction) -> set[str]:
+        """The records that the race of `early-end-txn` has hit: their callbacks follow the end of their transaction."""
+        if not self._has_version_2 or transaction.state not in ("committed", "aborted"):
+            return set()
+        return {send.name for send in transaction.sends if send.at > transaction.at}
 
     def _unfenced(self, transaction: Transaction) -> set[str]:
         """The records that the rule of `unfenced-abort` has hit: they have expired during a commit of version 1."""
-        has_version_2 = self._record.plan.transaction_version == 2 and self._record.release >= FIRST_WITH_VERSION_2
-        if has_version_2 or transaction.commits_at is None:
+        if self._has_version_2 or transaction.commits_at is None:
             return set()
         return {
             send.name for send in transaction.sends if "Expiring" in send.error and send.at > transaction.commits_at

@@ -119,6 +119,15 @@ def test_a_refused_batch_explains_only_the_copies_in_its_partition(partition, fi
     assert found == {"sends_are_written_once": finding}
 
 
+@pytest.mark.parametrize(
+    ("lines", "finding"),
+    [("p aborted; p acknowledged x 0", "early-end-txn"), ("p acknowledged x 0; p aborted", None)],
+)
+def test_a_callback_after_the_end_of_its_transaction_explains_an_aborted_read(lines, finding):
+    found = symptoms("transactions", f"p opens; p begins; p sends x a; {lines}")
+    assert found == {"aborted_transactions_are_invisible": finding}
+
+
 @pytest.mark.parametrize(("release", "finding"), [((4, 0), "forgotten-leader-epoch"), ((3, 9), None)])
 def test_a_former_leader_explains_copies_only_since_clients_rebootstrap(release, finding):
     found = symptoms("producer", f"{SENT}; p former-leader-refuses a", {"a": {0: "x", 1: "x"}}, release=release)
