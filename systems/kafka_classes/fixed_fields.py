@@ -17,6 +17,7 @@ FIXED_FIELDS: Final = {
     "Fetch.clusterId": NOT_READ,
     "Fetch.topics.partitions.replicaDirectoryId": NOT_READ,
     "Fetch.topics.partitions.highWatermark": NOT_READ,
+    "JoinGroup.protocolType": "The rules read the members' metadata as that of consumers.",
     "Fetch.rackId": "The brokers have no replica selector.",
     "Fetch.replicaId": "Followers are Kafka's own fetchers. One that lies about its log would break any guarantee.",
 }

@@ -66,7 +66,8 @@ class Replica(Struct, frozen=True, array_like=True):
 
     def records(self) -> dict[int, Entry]:
         """The entries that are not deleted, by their offsets."""
-        return dict(enumerate(self.log[self.log_start :], self.log_start))
+        entries = enumerate(self.log[self.log_start :], self.log_start)
+        return {offset: entry for offset, entry in entries if entry.value != "-"}
 
 
 class Message(Struct, frozen=True, array_like=True):

@@ -615,6 +615,8 @@ class DrivenBroker implements AlterPartitionManager {
             for (RecordBatch batch : batches) {
                 for (Record record : batch) {
                     if (record.offset() >= start) {
+                        // A crash can bring an earlier log start back, and with it a gap where records were deleted.
+                        entries.addAll(Collections.nCopies((int) Math.max(0, record.offset() - entries.size()), DELETED));
                         entries.add(describe(batch, record));
                     }
                 }

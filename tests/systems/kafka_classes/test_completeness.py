@@ -18,7 +18,7 @@ from logproof.systems.kafka_classes.schemas import schema_of
 
 pytestmark = pytest.mark.real
 TABLE = tomllib.loads(Path(__file__).with_name("unused_operations.toml").read_text(encoding="utf-8"))
-SEEDS = {"controller": 500, "groups": 25, "replication": 20, "transactions": 60}
+SEEDS = {"controller": 500, "groups": 25, "replication": 20, "transactions": 500}
 
 
 @pytest.fixture(scope="module")
