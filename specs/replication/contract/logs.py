@@ -107,6 +107,8 @@ def become_leader(s: State, replica: int, epoch: int) -> bool:
     ):
         return False
     s.leaders[epoch] = replica
+    if REPLICAS == 1 and epoch < me.leader_epoch:  # a shared store's fence does not go back
+        return True
     if me.leader_epoch != epoch:
         me.is_late = epoch < s.committed_epoch
     me.leader_epoch = epoch

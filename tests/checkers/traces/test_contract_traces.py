@@ -61,6 +61,7 @@ WRONG = {
         "append a x 0 5; append a y 1 1": "lower epoch",
         "append a x 0 5; append a y; append a z 2 4": "lower epoch",
         f"{SHARED_STORE}; append s y 1 1": "writer of an earlier epoch",
+        f"{SHARED_STORE}; become_leader s 1; append s y 1 1": "writer of an earlier epoch",
         f"{COMMITTED}; load_snapshot b 0": "removes committed records",
         f"{WITHOUT_C}; load_snapshot c 2": "skips records that are not committed",
         f"{WITHOUT_C}; report_state a 1 right; load_snapshot c 1 wrong": "another state",
