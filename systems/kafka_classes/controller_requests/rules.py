@@ -234,7 +234,7 @@ def check_elections(request: Data, before: Metadata, after: Metadata) -> None:
                 continue
             new = after.partitions()[key]
             old = before.partitions()[key]
-            if new.replicas[0] not in new.isr and new.leader == old.leader and new.replicas != old.replicas:
+            if new.replicas[0] not in new.isr and new.leader == old.leader and (old.adding or old.removing):
                 note_difference("a preferred election succeeds, and only completes a reassignment")
             else:
                 EFFECTS.require(
