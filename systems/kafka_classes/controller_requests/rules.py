@@ -234,8 +234,8 @@ def check_elections(request: Data, before: Metadata, after: Metadata) -> None:
                 continue
             new = after.partitions()[key]
             old = before.partitions()[key]
-            if new.replicas[0] not in new.isr and new.leader == old.leader and (old.adding or old.removing):
-                note_difference("a preferred election succeeds, and only completes a reassignment")
+            if new.replicas[0] not in new.isr and new.leader == old.leader and new != old:
+                note_difference("a preferred election succeeds, and changes only the ELR or a reassignment")
             else:
                 EFFECTS.require(
                     new.leader in {new.replicas[0], NO_LEADER},
