@@ -20,6 +20,7 @@ def audit(kafka_cluster):
     return "audit", "--bootstrap", kafka_cluster.bootstrap_servers
 
 
+@pytest.mark.slow
 def test_it_only_reads_and_prints_what_the_manual_shows(audit, monkeypatch, tmp_path):
     requested = set()
     for key, api in APIS.items():

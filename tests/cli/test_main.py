@@ -401,6 +401,7 @@ def test_list_shows_a_spec_with_its_actions_fields_bounds_properties_and_variant
     assert "  invariant  strong_isr: " in text
 
 
+@pytest.mark.slow
 def test_list_as_json_is_for_machines() -> None:
     code, lines = logproof("list", "--json")
     specs = {spec["name"]: spec for spec in json.loads("\n".join(lines))}

@@ -89,6 +89,7 @@ def test_a_trace_is_checked_and_not_believed(saved: Path, tmp_path: Path) -> Non
         (("version",), 5, "version = 5: a newer logproof has written this file"),
     ],
 )
+@pytest.mark.slow
 def test_damaged_evidence_is_refused(
     saved: Path, capsys: pytest.CaptureFixture[str], path: tuple[str | int, ...], value: object, message: str
 ) -> None:

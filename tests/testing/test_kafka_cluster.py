@@ -63,6 +63,7 @@ def test_an_idempotent_producer_in_a_coroutine_survives_faults(cluster):
     cluster.history.assert_no()
 
 
+@pytest.mark.slow
 def test_a_leader_that_is_cut_off_loses_what_it_acknowledges_with_acks_1(cluster):
     send, leader = sender(cluster, acks=1), cluster.leader("t")
     assert send("kept") == 0
@@ -75,6 +76,7 @@ def test_a_leader_that_is_cut_off_loses_what_it_acknowledges_with_acks_1(cluster
         cluster.history.assert_no()
 
 
+@pytest.mark.slow
 def test_records_survive_while_all_brokers_are_killed(cluster):
     cluster.write("t", ["a", None], key="k")
     for broker in (0, 1):

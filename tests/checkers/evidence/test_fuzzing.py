@@ -82,6 +82,7 @@ def test_a_guarantee_is_unknown_without_cases_or_without_a_bug(examined, violate
     assert verify_txn_8(Outcome(examined=examined), violated) == (2, "unknown")
 
 
+@pytest.mark.slow
 def test_it_holds_with_both_and_says_how_often_it_was_examined(verify_txn_8):
     assert verify_txn_8(Outcome(examined={FAST: 5, OTHER: 1}), [FAST]) == (0, "holds")
     lines = logproof("verify", "TXN-8", "--verbose")[1]

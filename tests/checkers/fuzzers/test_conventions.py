@@ -27,6 +27,7 @@ def test_the_reference_makes_its_usual_choices(name):
         assert run_seeds(FUZZERS[name].with_bug(), range(FUZZERS[name].seeds.gate)).verdict == "holds"
 
 
+@pytest.mark.slow
 def test_markers_in_another_order_change_a_convention_and_violate_nothing(monkeypatch):
     work = TransactionCoordinator.work
     monkeypatch.setattr(TransactionCoordinator, "work", lambda self, now: work(self, now)[::-1])

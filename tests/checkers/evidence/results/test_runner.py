@@ -13,6 +13,7 @@ from logproof.checkers.evidence.results.runner import FollowUp, Resources, group
 from tests.checkers.evidence.results.processes import append_line, check, die, fail, hold, sleep_for_ever
 
 
+@pytest.mark.slow
 def test_what_happens_to_one_check_does_not_touch_the_others() -> None:
     checks = [
         check("dies", "1", die),
