@@ -314,6 +314,9 @@ class Broker:
         self.stop()
         self.storage.restart({number: replica.log for number, replica in self.replicas.items()}, loss)
         self.start(metadata, metadata_offset)
+        for partition in self.context.partitions.values():
+            if partition.is_deleted:  # a follower that has not heard of that may still wait here
+                partition.end_parked_fetches(self.number)
         for partition in self.context.partitions_of(self.number):
             replica = partition.replicas[self.number]
             self.observer.reload_producers(replica)

@@ -193,8 +193,12 @@ def remove_stray_snapshots(disk: Disk, log: LocalLog) -> None:
 
 
 def remove_all_snapshots(disk: Disk, directory: str) -> None:
-    """Remove all snapshots, durably."""
-    _remove(disk, directory, snapshot_offsets(disk, directory))
+    """Remove all snapshots, durably.
+
+    The latest goes first. Without the earlier ones, it would know producers that a replay of the log does not find.
+    """
+    for offset in reversed(snapshot_offsets(disk, directory)):
+        _remove(disk, directory, [offset])
 
 
 def _remove(disk: Disk, directory: str, offsets: list[int]) -> None:

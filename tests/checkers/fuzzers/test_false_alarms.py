@@ -9,6 +9,8 @@ from logproof.checkers.search.seeds import run_seeds
 from logproof.checkers.simulator.options import RunOptions
 
 SEEDS = {
+    "a fetch waits at a leader that restarts after the deletion of its topic": ("brokers", 30_051),
+    "a failure strikes between the removals of two snapshots": ("log-faults", 30_109),
     "an orphaned group begins to rebalance, and is taken to have read everything": ("groups", 771_018),
     "a member joins with partitions, which no broker lets it do": ("group-requests", 771_033),
     "a follower keeps a batch that diverges below its leader's log start": ("stray-requests", 880_317),
