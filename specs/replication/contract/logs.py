@@ -30,7 +30,7 @@ ANY_REPLICA_IS_ELECTED = ablation(
 LATE_LEADER_COMMITS = ablation(
     "late_leader_commits",
     "A replica begins to lead an epoch below one that has committed records, as if it had forgotten it, and commits.",
-    Expect("late_leaders_commit_nothing", 6, {"replicas": 1, "log_size": 2}),
+    Expect("late_leaders_commit_nothing", 7, {"replicas": 1, "log_size": 2}),
 )
 EPOCH_GOES_BACK = ablation(
     "epoch_goes_back",

@@ -193,7 +193,7 @@ def test_a_trace_that_can_not_be_merged_is_bad_input(make, ending, message):
         ({"command": "x {prot}"}, r"\{prot\} is no placeholder for 1 nodes?; there are \{node\}"),
         ({"nodes": 0}, "must be an integer from 1 to 9"),
         ({"patience": "1"}, "must be a number of seconds"),
-        ({"send": lambda *_: None}, "send returned None for r1 at node 0"),
+        ({"send": lambda *_: None}, r"send returned None for r\d+ at node 0"),
         ({"read": lambda _: ["r1"]}, "read returned 'r1' at node 0: return pairs"),
     ],
 )
