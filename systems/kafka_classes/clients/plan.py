@@ -1,7 +1,7 @@
 """Draws what one run of the clients does: a program, its settings, and faults. The first alternatives are the tamest.
 
-Left out: native compression, batches that must be split, security, share consumers, the admin client, and topics that
-are created again.
+Left out: compression, whose estimates are static and would outlast a run; batches that must be split; security; share
+consumers; the admin client; and topics that are created again.
 """
 
 from __future__ import annotations
@@ -172,7 +172,7 @@ def producer_settings(choices: Choices, family: str, request_ms: int) -> Setting
         "batch.size": choices.pick((16384, 100), "batch.size"),
         "max.in.flight.requests.per.connection": choices.pick((1, 2, 5, 5), "requests in flight"),
         "delivery.timeout.ms": choices.pick((30_000, 6000, tight_ms, tight_ms), "delivery.timeout.ms"),
-        "compression.type": choices.pick(("none", "none", "gzip"), "compression.type"),
+        "retry.backoff.ms": choices.pick((100, 100, 20), "retry.backoff.ms"),
         "buffer.memory": choices.pick((32 << 20, 40_000), "buffer.memory"),
         "max.block.ms": choices.pick((60_000, 2000, 500), "max.block.ms"),
     }

@@ -9,6 +9,7 @@ import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.errors.FencedInstanceIdException;
 import org.apache.kafka.common.errors.SerializationException;
 import org.apache.kafka.common.errors.WakeupException;
+import org.apache.kafka.common.serialization.Deserializer;
 import org.apache.kafka.common.serialization.StringDeserializer;
 
 /**
@@ -30,7 +31,7 @@ final class GroupMember extends Workload implements ConsumerRebalanceListener {
     @Override
     void run() throws InterruptedException {
         settings.put("enable.auto.commit", String.valueOf(option("commit").equals("auto")));
-        consumer = new KafkaConsumer<>(settings, new StringDeserializer(), this::deserialize);
+        consumer = new KafkaConsumer<>(settings, new StringDeserializer(), new FailingDeserializer());
         if (!option("wakeup").isEmpty()) {
             Thread waker = new Thread(this::wakeUpNowAndThen);
             waker.setDaemon(true);
@@ -48,12 +49,15 @@ final class GroupMember extends Workload implements ConsumerRebalanceListener {
         }
     }
 
-    /** It fails now and then. The next poll must then bring the same record. */
-    private String deserialize(String topic, byte[] value) {
-        if (happens("poison")) {
-            throw new SerializationException("the deserializer fails once");
+    /** After a failure, the next poll must bring the same record. The log names it, and a lambda's name would vary. */
+    private final class FailingDeserializer implements Deserializer<String> {
+        @Override
+        public String deserialize(String topic, byte[] value) {
+            if (happens("poison")) {
+                throw new SerializationException("the deserializer fails once");
+            }
+            return new String(value, StandardCharsets.UTF_8);
         }
-        return new String(value, StandardCharsets.UTF_8);
     }
 
     @Override
