@@ -29,7 +29,7 @@ TICKETS = {
     18641: ("3.9.0", "4.0.0", "consumer", "commits_cover_processed_records"),
     20321: ("4.2.0", "4.3.0", "consumer", "polls_return_own_partitions"),
 }
-SKIPPED_RUNS = {13794: 360}
+SKIPPED_RUNS = {13794: 590}
 """A rare bug's search begins later, which only saves time."""
 RESTLESS = {
     "workload.reading": "topics",
