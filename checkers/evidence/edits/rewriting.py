@@ -34,7 +34,7 @@ class Recorder:
 
     def __init__(self) -> None:
         self.marks = set[Mark]()
-        self._held: dict[int, Any] = {}
+        self._kept_values: dict[int, Any] = {}
 
     def reach(self, probe: int) -> None:
         self.marks.add((probe, REACHED))
@@ -44,13 +44,13 @@ class Recorder:
         self.marks.add((probe, IS_TRUE if value else IS_FALSE))
         return value
 
-    def hold(self, probe: int, value: T) -> T:
+    def keep(self, probe: int, value: T) -> T:
         """Keep a value that is needed twice, and may be computed only once."""
-        self._held[probe] = value
+        self._kept_values[probe] = value
         return value
 
-    def held(self, probe: int) -> object:
-        return self._held[probe]
+    def recall(self, probe: int) -> object:
+        return self._kept_values[probe]
 
     def extreme(self, probe: int, function: Callable[..., T], /, *arguments: T, **options: object) -> T:
         """Call `min` or `max`. An argument decides only if no other one is equal to it."""
@@ -62,9 +62,9 @@ class Recorder:
         return result
 
     def bounds(self, probe: int, lower: int | None, upper: int | None) -> slice:
-        """The slice for the held sequence."""
+        """The slice for the kept sequence."""
         self.reach(probe)
-        items = self._held[probe]
+        items = self._kept_values[probe]
         if isinstance(items, Sized):
             start, end, _ = slice(lower, upper).indices(len(items))
             outcomes = {HAS_AN_ITEM: start < end, CUTS_THE_START: start > 0, CUTS_THE_END: end < len(items)}
@@ -114,16 +114,16 @@ class Rewriter(ast.NodeTransformer):
                 node.args = extreme.args
             case ast.Subscript(slice=ast.Slice(lower=lower, upper=upper)) if ("slice", span) in self.numbers:
                 probe = self.numbers["slice", span]
-                node.value = call("hold", probe, node.value)
+                node.value = call("keep", probe, node.value)
                 node.slice = call("bounds", probe, lower or ast.Constant(None), upper or ast.Constant(None))
         return call("condition", self.numbers["condition", span], node) if ("condition", span) in self.numbers else node
 
     def rewrite_chain(self, chain: ast.Compare) -> ast.expr:
         """`a < b < c` becomes `a < b and b < c`, with a probe in each part."""
         probes = [self.numbers["link", span_of(self.file, operand)] for operand in chain.comparators]
-        lefts = [chain.left, *(call("held", probe) for probe in probes[:-1])]
+        lefts = [chain.left, *(call("recall", probe) for probe in probes[:-1])]
         links: list[ast.expr] = [
-            call("condition", probe, ast.Compare(left, [operator], [call("hold", probe, right)]))
+            call("condition", probe, ast.Compare(left, [operator], [call("keep", probe, right)]))
             for probe, left, operator, right in zip(probes, lefts, chain.ops, chain.comparators, strict=True)
         ]
         return ast.BoolOp(ast.And(), links)

@@ -39,8 +39,9 @@ REFUSALS: Final = {
 """Errors that a client must retry."""
 LATE_ERRORS: Final = {
     "Produce": ("REQUEST_TIMED_OUT", "NOT_ENOUGH_REPLICAS_AFTER_APPEND", "NOT_LEADER_OR_FOLLOWER"),
-    **dict.fromkeys(("OffsetCommit", "TxnOffsetCommit", "EndTxn"), OF_COORDINATORS[1:]),
-    **dict.fromkeys(("AddPartitionsToTxn", "AddOffsetsToTxn"), OF_COORDINATORS[1:]),
+    **dict.fromkeys(
+        ("OffsetCommit", "TxnOffsetCommit", "EndTxn", "AddPartitionsToTxn", "AddOffsetsToTxn"), OF_COORDINATORS[1:]
+    ),
 }
 """The errors of a write that is not replicated in time, and still takes effect."""
 ERRORS: Final = {"refuse": REFUSALS, "fail after": LATE_ERRORS}
