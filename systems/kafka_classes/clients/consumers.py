@@ -61,7 +61,7 @@ STORED: Final = Property(
     "OFF-1.last", "commits_are_stored", "a commit succeeds, or is read, only if the coordinator has it", "clients"
 )
 STAYS: Final = Property(
-    "GRP-2.moved", "members_lose_nothing", "without a fault, no listener is told that partitions are lost", "clients"
+    "GRP-2", "members_lose_nothing", "without a fault, no listener is told that partitions are lost", "clients"
 )
 CALLED_BACK: Final = Property(
     "OFF-1", "commit_callbacks_run_once", "a commit has one callback, before a later commitSync returns", "clients"

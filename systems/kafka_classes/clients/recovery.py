@@ -21,7 +21,7 @@ REJOINS: Final = Property(
 )
 SETTLES: Final = Property("GRP-5.owned", "rebalances_end", "after the faults, the rebalances end", "convergence")
 STORES: Final = Property(
-    "OFF-2.next", "commits_recover", "after the faults, all processed records are committed", "convergence"
+    "OFF-2", "commits_recover", "after the faults, all processed records are committed", "convergence"
 )
 WRITES: Final = Property(
     "CLI-3", "producers_recover", "after the faults, a producer writes to each partition again", "convergence"
