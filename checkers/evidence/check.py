@@ -7,6 +7,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from typing import Any, Final, Literal, NamedTuple, get_args
 
+from logproof.checkers.results.spec_runs import SpecRun
 from logproof.checkers.results.verdict import VerdictName
 from logproof.specs.catalogue.guarantees import Kind, guarantee_id
 
@@ -121,6 +122,8 @@ class CheckOutcome:
     """The clause and the property that an injected bug has violated in a run. They replace what the check declares."""
     advice: str = ""
     """What a maintainer should do, although the check has passed."""
+    spec_runs: tuple[SpecRun, ...] = ()
+    """An entry for each run and each spec that has followed it."""
 
     @property
     def exit_code(self) -> int:

@@ -170,8 +170,15 @@ def outcome_of(name: str, totals: Totals) -> CheckOutcome:
     excused = tuple(
         Excused(key, totals.excused_runs[key], count) for key, count in sorted(totals.assuming_runs.items())
     )
-    examined = list_examinations(totals.examined)
-    return CheckOutcome("holds", summary, figures=figures, examined=examined, excused=excused, goals=goals)
+    return CheckOutcome(
+        "holds",
+        summary,
+        figures=figures,
+        examined=list_examinations(totals.examined),
+        excused=excused,
+        goals=goals,
+        spec_runs=tuple(totals.spec_runs.elements()),
+    )
 
 
 def has_own_gaps(totals: Totals) -> bool:

@@ -332,6 +332,7 @@ class PartitionStates(PartitionObserver, Journal):
         self.write("controller_elect_leader", leader, (), *self.mapping.controller_parts())
 
     def elect_uncleanly(self, leader: int) -> None:
+        self.is_excused = True
         self.write("controller_elect_uncleanly", leader, (), *self.mapping.controller_parts())
 
     def fence(self, number: int, successor: int | None) -> None:

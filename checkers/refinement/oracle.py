@@ -6,8 +6,9 @@ columns, and their new values. If the number is negative, so many columns become
 loop replays the writes on one state, lets the spec take the step on another one, and compares the two. So the state may
 be large, and an event costs little.
 
-A step is right if the spec allows it in the state before it and it leads to the state after it. States are rebuilt only
-to explain a wrong step.
+A step is right if the spec allows it in the state before it and it leads to the state after it. The oracle of a main
+spec also evaluates the spec's invariants and step properties after each step. States are rebuilt only to explain a
+wrong step.
 
 Source: refinement checking by traces (Lamport; as in smart casual verification of CCF, 2024), but compiled.
 """
@@ -18,11 +19,11 @@ import ctypes
 import inspect
 import sys
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass
 from functools import cache
 from itertools import count
-from typing import Any, Final, cast
+from typing import TYPE_CHECKING, Any, Final, cast
 
 import numpy as np
 
@@ -39,10 +40,14 @@ from logproof.checkers.host.cache_folder import cached_result
 from logproof.checkers.host.cache_key import CacheKey, digest_of
 from logproof.specs.language import Items, Record, Spec
 from logproof.specs.language.instance import FIXED, BoundAction, Instance, variants
+from logproof.specs.language.properties import Property, properties
 from logproof.specs.language.schema import Path, holds_bag, struct_of
 
+if TYPE_CHECKING:
+    from logproof.checkers.compiler.translation.translate import Translator
+
 Array = np.ndarray[Any, np.dtype[Any]]
-NOT_ALLOWED, WRONG_RESULT, FAULT, UNREPORTED_CHANGE = range(4)
+NOT_ALLOWED, WRONG_RESULT, FAULT, UNREPORTED_CHANGE, FALSE_PROPERTY = range(5)
 """What can be wrong with a step. After an unreported change, the state differs from what the journal says."""
 C_INT: Final = (1 << 32) - 1
 """The bits of a number that a C function returns as an int."""
@@ -56,17 +61,30 @@ class WrongStep:
 
     position: int
     reason: int
+    false_property: Property | None = None
+    """The invariant or step property that the step violates, if the spec's action allows the step."""
 
 
 class Oracle:
     """A spec at given bounds, compiled to check steps."""
 
-    def __init__(self, spec: Spec, bounds: dict[str, int], history: Sequence[str] = (), variant: str = FIXED) -> None:
+    def __init__(
+        self,
+        spec: Spec,
+        bounds: dict[str, int],
+        history: Sequence[str] = (),
+        variant: str = FIXED,
+        *,
+        checks_properties: bool = False,
+    ) -> None:
         """The bounds may be above what exploring allows: nothing is enumerated.
 
         A variant or an ablation is for implementations that follow its rule, not the right one.
         `history` names the fields at the end of the state that an implementation lacks. They are the spec's own.
+        With `checks_properties`, the loops of the properties should end where the state's data ends: they run after
+        each step, at large bounds.
         """
+        self.properties = safety_properties(spec) if checks_properties else ()
         self.instance = Instance(
             spec, {bound.name: bound.default for bound in spec.bounds} | bounds, variants(spec)[variant]
         )
@@ -96,7 +114,8 @@ class Oracle:
 
     def _compile(self) -> CompiledModule:
         instance = self.instance
-        code = code_digest(instance, (action.source for action in instance.actions))
+        functions = (*instance.actions, *self.properties)
+        code = code_digest(instance, (cast("Any", function.source) for function in functions))
         ablations = ablation_names(instance.spec), sorted(instance.active_ablations)
         form = f"{instance.bounds} {ablations} {instance.storage_bits}"
         state = digest_of(describe_shape(instance.struct))
@@ -124,7 +143,21 @@ class Oracle:
         lines += ["    return False", "", "", "def parameters(action):"]
         for number, action in enumerate(self.instance.actions):
             lines += [f"    if action == {number}:", f"        return {len(action.parameters)}"]
-        return "\n\n".join([*translator.texts, "\n".join([*lines, "    return 0", "", CHECK_SOURCE])]) + "\n"
+        lines += ["    return 0", "", "", *self._property_lines(translator, ablation_bits)]
+        return "\n\n".join([*translator.texts, "\n".join([*lines, "", CHECK_SOURCE])]) + "\n"
+
+    def _property_lines(self, translator: Translator, ablation_bits: int) -> Iterator[str]:
+        """The functions that keep the state before a step, and that find the first false property after it."""
+        has_step_property = any(promise.kind == "step" for promise in self.properties)
+        yield "def keep_state(before, expected):"
+        yield "    before[0] = expected[0]" if has_step_property else "    return"
+        yield from ("", "", "def false_property(before, after, waived):")
+        for number, promise in enumerate(self.properties):
+            name = translator.predicate_name(cast("Any", promise.source))
+            states = "before, after" if promise.kind == "step" else "after"
+            yield f"    if not waived[{number}] and not {name}({states}, {ablation_bits}):"
+            yield f"        return {number}"
+        yield "    return -1"
 
     def state(self, row: Array) -> Record:
         """A row of columns as a state of the spec."""
@@ -168,13 +201,14 @@ class Oracle:
 
 
 # `check_steps` returns what is wrong with the step at `at[0]`, or -1 if all are right. It reads each value back, to
-# notice one that does not fit its column.
+# notice one that does not fit its column. For a false property, it adds the property's number to FALSE_PROPERTY.
 CHECK_SOURCE = f"""
-def check_steps(journal, expected, reported, memcmp, size, counts, at):
+def check_steps(journal, expected, reported, memcmp, size, counts, at, before, waived):
     i = at[0]
     while i < journal.shape[0]:
         at[0] = i
         action = journal[i]
+        keep_state(before, expected)
         if not take(expected[0], journal, i):
             return {NOT_ALLOWED}
         i += 1 + parameters(action)
@@ -195,6 +229,9 @@ def check_steps(journal, expected, reported, memcmp, size, counts, at):
                 i += 1
         if call_at(memcmp, address_of(reported), address_of(expected), size) & {C_INT} != 0:
             return {WRONG_RESULT}
+        number = false_property(before[0], expected[0], waived)
+        if number >= 0:
+            return {FALSE_PROPERTY} + number
         counts[action] += 1
     at[0] = i
     return -1
@@ -246,19 +283,30 @@ class TraceCheck:
         counts = zip(self.oracle.numbers, self.counts.tolist(), strict=True)
         return Counter({action: count for action, count in counts if count or action in self.oracle.expected})
 
-    def check(self, new_steps: Sequence[int], position: int) -> WrongStep | None:
-        """The first wrong step in the next part of the journal, which begins at a position of it."""
+    def check(self, new_steps: Sequence[int], position: int, waived: Collection[str] = ()) -> WrongStep | None:
+        """The first wrong step in the next part of the journal, which begins at a position of it.
+
+        The properties whose names are in `waived` are not evaluated.
+        """
         self.cursor[0] = 0
+        promises = self.oracle.properties
+        are_waived = np.array([promise.name in waived for promise in promises], np.bool_)
+        before = np.empty_like(self.expected.states)
         reported = self.reported.columns[: self.oracle.compared]
         try:
             journal = np.array(new_steps, np.int64)
             size = reported.nbytes
             # Compiled code takes no keywords. `CHECK_SOURCE` has the parameters.
             arguments = journal, self.expected.states, reported, MEMCMP, size, self.counts, self.cursor
-            reason = self.oracle.check(*arguments)
+            reason = self.oracle.check(*arguments, before, are_waived)
         except (ArithmeticError, AssertionError, IndexError):
             reason = FAULT
-        return None if reason < 0 else WrongStep(position + int(self.cursor[0]), int(reason))
+        if reason < 0:
+            return None
+        position += int(self.cursor[0])
+        if reason >= FALSE_PROPERTY:
+            return WrongStep(position, FALSE_PROPERTY, promises[reason - FALSE_PROPERTY])
+        return WrongStep(position, int(reason))
 
     def widen(self, wider: Oracle, rest: Array) -> None:
         """Go on at larger bounds, from the state that the spec has reached by itself. See `Oracle.row_in`."""
@@ -294,6 +342,11 @@ class Memory:
         """The memory holds the initial state."""
         self.columns = oracle.initial.copy()
         self.states = self.columns.view(oracle.dtype)
+
+
+def safety_properties(spec: Spec) -> tuple[Property, ...]:
+    """The invariants and the step properties of a spec."""
+    return tuple(promise for promise in properties(spec).values() if promise.kind in ("invariant", "step"))
 
 
 @cache

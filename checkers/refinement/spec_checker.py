@@ -13,6 +13,7 @@ from itertools import islice
 
 from logproof.checkers.refinement.guards import Guard, find_guard
 from logproof.checkers.refinement.oracle import (
+    FALSE_PROPERTY,
     FAULT,
     NOT_ALLOWED,
     UNREPORTED_CHANGE,
@@ -23,16 +24,21 @@ from logproof.checkers.refinement.oracle import (
     TraceCheck,
     WrongStep,
 )
+from logproof.checkers.results.spec_runs import SpecRun
 from logproof.checkers.results.verdict import Trace, TraceStep
 from logproof.checkers.results.violation import NOWHERE, Place, Property, Violation
-from logproof.specs.catalogue.action_clauses import clauses_of
+from logproof.specs.catalogue.action_clauses import clause_of_property, clauses_of
 from logproof.specs.language.instance import BoundAction
 from logproof.specs.language.schema import Path, Scalar, Shape, Struct, Vector, show_path
 
 CHANGES_ARE_STEPS = "changes_are_steps"
 """The property that a system reports each change of its state as a step."""
 ALLOWED = "each step is one that the spec allows, and has the spec's result"
-FOUND = {NOT_ALLOWED: "the spec does not allow this step here", FAULT: "the spec meets a fault"}
+FOUND = {
+    NOT_ALLOWED: "the spec does not allow this step here",
+    FAULT: "the spec meets a fault",
+    FALSE_PROPERTY: "this property of the spec is false after the step",
+}
 DIFFERENCES_MAX = 6
 
 
@@ -53,6 +59,12 @@ class Journal(ABC):
         """Why the system is not checked from the end of the journal on, if it is not."""
         self.narrowing: tuple[int, str] | None = None
         """After how many events, and why, the journal has ended while the spec goes on to check single steps."""
+        self.is_excused = False
+        """Whether the run has broken an assumption of the spec's theorem here, such as clean elections."""
+        self.outside_proof = ""
+        """Why the theorem does not cover the run, if neither its actions nor its bounds show that."""
+        self.waived: Collection[str] = ()
+        """The names of the properties that need not hold, since the run has broken one of their assumptions."""
 
     def add(self, step: Sequence[int]) -> None:
         """Append a step."""
@@ -123,7 +135,8 @@ class SpecChecker:
         """The first wrong step from the last check up to a position."""
         for oracle, start, end in self.states.sections(self.checked, position):
             self.trace_check.oracle = oracle
-            if (wrong_step := self.trace_check.check(self.states.journal[start:end], start)) is not None:
+            wrong_step = self.trace_check.check(self.states.journal[start:end], start, self.states.waived)
+            if wrong_step is not None:
                 return wrong_step
         return None
 
@@ -152,9 +165,17 @@ class SpecChecker:
         event = self.event_of(wrong_step)
         if wrong_step.reason == UNREPORTED_CHANGE:
             return replace(self.unreported_change(), event=event)
+        found = FOUND.get(wrong_step.reason, "the result differs")
+        return replace(self.rule_of(wrong_step).violated(found, self.place), event=event)
+
+    def rule_of(self, wrong_step: WrongStep) -> Property:
+        """What a wrong step violates: a property of the spec, or else the step's action."""
+        spec = self.oracle.instance.spec
+        if (promise := wrong_step.false_property) is not None:
+            clause, sentence = clause_of_property(spec, promise)
+            return Property(clause, promise.name, sentence, "spec", spec=spec.name)
         action = self.oracle.instance.actions[self.states.journal[wrong_step.position]]
-        rule = self.property_of(action, self.clause_of(wrong_step, action))
-        return replace(rule.violated(FOUND.get(wrong_step.reason, "the result differs"), self.place), event=event)
+        return self.property_of(action, self.clause_of(wrong_step, action))
 
     def unreported_change(self) -> Violation:
         row = self.states.full_row(self.trace_check.reported.columns)
@@ -199,6 +220,21 @@ class SpecChecker:
             for clause in clauses_of(action.source).ids:
                 self.property_of(action, clause).count(steps)
 
+    def spec_run(self) -> SpecRun:
+        """The actions and the bounds of the steps so far, from which follows whether a proof covers them."""
+        states = self.states
+        instance = self.oracle.instance
+        _, why_narrowed = states.narrowing or (0, "")
+        reasons = states.stopped, why_narrowed, states.outside_proof
+        return SpecRun(
+            spec=instance.spec.name,
+            actions=frozenset(action for action, steps in self.trace_check.steps_by_action().items() if steps),
+            bounds=frozenset(instance.bounds.items()),
+            variants=frozenset({instance.variant.name}),
+            is_excused=states.is_excused,
+            outside_proof=frozenset(filter(None, reasons)),
+        )
+
     def describe(self, found: WrongStep) -> Violation:
         """A wrong step, with the guard or the differences that a run of its action in plain Python shows."""
         violation = self.violation_of(found)
@@ -210,7 +246,7 @@ class SpecChecker:
         violation = replace(violation, step=f"{step.action.name}({arguments})")
         if found.reason == NOT_ALLOWED:
             return replace(violation, guard=self.guard_at(found.position).text)
-        if found.reason == FAULT:
+        if found.reason in (FAULT, FALSE_PROPERTY):
             return violation
         differences = self.list_differences(*self.rows_after(found))
         return replace(violation, found=f"the result differs: {differences}")

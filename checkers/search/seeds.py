@@ -14,6 +14,7 @@ from logproof.checkers.environment.choices import Record, choices_from_seed
 from logproof.checkers.results.excuses import collect_excuses
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.scope import Conclusion, Examined, NotExamined, Scope
+from logproof.checkers.results.spec_runs import SpecRun
 from logproof.checkers.results.verdict import VerdictName
 from logproof.checkers.results.violation import Property, Violation
 from logproof.checkers.search.subject import Account, Outcome, Subject
@@ -50,6 +51,7 @@ class Totals:
     excused_runs: Counter[str] = field(default_factory=Counter)
     account: Account | None = None
     failure: FailingRun | None = None
+    spec_runs: Counter[SpecRun] = field(default_factory=Counter)
 
     def add(self, outcome: Outcome) -> None:
         """Count another run."""
@@ -66,6 +68,7 @@ class Totals:
         self.sizes |= Counter(outcome.sizes)
         self.assuming_runs.update(outcome.excused.keys())
         self.excused_runs.update(name for name, is_excused in outcome.excused.items() if is_excused)
+        self.spec_runs.update(outcome.spec_runs)
         if outcome.account is not None:
             self.account = outcome.account if self.account is None else self.account + outcome.account
 

@@ -8,6 +8,7 @@ from typing import Protocol, Self
 
 from logproof.checkers.environment.choices import Choices
 from logproof.checkers.results.scope import NotExamined, Scope
+from logproof.checkers.results.spec_runs import SpecRun
 from logproof.checkers.results.violation import Property, Violation
 from logproof.checkers.search.shrinking import Case
 
@@ -57,6 +58,8 @@ class Outcome:
     """For each assumption that could apply, whether it has excused the run. The engine fills this in."""
     further: tuple[Outcome, ...] = ()
     """An outcome for each further violation, if the run goes on after its first one."""
+    spec_runs: tuple[SpecRun, ...] = ()
+    """The specs that have followed the run."""
 
     def with_violations(self, failures: Sequence[Outcome]) -> Outcome:
         """The outcome of a run that has examined what this one has, and has some violations or none."""

@@ -91,7 +91,7 @@ def check_evidence(saved: SavedRun, arguments: Namespace, show: Show) -> int:
         as_json = {"verdict": "violated", "property": saved.broken, "violation": violation.as_json()}
         return emit(Report(verdict="violated", lines=lambda: lines, json=lambda: as_json), arguments)
     checked = check_saved_trace(trace) if trace else None
-    if checked and checked.problem and checked.trace.steps[-1].step.action == saved.broken:
+    if checked and checked.problem and checked.broken == saved.broken:
         steps = quantity(checked.trace.depth, "step")
         guard = f"; refused by {checked.guard}" if checked.guard else ""
         print_text(arguments, f"violated: {checked.violated.broken}, after {steps} of the saved trace{guard}")

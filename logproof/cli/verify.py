@@ -21,6 +21,7 @@ from logproof.checkers.evidence.check import EFFORTS, Evidence, GuaranteeCheck, 
 from logproof.checkers.evidence.results.coverage import Coverage, all_evidence, coverage_of, overall_verdict, verdict_of
 from logproof.checkers.evidence.results.git_revisions import checkout_root, is_run_from_checkout
 from logproof.checkers.evidence.results.kept_results import KeptResults
+from logproof.checkers.evidence.results.main_spec_runs import count_main_spec_runs
 from logproof.checkers.evidence.results.model_changes import ModelChanges
 from logproof.checkers.evidence.results.runner import FollowUp, Resources, Result, run_checks
 from logproof.checkers.host.clock import now
@@ -183,6 +184,7 @@ def find_advice(
 
 def json_of(covered: Sequence[Coverage], results: Sequence[Result], advice: Advice | None) -> dict[str, object]:
     fields: dict[str, object] = {"verified": VERIFIED, "guarantees": [as_json(each, results) for each in covered]}
+    fields["main_specs"] = msgspec.to_builtins(count_main_spec_runs(results))
     return fields if advice is None else fields | {"advice": msgspec.to_builtins(advice.notes)}
 
 

@@ -15,6 +15,7 @@ from logproof.checkers.results.quantity import quantity
 from logproof.checkers.rules.assumed import assumptions_of, clauses_assuming
 from logproof.reports.evidence.causes import cause_of
 from logproof.reports.evidence.known_breaks import describe_findings, findings_of
+from logproof.reports.evidence.main_specs import describe_runs_within_proofs
 from logproof.reports.evidence.table import (
     HEADINGS,
     by_area,
@@ -131,7 +132,7 @@ def paragraphs(coverage: Coverage, results: Sequence[Result], *, is_verbose: boo
     if findings := findings_of(coverage):
         yield describe_findings(findings), 4
     lines = evidence_lines(coverage, results) if is_verbose else kind_lines(coverage, results)
-    yield from ((line, 4) for line in lines)
+    yield from ((line, 4) for line in (*lines, *describe_runs_within_proofs(coverage, results)))
     if breaking := sum(result.outcome.breaks == coverage.guarantee.id for result in results):
         yield f"violated in the runs of {quantity(breaking, 'check')}", 4
     missing = tuple(kind for kind in coverage.missing if kind not in coverage.untried)

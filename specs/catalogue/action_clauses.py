@@ -9,7 +9,8 @@
 
 Each step that an implementation takes as the action does is a case of all these clauses. A step that the action refuses
 violates the clause in the comment of the refusing guard. A step with another result violates the clause of the first
-wrong field. Any other wrong step violates the first clause.
+wrong field. Any other wrong step violates the first clause. A false property violates the first clause in its
+docstring.
 """
 
 from __future__ import annotations
@@ -21,6 +22,7 @@ from typing import Final, TypeVar
 
 from logproof.specs.catalogue.guarantees import CLAUSES, GUARANTEES, ID_PATTERN, guarantee_id
 from logproof.specs.language import Spec, SpecError
+from logproof.specs.language.properties import Property
 
 F = TypeVar("F", bound=Callable[..., object])
 LEADING_ID: Final = re.compile(rf"{ID_PATTERN}\b")
@@ -81,6 +83,18 @@ def clauses_of(function: Callable[..., object]) -> ActionClauses:
     if clauses is None:
         raise SpecError(f"{function.__name__} names no clause: decorate it with @upholds(...)")
     return clauses
+
+
+def clause_of_property(spec: Spec, promise: Property) -> tuple[str, str]:
+    """The first clause in the docstring of a property, and the sentence after the clauses.
+
+    A property that names no clause supports the guarantee of the spec's `initial`.
+    """
+    named = LEADING_ID.match(promise.doc)
+    if named is None:
+        return clauses_of(spec.initial).first, promise.first_sentence.removesuffix(".")
+    _, _, sentence = promise.first_sentence.partition(": ")
+    return named[0], sentence.removesuffix(".")
 
 
 def guarantees_of(spec: Spec) -> frozenset[str]:

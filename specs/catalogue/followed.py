@@ -30,3 +30,8 @@ FOLLOWED_SPECS: Final[Mapping[str, Spec]] = {
         group_offsets.SPEC,
     )
 }
+MAIN_SPECS: Final = tuple(
+    spec.name
+    for spec in (partition_log.SPEC, whole_protocol.SPEC, group_offsets.SPEC, classic_group.SPEC, consumer_group.SPEC)
+)
+"""The specs that are explored, proved and followed, and whose properties are evaluated after each step of a run."""

@@ -33,6 +33,11 @@ def with_update(action: Action, update: Callable[..., None] | None) -> Action:
     return step
 
 
+def without_update(action: Action) -> Action:
+    """The action that `with_update` has got."""
+    return getattr(action, "__wrapped__", action) if hasattr(action, "history_update") else action
+
+
 def with_history(spec: Spec) -> Spec:
     """The spec whose state has the history variables, and whose actions update them. It has no liveness properties."""
     history = spec.history_variables

@@ -216,13 +216,20 @@ def acknowledged_record_is_at_its_offset(s: State) -> bool:
     )
 
 
+def next_of_producer(s: State, offset: int) -> int:
+    """The offset of the next record that was acknowledged to the same producer, or the given offset if none was."""
+    for later in range(offset + 1, s.high_watermark):
+        if s.entries[later].producer == s.entries[offset].producer:
+            return later
+    return offset
+
+
 def producers_keep_their_order(s: State) -> bool:
     """LOG-2.sent: the acknowledged records of an idempotent producer are in the order in which it has sent them."""
     return all(
-        s.entries[earlier].record <= s.entries[later].record
-        for later in range(LOG_SIZE)
-        for earlier in range(later)
-        if s.entries[earlier].producer == s.entries[later].producer != NONE
+        s.entries[offset].record <= s.entries[next_of_producer(s, offset)].record
+        for offset in range(s.high_watermark)
+        if s.entries[offset].producer != NONE
     )
 
 
@@ -264,6 +271,16 @@ def only_committed_records_are_acknowledged(s: State) -> bool:
     return all(s.entries[offset].producer == NONE for offset in range(s.high_watermark, LOG_SIZE))
 
 
+def any_two_records_are_in_order(s: State) -> bool:
+    """`producers_keep_their_order` for any two records of a producer, and not only for neighbours."""
+    return all(
+        s.entries[earlier].record <= s.entries[later].record
+        for later in range(LOG_SIZE)
+        for earlier in range(later)
+        if s.entries[earlier].producer == s.entries[later].producer != NONE
+    )
+
+
 def consumer_has_skipped_a_replaced_record(s: State) -> bool:
     """A consumer has passed a record that compaction may have removed."""
     return any(reader.record != NONE and reader.previous_position + 1 < reader.position for reader in s.consumers)
@@ -291,6 +308,6 @@ SPEC = Spec(
         log_starts_are_committed,
     ),
     step_properties=(committed_records_are_final, log_starts_never_go_back),
-    auxiliary_invariants=(only_committed_records_are_acknowledged,),
+    auxiliary_invariants=(only_committed_records_are_acknowledged, any_two_records_are_in_order),
     reachable=(consumer_has_skipped_a_replaced_record,),
 )

@@ -12,6 +12,7 @@ from msgspec import structs
 from logproof.checkers.fuzzers.cluster import fault_effects
 from logproof.checkers.results.excuses import excuses
 from logproof.checkers.results.scope import NotExamined
+from logproof.checkers.results.spec_runs import merge_instances
 from logproof.checkers.results.violation import Property, Violation
 from logproof.checkers.search.subject import Outcome
 from logproof.checkers.simulator.checks.brokers_alone import BROKER_CHECKS, CoordinatorSpecs
@@ -123,8 +124,14 @@ def outcome_of(simulation: Simulation, violation: Violation | None, examined: Co
             goals.update(f"the step {action} of the {checker.system}" for action in steps)
             reached.update(f"the step {action} of the {checker.system}" for action in steps if steps[action] > 0)
     if violation is None:
-        sizes = sizes_of(simulation.state) if simulation.state.has_cluster else {}
-        return Outcome(None, examined, frozenset(reached), goals=frozenset(goals), tolerances=TOLERANCES, sizes=sizes)
+        return Outcome(
+            examined=examined,
+            reached=frozenset(reached),
+            goals=frozenset(goals),
+            tolerances=TOLERANCES,
+            sizes=sizes_of(simulation.state) if simulation.state.has_cluster else {},
+            spec_runs=merge_instances(checker.spec_run() for checker in simulation.spec_checkers),
+        )
     events = simulation.events[: violation.event or None]  # all of them, if the violation names no event
     plan = Plan.of(simulation.scenario.system, events)
     failure = Failure(plan, violation, Stage.AT_AN_EVENT, simulation)

@@ -31,7 +31,7 @@ HISTORY: Final = tuple(partition_log.State.fields)
 
 @cache
 def log_oracle(*, is_large: bool) -> Oracle:
-    return Oracle(partition_log.SPEC, UNLIMITED | (LARGE if is_large else SMALL), HISTORY)
+    return Oracle(partition_log.SPEC, UNLIMITED | (LARGE if is_large else SMALL), HISTORY, checks_properties=True)
 
 
 class LogStates(GrowingJournal):

@@ -67,7 +67,8 @@ class LogSpecs(Check):
     def elect_uncleanly(self, partition: Partition) -> None:
         """The spec assumes clean elections."""
         if journal := self.journals.get(partition.id):
-            journal.is_ended = excuses(CLEAN_ELECTIONS, is_broken=True)
+            journal.is_excused = excuses(CLEAN_ELECTIONS, is_broken=True)
+            journal.is_ended = True
 
     def note_commit(self, partition: Partition, batch: EncodedBatch) -> None:
         if journal := self.journals.get(partition.id):

@@ -8,7 +8,7 @@ the spec, which the cluster does not have.
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Final, NamedTuple
+from typing import Any, Final, NamedTuple, cast
 
 import numpy as np
 
@@ -22,7 +22,7 @@ from logproof.checkers.refinement.clients import consumer_states, log_states, pr
 from logproof.checkers.refinement.groups import classic_oracle, consumer_oracle, follower, share_states
 from logproof.checkers.refinement.guards import find_guard
 from logproof.checkers.refinement.offsets import offset_states
-from logproof.checkers.refinement.oracle import FAULT, NOT_ALLOWED
+from logproof.checkers.refinement.oracle import FAULT, NOT_ALLOWED, safety_properties
 from logproof.checkers.refinement.partition_spec import bounds_of
 from logproof.checkers.refinement.spec_checker import FOUND, SpecChecker
 from logproof.checkers.results.verdict import Trace, TraceStep, UserError, Violated
@@ -32,6 +32,7 @@ from logproof.checkers.simulator.history.recorder import build_history
 from logproof.checkers.simulator.reproduce import Failure, Stage
 from logproof.checkers.simulator.saved.settings import FETCH_SIZE_MAX, REPLICAS_MAX, read
 from logproof.model.cluster.settings import Settings
+from logproof.specs.catalogue.followed import MAIN_SPECS
 from logproof.specs.language import Record, Spec, SpecError
 from logproof.specs.language.instance import FIXED, Instance, Step, variants
 from logproof.specs.language.schema import show_path
@@ -93,7 +94,8 @@ def evidence_of(failure: Failure) -> dict[str, object]:
     name = failure.violation.property
     checker = simulation.spec_checker_of(failure.violation)
     is_drained = failure.stage is Stage.AFTER_HEALING
-    evidence: dict[str, object] = {"trace": checker and trace_as_json(checker), "history": None}
+    trace = checker and trace_as_json(checker, simulation.refused_position(checker))
+    evidence: dict[str, object] = {"trace": trace, "history": None}
     if failure.violation.check != "clients":
         return evidence
     for check in simulation.checks:
@@ -105,8 +107,8 @@ def evidence_of(failure: Failure) -> dict[str, object]:
     return evidence
 
 
-def trace_as_json(checker: SpecChecker) -> dict[str, object]:
-    """All steps that a system has reported to a checker. The last ones may be wrong."""
+def trace_as_json(checker: SpecChecker, last_position: int) -> dict[str, object]:
+    """The steps that a system has reported to a checker, up to the wrong one at a position of the journal."""
     oracle = checker.oracle
     names = {column: show_path(path) for path, column in oracle.places.items()}
     default = oracle.row_of(oracle.instance.struct.default())
@@ -114,6 +116,8 @@ def trace_as_json(checker: SpecChecker) -> dict[str, object]:
     steps = list[object]()
     initial = {names[column]: int(row[column]) for column in np.flatnonzero(row != default).tolist()}
     for step in oracle.steps(checker.states.journal):
+        if step.position > last_position:
+            break
         before = row.copy()
         step.apply(row)
         changed = {
@@ -131,6 +135,13 @@ class CheckedTrace(NamedTuple):
     trace: Trace
     problem: str
     guard: str = ""
+    false_property: str = ""
+    """The property of the spec that is false after the last step, if the spec allows that step."""
+
+    @property
+    def broken(self) -> str:
+        """The name of the property or of the action that the wrong step violates."""
+        return self.false_property or self.trace.steps[-1].step.action
 
     @property
     def violated(self) -> Violated:
@@ -148,7 +159,7 @@ def check_saved_trace(node: Node) -> CheckedTrace:
     builder = TraceBuilder(node.file, instance)
     initial = builder.initial(read_integers(fields["initial"]))
 
-    state = initial
+    before = state = initial
     steps = list[TraceStep]()
     problem = ""
     for place in fields["steps"].items():
@@ -159,17 +170,30 @@ def check_saved_trace(node: Node) -> CheckedTrace:
             problem = after
         else:
             expected = changes(fields_of(instance, state), fields_of(instance, after))
-            state = after
+            before, state = state, after
             problem = describe_difference(reported.changed, expected, subject.history)
         if problem:
             break
 
+    trace = Trace(initial, tuple(steps))
+    is_checked = steps and not problem and instance.spec.name in MAIN_SPECS
+    if is_checked and (name := find_false_property(instance, before, state)):
+        return CheckedTrace(instance, trace, f"{name} is false after this step", false_property=name)
     guard = ""
     if problem == FOUND[NOT_ALLOWED]:
         step = steps[-1].step
         action = next(action for action in instance.actions if action.name == step.action)
         guard = find_guard(instance, state, action, tuple(value for _, value in step.parameters)).text
-    return CheckedTrace(instance, Trace(initial, tuple(steps)), problem, guard)
+    return CheckedTrace(instance, trace, problem, guard)
+
+
+def find_false_property(instance: Instance, before: Record, after: Record) -> str:
+    """The name of the first property that a step violates; nothing if it violates none."""
+    for promise in safety_properties(instance.spec):
+        states = (before, after) if promise.kind == "step" else (after,)
+        if not instance.predicate(cast("Any", promise.source))(*states):
+            return promise.name
+    return ""
 
 
 def read_instance(subject: Subject, node: Node) -> Instance:

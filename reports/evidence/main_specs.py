@@ -1,0 +1,34 @@
+"""What `logproof verify ID` says of the main specs of a guarantee: how many runs their proofs cover."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from logproof.checkers.evidence.results.clause_specs import specs_of
+from logproof.checkers.evidence.results.coverage import Coverage
+from logproof.checkers.evidence.results.main_spec_runs import MainSpecRuns, count_main_spec_runs
+from logproof.checkers.evidence.results.runner import Result
+from logproof.checkers.results.quantity import quantity
+
+
+def describe_runs_within_proofs(coverage: Coverage, results: Sequence[Result]) -> Iterator[str]:
+    """A line for each main spec that the reference has followed for a clause of the guarantee."""
+    clauses = coverage.guarantee.clauses
+    followed = {name for clause in clauses for name in specs_of(clause.id, coverage, results).followed}
+    if not followed:
+        return
+    for name, counts in count_main_spec_runs(results).items():
+        if name in followed and counts.runs:
+            yield f"within the proof of {name}: {describe_share(counts)}"
+
+
+def describe_share(counts: MainSpecRuns) -> str:
+    """For example: `8 of 10 runs (80%), besides 1 excused run; in 2 runs, broker_restart is not proved`."""
+    unexcused = counts.runs - counts.excused
+    share = f"{counts.within_proof:,} of {quantity(unexcused, 'run')}"
+    if unexcused:
+        share += f" ({100 * counts.within_proof // unexcused}%)"
+    if counts.excused:
+        share += f", besides {quantity(counts.excused, 'excused run')}"
+    reasons = (f"in {quantity(runs, 'run')}, {reason}" for reason, runs in counts.outside_proof.items())
+    return "; ".join((share, *reasons))
