@@ -1,7 +1,8 @@
 """Stores the hypotheses of the included proofs for every size: `python tools/write_hypotheses.py [PROOF ...]`.
 
 Run it after a change of a spec or of its invariant. It searches only for the hypotheses that no longer suffice, and
-prints the obligations that stay open. It does the same for the traces of the negative controls.
+prints the obligations that stay open. It does the same for the traces of the negative controls. It also stores
+which attempt of the solver has proved each hard query, for these proofs and for those of the assignors.
 """
 
 from __future__ import annotations
@@ -10,6 +11,7 @@ import sys
 
 from logproof.checkers.prove.catalogue import find_proofs
 from logproof.checkers.prove.every_size.included import ProtocolProof
+from logproof.checkers.prove.proofs.any_group import proofs as assignors
 
 
 def main(names: list[str]) -> int:
@@ -17,8 +19,14 @@ def main(names: list[str]) -> int:
     for proof in find_proofs(names, deep=True):
         if isinstance(proof.run, ProtocolProof):
             unproved = [*proof.run.update_hypotheses(), *proof.run.update_traces()]
-            print(f"{proof.name}: {len(unproved)} open", *unproved, sep="\n", flush=True)
-            is_complete = is_complete and not unproved
+            if not unproved:
+                proof.run.update_attempts()
+        elif proof.name in assignors.PLANS:
+            unproved = [*assignors.update_attempts(proof.name)]
+        else:
+            continue
+        print(f"{proof.name}: {len(unproved)} open", *unproved, sep="\n", flush=True)
+        is_complete = is_complete and not unproved
     return 0 if is_complete else 1
 
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import builtins
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Final, Literal, NamedTuple, get_args
 
@@ -151,6 +151,15 @@ class CheckOutcome:
         return self.exit_code if is_refuted or self.problem is None else UNKNOWN
 
 
+class Division(NamedTuple):
+    """How several processes share a long check, if there are more of them than long checks."""
+
+    parts: Callable[[int], Sequence[Callable[[], Any]]]
+    """For a number of processes, what each does. Like `GuaranteeCheck.run`, these must be functions of a module."""
+    join: Callable[[Sequence[Any]], CheckOutcome]
+    """The outcome, from the results of all parts."""
+
+
 @dataclass(frozen=True, slots=True)
 class GuaranteeCheck:
     """Compares what an engine finds with what it must find."""
@@ -177,6 +186,7 @@ class GuaranteeCheck:
     """Whether it takes so long that it would run alone at the end, unless it starts early."""
     urgency: float = 0.0
     """Above 0 if its runs reach a function that has just changed. The most urgent check runs first."""
+    division: Division | None = None
 
     @property
     def guarantees(self) -> frozenset[str]:

@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import nullcontext
 from functools import partial
 from typing import Final
 
-from logproof.checkers.evidence.check import LEMMA, CheckOutcome, Evidence, GuaranteeCheck
+from logproof.checkers.evidence.check import LEMMA, CheckOutcome, Division, Evidence, GuaranteeCheck
 from logproof.checkers.prove.catalogue import proofs
 from logproof.checkers.prove.induction.parallel import in_this_process
-from logproof.checkers.prove.proof import Proof, ProofResult, carry_out
+from logproof.checkers.prove.proof import Proof, ProofResult, carry_out, carry_out_share, join_shares, shares_for
 from logproof.checkers.results.quantity import quantity
 from logproof.specs.catalogue.guarantees import guarantee_id
 
@@ -33,7 +33,15 @@ def checks(*, is_deep: bool = False) -> Iterator[GuaranteeCheck]:
                 run=partial(run_proof, proof, is_deep=is_deep),
                 effort="default" if proof.is_slow else "quick",
                 is_long=proof.is_slow or proof.name == LONGEST_QUICK_PROOF,
+                division=division_of(proof, is_deep=is_deep) if proof.is_divisible else None,
             )
+
+
+def division_of(proof: Proof, *, is_deep: bool) -> Division:
+    def parts(processes: int) -> list[Callable[[], ProofResult]]:
+        return [partial(carry_out_share, proof, share, deep=is_deep) for share in shares_for(processes)]
+
+    return Division(parts, lambda results: outcome_of(proof, join_shares(proof, results), is_deep=is_deep))
 
 
 def evidence_of(proof: Proof) -> tuple[Evidence, ...]:
@@ -47,6 +55,10 @@ def run_proof(proof: Proof, *, is_deep: bool = False) -> CheckOutcome:
     """Prove, with the negative controls. Only a deep proof is long enough to be worth further processes."""
     with nullcontext() if is_deep else in_this_process():
         proved = carry_out(proof, deep=is_deep)
+    return outcome_of(proof, proved, is_deep=is_deep)
+
+
+def outcome_of(proof: Proof, proved: ProofResult, *, is_deep: bool) -> CheckOutcome:
     scope = proof.scope(deep=is_deep)
     controls = ", ".join(dict.fromkeys(control.broken for control in proved.controls))
     return CheckOutcome(

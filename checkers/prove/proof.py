@@ -6,12 +6,36 @@ Every proof has negative controls: the same proof is done for something that was
 from __future__ import annotations
 
 import traceback
-from collections.abc import Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from typing import Protocol
+from itertools import chain, islice, zip_longest
+from typing import NamedTuple, Protocol, TypeVar, cast
 
 from logproof.checkers.host.clock import now
-from logproof.checkers.results.verdict import VerdictName
+from logproof.checkers.results.verdict import VerdictName, worst
+
+T = TypeVar("T")
+SHARES_MAX = 8
+"""Each share translates the whole spec or program again, so more of them would gain little."""
+
+
+class Share(NamedTuple):
+    """The part of a proof that one of several processes does: every `total`-th obligation and control."""
+
+    number: int = 0
+    total: int = 1
+
+    def of(self, items: Iterable[T]) -> Iterator[T]:
+        return islice(items, self.number, None, self.total)
+
+
+WHOLE = Share()
+
+
+def shares_for(processes: int) -> list[Share]:
+    """The shares that together are a whole proof."""
+    total = max(1, min(processes, SHARES_MAX))
+    return [Share(number, total) for number in range(total)]
 
 
 @dataclass(frozen=True, slots=True)
@@ -40,6 +64,8 @@ class ProofResult:
     controls: tuple[NegativeControl, ...] = ()
     detail: str = ""
     """If the proof fails: what fails, with the counterexample if there is one."""
+    divided: tuple[str, ...] = field(default=(), repr=False)
+    """Of a share: the names of all that was divided, in order. If shares disagree on them, some may be left out."""
 
     @property
     def is_sound(self) -> bool:
@@ -53,6 +79,13 @@ class RunProof(Protocol):
 
     def __call__(self, *, deep: bool) -> ProofResult:
         """Do the proof with its negative controls. If `deep`, it may take longer, for more controls or larger sizes."""
+
+
+class RunShare(Protocol):
+    """The function of a proof that several processes can share."""
+
+    def __call__(self, *, deep: bool, share: Share) -> ProofResult:
+        """Do one share. Its verdict and its counts are only about that share."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -83,6 +116,8 @@ class Proof:
     """The name of the spec that it is about, if it is about a spec and not about code."""
     left_out: tuple[str, ...] = ()
     """The actions that an implementation may take, and that the proof does not cover."""
+    is_divisible: bool = False
+    """Whether `run` is also a `RunShare`."""
 
     def with_controls_required(self, result: ProofResult) -> ProofResult:
         """A proof of several clauses is unknown unless each of them has a control of its own."""
@@ -112,11 +147,31 @@ class Proof:
 
 def carry_out(proof: Proof, *, deep: bool) -> ProofResult:
     """Do a proof. If the engine fails with any error, nothing is proved, so the result is "unknown"."""
+    return join_shares(proof, [carry_out_share(proof, WHOLE, deep=deep)])
+
+
+def carry_out_share(proof: Proof, share: Share, *, deep: bool) -> ProofResult:
+    """Do a share of a proof. Only `join_shares` gives a verdict on the proof."""
     started = now()
     try:
-        return proof.with_controls_required(proof.run(deep=deep))
+        return proof.run(deep=deep) if share == WHOLE else cast("RunShare", proof.run)(deep=deep, share=share)
     except Exception as error:  # noqa: BLE001 - an error here must not be taken for a verdict, nor end other proofs
         message = traceback.format_exception_only(error)[-1].strip()
         place = traceback.extract_tb(error.__traceback__)[-1]
         detail = f"the proof has failed with an error: {message} (at {place.filename}:{place.lineno}, in {place.name})"
         return ProofResult("unknown", obligations=0, paths=0, seconds=now() - started, detail=detail)
+
+
+def join_shares(proof: Proof, results: Sequence[ProofResult]) -> ProofResult:
+    """The result of a proof from those of all its shares, which have run at the same time."""
+    whole = ProofResult(
+        worst(result.verdict for result in results),
+        obligations=sum(result.obligations for result in results),
+        paths=max(result.paths for result in results),
+        seconds=max(result.seconds for result in results),
+        controls=tuple(filter(None, chain(*zip_longest(*(result.controls for result in results))))),
+        detail="\n".join(dict.fromkeys(result.detail for result in results if result.detail)),
+    )
+    if whole.verdict == "holds" and len({result.divided for result in results}) > 1:
+        return replace(whole, verdict="unknown", detail="its processes have found different obligations")
+    return proof.with_controls_required(whole)

@@ -16,8 +16,8 @@ from math import inf
 from typing import Final, NamedTuple
 
 from logproof.checkers.evidence.check import EFFORTS, CheckOutcome, Evidence, GuaranteeCheck, simulated
-from logproof.checkers.evidence.results.kept_results import KeptResults, UsedCode, used_code
-from logproof.checkers.host.cache_key import CacheKey
+from logproof.checkers.evidence.results.divided import GroupOutcome, submit_in_parts
+from logproof.checkers.evidence.results.kept_results import KeptResults, used_code
 from logproof.checkers.host.cache_key.code import installed_versions
 from logproof.checkers.host.cache_key.used_modules import RECORD
 from logproof.checkers.host.clock import now
@@ -134,12 +134,17 @@ def run_checks(
     workers = resources.workers or processors()
     submitted_max = 2 * workers if resources.executor is None else inf  # so that no worker waits for this process
     running: dict[Future[GroupOutcome], Group] = {}
+    processes_each = workers // max(1, sum(map(is_divisible, backlog.groups)))
     reason = ""
     with open_executor(resources.executor, workers) as executor:
         while (running or backlog.groups) and not reason:
             while backlog.groups and len(running) < submitted_max:
                 group = backlog.groups.pop(0)
-                running[executor.submit(task_of(group, stops_at_violation=resources.stops_at_violation))] = group
+                if processes_each > 1 and is_divisible(group):
+                    future = submit_in_parts(executor, group[0], processes_each)
+                else:
+                    future = executor.submit(task_of(group, stops_at_violation=resources.stops_at_violation))
+                running[future] = group
             timeout = None if resources.seconds_max is None else max(0.0, started + resources.seconds_max - now())
             done = wait(running, timeout, FIRST_COMPLETED).done
             results = [result for future in done for result in results_of(running.pop(future), future, kept)]
@@ -150,6 +155,11 @@ def run_checks(
                 reason = STOPPED
     for group in (*running.values(), *backlog.groups):
         yield from without_verdict(group, reason)
+
+
+def is_divisible(group: Group) -> bool:
+    """Whether a group is one long check that several processes can share. Each part repeats some of the work."""
+    return len(group) == 1 and group[0].is_long and group[0].division is not None
 
 
 class Rank(NamedTuple):
@@ -225,9 +235,6 @@ def without_verdict(group: Group, reason: str) -> Iterator[Result]:
 
 
 # -------------------------------------------------------------------------------------- in the process of the checks
-
-GroupOutcome = tuple[list[tuple[CheckOutcome, float]], CacheKey, UsedCode]
-"""The outcome and the seconds of each check that has run, the versions of Python and the libraries, and the code."""
 
 
 def run_group(

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import cache
 from pathlib import Path
 from typing import Any, Final, NamedTuple
@@ -16,8 +16,9 @@ from logproof.checkers.prove.every_size.hypotheses_file import write_table
 from logproof.checkers.prove.every_size.obligations import Obligations, Theorem
 from logproof.checkers.prove.every_size.prover import Outcome, Prover
 from logproof.checkers.prove.every_size.small_sizes import small_proofs
+from logproof.checkers.prove.logic.hints import Hints
 from logproof.checkers.prove.logic.solving import GLANCE, THOROUGH
-from logproof.checkers.prove.proof import NegativeControl, Proof, ProofResult
+from logproof.checkers.prove.proof import WHOLE, NegativeControl, Proof, ProofResult, Share
 from logproof.checkers.prove.translation.comparison import compare_on_walks
 from logproof.checkers.prove.translation.shapes import is_switch
 from logproof.checkers.results.verdict import VerdictName
@@ -29,6 +30,8 @@ HYPOTHESES: Final = Path(__file__).parent.with_name("proofs") / "hypotheses"
 """A file for each proof has the conjuncts that its obligations need. They are only hints: Z3 checks each again."""
 CONTROLS: Final = HYPOTHESES.with_name("controls")
 """A file for each proof has the traces of its controls. They are hints too: each is replayed, or searched again."""
+ATTEMPTS: Final = HYPOTHESES.with_name("attempts")
+"""A file for each proof has the `Hints` of its solver. A deep run does without them."""
 EFFORT: Final = (*THOROUGH, 2_000_000, 4_000_000)
 """Stored hypotheses are known to suffice, so an unlucky seed of Z3 gets two more rounds."""
 COMPARED_STATES: Final = 20
@@ -78,6 +81,10 @@ class ProtocolProof:
     def file(self) -> Path:
         return HYPOTHESES / f"{self.name}.json"
 
+    @property
+    def attempts_file(self) -> Path:
+        return ATTEMPTS / self.file.name
+
     def as_proof(self, statement: str, assumptions: tuple[str, ...] = (), supports: tuple[str, ...] = ()) -> Proof:
         """The entry for the catalogue. `assumptions` must explain each fixed bound that is a choice and not a size.
 
@@ -97,6 +104,7 @@ class ProtocolProof:
             clauses=tuple(self.clauses),
             spec=(self.oracle or theorem.instance.spec).name,
             left_out=self._actions_left_out(theorem),
+            is_divisible=True,
         )
 
     def _actions_left_out(self, theorem: Theorem) -> tuple[str, ...]:
@@ -112,25 +120,24 @@ class ProtocolProof:
     def _clause_controls(self) -> list[tuple[str, Control]]:
         return [*self.clauses.items(), *((clause, effect.control) for clause, effect in self.effects.items())]
 
-    def __call__(self, *, deep: bool, seed: int = 0) -> ProofResult:
+    def __call__(self, *, deep: bool, seed: int = 0, share: Share = WHOLE) -> ProofResult:
         started = now()
         obligations = Obligations(self.theorem(FIXED))
         theorem = obligations.theorem
-        if deep:
+        if deep and share.number == 0:
             compare_on_walks(
                 obligations.system, theorem.state_predicates, theorem.step_predicates, COMPARED_STATES, seed
             )
         stored = read_table(self.file)
-        prover = self._prover(theorem, seed)
-        outcomes = [prover.check(obligation, stored.get(obligation.key)) for obligation in obligations.all()]
+        prover = replace(self._prover(theorem, seed), hints=None if deep else Hints(read_table(self.attempts_file)))
+        every = list(obligations.all())
+        outcomes = [prover.check(obligation, stored.get(obligation.key)) for obligation in share.of(every)]
         usual_variants = [] if self.clauses else list(self.breaks)[:1]
         variants = list(self.breaks) if deep else usual_variants
-        controls = (*self.traced_controls(deep=deep), *map(self.control, variants))
+        controls = (*self.traced_controls(deep=deep, share=share), *map(self.control, share.of(variants)))
         detail = "\n".join(str(outcome) for outcome in outcomes if outcome.hypotheses is None)
-        seconds = now() - started
-        return ProofResult(
-            verdict_of(outcomes), len(outcomes), paths=0, seconds=seconds, controls=controls, detail=detail
-        )
+        keys = tuple(obligation.key for obligation in every)
+        return ProofResult(verdict_of(outcomes), len(outcomes), 0, now() - started, controls, detail, divided=keys)
 
     def _prover(self, theorem: Theorem, seed: int = 0) -> Prover:
         return Prover(list(small_proofs(theorem, self.sizes)), seed, EFFORT)
@@ -143,10 +150,10 @@ class ProtocolProof:
         stored = read_table(CONTROLS / self.file.name).get(control.key)
         return StoredTrace(*stored) if stored and broken.is_shown_by(StoredTrace(*stored)) else broken.search()
 
-    def traced_controls(self, *, deep: bool) -> Iterator[NegativeControl]:
+    def traced_controls(self, *, deep: bool, share: Share = WHOLE) -> Iterator[NegativeControl]:
         """A bug counts if a real trace violates its property, and Z3 does not prove the first false obligation."""
         is_proved = cache(self._is_proved)
-        for control in self._controls(deep=deep).values():
+        for control in share.of(self._controls(deep=deep).values()):
             broken = BrokenTheorem(self._theorem_of(control.variant), control)
             trace = self._trace_of(control, broken)
             clauses = tuple(clause for clause, own in self._clause_controls() if own == control)
@@ -194,6 +201,23 @@ class ProtocolProof:
         ]
         write_table(self.file, {outcome.obligation.key: outcome.hypotheses for outcome in outcomes})
         return [outcome for outcome in outcomes if outcome.hypotheses is None]
+
+    def update_attempts(self) -> None:
+        """Prove all obligations from their stored hypotheses, and store which attempts have succeeded."""
+        theorem = self.theorem(FIXED)
+        stored = read_table(self.file)
+        new_hints: dict[str, int] = {}
+        prover = replace(self._prover(theorem), new_hints=new_hints)
+        for obligation in Obligations(theorem).all():
+            prover.check(obligation, stored.get(obligation.key))
+        write_attempts(self.attempts_file, new_hints)
+
+
+def write_attempts(file: Path, new_hints: Mapping[str, int]) -> None:
+    if new_hints:
+        write_table(file, dict(sorted(new_hints.items())))
+    else:
+        file.unlink(missing_ok=True)
 
 
 def read_table(file: Path) -> dict[str, Any]:

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from functools import cached_property
+from functools import cached_property, lru_cache
 
 from logproof.checkers.prove.induction.induction import INITIAL, RANGES, SAFETY
 from logproof.checkers.prove.logic import terms
@@ -96,9 +96,10 @@ class Obligation:
         return [*(fact for fact in self.ranges if fields_of(fact) <= used), *chosen]
 
 
-def fields_of(formula: Term) -> set[terms.Symbol]:
+@lru_cache(maxsize=terms.CACHED_FORMULAS_MAX)
+def fields_of(formula: Term) -> frozenset[terms.Symbol]:
     """The symbols of a formula that may be fields. Constants are left out, since bounds are among them."""
-    return {term.label for term in terms.subterms([formula]) if term.operator == "apply" and term.arguments}
+    return frozenset(term.label for term in terms.subterms([formula]) if term.operator == "apply" and term.arguments)
 
 
 class Obligations:

@@ -13,6 +13,7 @@ from logproof.checkers.prove.every_size.obligations import Obligation
 from logproof.checkers.prove.every_size.small_sizes import SmallProof
 from logproof.checkers.prove.induction.counterexample import CounterexampleToInduction
 from logproof.checkers.prove.logic import terms
+from logproof.checkers.prove.logic.hints import Hints
 from logproof.checkers.prove.logic.smt_lib import cached_clauses_of, prefix_and_body
 from logproof.checkers.prove.logic.solving import GLANCE, THOROUGH, USUAL, Effort, Solver
 from logproof.checkers.prove.logic.terms import Symbol, Term
@@ -44,10 +45,17 @@ class Prover:
     small: Sequence[SmallProof] = ()
     seed: int = 0
     effort: Effort = THOROUGH
+    hints: Hints | None = None
+    new_hints: dict[str, int] | None = None
+    """Both are those of `Solver`."""
+
+    @property
+    def solver(self) -> Solver:
+        return Solver(self.seed, self.hints, self.new_hints)
 
     def follows(self, obligation: Obligation, names: Sequence[str], effort: Effort) -> bool:
         """Whether the goal follows from some hypotheses and from its own conjunct."""
-        return Solver(self.seed).follows(obligation.assumptions((*names, obligation.name)), obligation.goal, effort)
+        return self.solver.follows(obligation.assumptions((*names, obligation.name)), obligation.goal, effort)
 
     def follows_pointwise(self, obligation: Obligation, names: Sequence[str]) -> bool:
         """One quick query: whether a conjunct holds after a step for the same values for which it held before.
@@ -64,7 +72,7 @@ class Prover:
             premise = terms.and_(*(instance for instance in known if instance.free <= body.free))
             constants = {variable: Symbol("some", variable.sort)() for variable in variables}
             goals.append(terms.substitute(terms.implies(premise, body), constants))
-        return Solver(self.seed).follows_at_once(obligation.assumptions(names), goals, POINTWISE_RLIMIT)
+        return self.solver.follows_at_once(obligation.assumptions(names), goals, POINTWISE_RLIMIT)
 
     def follows_at_last(self, obligation: Obligation, names: Sequence[str]) -> bool:
         """Whether the goal follows with all the effort, for which it is split into cases."""
@@ -79,7 +87,9 @@ class Prover:
         is_proved = (
             self.follows(obligation, names, USUAL) if stored is None else self.follows_at_last(obligation, names)
         )
-        return Outcome(obligation, names) if is_proved else self.search(obligation)
+        if is_proved:
+            return Outcome(obligation, names)
+        return self.search(obligation) if self.hints is None else replace(self, hints=None).check(obligation, stored)
 
     def refute(self, obligation: Obligation) -> Outcome:
         """Look only for a counterexample to induction."""

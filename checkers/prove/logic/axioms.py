@@ -9,13 +9,15 @@ and Rybalchenko, Cardinalities and Universal Quantifiers for Verifying Parameter
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Hashable, Iterable, Iterator
 from enum import IntEnum
-from functools import partial
+from functools import lru_cache, partial
+from itertools import chain
 
 from logproof.checkers.prove.logic import terms
-from logproof.checkers.prove.logic.templates import Templates
+from logproof.checkers.prove.logic.templates import TEMPLATES
 from logproof.checkers.prove.logic.terms import (
+    CACHED_FORMULAS_MAX,
     MINUS_ONE,
     ONE,
     ZERO,
@@ -41,6 +43,8 @@ from logproof.checkers.prove.logic.terms import (
 
 LISTED_IDS_MAX = 16
 """If a sort has a known number of ids up to this, an axiom lists them."""
+DEFINED = frozenset({"id", "least", "count", "total"})
+"""Each term with one of these operators has axioms of its own."""
 
 
 class Counting(IntEnum):
@@ -53,30 +57,44 @@ class Counting(IntEnum):
     """Also when a set is empty, full or has one member, and sets that differ in one member."""
 
 
-def axioms_for(formulas: Iterable[Term], templates: Templates, counting: Counting = Counting.EXACT) -> list[Term]:
+def axioms_for(formulas: Iterable[Term], counting: Counting = Counting.EXACT) -> list[Term]:
     """The axioms for all operators in some formulas, and for those in the axioms themselves."""
     axioms: list[Term] = []
-    seen: set[Term] = set()
     sorts: set[Sort] = set()
     ranked: set[Sort] = set()
     defined: dict[int, Term] = {}
     pending = list(formulas)
     while pending:
         new: list[Term] = []
-        for term in terms.subterms(pending, seen, templates.visible_arguments):
+        for term in dict.fromkeys(chain.from_iterable(map(terms_with_axioms, pending))):
             if term.sort.is_id and term.sort not in sorts:
                 sorts.add(term.sort)
-                new += sort_axioms(term.sort)
+                new += closed(sort_axioms, term.sort)
             elif term.operator == "rank" and term.arguments[0].sort not in ranked:
                 ranked.add(term.arguments[0].sort)
-                new += rank_axioms(term.arguments[0].sort)
-            if term.operator in ("id", "least", "count", "total") and templates.up_to_renaming(term) not in defined:
+                new += closed(rank_axioms, term.arguments[0].sort)
+            if term.operator in DEFINED and TEMPLATES.up_to_renaming(term) not in defined:
+                new += closed(definition_of, term, counting)
                 rivals = () if axioms else defined.values()  # counts that occur only in axioms are not compared
-                new += definition_of(term, rivals, counting)
-                defined[templates.up_to_renaming(term)] = term
-        pending = [close(axiom) for axiom in new]
-        axioms += pending
+                for rival in rivals_of(term, rivals) if counting > Counting.NOTHING else ():
+                    new += closed(comparison_of, term, rival, counting)
+                defined[TEMPLATES.up_to_renaming(term)] = term
+        pending = new
+        axioms += new
     return [axiom for axiom in axioms if axiom is not terms.TRUE]
+
+
+@lru_cache(maxsize=CACHED_FORMULAS_MAX)
+def terms_with_axioms(formula: Term) -> tuple[Term, ...]:
+    """The subterms that Z3 sees and that may need axioms, the inner ones first."""
+    visible = terms.subterms([formula], parts=TEMPLATES.visible_arguments)
+    return tuple(term for term in visible if term.sort.is_id or term.operator == "rank" or term.operator in DEFINED)
+
+
+@lru_cache(maxsize=CACHED_FORMULAS_MAX)
+def closed(axioms_of: Callable[..., Iterable[Term]], *arguments: Hashable) -> tuple[Term, ...]:
+    """The axioms that a function gives. They are kept, so that the next query has the very same terms."""
+    return tuple(map(close, axioms_of(*arguments)))
 
 
 def close(formula: Term) -> Term:
@@ -105,8 +123,8 @@ def rank_axioms(sort: Sort) -> Iterator[Term]:
     yield implies(terms.make("equal", terms.BOOL, (rank(one), rank(other))), equal(one, other))
 
 
-def definition_of(term: Term, rivals: Iterable[Term], counting: Counting) -> Iterator[Term]:
-    """The axioms of one term, and those that compare it with others of its kind."""
+def definition_of(term: Term, counting: Counting) -> Iterator[Term]:
+    """The axioms of one term."""
     if term.operator == "id":
         assert term.sort.count is not None
         has_id = terms.within(MINUS_ONE, term.arguments[0], term.sort.count)
@@ -116,12 +134,23 @@ def definition_of(term: Term, rivals: Iterable[Term], counting: Counting) -> Ite
         is_least = and_(body_of(term)(term), at_most(terms.substitute(key, {bound: term}), key))
         yield forall(bound, implies(condition, is_least))
     elif counting > Counting.NOTHING:
-        is_count = term.operator == "count"
-        yield from count_axioms(term, counting) if is_count else total_axioms(term)
-        for rival in (*rivals, *([term] if term.free else [])):
-            other = terms.substitute(rival, {free: variable(free.sort) for free in terms.free_variables(rival)})
-            if other.operator == term.operator and other.arguments[0].sort == term.arguments[0].sort:
-                yield from compare_counts(term, other, counting) if is_count else compare_totals(term, other)
+        yield from count_axioms(term, counting) if term.operator == "count" else total_axioms(term)
+
+
+def rivals_of(term: Term, earlier: Iterable[Term]) -> list[Term]:
+    """The counts or sums with which one is compared. If it has free variables, it is also compared with itself."""
+    if term.operator not in ("count", "total"):
+        return []
+    candidates = (*earlier, term) if term.free else earlier
+    sort = term.arguments[0].sort
+    return [rival for rival in candidates if rival.operator == term.operator and rival.arguments[0].sort == sort]
+
+
+def comparison_of(term: Term, rival: Term, counting: Counting) -> Iterator[Term]:
+    """The axioms that compare two counts or two sums."""
+    other = terms.substitute(rival, {free: variable(free.sort) for free in terms.free_variables(rival)})
+    if other.operator == term.operator:
+        yield from compare_counts(term, other, counting) if term.operator == "count" else compare_totals(term, other)
 
 
 def body_of(binder: Term) -> Lambda:

@@ -5,12 +5,14 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Hashable, Iterator, Sequence
 from functools import lru_cache
+from itertools import chain
+from operator import attrgetter
 from typing import Final
 
 from logproof.checkers.prove.logic import terms
 from logproof.checkers.prove.logic.axioms import Counting, axioms_for, close
 from logproof.checkers.prove.logic.patterns import FUNCTIONS, wide_patterns
-from logproof.checkers.prove.logic.templates import Templates
+from logproof.checkers.prove.logic.templates import TEMPLATES
 from logproof.checkers.prove.logic.terms import Sort, Term
 
 BUILT_IN: Final = {
@@ -24,25 +26,23 @@ SHARED_CHARACTERS_MIN: Final = 60
 def script_of(formulas: Sequence[Term], counting: Counting, *, has_wide_patterns: bool = False) -> str:
     """Declarations, and an assertion for each formula and each axiom."""
     assert not any(formula.free for formula in formulas)
-    templates = Templates()
-    axioms = axioms_for(formulas, templates, counting)
+    axioms = axioms_for(formulas, counting)
     clauses = [clause for formula in (*formulas, *axioms) for clause in cached_clauses_of(formula)]
-    return Script(list(dict.fromkeys(clauses)), templates, has_wide_patterns=has_wide_patterns).text()
+    return Script(list(dict.fromkeys(clauses)), has_wide_patterns=has_wide_patterns).text()
 
 
 class Script:
     """Gives names to sorts, functions, variables and shared subterms in the order in which they occur."""
 
-    def __init__(self, formulas: Sequence[Term], templates: Templates, *, has_wide_patterns: bool) -> None:
+    def __init__(self, formulas: Sequence[Term], *, has_wide_patterns: bool) -> None:
         self._has_wide_patterns = has_wide_patterns
         self._formulas = formulas
-        self._templates = templates
         self._lines: list[str] = []
         self._names: dict[Hashable, str] = {}
         self._texts: dict[Term, str] = {}
         self._constants: dict[Term, str] = {}
         self._variables: dict[Term, int] = {}
-        self._uses = Counter(argument for term in terms.subterms(formulas) for argument in term.arguments)
+        self._uses = Counter(chain.from_iterable(map(attrgetter("arguments"), terms.subterms_of_query(formulas))))
 
     def text(self) -> str:
         for formula in self._formulas:
@@ -83,9 +83,7 @@ class Script:
                 return self._quantifier(term)
         if term.operator in BUILT_IN:
             return self._call(BUILT_IN[term.operator], term.arguments)
-        meaning, arguments = (
-            self._templates.instance(term) if term.operator in terms.BINDERS else (None, term.arguments)
-        )
+        meaning, arguments = TEMPLATES.instance(term) if term.operator in terms.BINDERS else (None, term.arguments)
         function = self._function((term.operator, term.label, meaning), arguments, term.sort)
         return f"({function} {' '.join(map(self._argument, arguments))})" if arguments else function
 
@@ -102,7 +100,7 @@ class Script:
         variables, body = prefix_and_body(term)
         declarations = self._declarations(variables)
         text = self._term(body)
-        patterns = wide_patterns(variables, body, self._templates) if self._has_wide_patterns and not term.free else []
+        patterns = wide_patterns(variables, body, TEMPLATES) if self._has_wide_patterns and not term.free else []
         annotations = " ".join(f":pattern ({' '.join(map(self._term, pattern))})" for pattern in patterns)
         return (
             f"(forall ({declarations}) (! {text} {annotations}))" if patterns else f"(forall ({declarations}) {text})"
@@ -129,7 +127,7 @@ def prefix_and_body(formula: Term) -> tuple[list[Term], Term]:
     return variables, formula
 
 
-@lru_cache(maxsize=1024)
+@lru_cache(maxsize=terms.CACHED_FORMULAS_MAX)
 def cached_clauses_of(formula: Term) -> tuple[Term, ...]:
     """Many queries have the same hypotheses."""
     return tuple(clauses_of(formula))

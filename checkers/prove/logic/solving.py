@@ -1,13 +1,14 @@
 """Asks Z3 whether a goal follows from some hypotheses.
 
-Each query has a context of its own and is limited by `rlimit`, which counts Z3's work. So its result depends neither on
-earlier queries nor on the load of the machine. Z3's own handler of Ctrl-C is off, because it would end only one query.
+Each attempt has a context of its own and is limited by `rlimit`, which counts Z3's work. So its result depends neither
+on earlier queries nor on the load of the machine. With `Hints`, one more attempt comes first, which can only save time.
+Z3's own handler of Ctrl-C is off, because it would end only one query.
 """
 
 from __future__ import annotations
 
 import hashlib
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import cache, partial
 from itertools import product
@@ -17,6 +18,7 @@ import z3
 
 from logproof.checkers.prove.logic import terms
 from logproof.checkers.prove.logic.axioms import Counting
+from logproof.checkers.prove.logic.hints import NO_ATTEMPT, Hints, key_of
 from logproof.checkers.prove.logic.smt_lib import script_of
 from logproof.checkers.prove.logic.subsets import with_counted_sets
 from logproof.checkers.prove.logic.terms import Symbol, Term
@@ -50,11 +52,26 @@ STRATEGIES: Final = (
 )
 
 
+class Attempt(NamedTuple):
+    """One way to ask Z3 a query."""
+
+    rlimit: int
+    seed: int
+    strategy: Strategy
+    counting: Counting
+
+
 @dataclass(frozen=True, slots=True)
 class Solver:
     """Z3 with a seed."""
 
     seed: int = 0
+    hints: Hints | None = None
+    new_hints: dict[str, int] | None = None
+    """If this is given, the solver writes into it the hints for the queries that it is asked."""
+
+    def without_hints(self) -> Solver:
+        return Solver(self.seed)
 
     def follows(self, hypotheses: Sequence[Term], goal: Term, effort: Effort) -> bool:
         """Try each part of the goal with each strategy, and with rising limits. After False, it may still be true."""
@@ -67,8 +84,8 @@ class Solver:
 
     def follows_at_once(self, hypotheses: Sequence[Term], goals: Iterable[Term], rlimit: int = AT_ONCE_RLIMIT) -> bool:
         """One quick query for several goals. Most are easy, and then writing the hypotheses takes most of the time."""
-        script = script_of([*hypotheses, terms.not_(terms.and_(*goals))], Counting.BASIC)
-        return bool(check(script, rlimit, self.seed, STRATEGIES[0].options) == z3.unsat)
+        attempt = Attempt(rlimit, self.seed, STRATEGIES[0], Counting.BASIC)
+        return self._is_unsat([*hypotheses, terms.not_(terms.and_(*goals))], [attempt])
 
     def _refutes(self, formulas: Sequence[Term], effort: Effort) -> bool:
         is_about_sets = any(terms.HAS_MEMBER in formula.symbols for formula in formulas)
@@ -79,27 +96,56 @@ class Solver:
     def _has_no_model(self, formulas: Sequence[Term], effort: Effort) -> bool:
         if terms.and_(*formulas) is terms.FALSE:
             return True
-        levels = list(Counting) if any(map(is_counting, terms.subterms(formulas))) else [Counting.EXACT]
-        script = cache(partial(script_of, formulas))
-        for (turn, rlimit), strategy, counting in product(enumerate(effort), STRATEGIES, levels.copy()):
-            if counting in levels:
-                text = script(counting, has_wide_patterns=strategy.has_wide_patterns)
-                result = check(text, rlimit, self.seed + 100 * turn, strategy.options)
-                if result == z3.unsat:
-                    return True
-                if result == z3.sat:  # so these axioms are too few
-                    levels = [level for level in levels if level > counting]
-        return False
+        levels = list(Counting) if any(map(is_counting, terms.subterms_of_query(formulas))) else [Counting.EXACT]
+        attempts = [
+            Attempt(rlimit, self.seed + 100 * turn, strategy, counting)
+            for (turn, rlimit), strategy, counting in product(enumerate(effort), STRATEGIES, levels)
+        ]
+        return bool(attempts) and self._is_unsat(formulas, attempts)
+
+    def _is_unsat(self, formulas: Sequence[Term], attempts: Sequence[Attempt]) -> bool:
+        cached_script = cache(partial(script_of, formulas))
+
+        def script(attempt: Attempt) -> str:
+            return cached_script(attempt.counting, has_wide_patterns=attempt.strategy.has_wide_patterns)
+
+        key = key_of(script(attempts[0]), tuple(attempt.rlimit for attempt in attempts), self.seed)
+        if self.hints is not None:
+            hint = self.hints.positions.get(key)
+            if hint == NO_ATTEMPT:
+                return False
+            attempt, context = (attempts[0], self.hints.context) if hint is None else (attempts[hint], None)
+            if check(script(attempt), attempt, context) == z3.unsat:
+                return True
+        position = first_success(attempts, script)
+        if self.new_hints is not None and position != 0:
+            self.new_hints[key] = position
+        return position != NO_ATTEMPT
 
 
-RESULTS: Final[dict[tuple[bytes, int, int, Options], z3.CheckSatResult]] = {}
+def first_success(attempts: Sequence[Attempt], script: Callable[[Attempt], str]) -> int:
+    """The position of the first attempt in which Z3 answers unsat, or NO_ATTEMPT."""
+    too_few_axioms = -1
+    for position, attempt in enumerate(attempts):
+        if attempt.counting > too_few_axioms:
+            result = check(script(attempt), attempt)
+            if result == z3.unsat:
+                return position
+            if result == z3.sat:
+                too_few_axioms = attempt.counting
+    return NO_ATTEMPT
+
+
+RESULTS: Final[dict[tuple[bytes, int, int, Options, bool], z3.CheckSatResult]] = {}
 """By the digest of the script. The proofs of two assignors that share code ask thousands of queries twice."""
 
 
-def check(script: str, rlimit: int, seed: int, options: Options) -> z3.CheckSatResult:
-    key = hashlib.sha256(script.encode()).digest(), rlimit, seed, options
+def check(script: str, attempt: Attempt, shared: z3.Context | None = None) -> z3.CheckSatResult:
+    """Ask Z3, in a new context unless one is given. A failure in a shared context says nothing about a new one."""
+    rlimit, seed, (_, options), _ = attempt
+    key = hashlib.sha256(script.encode()).digest(), rlimit, seed, options, shared is None
     if key not in RESULTS:
-        solver = z3.SimpleSolver(ctx=z3.Context())
+        solver = z3.SimpleSolver(ctx=shared or z3.Context())
         solver.set(rlimit=rlimit, random_seed=seed, ctrl_c=False, **dict(options))
         solver.from_string(script)
         RESULTS[key] = solver.check()
@@ -112,7 +158,8 @@ def is_counting(term: Term) -> bool:
 
 def cases_by_counts(formulas: Sequence[Term], splits: int) -> Iterator[Sequence[Term]]:
     """Split a query by the conditions that choose between counts. Each count that drops out saves many axioms."""
-    choices = (term for term in terms.subterms(formulas) if term.operator == "if" and not term.arguments[0].free)
+    parts = terms.subterms_of_query(formulas)
+    choices = (term for term in parts if term.operator == "if" and not term.arguments[0].free)
     choice = next((term for term in choices if any(map(is_counting, term.arguments[1:]))), None)
     if choice is None or splits == 0:
         yield formulas

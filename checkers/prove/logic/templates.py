@@ -7,7 +7,8 @@ for it, and so knows that the two are equal if `leader` and `r` are.
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import NamedTuple
+from typing import Final, NamedTuple
+from weakref import WeakKeyDictionary
 
 from logproof.checkers.prove.logic.terms import BINDERS, INT, Term, make
 
@@ -24,12 +25,17 @@ def is_independent(part: Term, bound: tuple[Term, ...]) -> bool:
     return part.operator not in ("truth", "number", "none") and part.free.isdisjoint(bound)
 
 
+def is_free_variable(part: Term, bound: tuple[Term, ...]) -> bool:
+    return part.operator == "variable" and part not in bound
+
+
 class Templates:
-    """Numbers the templates of one query."""
+    """Numbers templates. Only whether two numbers are equal has a meaning."""
 
     def __init__(self) -> None:
         self._numbers: dict[tuple[object, ...], int] = {}
-        self._instances: dict[Term, Instance] = {}
+        self._instances = WeakKeyDictionary[Term, Instance]()
+        self._renamed = WeakKeyDictionary[Term, int]()
 
     def instance(self, binder: Term) -> Instance:
         """The holes are the largest subterms that don't depend on the bound variables."""
@@ -47,7 +53,9 @@ class Templates:
 
     def up_to_renaming(self, term: Term) -> int:
         """A number that two terms share if they differ only in the names of their variables."""
-        return self._abstract(term, lambda part, bound: part.operator == "variable" and part not in bound).template
+        if term not in self._renamed:
+            self._renamed[term] = self._abstract(term, is_free_variable).template
+        return self._renamed[term]
 
     def _abstract(self, term: Term, is_hole: Callable[[Term, tuple[Term, ...]], bool]) -> Instance:
         holes: dict[Term, int] = {}
@@ -70,3 +78,7 @@ class Templates:
 
         template = visit(term, ())
         return Instance(template, tuple(holes))
+
+
+TEMPLATES: Final = Templates()
+"""Those of all queries, which share most of their binders."""

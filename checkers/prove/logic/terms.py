@@ -17,10 +17,11 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
-from functools import reduce
+from functools import lru_cache, reduce
+from itertools import chain
 from operator import attrgetter
 from typing import Any, Final, Literal, NamedTuple
-from weakref import WeakValueDictionary
+from weakref import ref
 
 Operator = Literal[
     "truth", "number", "none", "variable", "apply",
@@ -30,6 +31,8 @@ Operator = Literal[
 ]  # fmt: skip
 BINDERS: Final = frozenset({"forall", "least", "count", "total", "meets"})
 """The first argument of these operators is the variable that they bind."""
+CACHED_FORMULAS_MAX: Final = 8192
+"""The queries of a proof share most of their formulas. What is computed from a formula is kept for this many."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -133,7 +136,34 @@ class Lambda(NamedTuple):
         return substitute(self.body, dict(zip(self.parameters, arguments, strict=True)))
 
 
-_terms: WeakValueDictionary[object, Term] = WeakValueDictionary()
+class _Table:
+    """The terms that exist, by their parts.
+
+    Most terms live briefly. Removing their entries in bulk is faster than the callbacks of a WeakValueDictionary.
+    """
+
+    SIZE_MIN: Final = 100_000
+
+    def __init__(self) -> None:
+        self.references: dict[object, ref[Term]] = {}
+        self._size_max = self.SIZE_MIN
+
+    def add(self, key: object, term: Term) -> None:
+        self.references[key] = ref(term)
+        if len(self.references) > self._size_max:
+            self._remove_unused()
+
+    def _remove_unused(self) -> None:
+        """A key keeps the arguments of its term alive. So the newest entries go first, and free the older ones."""
+        keys = list(self.references)
+        while keys:
+            key = keys.pop()
+            if self.references[key]() is None:
+                del self.references[key]
+        self._size_max = max(2 * len(self.references), self.SIZE_MIN)
+
+
+_table: Final = _Table()
 _NO_VARIABLES: Final = frozenset[Term]()
 _NO_SYMBOLS: Final = frozenset[Symbol]()
 
@@ -141,7 +171,8 @@ _NO_SYMBOLS: Final = frozenset[Symbol]()
 def make(operator: Operator, sort: Sort, arguments: tuple[Term, ...] = (), label: Any = None) -> Term:
     """The one term with these parts, without simplification."""
     key = (operator, sort, arguments, label)
-    term = _terms.get(key)
+    reference = _table.references.get(key)
+    term = None if reference is None else reference()
     if term is None:
         free = _NO_VARIABLES
         symbols = _NO_SYMBOLS
@@ -155,7 +186,7 @@ def make(operator: Operator, sort: Sort, arguments: tuple[Term, ...] = (), label
         if operator == "apply":
             symbols |= {label}
         term = Term(operator, sort, arguments, label, free, symbols)
-        _terms[key] = term
+        _table.add(key, term)
     return term
 
 
@@ -601,17 +632,32 @@ def subterms(
 ) -> Iterator[Term]:
     """Each subterm once, the inner ones first. Those in `seen` are skipped, and the others are added to it."""
     seen = set() if seen is None else seen
-    stack = [(term, False) for term in reversed(list(terms))]
-    while stack:
-        term, is_expanded = stack.pop()
-        if is_expanded:
+    enclosing: list[tuple[Term, Iterator[Term]]] = []
+    siblings = iter(list(terms))
+    while True:
+        for term in siblings:
+            if term not in seen:
+                seen.add(term)
+                enclosing.append((term, siblings))
+                siblings = iter(parts(term))
+                break
+        else:
+            if not enclosing:
+                return
+            term, siblings = enclosing.pop()
             yield term
-        elif term not in seen:
-            seen.add(term)
-            stack.append((term, True))
-            stack.extend((argument, False) for argument in reversed(parts(term)))
+
+
+@lru_cache(maxsize=CACHED_FORMULAS_MAX)
+def _subterms_of(formula: Term) -> tuple[Term, ...]:
+    return tuple(subterms([formula]))
+
+
+def subterms_of_query(formulas: Iterable[Term]) -> Iterable[Term]:
+    """The same as `subterms`, but faster for formulas that many queries share."""
+    return dict.fromkeys(chain.from_iterable(map(_subterms_of, formulas)))
 
 
 def free_variables(term: Term) -> list[Term]:
     """The free variables, in the order in which they first occur."""
-    return [part for part in subterms([term]) if part in term.free] if term.free else []
+    return [part for part in subterms([term]) if part in term.free] if len(term.free) > 1 else list(term.free)

@@ -23,22 +23,35 @@ SETTERS = ("setattr", "delattr", "__setattr__")
 
 def require_constant(reader: FunctionType, name: str, value: object) -> None:
     """Raise Unsupported if a function in the package of `reader` may give a name another value."""
-    if place := setter_of(name, Path(reader.__code__.co_filename), is_code=callable(value)):
+    if place := setter_of(name, reader.__code__.co_filename, is_code=callable(value)):
         raise Unsupported(f"`{name}` is no constant, since {place} may set it")
 
 
 @cache
-def setter_of(name: str, own_file: Path, *, is_code: bool) -> str | None:
+def setter_of(name: str, own_filename: str, *, is_code: bool) -> str | None:
     """The file and the line of some code in the package of a file that may set a name."""
-    mention = re.compile(rf"""global\b|nonlocal\b|\.\s*{name}\b(?![(.\[])|["']{name}["']""")  # spares most parsing
+    own_file = Path(own_filename)
     for file in files_of_package(own_file):
         text = text_of(file)
         may_set_all = file == own_file and any(changer in text for changer in NAMESPACE_CHANGERS)
-        if may_set_all or (name in text and mention.search(text)):
+        if may_set_all or (name in text and may_mention_as_target(name, text)):
             for node in nodes_in_functions(text):
                 if may_set(node, name, text, is_code=is_code) or (may_set_all and changes_namespace(node)):
                     return f"{file.name}:{getattr(node, 'lineno', 0)}"
     return None
+
+
+def may_mention_as_target(name: str, text: str) -> bool:
+    """A quick test that spares most parsing. Each pattern begins with a word, which `re` finds fast."""
+    if declares_outer_names(text) or f'"{name}"' in text or f"'{name}'" in text:
+        return True
+    starts = (match.start() for match in re.finditer(rf"{name}\b(?![(.\[])", text))
+    return any(text[:start].rstrip().endswith(".") for start in starts)
+
+
+@cache
+def declares_outer_names(text: str) -> bool:
+    return re.search(r"global\b|nonlocal\b", text) is not None
 
 
 @cache

@@ -14,6 +14,7 @@ from logproof.checkers.prove.programs.contents import Function
 from logproof.checkers.prove.programs.interpreter import Interpreter, LoopKey, Program
 from logproof.checkers.prove.programs.loops import Changes
 from logproof.checkers.prove.programs.path import Decisions, Goals, PathEnds
+from logproof.checkers.prove.proof import WHOLE, Share
 from logproof.checkers.prove.translation.shapes import Unsupported
 
 UNREACHABLE = "this is never reached, or the proof supports it"
@@ -60,17 +61,24 @@ class Conditions:
                     return name
         return None
 
-    def unproved(self, solver: Solver, effort: Effort) -> Iterator[str]:
+    def unproved(self, solver: Solver, effort: Effort, share: Share = WHOLE) -> Iterator[str]:
         """The names of the goals that Z3 does not prove. If no `return` can be reached, that counts as one."""
-        for goals in reversed(self.goals):  # the postconditions first
+        plain = solver.without_hints()
+        for goals in self.goals_of(share):
             facts = goals.facts()
             if len(goals.formulas) == 1 or not solver.follows_at_once(facts, goals.formulas.values()):
-                yield from (name for name, goal in goals.formulas.items() if not solver.follows(facts, goal, effort))
-        if all(
-            solver.follows(run.with_definitions(run.facts, terms.TRUE), terms.FALSE, GLANCE)
+                for name, goal in goals.formulas.items():
+                    if not (solver.follows(facts, goal, effort) or plain.follows(facts, goal, effort)):
+                        yield name
+        if share.number == 0 and all(
+            plain.follows(run.with_definitions(run.facts, terms.TRUE), terms.FALSE, GLANCE)
             for run in reversed(self.endings)
         ):
             yield "the function can return"
+
+    def goals_of(self, share: Share) -> Iterator[Goals]:
+        """The goals of a share, the postconditions first."""
+        return share.of(reversed(self.goals))
 
 
 def conditions_of(program: Program, contract: Contract, earlier: Conditions | None = None) -> Conditions:

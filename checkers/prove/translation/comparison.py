@@ -16,7 +16,6 @@ from logproof.checkers.environment.choices import choices_from_seed
 from logproof.checkers.prove.induction.counterexample import Disagreement
 from logproof.checkers.prove.logic.axioms import axioms_for
 from logproof.checkers.prove.logic.evaluation import Structure
-from logproof.checkers.prove.logic.templates import Templates
 from logproof.checkers.prove.logic.terms import Symbol, Term
 from logproof.checkers.prove.translation.arithmetic import BITS
 from logproof.checkers.prove.translation.path import Requirement
@@ -197,7 +196,7 @@ def plain_value(shape: Shape, blank: Any, read: Read, path: Path, indexes: tuple
 
 def require_axioms(structure: Structure, formulas: Sequence[Term], where: str) -> None:
     """Raise Disagreement unless the axioms that Z3 gets for some formulas are true."""
-    if not all(map(structure.value, axioms_for(formulas, Templates()))):
+    if not all(map(structure.value, axioms_for(formulas))):
         raise Disagreement(f"an axiom is false for {where}")
 
 

@@ -6,8 +6,9 @@ from argparse import ArgumentParser, Namespace
 from collections.abc import Sequence
 from dataclasses import replace
 
+from logproof.checkers.host.worker_processes import FreshProcesses, ProcessDied, processors
 from logproof.checkers.prove.catalogue import find_proofs, proofs
-from logproof.checkers.prove.proof import Proof, ProofResult, carry_out
+from logproof.checkers.prove.proof import Proof, ProofResult, carry_out, carry_out_share, join_shares, shares_for
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.verdict import VerdictName, worst
 from logproof.cli.interruption import on_interrupt
@@ -45,11 +46,24 @@ def run_proofs(arguments: Namespace) -> int:
     chosen = find_proofs(arguments.names, deep=arguments.deep)
     on_interrupt(lambda: summary_at_interrupt(arguments, done, len(chosen)))
     for proof in chosen:
-        result = carry_out(proof, deep=arguments.deep)
+        result = prove(proof, deep=arguments.deep)
         done.append((proof, result))
         details = (f"  {line}" for line in result.detail.splitlines())
         print_text(arguments, format_proof(proof, result, deep=arguments.deep), *details)
     return emit(report_of(done, deep=arguments.deep), arguments)
+
+
+def prove(proof: Proof, *, deep: bool) -> ProofResult:
+    """Do a proof. A slow one is spread over the processors."""
+    shares = shares_for(processors())
+    if len(shares) == 1 or not (proof.is_slow and proof.is_divisible):
+        return carry_out(proof, deep=deep)
+    with FreshProcesses(len(shares)) as processes:
+        futures = [processes.submit(carry_out_share, proof, share, deep=deep) for share in shares]
+        try:
+            return join_shares(proof, [future.result() for future in futures])
+        except ProcessDied as error:
+            return ProofResult("unknown", obligations=0, paths=0, seconds=0.0, detail=str(error))
 
 
 def report_of(done: Sequence[tuple[Proof, ProofResult]], *, deep: bool) -> Report:

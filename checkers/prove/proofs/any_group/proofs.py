@@ -9,13 +9,16 @@ from __future__ import annotations
 from collections.abc import Sequence
 from functools import partial
 from itertools import islice
+from pathlib import Path
 from typing import Final, NamedTuple
 
 from logproof.checkers.host.clock import now
+from logproof.checkers.prove.every_size.included import ATTEMPTS, read_table, write_attempts
+from logproof.checkers.prove.logic.hints import Hints
 from logproof.checkers.prove.logic.solving import THOROUGH, Solver
 from logproof.checkers.prove.programs.containers import FIXED_ORDER
 from logproof.checkers.prove.programs.verification import UNREACHABLE, Conditions, conditions_of
-from logproof.checkers.prove.proof import Proof, ProofResult
+from logproof.checkers.prove.proof import WHOLE, Proof, ProofResult, Share
 from logproof.checkers.prove.proofs import assignor_bugs as bugs
 from logproof.checkers.prove.proofs.any_group import claims, groups, handover, summaries
 from logproof.checkers.prove.proofs.any_group.controls import Control, first_violation, repair_hints, run_control
@@ -60,19 +63,27 @@ class Plan(NamedTuple):
         }
 
 
-def prove_assignors(plan: Plan, *, deep: bool, seed: int = 0) -> ProofResult:
+def conditions_by_subject(plan: Plan) -> dict[str, Conditions]:
+    proofs: dict[str, Conditions] = {}
+    for name, subject in plan.with_lemmas().items():
+        similar = proofs.get(plan.subjects[0]) if name in plan.subjects else None
+        proofs[name] = conditions_of(subject.program, subject.contract, similar)
+    return proofs
+
+
+def prove_assignors(
+    plan: Plan, *, deep: bool, seed: int = 0, share: Share = WHOLE, attempts_file: Path | None = None
+) -> ProofResult:
     started = now()
     if edits := "\n".join(summaries.edits_of(plan.all_trusted)):
         return ProofResult("unknown", obligations=0, paths=0, seconds=now() - started, detail=edits)
     subjects = plan.with_lemmas()
-    proofs: dict[str, Conditions] = {}
-    for name, subject in subjects.items():
-        similar = proofs.get(plan.subjects[0]) if name in plan.subjects else None
-        proofs[name] = conditions_of(subject.program, subject.contract, similar)
-    obligations = sum(conditions.obligations for conditions in proofs.values())
+    proofs = conditions_by_subject(plan)
+    obligations = sum(len(goals.formulas) for conditions in proofs.values() for goals in conditions.goals_of(share))
     paths = sum(conditions.paths for conditions in proofs.values())
+    solver = Solver(seed, None if deep or attempts_file is None else Hints(read_table(attempts_file)))
     for name, conditions in proofs.items():
-        for goal in islice(conditions.unproved(Solver(seed), THOROUGH), 1):
+        for goal in islice(conditions.unproved(solver, THOROUGH, share), 1):
             lines = [f"{name}: not proved: {goal.replace(f'{UNREACHABLE}: ', '')}"]
             violation = first_violation(list(subjects.values()), plan.clauses)
             lines += [violation] if violation else [NEEDS_REPAIR, *repair_hints(subjects[name], conditions, goal)]
@@ -80,8 +91,19 @@ def prove_assignors(plan: Plan, *, deep: bool, seed: int = 0) -> ProofResult:
                 "violated" if violation else "unknown", obligations, paths, now() - started, detail="\n".join(lines)
             )
     controls = (*plan.controls, *(plan.deep_controls if deep else ()))
-    results = tuple(run_control(control, proofs[control.subject]) for control in controls)
-    return ProofResult("holds", obligations, paths, now() - started, results)
+    results = tuple(run_control(control, proofs[control.subject]) for control in share.of(controls))
+    names = tuple("; ".join(goals.formulas) for conditions in proofs.values() for goals in conditions.goals)
+    return ProofResult("holds", obligations, paths, now() - started, results, divided=names)
+
+
+def update_attempts(name: str) -> list[str]:
+    """Do a proof without hints, and store which attempts have succeeded. Returns the goals that are not proved."""
+    new_hints: dict[str, int] = {}
+    solver = Solver(new_hints=new_hints)
+    proofs = conditions_by_subject(PLANS[name]).values()
+    unproved = [goal for conditions in proofs for goal in conditions.unproved(solver, THOROUGH)]
+    write_attempts(ATTEMPTS / f"{name}.json", new_hints)
+    return unproved
 
 
 def proof_of(name: str, statement: str, assumptions: Sequence[str], *, is_slow: bool = False) -> Proof:
@@ -91,11 +113,12 @@ def proof_of(name: str, statement: str, assumptions: Sequence[str], *, is_slow: 
         tuple(dict.fromkeys(map(guarantee_id, plan.clauses))),
         statement,
         ANY_SIZE,
-        partial(prove_assignors, plan),
+        partial(prove_assignors, plan, attempts_file=ATTEMPTS / f"{name}.json"),
         assumptions=tuple(assumptions),
         clauses=plan.clauses,
         trusted=tuple(one.name for one in plan.all_trusted),
         is_slow=is_slow,
+        is_divisible=True,
     )
 
 

@@ -10,7 +10,6 @@ from logproof.checkers.prove.logic.axioms import Counting, axioms_for
 from logproof.checkers.prove.logic.evaluation import Structure
 from logproof.checkers.prove.logic.smt_lib import script_of
 from logproof.checkers.prove.logic.solving import GLANCE, USUAL, Solver
-from logproof.checkers.prove.logic.templates import Templates
 from logproof.checkers.prove.logic.terms import BOOL, INT, ZERO, Lambda, Sort, Symbol, and_, forall, less, not_, plus
 from tests.seed_blocks import deep_blocks
 
@@ -131,5 +130,5 @@ def test_formulas_that_are_true_in_a_structure_are_never_refuted(seeds):
         maker = RandomTerms(seed)
         made = [maker.formula(3, ()) for _ in range(5)]
         true_ones = [formula if compute({}) else not_(formula) for formula, compute in made]
-        assert all(map(maker.structure().value, [*true_ones, *axioms_for(true_ones, Templates())])), seed
+        assert all(map(maker.structure().value, [*true_ones, *axioms_for(true_ones)])), seed
         assert not Solver(seed).follows([*FACTS, *true_ones[1:]], not_(true_ones[0]), (5_000,)), seed

@@ -1,0 +1,64 @@
+"""Several processes can share a proof. Together they do exactly what one does."""
+
+from dataclasses import replace
+
+import pytest
+
+from logproof.checkers.evidence import proofs as proof_checks
+from logproof.checkers.evidence.results import runner
+from logproof.checkers.prove.catalogue import proofs
+from logproof.checkers.prove.proof import (
+    NegativeControl,
+    Proof,
+    ProofResult,
+    carry_out,
+    carry_out_share,
+    join_shares,
+    shares_for,
+)
+
+CONTROL = NegativeControl("bug", failed=True, clauses=("REP-1",))
+HELD = ProofResult("holds", 2, 0, 0.0, (CONTROL,), divided=("a", "b"))
+PROOF = Proof("p", ("REP-1",), "", {}, lambda deep: HELD, clauses=("REP-1",))  # noqa: ARG005
+
+
+def test_the_shares_have_each_item_once():
+    assert sorted(item for share in shares_for(3) for item in share.of(range(10))) == list(range(10))
+
+
+@pytest.mark.parametrize(
+    ("other", "verdict"),
+    [
+        (HELD, "holds"),
+        (replace(HELD, verdict="unknown"), "unknown"),
+        (replace(HELD, verdict="violated"), "violated"),
+        (replace(HELD, divided=("b", "a")), "unknown"),
+    ],
+)
+def test_a_proof_holds_only_if_all_shares_of_the_same_obligations_do(other, verdict):
+    assert join_shares(PROOF, [HELD, other]).verdict == verdict
+
+
+def test_each_clause_needs_a_control_in_some_share():
+    proof = replace(PROOF, clauses=("REP-1", "REP-3"))
+    assert join_shares(proof, [HELD, HELD]).verdict == "unknown"
+    other = replace(HELD, controls=(replace(CONTROL, clauses=("REP-3",)),))
+    assert join_shares(proof, [HELD, other]).verdict == "holds"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", ["idempotent_producer", "round_robin_any_group"])
+def test_shares_have_the_obligations_and_the_controls_of_the_whole(name):
+    proof = proofs()[name]
+    whole = carry_out(proof, deep=False)
+    joined = join_shares(proof, [carry_out_share(proof, share, deep=False) for share in shares_for(2)])
+    assert whole.is_sound
+    assert replace(joined, seconds=0) == replace(whole, seconds=0)
+
+
+@pytest.mark.slow
+def test_verify_spreads_a_long_proof_over_spare_workers(monkeypatch):
+    check = next(check for check in proof_checks.checks() if check.name == "proof-idempotent_producer")
+    monkeypatch.setattr(runner, "task_of", lambda *_, **__: pytest.fail("the proof was not divided"))
+    (result,) = runner.run_checks([replace(check, is_long=True)], runner.Resources(workers=2))
+    assert result.outcome == check.run()
