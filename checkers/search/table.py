@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import partial
 from typing import Final, NamedTuple
 
@@ -41,7 +41,7 @@ class Entry:
 
     They decide when it runs; evidence comes only from what its runs count.
     """
-    bugs: Collection[str]
+    bugs: Collection[str] = field(repr=False)
     """The bugs that can be injected."""
     control: str
     """The one of them that its seeds must find. Otherwise its runs might be unable to fail, and give no verdict."""

@@ -17,6 +17,7 @@ from logproof.checkers.results.verdict import VerdictName
 from logproof.checkers.results.violation import Violation
 from logproof.checkers.simulator.actions import Action, At
 from logproof.checkers.simulator.checks.check import Check, combine
+from logproof.checkers.simulator.checks.groups import Groups
 from logproof.checkers.simulator.coverage import coverage_of_run
 from logproof.checkers.simulator.disks import storage_of
 from logproof.checkers.simulator.exceptions import violation_from
@@ -409,6 +410,18 @@ class Simulation:
         if run.is_healed:
             seen.extend(read_all(run.deployment, run.ledger, self.now))
         return Recorder((*client_entries(seen, run.ledger.keys), *run.notes.entries))
+
+    def group_history(self, group_id: str = "g") -> History:
+        """The polls, commits, fetches of offsets and assignments of a group's members, for `logproof.check_history`.
+
+        Raises ValueError if there is no such group, or if the scenario lacks the check that records it.
+        """
+        groups = {name: rules for one in self.checks if isinstance(one, Groups) for name, rules in one.groups.items()}
+        if group_id not in groups:
+            raise ValueError(f"no group {group_id!r} is recorded; this run records {', '.join(groups) or 'none'}")
+        history = groups[group_id].history
+        history.write_records()
+        return history.recorder.build()
 
     @property
     def history(self) -> History:

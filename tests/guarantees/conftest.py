@@ -4,6 +4,7 @@ from dataclasses import replace
 
 import msgspec
 import pytest
+from hypothesis.statistics import collector, describe_statistics
 
 from logproof.checkers.counterexample.file_format import from_violation, save
 from logproof.checkers.evidence.model_checking import evidence_of, search_violation
@@ -143,9 +144,14 @@ def drive(request, bug, fail_with_run):
     that is kept of it comes last, since few bugs show in so few runs.
     """
 
+    def note_statistics(statistics):
+        """The plugin of Hypothesis shows this attribute, but sets it only for tests with `@given`."""
+        request.node.hypothesis_statistics = describe_statistics({**statistics, "nodeid": request.node.nodeid})
+
     def run(machine):
         switch = bug and bug.switch_of(machine)
-        found = run_machine(machine, switch)
+        with collector.with_value(note_statistics):
+            found = run_machine(machine, switch)
         if found is not None:
             fail_with_run(found)
         if switch and (kept := saved_run.known_run(switch)) and (failure := kept.replay()):

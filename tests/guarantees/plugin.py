@@ -115,6 +115,8 @@ def pytest_collection_modifyitems(config, items):
         if names := guarantees_of(item):
             item.extra_keyword_matches.update(names)
             item.user_properties.append((ABOUT, names))
+        if scenario := getattr(getattr(item, "function", None), "scenario", None):
+            item.extra_keyword_matches.add(scenario.clause)
     keep_only(config, items, lambda item: (OF_BROKER in item.nodeid) == has_broker(config))
     if is_plain(config):
         keep_only(config, items, lambda item: item.get_closest_marker("gate") is None)

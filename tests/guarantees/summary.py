@@ -13,6 +13,7 @@ from logproof.checkers.evidence.check import CheckOutcome
 from logproof.checkers.evidence.results.coverage import coverage_of, status_of
 from logproof.checkers.evidence.results.runner import Result
 from logproof.checkers.results.clauses import IN_PART
+from logproof.checkers.results.quantity import quantity
 from logproof.cli.verify import left_out_evidence
 from logproof.reports.evidence.known_breaks import describe_findings, describe_subject
 from logproof.reports.evidence.table import clause_lines, describe_assumption
@@ -106,6 +107,10 @@ def summary_lines(reports, missing=()):
             tests[GUARANTEES[name].area].add(report.nodeid)
     for area in filter(tests.__contains__, AREAS_IN_ORDER):
         names = [name for name, guarantee in GUARANTEES.items() if guarantee.area == area]
+        if not any(name in verdicts for name in names):
+            count = quantity(len(tests[area]), "test")
+            yield f"{AREAS[area]:<38}{count}, none failed; `logproof verify {area}` gives the verdicts"
+            continue
         holding = sum(verdicts.get(name) == "holds" for name in names)
         line = f"{AREAS[area]:<38}{holding:>2} of {len(names):>2} hold, {len(tests[area]):>3} tests"
         if assuming := sum(

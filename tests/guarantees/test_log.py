@@ -2,145 +2,132 @@
 
 pytest tests/guarantees/test_log.py -v
 pytest tests/guarantees -k LOG-1
+
+Each scenario runs on the reference cluster. The docstring of `test_offsets.py` says how to read one.
 """
 
 import pytest
 from hypothesis.stateful import rule
 
+from logproof import check_history
 from logproof.model.cluster import events
+from logproof.simulator import ElectLeader, Isolate, Kill, Leader, Pause, Role, Topic, explain, start_cluster
 from tests.guarantees.cases import checks_of
-from tests.guarantees.claims import clause
 from tests.guarantees.components import drive_components
+from tests.guarantees.drawn_faults import broker_faults, for_any, run_under
 from tests.guarantees.machines import ClusterMachine, brokers, cases_of
+from tests.guarantees.scenarios import scenario
 
 
-@clause("LOG-1.final")
-def test_a_committed_record_never_changes(claim):
-    claim.is_explored("partition_log", "committed_records_are_final")
-    claim.is_proved("partition_log")
-    claim.is_kept_in("cluster", "log_commit")
-    claim.is_broken_by("retry_acknowledged_at_log_end")
+@scenario("LOG-1.final", fails_with="retry_acknowledged_at_log_end")
+def test_a_committed_record_never_changes():
+    with start_cluster("orders") as cluster:
+        cluster.send()
+        (producer,) = cluster.producers
+        cluster.apply(Isolate(0, duration_ms=100, from_=producer, only="sent"))  # the leader's response is lost
+        cluster.send()  # so the producer sends message 1 twice
+
+        assert cluster.replica(0).log == [0, 1]
+        assert cluster.acknowledged_offsets == {0: 0, 1: 1}
 
 
-@clause("LOG-1.read")
-def test_a_consumer_gets_all_committed_records(claim):
-    claim.is_kept_in("cluster", "clients_finish")
-    claim.is_broken_by("fetch_returns_nothing")
+@scenario("LOG-1.read", fails_with="fetch_returns_nothing")
+def test_a_consumer_gets_all_committed_records():
+    with start_cluster("orders") as cluster:
+        cluster.send(3)
+        cluster.apply(Kill(Leader("orders")))
+        cluster.send(2)
+        cluster.run_for(1000)
+
+        assert cluster.messages.consumed == [0, 1, 2, 3, 4]
 
 
-@clause("LOG-2.total")
-def test_all_readers_see_the_same_order(claim):
-    claim.is_explored("partition_log", "consumers_see_the_log")
-    claim.is_proved("partition_log")
-    claim.is_kept_in("cluster", "consumer_receive")
-    claim.is_broken_by("offsets_counted_in_batch")
+@scenario("LOG-2.total", fails_with="offsets_counted_in_batch")
+def test_all_readers_see_the_same_order():
+    compacted = Topic("orders", replicas=(0, 1, 2), is_compacted=True)
+    with start_cluster(compacted, consumers=2, producer_settings={"batch_size": 1000}) as cluster:
+        early, late = cluster.consumers
+        cluster.apply(Pause(late, duration_ms=1000))
+        cluster.send(key=1)
+        cluster.send(3, key=2)  # one batch, of which compaction keeps the last record
+        cluster.run_for(2000)
+
+        assert cluster.polled_by(early) == [(0, 0), (1, 1), (2, 2), (3, 3)]  # each offset with its message
+        assert cluster.polled_by(late) == [(0, 0), (3, 3)]
 
 
-@clause("LOG-2.sent")
-def test_records_are_in_the_order_in_which_they_were_sent(claim):
-    claim.is_explored("partition_log", "producers_keep_their_order")
-    claim.is_proved("partition_log")
-    claim.is_kept_in("cluster", "producer_learn_offset")
-    claim.is_broken_by("newest_batch_goes_first")
+@scenario("LOG-2.sent", fails_with="newest_batch_goes_first")
+def test_records_are_in_the_order_in_which_they_were_sent():
+    with start_cluster("orders") as cluster:
+        cluster.send(8, wait=False)  # eight batches, of which five may be in flight
+        cluster.hold("Produce")  # the first is held back
+        cluster.apply(ElectLeader(Leader("orders"), broker=1))
+        cluster.run_for(1000)
+
+        assert cluster.replica(1).log == [0, 1, 2, 3, 4, 5, 6, 7]
 
 
-@clause("LOG-3.epoch")
-def test_logs_that_share_an_epoch_at_an_offset_are_equal_up_to_there(claim):
-    claim.is_explored("whole_replication", "log_matching")
-    claim.is_kept_in("replication", "leader_append")
-    claim.is_broken_by("divergence_never_checked-equal_epochs_have_equal_prefixes")
+@scenario("LOG-3.epoch", fails_with="divergence_never_checked")
+def test_logs_that_share_an_epoch_at_an_offset_are_equal_up_to_there():
+    with start_cluster("orders", acks=1) as cluster:
+        cluster.apply(Isolate(0))
+        cluster.send()  # only broker 0 has message 0
+        cluster.apply(Isolate(0, from_=Role.CLIENTS))
+        cluster.send()  # the next leader gets messages 1 and 2
+        cluster.send()
+        cluster.end_faults()
+        cluster.run_for(500)
+
+        assert cluster.replica(0).epochs[1] == cluster.replica(1).epochs[1]
+        assert cluster.replica(0).log == cluster.replica(1).log == [1, 2]
 
 
-@clause("LOG-3.agree")
-def test_replicas_agree_below_their_high_watermarks(claim):
-    claim.is_explored("whole_replication", "logs_agree_below_high_watermark")
-    claim.is_kept_in("replication", "follower_take_response")
-    claim.is_broken_by("divergence_never_checked")
+@scenario("LOG-3.agree", fails_with="divergence_never_checked")
+def test_replicas_agree_below_their_high_watermarks():
+    with start_cluster("orders", acks=1) as cluster:
+        cluster.apply(Isolate(0))
+        cluster.send()  # only broker 0 has message 0, above its high watermark
+        cluster.apply(Isolate(0, from_=Role.CLIENTS))
+        cluster.send()  # the next leader commits message 1 at the same offset
+        cluster.end_faults()
+        cluster.run_until(lambda: cluster.replica(0).high_watermark == 1)
+
+        assert cluster.replica(0).log == cluster.replica(1).log == [1]
 
 
-@clause("LOG-4.prefix")
-def test_a_crash_leaves_a_prefix_with_all_that_was_flushed(claim):
-    claim.is_kept_in("log-crashes", "each_crash_point_leaves_a_prefix")
-    claim.is_broken_by("segments_never_flushed")
+@scenario("LOG-7.forward", fails_with=None)
+def test_the_log_start_never_goes_back():
+    with start_cluster(Topic("orders", replicas=(0, 1, 2), retention_ms=60_000)) as cluster:
+        cluster.send(3)
+        log_starts = cluster.watch(lambda: cluster.replica(0).log_start_offset)
+        cluster.apply(Isolate(1, duration_ms=100, from_=0))
+        cluster.delete_records(before_offset=2)  # broker 1 does not hear of that
+        cluster.run_for(20)
+        cluster.apply(ElectLeader(Leader("orders"), broker=1))
+        cluster.run_for(500)
+
+        assert cluster.replica(1).log_start_offset == 0
+        assert log_starts == [0, 2]  # broker 0 follows broker 1, but keeps its own start
 
 
-@clause("LOG-4.damage")
-def test_recovery_repairs_or_reports_damage(claim):
-    claim.is_kept_in("log-damage", "only_torn_tails_are_cut")
-    claim.is_checked_by("reference_log-damage_is_repaired_or_refused")
+@scenario("LOG-7.bound", fails_with="retention_beyond_high_watermark")
+def test_the_log_start_never_passes_the_high_watermark():
+    with start_cluster(Topic("orders", replicas=(0, 1, 2), retention_ms=100)) as cluster:
+        cluster.send()
+        cluster.apply(Pause((1, 2)))
+        cluster.send(wait=False)  # message 1 can't be committed
+        cluster.run_for(500)  # both messages are older than the retention
+
+        assert cluster.replica(0).log == [1]
+        assert cluster.replica(0).log_start_offset == cluster.replica(0).high_watermark == 1
 
 
-@clause("LOG-5.lookup")
-def test_a_lookup_finds_what_a_scan_finds(claim):
-    claim.is_kept_in("log-reads", "reads_are_those_of_a_plain_log")
-    claim.is_broken_by("reads_without_a_limit")
+@for_any(broker_faults, about="LOG-2", fails_with="retry_acknowledged_at_log_end")
+def test_whatever_faults_hypothesis_draws_sends_and_polls_are_linearizable(faults):
+    simulation = run_under(faults, "orders", consumers=2)
 
-
-@clause("LOG-5.rebuilt")
-def test_a_damaged_index_is_rebuilt(claim):
-    claim.is_kept_in("log-damage", "damaged_indexes_change_no_read")
-
-
-@clause("LOG-6.last")
-def test_compaction_keeps_the_last_value_of_each_key(claim):
-    claim.is_explored("compaction", "latest_committed_value_retained")
-    claim.is_kept_in("replicas", "compaction_leaves_the_last_values")
-
-
-@clause("LOG-6.markers")
-def test_tombstones_and_markers_stay_while_they_are_needed(claim):
-    claim.is_explored("compaction", "no_resurrection")
-    claim.is_kept_in("log-compaction", "cleanings_remove_what_a_plain_log_may")
-    claim.is_broken_by("tombstones_removed_at_once")
-
-
-@clause("LOG-6.removes")
-def test_compaction_removes_older_values(claim):
-    claim.is_explored("compaction", "compacting_twice_changes_nothing")
-    claim.is_kept_in("cleaner", "cleanings_remove_all_that_is_due")
-
-
-@clause("LOG-7.forward")
-def test_the_log_start_never_goes_back(claim):
-    claim.is_explored("partition_log", "log_starts_never_go_back")
-    claim.is_proved("partition_log")
-    claim.is_kept_in("cluster", "replica_move_log_start")
-
-
-@clause("LOG-7.bound")
-def test_the_log_start_never_passes_the_high_watermark(claim):
-    claim.is_explored("partition_log", "log_starts_are_committed")
-    claim.is_proved("partition_log")
-    claim.is_kept_in("cluster", "replica_move_log_start")
-    claim.is_broken_by("retention_beyond_high_watermark")
-
-
-@clause("LOG-8.format")
-def test_a_batch_is_read_as_it_was_written(claim):
-    claim.is_kept_in("batches", "batches_round_trip")
-    claim.is_checked_by("reference_log-batches_are_read_as_by_a_plain_reader")
-
-
-@clause("LOG-8.damage")
-def test_a_batch_with_a_flipped_bit_is_refused(claim):
-    claim.is_checked_by("reference_log-flipped_bits_are_refused")
-
-
-@clause("LOG-9.leader")
-def test_reads_from_the_leader_are_linearizable(claim):
-    claim.is_explored("replica_reads", "leader_reads_are_linearizable")
-    claim.is_kept_in("cluster", "log_is_linearizable")
-    claim.is_broken_by("one_batch_remembered-log_is_linearizable")
-
-
-@clause("LOG-9.prefix")
-def test_a_follower_returns_a_prefix_of_the_committed_records(claim):
-    claim.is_explored("replica_reads", "reads_are_a_prefix")
-
-
-@clause("LOG-9.session")
-def test_a_consumer_never_reads_less_than_before(claim):
-    claim.is_explored("replica_reads", "session_is_monotonic")
+    assert check_history(simulation.history, model="log").linearizability.verdict == "holds"
+    assert simulation.violation is None, explain(simulation)
 
 
 class Log(ClusterMachine):

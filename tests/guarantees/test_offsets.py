@@ -2,6 +2,12 @@
 
 pytest tests/guarantees/test_offsets.py -v
 pytest tests/guarantees -k OFF-1
+
+Each scenario runs on the reference cluster: brokers 0 to 2, of which 0 first leads and coordinates, one producer, one
+consumer without a group, and the `members` of the group "g". Messages are numbered from 0. Time is simulated, and
+passes only in calls that wait. Members poll every 20 ms and commit every 100 ms, and their sessions last 300 ms. The
+main specs follow each step. At the end of the `with`, the faults end and the history is checked.
+docs/guides/simulator.md has the whole API. To use a scenario elsewhere, copy it without its `@scenario` line.
 """
 
 from dataclasses import replace
@@ -9,93 +15,185 @@ from dataclasses import replace
 import pytest
 from hypothesis.stateful import rule
 
+from logproof import check_history
 from logproof.checkers.simulator.options import Size
 from logproof.model.client import events as clients
+from logproof.simulator import (
+    CloseConsumer,
+    Coordinator,
+    CreateTopic,
+    DeleteTopic,
+    ElectLeader,
+    Error,
+    Kill,
+    Leader,
+    Pause,
+    Role,
+    Stall,
+    Topic,
+    explain,
+    start_cluster,
+)
 from tests.guarantees.cases import checks_of
-from tests.guarantees.claims import clause
 from tests.guarantees.components import drive_components
+from tests.guarantees.drawn_faults import for_any, group_faults, run_under
 from tests.guarantees.machines import BROKERS, ClusterMachine, cases_of, choice, pick
+from tests.guarantees.scenarios import scenario
 
 
-@clause("OFF-1.last")
-def test_a_fetch_returns_the_last_commit(claim):
-    claim.is_explored("group_offsets", "answers_have_acknowledged_commits")
-    claim.is_proved("group_offsets")
-    claim.is_kept_in("groups", "coordinator_answer_fetch")
-    claim.is_broken_by("offsets_of_lagging_high_watermark")
+@scenario("OFF-1.last", fails_with="offsets_of_lagging_high_watermark")
+def test_a_fetch_returns_the_last_commit():
+    with start_cluster("orders", members=1) as cluster:
+        cluster.send(3)
+        cluster.run_until(lambda: cluster.messages.processed == [0, 1, 2])
+        commit = cluster.hold("OffsetCommit")
+        assert commit.request.offsets[0].offset == 3
+        assert commit.deliver().error is Error.NONE
+        cluster.apply(Pause(2))  # the next coordinator can't learn soon that this commit is replicated
+        cluster.apply(ElectLeader(Coordinator("g"), broker=1))
+
+        assert cluster.fetch_offsets() == {"orders-0": 3}
 
 
-@clause("OFF-1.fenced")
-def test_an_outdated_member_cannot_commit(claim):
-    claim.is_explored("classic_group_offsets", "outdated_commits_are_refused")
-    claim.is_explored("consumer_group_offsets", "late_commits_are_refused")
-    claim.is_proved("partition_owners")
-    claim.is_kept_in("groups", "coordinator_accept_commit")
-    claim.is_broken_by("unfenced_commit-coordinator_accept_commit")
+@scenario("OFF-1.fenced", fails_with="unfenced_commit")
+def test_an_outdated_member_cannot_commit():
+    with start_cluster("orders", members=2, protocol="eager") as cluster:
+        zombie, successor = cluster.members
+        assert cluster.owned_by(zombie) == ["orders-0"]
+        late_commit = cluster.hold("OffsetCommit", sender=zombie)  # the network delays its next automatic commit
+        assert late_commit.request.offsets[0].offset == 0
+        cluster.apply(Pause(zombie))  # its session ends, and the group moves on to the next generation
+        cluster.run_until(lambda: cluster.owned_by(successor) == ["orders-0"])
+        cluster.send(3)
+        cluster.run_until(lambda: cluster.fetch_offsets() == {"orders-0": 3})  # the successor has committed
+
+        assert late_commit.deliver().error is Error.UNKNOWN_MEMBER_ID  # or the group would go back to offset 0
+        assert cluster.fetch_offsets() == {"orders-0": 3}
 
 
-@clause("OFF-1.kept")
-def test_acknowledged_commits_survive_a_fail_over(claim):
-    claim.is_explored("group_offsets", "acknowledged_commits_are_kept")
-    claim.is_proved("group_offsets")
-    claim.is_kept_in("groups", "coordinator_load_offsets")
-    claim.is_broken_by("former_coordinator_stays-memory_is_the_log")
+@scenario("OFF-1.kept", fails_with="former_coordinator_stays")
+def test_acknowledged_commits_survive_a_fail_over():
+    with start_cluster("orders", members=1) as cluster:
+        cluster.apply(ElectLeader(Coordinator("g"), broker=1))
+        cluster.send(3)
+        cluster.run_until(lambda: cluster.fetch_offsets() == {"orders-0": 3})
+        cluster.apply(Kill(Role.MEMBERS))  # nobody commits again
+        cluster.apply(ElectLeader(Coordinator("g"), broker=0))  # broker 0 was the coordinator before this commit
+        assert cluster.fetch_offsets() == {"orders-0": 3}
+
+        cluster.apply(Kill(Coordinator("g")))
+        assert cluster.fetch_offsets() == {"orders-0": 3}
 
 
-@clause("OFF-2.all")
-def test_a_commit_after_processing_skips_no_record(claim):
-    claim.is_explored("group_offsets", "no_record_is_skipped")
-    claim.is_proved("group_offsets")
-    claim.is_kept_in("groups", "member_send_commit")
-    claim.is_broken_by("commit_of_prefetched_records")
+@scenario("OFF-2.all", fails_with="commit_of_prefetched_records")
+def test_a_commit_after_processing_skips_no_record():
+    with start_cluster("orders", members=1) as cluster:
+        (member,) = cluster.members
+        cluster.apply(Stall(member, duration_ms=200))
+        cluster.send(3)  # the consumer fetches them while its application is busy
+        cluster.hold("OffsetCommit").deliver()  # the next poll commits, and returns the records
+        cluster.apply(Kill(member, duration_ms=50))
+        assert cluster.messages.processed == []
+
+        cluster.run_for(1000)
+        assert cluster.messages.processed == [0, 1, 2]
 
 
-@clause("OFF-2.once")
-def test_a_commit_before_processing_repeats_no_record(claim):
-    claim.is_explored("group_offsets", "no_record_is_processed_twice")
-    claim.is_proved("group_offsets")
-    claim.is_kept_in("at-most-once", "member_process")
-    claim.is_broken_by("processed_before_acknowledgement")
+@scenario("OFF-2.once", fails_with="processed_before_acknowledgement")
+def test_a_commit_before_processing_repeats_no_record():
+    with start_cluster("orders", members=1, group_settings={"commits_before_processing": True}) as cluster:
+        (member,) = cluster.members
+        cluster.hold("OffsetCommit")  # while the member waits for the response, it sends no other commit
+        cluster.send(3)
+        cluster.run_for(100)
+        cluster.apply(Kill(member, duration_ms=50))
+        cluster.run_for(1000)
+
+        assert cluster.messages.processed == [0, 1, 2]
 
 
-@clause("OFF-2.next")
-def test_the_next_owner_goes_on_where_the_last_one_has_stopped(claim):
-    claim.is_explored("group_offsets", "next_owner_goes_on")
-    claim.is_proved("group_offsets")
-    claim.is_kept_in("groups", "member_hand_over")
-    claim.is_broken_by("processing_while_revoking")
+@scenario("OFF-2.next", fails_with="processing_while_revoking")
+def test_the_next_owner_goes_on_where_the_last_one_has_stopped():
+    seldom = {"auto_commit_interval_ms": 1000}
+    with start_cluster("orders", members=2, protocol="eager", group_settings=seldom) as cluster:
+        owner, successor = cluster.members
+        cluster.send(2)
+        cluster.run_until(lambda: cluster.messages.processed == [0, 1])
+        cluster.apply(CloseConsumer(owner, downtime_ms=2000))
+        last_commit = cluster.hold("OffsetCommit", sender=owner)
+        cluster.send(2)  # these arrive while the owner waits for the response
+        cluster.run_for(100)
+        last_commit.deliver()
+        cluster.run_for(500)
+
+        assert cluster.owned_by(successor) == ["orders-0"]
+        assert cluster.messages.processed == [0, 1, 2, 3]
 
 
-@clause("OFF-3")
-def test_an_offset_expires_only_when_it_is_due(claim):
-    claim.is_explored("group_offsets", "offsets_expire_when_due")
-    claim.is_proved("group_offsets")
-    claim.is_kept_in("group-requests", "coordinator_expire_offset")
-    claim.is_broken_by("expiry_while_rebalancing")
+@scenario("OFF-3", fails_with="expiry_while_rebalancing")
+def test_an_offset_expires_only_when_it_is_due():
+    retention = {"offsets_retention_ms": 500, "offsets_retention_check_interval_ms": 50, "commits_old_positions": False}
+    with start_cluster("orders", members=1, group_settings=retention) as cluster:
+        cluster.send(3)
+        cluster.run_for(1000)
+        assert cluster.fetch_offsets() == {"orders-0": 3}  # the commit is old, but the group has a member
+
+        cluster.apply(CloseConsumer(Role.MEMBERS, downtime_ms=2000))
+        cluster.run_for(400)
+        assert cluster.fetch_offsets() == {"orders-0": 3}  # the group has not been empty for long
+        cluster.run_for(400)
+        assert cluster.fetch_offsets() == {}
 
 
-@clause("OFF-4.skip")
-def test_polls_skip_no_record(claim):
-    claim.is_explored("partition_log", "polls_skip_nothing")
-    claim.is_proved("partition_log")
-    claim.is_kept_in("cluster", "consumer_receive")
-    claim.is_broken_by("position_not_validated")
+@scenario("OFF-4.skip", fails_with="position_not_validated")
+def test_polls_skip_no_record():
+    topic = Topic("orders", replicas=(0, 1, 2), min_insync_replicas=1, unclean_leader_election_enable=True)
+    with start_cluster(topic) as cluster:
+        (consumer,) = cluster.consumers
+        cluster.apply(Kill((1, 2), duration_ms=1000))
+        cluster.send(2)  # only broker 0 has messages 0 and 1
+        cluster.run_until(lambda: cluster.messages.consumed == [0, 1])
+        cluster.apply(Kill(0))
+        cluster.apply(Pause(consumer, duration_ms=2000))
+        cluster.send(3)  # an unclean leader writes them from offset 0 on, while the consumer is at offset 2
+        cluster.run_for(2000)
+
+        assert cluster.polled_by(consumer) == [(0, 0), (1, 1), (0, 2), (1, 3), (2, 4)]
 
 
-@clause("OFF-4.repeat")
-def test_polls_return_no_record_twice(claim):
-    claim.is_explored("partition_log", "polls_repeat_nothing")
-    claim.is_proved("partition_log")
-    claim.is_kept_in("cluster", "consumer_receive")
-    claim.is_broken_by("fetch_returns_whole_batch")
+@scenario("OFF-4.repeat", fails_with="fetch_returns_whole_batch")
+def test_polls_return_no_record_twice():
+    settings = {"producer_settings": {"batch_size": 1000}, "group_settings": {"max_poll_records": 1}}
+    with start_cluster("orders", members=1, **settings) as cluster:
+        cluster.send(5)  # one batch
+        cluster.run_until(lambda: cluster.messages.processed == [0])
+        cluster.apply(ElectLeader(Leader("orders"), broker=1))
+        cluster.apply(Stall(Role.MEMBERS, duration_ms=550))  # it hears of the new leader, and fetches within the batch
+        cluster.run_for(1000)
+
+        assert cluster.messages.processed == [0, 1, 2, 3, 4]
 
 
-@clause("OFF-5")
-def test_an_offset_is_deleted_with_its_topic(claim):
-    claim.is_explored("group_offsets", "deleted_topics_have_no_offsets")
-    claim.is_proved("group_offsets")
-    claim.is_kept_in("aimed-faults", "coordinator_clean_deleted_topic")
-    claim.is_broken_by("deleted_topic_keeps_offsets")
+@scenario("OFF-5", fails_with="deleted_topic_keeps_offsets")
+def test_an_offset_is_deleted_with_its_topic():
+    with start_cluster("orders", members=1) as cluster:
+        cluster.send(3)
+        cluster.run_until(lambda: cluster.fetch_offsets() == {"orders-0": 3})
+        cluster.apply(Kill(Role.MEMBERS))
+        cluster.apply(DeleteTopic("orders"))
+        cluster.run_for(100)
+        cluster.apply(CreateTopic("orders"))
+        cluster.run_for(100)
+
+        assert cluster.fetch_offsets() == {}
+
+
+@for_any(group_faults, about="OFF-1", fails_with="former_coordinator_stays")
+def test_whatever_faults_hypothesis_draws_commits_and_fetches_are_linearizable(faults):
+    simulation = run_under(faults, "orders", members=2, protocol="eager")
+
+    assert check_history(simulation.group_history(), model="offsets").linearizability.verdict == "holds"
+    assert simulation.violation is None, explain(simulation)
 
 
 class Offsets(ClusterMachine):

@@ -2,102 +2,142 @@
 
 pytest tests/guarantees/test_rebalancing.py -v
 pytest tests/guarantees -k GRP-1
+
+Each scenario runs on the reference cluster. The docstring of `test_offsets.py` says how to read one.
 """
 
 import pytest
 from hypothesis import strategies as st
 from hypothesis.stateful import rule
 
+from logproof import check_history
 from logproof.model.client import events as clients
+from logproof.simulator import (
+    CloseConsumer,
+    Coordinator,
+    Error,
+    Isolate,
+    Kill,
+    Pause,
+    Stall,
+    Topic,
+    explain,
+    start_cluster,
+)
 from tests.guarantees.cases import checks_of
-from tests.guarantees.claims import clause
 from tests.guarantees.components import drive_components
+from tests.guarantees.drawn_faults import for_any, group_faults, run_under
 from tests.guarantees.machines import cases_of, choice
+from tests.guarantees.scenarios import scenario
 from tests.guarantees.test_offsets import Offsets
 
 
-@clause("GRP-1.owner")
-def test_a_partition_has_one_owner_in_a_generation(claim):
-    claim.is_explored("classic_group_offsets", "one_owner")
-    claim.is_explored("consumer_group_offsets", "one_owner")
-    claim.is_proved("partition_owners")
-    claim.is_kept_in("groups", "coordinator_handle_heartbeat")
-    claim.is_broken_by("old_assignment_applied")
+@scenario("GRP-1.owner", fails_with="revocation_forgotten")
+def test_a_partition_has_one_owner_in_a_generation():
+    with start_cluster(Topic("orders", partitions=2), members=2, protocol="consumer") as cluster:
+        first, second = cluster.members
+        cluster.apply(Kill(second))
+        cluster.wait_for_rebalance()
+        cluster.apply(Stall(first, duration_ms=400))  # it can give up no partition before its next poll
+        cluster.end_faults()
+        cluster.run_for(300)
+        assert (cluster.owned_by(first), cluster.owned_by(second)) == (["orders-0", "orders-1"], [])
+
+        cluster.wait_for_rebalance()
+        assert (cluster.owned_by(first), cluster.owned_by(second)) == (["orders-0"], ["orders-1"])
 
 
-@clause("GRP-1.fenced")
-def test_a_fenced_member_does_not_change_the_group(claim):
-    claim.is_explored("consumer_group_offsets", "fenced_heartbeats_change_nothing")
-    claim.is_proved("partition_owners")
-    claim.is_kept_in("groups", "coordinator_handle_join")
-    claim.is_broken_by("unknown_member_joins")
+@scenario("GRP-1.fenced", fails_with="unknown_member_joins")
+def test_a_fenced_member_does_not_change_the_group():
+    with start_cluster("orders", members=2, protocol="eager") as cluster:
+        zombie, other = cluster.members
+        cluster.apply(Kill(other, duration_ms=10))  # its next process begins a rebalance
+        late_join = cluster.hold("JoinGroup", sender=zombie)
+        cluster.apply(Pause(zombie))
+        cluster.wait_for_rebalance()
+        group = cluster.group()
+        assert late_join.request.member_id not in group.member_ids
+
+        response = late_join.deliver()
+        assert cluster.group() == group
+        assert response.error is Error.UNKNOWN_MEMBER_ID
 
 
-@clause("GRP-2.eager")
-def test_eager_members_give_up_all_partitions_first(claim):
-    claim.is_explored("classic_group_offsets", "eager_members_revoke_all")
-    claim.is_kept_in("groups", "consumer_join")
-    claim.is_broken_by("partitions_kept_while_joining-eager_members_revoke_all")
+@scenario("GRP-2.eager", fails_with="partitions_kept_while_joining")
+def test_eager_members_give_up_all_partitions_first():
+    with start_cluster(Topic("orders", partitions=2), members=2, protocol="eager") as cluster:
+        first, second = cluster.members
+        assert cluster.owned_by(first) == ["orders-0"]
+        cluster.apply(CloseConsumer(second, downtime_ms=2000))
+        join = cluster.hold("JoinGroup", sender=first)
+        assert cluster.owned_by(first) == []
+
+        join.deliver()
+        cluster.wait_for_rebalance()
+        assert cluster.owned_by(first) == ["orders-0", "orders-1"]
 
 
-@clause("GRP-2.moved")
-def test_other_members_give_up_only_what_moves(claim):
-    claim.is_explored("classic_group_offsets", "members_revoke_what_moves")
-    claim.is_explored("consumer_group_offsets", "only_what_moves_is_revoked")
-    claim.is_proved("partition_owners")
-    claim.is_kept_in("groups", "consumer_revoke")
-    claim.is_broken_by("named_partitions_taken_for_all")
+@scenario("GRP-2.moved", fails_with="named_partitions_taken_for_all")
+def test_other_members_give_up_only_what_moves():
+    with start_cluster("orders", "payments", "refunds", members=2, protocol="consumer") as cluster:
+        leaving, staying = cluster.members
+        assert cluster.owned_by(staying) == ["refunds-0"]
+        cluster.apply(CloseConsumer(leaving, downtime_ms=500))
+        cluster.run_until(lambda: cluster.owned_by(staying) == ["orders-0", "payments-0", "refunds-0"])
+        cluster.run_until(lambda: cluster.owned_by(leaving))  # it is back, and takes one partition
+
+        given_up = [partition for member, partition in cluster.revocations if member == staying]
+        assert given_up == cluster.owned_by(leaving)
 
 
-@clause("GRP-3.back")
-def test_a_static_member_gets_its_partitions_back(claim):
-    claim.is_explored("classic_group_offsets", "static_member_keeps_its_partitions")
-    claim.is_explored("consumer_group_offsets", "static_member_keeps_its_partitions")
-    claim.is_proved("partition_owners")
-    claim.is_kept_in("groups", "coordinator_replace_member")
-    claim.is_broken_by("returning_member_needs_room")
+@scenario("GRP-3.back", fails_with="returning_member_needs_room")
+def test_a_static_member_gets_its_partitions_back():
+    full_group = {"members": 2, "instance_ids": (0, 1), "group_settings": {"group_max_size": 2}}
+    with start_cluster(Topic("orders", partitions=2), protocol="eager", **full_group) as cluster:
+        first, _ = cluster.members
+        generation = cluster.group().generation
+        cluster.apply(Kill(first, duration_ms=50))  # the group is full while its instance is away
+        cluster.run_for(200)
+
+        assert cluster.owned_by(first) == ["orders-0"]
+        assert cluster.group().generation == generation
+        assert cluster.revocations == []
 
 
-@clause("GRP-3.unique")
-def test_an_instance_id_belongs_to_one_member(claim):
-    claim.is_explored("classic_group_offsets", "one_member_per_instance")
-    claim.is_explored("consumer_group_offsets", "one_member_per_instance")
-    claim.is_kept_in("groups", "coordinator_handle_join")
-    claim.is_broken_by("instance_joins_twice")
+@scenario("GRP-3.unique", fails_with="instance_joins_twice")
+def test_an_instance_id_belongs_to_one_member():
+    with start_cluster("orders", members=3, instance_ids=(0, 1, 2), protocol="eager") as cluster:
+        restarting, slow, gone = cluster.members
+        cluster.apply(Kill(gone))  # a rebalance begins
+        cluster.hold("JoinGroup", sender=slow)  # and waits for this member
+        old_ids = cluster.group().member_ids
+        cluster.apply(Kill(restarting, duration_ms=10))
+        cluster.run_until(lambda: cluster.group().member_ids != old_ids)
+
+        assert cluster.group().instance_ids == [0, 1]
 
 
-@clause("GRP-4")
-def test_a_new_coordinator_has_all_that_was_acknowledged(claim):
-    claim.is_explored("classic_group_offsets", "members_are_in_the_log")
-    claim.is_kept_in("groups", "coordinator_fail_over")
-    claim.is_broken_by("answered_before_commit")
+@scenario("GRP-4", fails_with="answered_before_commit")
+def test_a_new_coordinator_has_all_that_was_acknowledged():
+    with start_cluster("orders", members=1, protocol="eager") as cluster:
+        group = cluster.group()
+        cluster.send(3)
+        cluster.run_until(lambda: cluster.messages.processed == [0, 1, 2])
+        commit = cluster.hold("OffsetCommit")
+        cluster.apply(Isolate(Coordinator("g")))
+        assert commit.deliver() is None  # the coordinator can't replicate it, so it does not respond
+
+        cluster.apply(Kill(Coordinator("g")))
+        cluster.run_until(lambda: cluster.coordinator != 0 and cluster.group())
+        assert cluster.group() == group
 
 
-@clause("GRP-5.owned")
-def test_a_group_settles_with_an_owner_for_each_partition(claim):
-    claim.is_explored("static_restart", "settled_group_has_all_partitions")
-    claim.is_kept_in("groups", "partitions_have_owners")
-    claim.is_broken_by("rebalance_forgotten")
+@for_any(group_faults, about="GRP-1", fails_with="assigned_at_once")
+def test_whatever_faults_hypothesis_draws_no_partition_has_two_owners(faults):
+    simulation = run_under(faults, Topic("orders", partitions=2), members=2, protocol="cooperative")
 
-
-@clause("GRP-5.reads")
-def test_a_stable_group_processes_every_record(claim):
-    claim.is_kept_in("groups", "groups_catch_up")
-    claim.is_broken_by("new_commit_with_each_poll")
-
-
-@clause("GRP-6.all")
-def test_a_share_group_gets_every_record(claim):
-    claim.is_explored("share_group", "no_record_is_skipped")
-    claim.is_kept_in("share-groups", "no_record_is_skipped")
-    claim.is_broken_by("start_offset_in_memory")
-
-
-@clause("GRP-6.final")
-def test_an_acknowledged_record_is_not_delivered_again(claim):
-    claim.is_explored("share_group", "acknowledged_is_final")
-    claim.is_kept_in("share-groups", "acknowledgements_are_final")
-    claim.is_broken_by("memory_kept_on_reelection")
+    assert "two_owners" not in check_history(simulation.group_history()).anomalies
+    assert simulation.violation is None, explain(simulation)
 
 
 class Rebalancing(Offsets):

@@ -2,6 +2,8 @@
 
 pytest tests/guarantees/test_replication.py -v
 pytest tests/guarantees -k REP-3
+
+Each scenario runs on the reference cluster. The docstring of `test_offsets.py` says how to read one.
 """
 
 import pytest
@@ -10,124 +12,170 @@ from hypothesis.stateful import rule
 
 from logproof.checkers.simulator.options import Size
 from logproof.model.cluster import events
+from logproof.simulator import ElectLeader, Error, Isolate, Kill, Leader, Pause, Role, Topic, explain, start_cluster
 from tests.guarantees.cases import checks_of
-from tests.guarantees.claims import clause
 from tests.guarantees.components import drive_components
+from tests.guarantees.drawn_faults import broker_faults, for_any, run_under
 from tests.guarantees.machines import BROKERS, ClusterMachine, brokers, cases_of
+from tests.guarantees.scenarios import scenario
 
 
-@clause("REP-1")
-def test_every_replica_that_can_be_elected_has_each_acknowledged_record(claim):
-    claim.is_explored("whole_replication", "leader_completeness")
-    claim.is_kept_in("replication", "controller_fence")
-    claim.is_broken_by("diverging_fetch_counts")
+@scenario("REP-1", fails_with="diverging_fetch_counts")
+def test_every_replica_that_can_be_elected_has_each_acknowledged_record():
+    with start_cluster("orders", producers=2) as cluster:
+        first, second = cluster.producers
+        cluster.apply(Isolate(0, duration_ms=100, from_=(1, 2)))
+        cluster.send(producer=first, wait=False)  # broker 0 has message 0 at offset 0, and nobody else
+        cluster.run_until(lambda: cluster.replica(0).log)
+        cluster.apply(Isolate(first, duration_ms=500, from_=Role.BROKERS))
+        cluster.apply(ElectLeader(Leader("orders"), broker=1))
+        cluster.send(producer=second)  # broker 0 comes back meanwhile, and fetches from offset 1
+
+        assert cluster.messages.acknowledged == [1]
+        assert cluster.partition().isr == {0, 1, 2}
+        assert [cluster.replica(broker).log for broker in (0, 1, 2)] == [[1], [1], [1]]
 
 
-@clause("REP-2.forward")
-def test_the_high_watermark_of_a_leader_never_goes_back(claim):
-    claim.is_explored("whole_replication", "high_watermark_never_regresses")
-    claim.is_kept_in("replication", "leader_advance_high_watermark")
-    claim.is_broken_by("high_watermark_goes_back")
+@scenario("REP-2.forward", fails_with="high_watermark_goes_back")
+def test_the_high_watermark_of_a_leader_never_goes_back():
+    with start_cluster("orders") as cluster:
+        high_watermarks = cluster.watch(lambda: cluster.replica(0).high_watermark)
+        cluster.apply(Kill(2, duration_ms=1000))
+        cluster.send()
+        cluster.send()
+        cluster.apply(Kill(1))
+        cluster.run_until(lambda: cluster.replica(2).log == [0, 1])  # broker 2 has fetched from offset 0
+
+        assert cluster.partition().leader == 0
+        assert high_watermarks == [0, 1, 2]
 
 
-@clause("REP-2.safe")
-def test_a_consumer_gets_only_records_that_are_never_lost(claim):
-    claim.is_explored("whole_replication", "exposed_records_are_acknowledged")
-    claim.is_kept_in("cluster", "consumer_receive")
-    claim.is_broken_by("fetch_beyond_high_watermark")
+@scenario("REP-2.safe", fails_with="fetch_beyond_high_watermark")
+def test_a_consumer_gets_only_records_that_are_never_lost():
+    with start_cluster("orders") as cluster:
+        cluster.send()
+        cluster.apply(Pause((1, 2)))
+        cluster.send(wait=False)
+        cluster.run_for(150)
+
+        assert cluster.replica(0).log == [0, 1]
+        assert cluster.messages.consumed == [0]  # message 1 would be lost with broker 0
 
 
-@clause("REP-3")
-def test_the_isr_has_every_record_below_the_high_watermark(claim):
-    claim.is_explored("whole_replication", "isr_has_what_leaders_expose")
-    claim.is_kept_in("replication", "leader_advance_high_watermark")
-    claim.is_broken_by("high_watermark_is_furthest")
+@scenario("REP-3", fails_with="high_watermark_is_furthest")
+def test_the_isr_has_every_record_below_the_high_watermark():
+    with start_cluster("orders") as cluster:
+        cluster.apply(Pause(2))
+        cluster.send(wait=False)
+        cluster.run_for(100)
+        assert cluster.replica(1).log == [0]
+        assert cluster.replica(0).high_watermark == 0  # the leader waits for broker 2
+
+        cluster.run_until(lambda: cluster.replica(0).high_watermark == 1)
+        assert cluster.partition().isr == {0, 1}
 
 
-@clause("REP-4")
-def test_a_follower_truncates_to_a_prefix_of_its_leader(claim):
-    claim.is_explored("whole_replication", "follower_prefix")
-    claim.is_kept_in("replication", "follower_take_response")
-    claim.is_broken_by("kip_101_lookup")
+@scenario("REP-4", fails_with="kip_101_lookup")
+def test_a_follower_truncates_to_a_prefix_of_its_leader():
+    with start_cluster("orders", acks=1) as cluster:
+        cluster.apply(Isolate(0, from_=(1, 2)))
+        cluster.apply(Isolate(1, from_=2))
+        cluster.send()  # broker 0 has message 0 at offset 0
+        cluster.apply(ElectLeader(Leader("orders"), broker=1))
+        cluster.send()  # broker 1 has message 1 at offset 0, in an epoch that broker 0 has no record of
+        cluster.apply(ElectLeader(Leader("orders"), broker=0))
+        cluster.end_faults()
+        cluster.run_for(100)
+
+        assert cluster.replica(1).log == cluster.replica(0).log == [0]
 
 
-@clause("REP-5.leader")
-def test_a_broker_refuses_an_outdated_leader_epoch(claim):
-    claim.is_explored("whole_replication", "outdated_fetches_are_refused")
-    claim.is_kept_in("replication", "leader_handle_fetch")
-    claim.is_broken_by("client_leader_epoch_ignored")
+@scenario("REP-5.leader", fails_with="client_leader_epoch_ignored")
+def test_a_broker_refuses_an_outdated_leader_epoch():
+    with start_cluster("orders") as cluster:
+        fetch = cluster.hold("Fetch")  # the consumer names the current leader epoch
+        cluster.apply(ElectLeader(Leader("orders"), broker=1))
+        cluster.apply(ElectLeader(Leader("orders"), broker=0))
+        cluster.send()
+        assert fetch.request.partitions[0].current_leader_epoch == cluster.replica(0).leader_epoch - 2
+
+        assert fetch.deliver().partitions[0].error is Error.FENCED_LEADER_EPOCH
 
 
-@clause("REP-5.isr")
-def test_the_controller_refuses_an_outdated_change_of_the_isr(claim):
-    claim.is_explored("whole_replication", "outdated_isr_changes_are_refused")
-    claim.is_kept_in("replication", "controller_alter_partition")
-    claim.is_broken_by("alter_partition_without_partition_epoch-outdated_isr_changes_are_refused")
+@scenario("REP-5.isr", fails_with="alter_partition_without_partition_epoch")
+def test_the_controller_refuses_an_outdated_change_of_the_isr():
+    with start_cluster("orders") as cluster:
+        cluster.apply(Isolate(2, from_=0))
+        cluster.send(wait=False)
+        change = cluster.hold("AlterPartition")
+        assert change.request.isr == {0, 1}
+        cluster.apply(Isolate(0, from_=Role.CONTROLLERS, only="received"))  # the leader hears no news
+        cluster.apply(Pause(1, duration_ms=400))  # the controller removes broker 1 from the ISR
+        cluster.run_for(500)
+
+        assert change.deliver().error is Error.INVALID_UPDATE_VERSION
+        assert cluster.partition().isr == {0, 2}
 
 
-@clause("REP-5.fenced")
-def test_no_fenced_broker_is_in_an_isr(claim):
-    claim.is_explored("whole_replication", "isr_is_unfenced")
-    claim.is_kept_in("replication", "controller_fence")
-    claim.is_broken_by("fenced_replica_rejoins_isr")
+@scenario("REP-5.fenced", fails_with="fenced_replica_rejoins_isr")
+def test_no_fenced_broker_is_in_an_isr():
+    with start_cluster("orders") as cluster:
+        cluster.apply(Isolate(2, from_=Role.CONTROLLERS, only="sent"))  # broker 2 is fenced, but goes on fetching
+        change = cluster.hold("AlterPartition")
+        assert change.request.isr == {0, 1, 2}
+
+        assert change.deliver().error is Error.INELIGIBLE_REPLICA
+        assert cluster.partition().isr == {0, 1}
 
 
-@clause("REP-6.commit")
-def test_nothing_is_committed_below_min_insync_replicas(claim):
-    claim.is_explored("whole_replication", "replication_quorum_covers_election_quorum")
-    claim.is_kept_in("replication", "leader_append")
-    claim.is_broken_by("append_below_min_isr")
+@scenario("REP-6.commit", fails_with="append_below_min_isr")
+def test_nothing_is_committed_below_min_insync_replicas():
+    with start_cluster(Topic("orders", replicas=(0, 1, 2), min_insync_replicas=2)) as cluster:
+        cluster.apply(Kill((1, 2)))
+        cluster.run_until(lambda: cluster.partition().isr == {0})
+        cluster.run_for(10)  # the leader hears of it
+        cluster.send(wait=False)
+        response = cluster.hold("Produce").deliver()
+
+        assert cluster.replica(0).log == []
+        assert response.partitions[0].error is Error.NOT_ENOUGH_REPLICAS
 
 
-@clause("REP-6.loss")
-def test_fewer_crashes_than_min_insync_replicas_lose_nothing(claim):
-    claim.is_explored("replication_messages", "no_acknowledged_record_lost")
-    claim.is_kept_in("replication", "controller_fence")
-    claim.is_broken_by("last_replica_standing-controller_fence")
+@scenario("REP-6.loss", fails_with="last_replica_standing")
+def test_fewer_crashes_than_min_insync_replicas_lose_nothing():
+    with start_cluster(Topic("orders", replicas=(0, 1, 2), min_insync_replicas=2)) as cluster:
+        cluster.send(3)
+        cluster.apply(Pause((1, 2)))
+        cluster.run_until(lambda: cluster.partition().isr == {0})
+        cluster.apply(Kill(0, loses="disk"))  # the last replica in the ISR comes back empty
+        cluster.end_faults()
+        cluster.run_for(1000)
+
+        assert cluster.partition().leader in {1, 2}  # an eligible leader replica (KIP-966)
+        assert cluster.messages.stored == [0, 1, 2]
 
 
-@clause("REP-7")
-def test_each_leader_epoch_has_one_leader(claim):
-    claim.is_explored("whole_replication", "one_leader_per_epoch")
-    claim.is_kept_in("replication", "controller_elect_leader")
-    claim.is_broken_by("former_leader_keeps_leading")
+@scenario("REP-7", fails_with="former_leader_keeps_leading")
+def test_each_leader_epoch_has_one_leader():
+    with start_cluster("orders") as cluster:
+        cluster.apply(Isolate(0))
+        cluster.run_until(lambda: cluster.replica(1).leads)
+        assert cluster.replica(0).leads  # it has not heard of the election
+        assert cluster.replica(0).leader_epoch < cluster.replica(1).leader_epoch
+
+        cluster.end_faults()
+        cluster.run_until(lambda: cluster.replica(0).leader_epoch == cluster.replica(1).leader_epoch)
+        assert not cluster.replica(0).leads
 
 
-@clause("REP-8.leader")
-def test_after_the_faults_each_partition_gets_a_leader(claim):
-    claim.is_kept_in("cluster", "partitions_have_leaders")
-    claim.is_broken_by("min_isr_change_clears_elr")
+@for_any(broker_faults, about="REP-1", fails_with="high_watermark_is_furthest")
+def test_whatever_faults_hypothesis_draws_no_acknowledged_record_is_lost(faults):
+    simulation = run_under(faults, "orders")
 
-
-@clause("REP-8.writes")
-def test_after_the_faults_each_write_gets_its_outcome(claim):
-    claim.is_kept_in("cluster", "clients_finish")
-    claim.is_broken_by("failures_not_reported")
-
-
-@clause("REP-8.isr")
-def test_after_the_faults_every_replica_returns_to_the_isr(claim):
-    claim.is_kept_in("cluster", "isr_grows_back")
-    claim.is_broken_by("deposed_controller_refuses")
-
-
-@clause("REP-9.only")
-def test_only_an_unclean_election_loses_an_acknowledged_record(claim):
-    claim.is_explored("unclean_election", "acknowledged_records_are_final")
-    claim.is_kept_in("elections", "unclean_elections_are_allowed")
-    claim.is_broken_by("last_known_leader_is_elected")
-
-
-@clause("REP-9.rest")
-def test_the_records_of_an_unclean_leader_are_as_safe_as_before(claim):
-    claim.is_explored("unclean_election", "leader_completeness")
-    claim.is_kept_in("replication", "unclean_leaders_have_a_true_isr")
-    claim.is_broken_by("unclean_election_fills_isr")
-
-
-@clause("REP-10")
-def test_a_markov_chain_predicts_the_losses(claim):
-    claim.is_checked_by("durability-chain_agrees_with_the_cluster")
+    messages = simulation.messages
+    assert messages.acknowledged
+    assert set(messages.acknowledged) <= set(messages.stored)
+    assert simulation.violation is None, explain(simulation)
 
 
 class Replication(ClusterMachine):

@@ -1,0 +1,300 @@
+"""The cluster of a scripted test, and the function that starts it."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import fields, replace
+from itertools import count
+from types import TracebackType
+from typing import Any, Final, Self, TypeVar
+
+from logproof.checkers.search.story import describe_violation
+from logproof.checkers.simulator.actions import Action, Coordinator
+from logproof.checkers.simulator.clusters import cluster_with
+from logproof.checkers.simulator.explanation import explain
+from logproof.checkers.simulator.scenario import ALL_CHECKS, Scenario
+from logproof.checkers.simulator.scripted.held_requests import HeldRequest, hold_request
+from logproof.checkers.simulator.scripted.views import GroupView, PartitionView, ReplicaView, Revocation
+from logproof.checkers.simulator.scripted.witness import Witness
+from logproof.checkers.simulator.simulation import Simulation
+from logproof.checkers.simulator.workload import Send
+from logproof.model.client import events as client_events
+from logproof.model.client.applications import Delivered, Polled
+from logproof.model.client.group_member import GroupMember
+from logproof.model.client.producer_batch import SendOutcome
+from logproof.model.cluster.partition import Partition
+from logproof.model.deployment import OUTSIDE, System
+from logproof.model.events import Event
+from logproof.model.group.partitions import partitions_of, set_of
+from logproof.model.outside_events import OutsideRequest
+from logproof.model.protocol import (
+    NO_GENERATION,
+    NO_MEMBER,
+    NO_OFFSET,
+    OffsetFetchRequest,
+    OffsetFetchResponse,
+    RequestId,
+    Topic,
+)
+
+T = TypeVar("T")
+GROUP: Final = "g"
+WAIT_MS: Final = 5_000
+"""How long a step of a test waits, in simulated time. That is ten times the longest timeout of the cluster."""
+RETRY_MS: Final = 10
+
+
+class RunDoesNotHold(AssertionError):
+    """The statements of a test have passed, but the specs or the history checkers have not found that its run holds."""
+
+
+class ScriptedCluster(Simulation):
+    """A simulation for a test that reads from top to bottom. See `start_cluster`.
+
+    A partition is named by its topic and its index, and by default is the first one of the first topic.
+    """
+
+    def __init__(self, system: System, seed: int = 0) -> None:
+        super().__init__(Scenario(system, checks=(*ALL_CHECKS, Witness)), seed)
+        self._correlation_ids = count()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, kind: object, error: BaseException | None, traceback: TracebackType | None) -> None:
+        """End the faults, and demand that the run holds. An error of the test gets what the checks have found."""
+        __tracebackhide__ = True
+        if error is None:
+            self.heal()
+            if self.verdict != "holds":
+                raise RunDoesNotHold(explain(self))
+        elif isinstance(error, Exception) and self.error_of_check is None and self.violation is not None:
+            error.add_note("\n".join(describe_violation(self.violation)))
+
+    def _has_no_records(self) -> bool:
+        """A test of a group may need no records. It has assertions of its own."""
+        return False
+
+    # -- what a test does
+
+    def run_until(self, condition: Callable[[], object], within_ms: int = WAIT_MS) -> None:
+        __tracebackhide__ = True
+        super().run_until(condition, within_ms)
+
+    def apply(self, action: Action) -> bool:
+        """Let a fault begin now, or let an operator act. Raises ValueError if that is not possible."""
+        if not super().apply(action):
+            raise ValueError(f"{action.name} is not possible at {self.now:,} ms")
+        return True
+
+    def send(
+        self,
+        records: int = 1,
+        topic: str | None = None,
+        *,
+        key: int | None = None,
+        producer: int | None = None,
+        wait: bool = True,
+    ) -> None:
+        """Let a producer send the next messages. With `wait`, time passes until it knows their outcome."""
+        busy = [sender for sender in self.deployment.senders if sender.pending]
+        self.apply(Send(topic, records, key, producer))
+        if wait:
+            self.run_until(lambda: not any(one.pending for one in self.deployment.senders if one not in busy))
+
+    def delete_records(self, before_offset: int, topic: str | None = None, index: int = 0) -> None:
+        """Let the operator ask the leader to delete the first records. Raises ValueError without a leader."""
+        partition = self._find_partition(topic, index)
+        if partition.state.leader is None:
+            raise ValueError(f"the partition has no leader at {self.now:,} ms")
+        operator = self.deployment.operator
+        self.perform(client_events.DeleteRecords(operator, partition.id, before_offset, partition.state.leader))
+
+    def hold(self, api: str, sender: int | None = None, within_ms: int = WAIT_MS) -> HeldRequest:
+        """Wait for the next request of an API, such as "OffsetCommit", and take it out of the network."""
+        return hold_request(self, api, sender, within_ms)
+
+    def fetch_offsets(self) -> dict[str, int]:
+        """Ask the coordinator for the group's committed offsets, as an admin client does, until it answers."""
+        names = self.state.ledger.keys
+        request = OffsetFetchRequest(NO_MEMBER, NO_GENERATION, set_of(names), group_id=GROUP)
+        end_ms = self.now + WAIT_MS
+        while self.now < end_ms:
+            broker = self.coordinator
+            if broker is not None and self.scheduler.is_running(broker):
+                number = next(self._correlation_ids)
+                self.perform(OutsideRequest.of(broker, number, request))
+                response = self.check(Witness).responses.get(RequestId(OUTSIDE, number))
+                self.deployment.responses.clear()  # whoever asks next takes the first one there for its own
+                if isinstance(response, OffsetFetchResponse) and not response.error:
+                    return {names[one.partition]: one.offset for one in response.offsets if one.offset != NO_OFFSET}
+            self.run_for(RETRY_MS)
+        raise TimeoutError(f"no coordinator has answered within {WAIT_MS:,} ms of simulated time")
+
+    def wait_for_rebalance(self) -> None:
+        """Let time pass until the members that run are in the group's generation, and have divided all partitions."""
+        self.run_until(self._is_stable)
+
+    def watch(self, value: Callable[[], T]) -> list[T]:
+        """A list that begins with a value, and gets the new value after each event that changes it."""
+        values = [value()]
+        check_step = self.scheduler.check_step
+
+        def note(event: Event) -> None:
+            if check_step is not None:
+                check_step(event)
+            if (new := value()) != values[-1]:
+                values.append(new)
+
+        self.scheduler.check_step = note
+        return values
+
+    # -- what a test sees
+
+    @property
+    def producers(self) -> list[int]:
+        """The numbers of their nodes, as faults take them."""
+        return [sender.number for sender in self.deployment.senders]
+
+    @property
+    def consumers(self) -> list[int]:
+        """The nodes of the consumers without a group."""
+        return [consumer.number for consumer in self.deployment.consumers if consumer.member is None]
+
+    @property
+    def members(self) -> list[int]:
+        """The nodes of the consumers in the group."""
+        return list(self._members())
+
+    @property
+    def coordinator(self) -> int | None:
+        """The broker that the controller has made the group's coordinator. Raises ValueError without a group."""
+        partition = Coordinator(GROUP).partition(self.state)
+        return None if partition is None else partition.state.leader
+
+    def partition(self, topic: str | None = None, index: int = 0) -> PartitionView:
+        """The leader, its epoch, the ISR and the ELR, as the controller knows them."""
+        return PartitionView.of(self._find_partition(topic, index).state)
+
+    def replica(self, broker: int, topic: str | None = None, index: int = 0) -> ReplicaView:
+        """A broker's log and its role."""
+        replicas = self._find_partition(topic, index).replicas
+        if broker not in replicas:
+            raise ValueError(f"broker {broker} has no replica of this partition; these brokers have: {list(replicas)}")
+        return ReplicaView.of(replicas[broker])
+
+    def group(self) -> GroupView | None:
+        """The generation and the members, as the coordinator knows them. None if no coordinator has loaded them."""
+        broker = self.coordinator
+        coordinator = None if broker is None else self.cluster.brokers[broker].groups.coordinator_of(GROUP)
+        is_loaded = coordinator is not None and coordinator.is_active and GROUP in coordinator.groups
+        return GroupView.of(coordinator.groups[GROUP]) if coordinator is not None and is_loaded else None
+
+    def owned_by(self, member: int) -> list[str]:
+        """The partitions that a member believes to own, such as ["orders-0"]."""
+        members = self._members()
+        if member not in members:
+            raise ValueError(f"node {member} is no member; the members are {list(members)}")
+        return [self.state.ledger.keys[partition] for partition in partitions_of(members[member].owned)]
+
+    @property
+    def revocations(self) -> list[Revocation]:
+        """Each partition that a member has given up or lost so far."""
+        return list(self.check(Witness).revocations)
+
+    @property
+    def acknowledged_offsets(self) -> dict[int, int]:
+        """For each message that was acknowledged, the offset that its producer was told."""
+        deliveries = (item.delivery for item in self.deployment.seen if isinstance(item, Delivered))
+        return {
+            message: offset
+            for delivery in deliveries
+            if delivery.outcome is SendOutcome.ACKNOWLEDGED
+            for offset, message in enumerate(delivery.tickets, delivery.base_offset)
+        }
+
+    def polled_by(self, consumer: int) -> list[tuple[int, int]]:
+        """The offset and the message of each record that a consumer without a group has got."""
+        if consumer not in self.consumers:
+            raise ValueError(f"node {consumer} is no consumer without a group; those are {self.consumers}")
+        polls = (item for item in self.deployment.seen if isinstance(item, Polled) and item.client == consumer)
+        return [(record.offset, int(record.value)) for poll in polls for record in poll.records if record.value]
+
+    def _find_partition(self, topic: str | None, index: int) -> Partition:
+        name = self.state.find_topic(topic).name
+        numbers = self.cluster.metadata.topics.get(name, ())
+        if not 0 <= index < len(numbers):
+            raise ValueError(f"there is no partition {name}-{index} at {self.now:,} ms")
+        return self.cluster.partitions[numbers[index]]
+
+    def _members(self) -> dict[int, GroupMember]:
+        return {one.number: one.member for one in self.deployment.consumers if one.member is not None}
+
+    def _has_leaders(self) -> bool:
+        partitions = self.cluster.partitions.values()
+        return all(all(one.leads or one.follows for one in partition.replicas.values()) for partition in partitions)
+
+    def _is_stable(self) -> bool:
+        group = self.group()
+        members = [
+            one for node, one in self._members().items() if self.scheduler.is_running(node) and not one.is_closed
+        ]
+        if group is None or sorted(member.member_id for member in members) != group.member_ids:
+            return False
+        if any(member.generation != group.generation or member.revoking or member.is_closing for member in members):
+            return False
+        ledger = self.state.ledger
+        reading = sorted(partition for member in members for partition in member.positions)
+        return not members or reading == sorted(ledger.keys.keys() - ledger.deleted)
+
+
+def start_cluster(
+    *topics: Topic | str,
+    seed: int = 0,
+    instance_ids: Sequence[int] = (),
+    broker_settings: Mapping[str, object] | None = None,
+    producer_settings: Mapping[str, object] | None = None,
+    group_settings: Mapping[str, object] | None = None,
+    **options: Any,
+) -> ScriptedCluster:
+    """A cluster whose partitions have leaders, and whose group is stable. Raises ValueError for what it can't have.
+
+    Use it in a `with` statement, whose end heals the run and raises AssertionError unless it holds. The specs follow
+    each step. The topics and the further options are those of `cluster_with`. With `instance_ids`, the members are
+    static. The settings replace those of `cluster_with`, as in `group_settings={"session_timeout_ms": 1000}`.
+    """
+    system = cluster_with(*topics, **options)
+    groups = tuple(with_settings(group, "group_settings", group_settings) for group in system.cluster.groups)
+    if group_settings and not groups:
+        raise ValueError("group_settings needs a group; add members=1")
+    system = replace(
+        with_instance_ids(system, instance_ids),
+        cluster=replace(with_settings(system.cluster, "broker_settings", broker_settings), groups=groups),
+        producers=tuple(with_settings(one, "producer_settings", producer_settings) for one in system.producers),
+    )
+    cluster = ScriptedCluster(system, seed)
+    cluster.run_until(cluster._has_leaders)
+    if groups:
+        cluster.wait_for_rebalance()
+    return cluster
+
+
+def with_settings(settings: Any, argument: str, changes: Mapping[str, object] | None) -> Any:
+    """A copy of some settings. Raises ValueError for a name that they don't have."""
+    names = [field.name for field in fields(settings)]
+    for name in changes or ():
+        if name not in names:
+            raise ValueError(f"{argument}: there is no setting {name!r}; choose from {', '.join(names)}")
+    return replace(settings, **(changes or {}))
+
+
+def with_instance_ids(system: System, instance_ids: Sequence[int]) -> System:
+    """A system whose members are static. Raises ValueError unless there is an id for each, or none."""
+    if not instance_ids:
+        return system
+    readers = [consumer for consumer in system.consumers if consumer.group_id is None]
+    members = [consumer for consumer in system.consumers if consumer.group_id is not None]
+    if len(instance_ids) != len(members):
+        raise ValueError(f"instance_ids={instance_ids!r}: must have an id for each of the {len(members)} members")
+    static = (replace(member, group_instance_id=one) for member, one in zip(members, instance_ids, strict=True))
+    return replace(system, consumers=(*readers, *static))

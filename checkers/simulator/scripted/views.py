@@ -1,0 +1,81 @@
+"""What a test sees of the nodes of a cluster. Each value is a copy, which later events don't change."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import NamedTuple
+
+from logproof.checkers.simulator.ledger import records_of
+from logproof.checkers.simulator.messages import numbers_of
+from logproof.model.cluster.replica import Replica
+from logproof.model.group.coordinator.consumer_group import ConsumerGroup
+from logproof.model.group.coordinator.coordinator import HostedGroup
+from logproof.model.metadata import PartitionState
+
+
+@dataclass(frozen=True, slots=True)
+class PartitionView:
+    """A partition as the controller knows it."""
+
+    leader: int | None
+    leader_epoch: int
+    isr: set[int]
+    elr: set[int]
+
+    @classmethod
+    def of(cls, state: PartitionState) -> PartitionView:
+        return cls(state.leader, state.leader_epoch, set(state.isr), set(state.elr))
+
+
+@dataclass(frozen=True, slots=True)
+class ReplicaView:
+    """A broker's replica of a partition, and what the broker believes."""
+
+    leads: bool
+    leader_epoch: int
+    log: list[int]
+    """The numbers of its messages, including those that are not committed."""
+    epochs: list[int]
+    """The leader epoch in which each of them was appended."""
+    log_start_offset: int
+    high_watermark: int
+
+    @classmethod
+    def of(cls, replica: Replica) -> ReplicaView:
+        records = records_of(replica.log.batches)
+        return cls(
+            leads=replica.leads,
+            leader_epoch=replica.state.leader_epoch,
+            log=numbers_of(records),
+            epochs=[record.leader_epoch for record in records],
+            log_start_offset=replica.log.start_offset,
+            high_watermark=replica.high_watermark,
+        )
+
+
+@dataclass(frozen=True, slots=True)
+class GroupView:
+    """A group as its coordinator knows it."""
+
+    generation: int
+    """With KIP-848, the group epoch."""
+    member_ids: list[int]
+    instance_ids: list[int]
+    """Those of the static members."""
+
+    @classmethod
+    def of(cls, hosted: HostedGroup) -> GroupView:
+        group = hosted.group
+        instances = [member.instance for member in group.members.values()]
+        return cls(
+            generation=group.epoch if isinstance(group, ConsumerGroup) else group.generation,
+            member_ids=sorted(group.members),
+            instance_ids=sorted(instance for instance in instances if instance is not None),
+        )
+
+
+class Revocation(NamedTuple):
+    """A member has given up a partition, or has heard that it has lost it."""
+
+    member: int
+    partition: str

@@ -1,0 +1,44 @@
+"""Each clause of the core has a scenario, and the scenario's own assertions fail with the clause's injected bug."""
+
+from functools import partial
+
+import pytest
+from hypothesis import Phase, settings
+
+from logproof.checkers.fuzzers.bugs import all_bugs, further_runs
+from logproof.checkers.simulator.scripted import cluster as scripted
+from logproof.simulator import cluster_with
+from logproof.specs.catalogue.guarantees import CORE_GUARANTEES, GUARANTEES, guarantee_id
+from tests.guarantees import drawn_faults, test_log, test_offsets, test_rebalancing, test_replication
+
+TESTS = [test for area in (test_log, test_replication, test_offsets, test_rebalancing) for test in vars(area).values()]
+SCENARIOS = [test.scenario for test in TESTS if callable(test) and "scenario" in getattr(test, "__dict__", ())]
+WITH_BUGS = [pytest.param(one, id=one.clause) for one in SCENARIOS if one.bug]
+PROPERTIES = [test for test in TESTS if "fails_with" in getattr(test, "__dict__", ())]
+
+
+def test_each_clause_of_the_core_has_a_scenario():
+    of_cluster = (GUARANTEES[name] for name in CORE_GUARANTEES if not name.startswith("ASSIGN"))
+    assert {one.clause for one in SCENARIOS} == {clause.id for guarantee in of_cluster for clause in guarantee.clauses}
+
+
+@pytest.mark.parametrize("scenario", WITH_BUGS)
+def test_a_scenario_fails_with_its_bug(scenario, monkeypatch):
+    monkeypatch.setattr(scripted, "cluster_with", partial(cluster_with, bug=scenario.bug))
+    with pytest.raises(AssertionError) as failure:
+        scenario.test()
+    assert failure.traceback[-1].name == scenario.test.__name__  # one of its own assertions, and not only a spec
+    saved_runs = (run for run in (*all_bugs(), *further_runs()) if run.name == scenario.bug)
+    violated = " ".join((*getattr(failure.value, "__notes__", ()), *(run.guarantee for run in saved_runs)))
+    assert guarantee_id(scenario.clause) in violated  # so the bug is one of this guarantee
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("test", PROPERTIES, ids=lambda test: test.__name__)
+def test_hypothesis_finds_the_bug_of_each_property(test, monkeypatch):
+    monkeypatch.setattr(drawn_faults, "cluster_with", partial(cluster_with, bug=test.fails_with))
+    patient = settings(test._hypothesis_internal_use_settings, max_examples=100, phases=[Phase.generate], database=None)
+    monkeypatch.setattr(test, "_hypothesis_internal_use_settings", patient)
+    with pytest.raises(AssertionError) as failure:
+        test()
+    assert failure.traceback[-1].name == test.__name__
