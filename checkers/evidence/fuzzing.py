@@ -166,7 +166,12 @@ def outcome_of(name: str, totals: Totals) -> CheckOutcome:
             return CheckOutcome("unknown", "skipped: too little to examine", figures={"is_skipped": True}, goals=goals)
         return CheckOutcome("unknown", "", "; ".join(map(str, totals.scope.gaps)))
     summary = f"holds in {quantity(runs, 'run')}"
-    figures = {"runs": runs, "skipped_runs": totals.skipped_runs, "largest_sizes": dict(totals.sizes)}
+    figures = {
+        "runs": runs,
+        "skipped_runs": totals.skipped_runs,
+        "largest_sizes": dict(totals.sizes),
+        "counts": dict(totals.counts),
+    }
     excused = tuple(
         Excused(key, totals.excused_runs[key], count) for key, count in sorted(totals.assuming_runs.items())
     )

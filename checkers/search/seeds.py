@@ -46,6 +46,7 @@ class Totals:
     tolerances: dict[NotExamined, float] = field(default_factory=dict)
     sizes: Counter[str] = field(default_factory=Counter)
     """The largest of any run."""
+    counts: Counter[str] = field(default_factory=Counter)
     assuming_runs: Counter[str] = field(default_factory=Counter)
     """For each assumption, the number of runs to which it could apply."""
     excused_runs: Counter[str] = field(default_factory=Counter)
@@ -66,6 +67,7 @@ class Totals:
         self.not_examined.update(outcome.not_examined)
         self.tolerances.update(outcome.tolerances)
         self.sizes |= Counter(outcome.sizes)
+        self.counts.update(outcome.counts)
         self.assuming_runs.update(outcome.excused.keys())
         self.excused_runs.update(name for name, is_excused in outcome.excused.items() if is_excused)
         self.spec_runs.update(outcome.spec_runs)

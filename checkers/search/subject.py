@@ -54,6 +54,8 @@ class Outcome:
     """For some of `not_examined`, the largest share of all runs that may have it. One run always may."""
     sizes: Mapping[str, int] = field(default_factory=dict)
     """How large the run has become, such as its number of partitions."""
+    counts: Mapping[str, int] = field(default_factory=dict)
+    """What is added up over all runs, such as their crashes."""
     excused: Mapping[str, bool] = field(default_factory=dict)
     """For each assumption that could apply, whether it has excused the run. The engine fills this in."""
     further: tuple[Outcome, ...] = ()

@@ -81,6 +81,8 @@ class Run:
         """What ends each fault that lasts."""
         self.noted_faults = 0
         """How many lasting faults a history shows. It shows the crashes of clients in their own events."""
+        self.cut_count = 0
+        """How often links were cut."""
         self._cuts: list[Links] = []
 
     @property
@@ -192,6 +194,7 @@ class Run:
 
     def cut(self, links: Links) -> None:
         """Let some more links lose every message."""
+        self.cut_count += 1
         self._cuts.append(links)
         self.scheduler.set_cuts(*self._cuts)
 

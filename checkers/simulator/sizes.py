@@ -5,6 +5,14 @@ from __future__ import annotations
 from collections import Counter
 
 from logproof.checkers.simulator.run import Run
+from logproof.model.client.events import RestartClient
+from logproof.model.cluster.events import Restart
+from logproof.model.events import Event
+from logproof.model.quorum import events as quorum_events
+
+RUNS = "runs of the cluster"
+CRASHES = "crashes"
+NETWORK_PARTITIONS = "network partitions"
 
 
 def sizes_of(run: Run) -> dict[str, int]:
@@ -24,3 +32,15 @@ def sizes_of(run: Run) -> dict[str, int]:
         "leader epoch": max((partition.state.leader_epoch for partition in partitions), default=0),
         "clock in ms": run.now,
     }
+
+
+def counts_of(run: Run) -> dict[str, int]:
+    """What is added up over the runs of the cluster."""
+    return {RUNS: 1, CRASHES: sum(ends_crash(event) for event, _ in run.events), NETWORK_PARTITIONS: run.cut_count}
+
+
+def ends_crash(event: Event) -> bool:
+    """Whether a broker, a controller or a consumer comes back from a crash. A clean shutdown is none."""
+    if isinstance(event, Restart):
+        return event.loss is not None
+    return isinstance(event, RestartClient | quorum_events.Restart | quorum_events.LoseDisk)

@@ -97,6 +97,7 @@ replay lost.json
 replay unverified_transaction
 gallery --verbose
 gallery --html pages
+verify core --quick
 verify
 verify --quick
 verify REP-3 txn

@@ -48,7 +48,7 @@ from logproof.reports.evidence.machine_readable import as_json, check_as_json
 from logproof.reports.evidence.text import count_problems, describe_failures, failures, list_statements, report
 from logproof.reports.paragraphs import indented, text_width
 from logproof.reports.progress import check_progress
-from logproof.specs.catalogue.guarantees import AREA_WORDS, AREAS, GUARANTEES
+from logproof.specs.catalogue.guarantees import AREA_WORDS, AREAS, CORE, CORE_GUARANTEES, GUARANTEES
 from logproof.specs.language.nearest_names import hint_for
 
 if TYPE_CHECKING:
@@ -67,13 +67,12 @@ FIRST_SEEDS_SHARE: Final = 0.1
 
 
 def add(parser: ArgumentParser) -> None:
-    parser.add_argument(
-        "ids", nargs="*", metavar="ID", help="a guarantee such as REP-3, or an area such as REP or replication"
-    )
+    text = "a guarantee such as REP-3, an area such as REP or replication, or core for the central guarantees"
+    parser.add_argument("ids", nargs="*", metavar="ID", help=text)
     add_flag(parser, "--list", "only print the guarantees, each with its sentence")
     effort = parser.add_mutually_exclusive_group()
     for name, text in (
-        ("quick", "each kind of evidence, with fewer seeds and without the slow proofs"),
+        ("quick", "fewer seeds, and no slow proofs; for core, all proofs but only the main specs"),
         ("deep", "also the checks that take minutes"),
     ):
         effort.add_argument(f"--{name}", action="store_const", const=name, dest="effort", help=text)
@@ -149,7 +148,7 @@ def verify_reference(arguments: Namespace, ids: frozenset[str]) -> int:
     if not (results and arguments.exitfirst):
         if arguments.executor is None and (arguments.fresh or kept.sources.is_new):
             prepare_processes("logproof.checkers.evidence.preloaded")
-        checks, left_out = select_checks(ids, arguments.effort)
+        checks, left_out = select_checks(arguments.ids, arguments.effort)
         checks = changes.aim(checks, has_extra_seeds=arguments.effort != "quick")
         results += results_of(checks, kept, deadline, arguments)
     results = with_stories(results, deadline, changes.functions)
@@ -193,6 +192,10 @@ def lines_of(covered: Sequence[Coverage], results: Sequence[Result], arguments: 
     violations = [result for result in results if result.outcome.is_violation]
     if arguments.exitfirst and violations:
         return describe_failures(violations, text_width())
+    if {name.lower() for name in arguments.ids} == {CORE} and not arguments.verbose:
+        from logproof.reports.evidence.core import core_report  # noqa: PLC0415 - it imports the simulator
+
+        return core_report(covered, results)
     detailed = GUARANTEES if arguments.verbose else {name.upper() for name in arguments.ids}
     return report(covered, results, detailed, is_verbose=arguments.verbose)
 
@@ -292,28 +295,40 @@ def select_guarantees(names: Sequence[str]) -> frozenset[str]:
     for name in names:
         wanted = AREA_WORDS.get(name.lower(), name.upper())
         members = {known for known, guarantee in GUARANTEES.items() if wanted in {known, guarantee.area}}
+        if name.lower() == CORE:
+            members = set(CORE_GUARANTEES)
         if not members:
-            choices = *AREAS, *AREA_WORDS, *GUARANTEES
+            choices = CORE, *AREAS, *AREA_WORDS, *GUARANTEES
             hint = hint_for(name, choices, f"choose from {', '.join(choices)}")
             raise UserError(f"unknown guarantee {name}; {hint}")
         selected |= members
     return frozenset(selected) or frozenset(GUARANTEES)
 
 
-def select_checks(ids: frozenset[str], effort: str) -> tuple[list[GuaranteeCheck], list[GuaranteeCheck]]:
-    """The checks that support some of the guarantees: those that take no more effort, and the others of `verify`.
+def select_checks(names: Sequence[str], effort: str) -> tuple[list[GuaranteeCheck], list[GuaranteeCheck]]:
+    """The checks that support the named guarantees: those to run at an effort, and the others of `verify`.
 
     Raises UserError if there are none to run.
     """
-    from logproof.checkers.evidence import catalogue  # noqa: PLC0415 - it imports all engines, and --help starts without
+    from logproof.checkers.evidence import catalogue, core  # noqa: PLC0415 - they import all engines
 
+    ids = select_guarantees(names)
+    other_names = [name for name in names if name.lower() != CORE]
+    has_quick_core = effort == "quick" and len(other_names) < len(names)
+    other_ids = select_guarantees(other_names) if other_names else frozenset()
     affordable = EFFORTS[: EFFORTS.index(effort) + 1]
+
+    def is_run(check: GuaranteeCheck) -> bool:
+        if has_quick_core:
+            return core.is_in_quick_core(check) or (check.effort in affordable and bool(check.guarantees & other_ids))
+        return check.effort in affordable
+
     supporting = [check for check in catalogue.all_checks() if check.guarantees & ids]
-    checks = [check for check in supporting if check.effort in affordable]
+    checks = list(filter(is_run, supporting))
     if not checks:
         reason = f"its checks need more than --{effort}" if supporting else "there is no evidence for it yet"
         raise UserError(f"nothing to check for {', '.join(sorted(ids))}: {reason}")
-    return checks, [check for check in supporting if check.effort not in (*affordable, "deep")]
+    return checks, [check for check in supporting if check.effort != "deep" and not is_run(check)]
 
 
 def collect_results(checks: Sequence[GuaranteeCheck], arriving: Iterator[Result], arguments: Namespace) -> list[Result]:

@@ -67,19 +67,37 @@ def verdict_word(coverage: Coverage, results: Sequence[Result]) -> str:
     return VERDICTS[status] + ("*" if coverage.excused and status in ("holds", IN_PART) else "")
 
 
-def area_lines(area: str, covered: Sequence[Coverage], results: Sequence[Result]) -> Iterator[str]:
-    """A heading, and a line for each guarantee. A column is left out if it is empty for the whole area."""
+def columns_of(covered: Sequence[Coverage], results: Sequence[Result]) -> dict[str, list[str]]:
+    """The cells of some guarantees by their headings. A column is left out if it is empty for all of them."""
     cells = {heading: [cell_of(kind, one, results) for one in covered] for kind, heading in HEADINGS.items()}
     counts = (len(findings_of(coverage)) for coverage in covered)
     cells[KAFKA_HEADING] = [quantity(count, "finding") if count else "" for count in counts]
-    names = [
-        f"{one.guarantee.id:<{ID_WIDTH}}{verdict_word(one, results):<{VERDICT_WIDTH}}{one.guarantee.title}"
-        for one in covered
-    ]
-    columns = [[AREAS[area].capitalize(), *names], *([heading, *rest] for heading, rest in cells.items() if any(rest))]
-    widths = [max(map(len, column)) for column in columns]
-    for row in zip(*columns, strict=True):
+    return {heading: column for heading, column in cells.items() if any(column)}
+
+
+def first_cell(coverage: Coverage, results: Sequence[Result]) -> str:
+    guarantee = coverage.guarantee
+    return f"{guarantee.id:<{ID_WIDTH}}{verdict_word(coverage, results):<{VERDICT_WIDTH}}{guarantee.title}"
+
+
+def aligned(rows: Sequence[Sequence[str]]) -> Iterator[str]:
+    widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
+    for row in rows:
         yield "  ".join(text.ljust(width) for text, width in zip(row, widths, strict=True)).rstrip()
+
+
+def one_table(covered: Sequence[Coverage], results: Sequence[Result]) -> Iterator[str]:
+    """A line for each guarantee, under the name of its area. The headings stand beside the first of these names."""
+    ordered = [coverage for members in by_area(covered).values() for coverage in members]
+    columns = columns_of(ordered, results)
+    rows: list[tuple[str, ...]] = []
+    area = None
+    for coverage, *cells in zip(ordered, *columns.values(), strict=True):
+        if coverage.guarantee.area != area:
+            area = coverage.guarantee.area
+            rows.append((AREAS[area].capitalize(), *("" if rows else heading for heading in columns)))
+        rows.append((first_cell(coverage, results), *cells))
+    return aligned(rows)
 
 
 def by_area(covered: Sequence[Coverage]) -> dict[str, list[Coverage]]:
@@ -89,9 +107,9 @@ def by_area(covered: Sequence[Coverage]) -> dict[str, list[Coverage]]:
 
 
 def table_lines(covered: Sequence[Coverage], results: Sequence[Result]) -> Iterator[str]:
-    """The guarantees by area."""
-    for area, members in by_area(covered).items():
-        yield from (*area_lines(area, members, results), "")
+    """A table for each area."""
+    for members in by_area(covered).values():
+        yield from (*one_table(members, results), "")
     yield from indented(REMARK, indent=0, width=text_width())
 
 

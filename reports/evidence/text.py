@@ -51,14 +51,19 @@ def report(
         for coverage in members:
             for text, indent in paragraphs(coverage, results, is_verbose=is_verbose):
                 yield from indented(text, indent, width)
-    yield from describe_failures(results, width)
-    yield from describe_lacks(covered, results)
-    for advice in dict.fromkeys(result.outcome.advice for result in results if result.outcome.advice):
-        yield from ("", *indented(advice, indent=0, width=width))
+    yield from describe_problems(covered, results, width)
     yield ""
     if any(coverage.left_out for coverage in covered):
         yield from indented(QUICK_REMARK, indent=0, width=width)
     yield from indented(summary(covered, results), indent=0, width=width)
+
+
+def describe_problems(covered: Sequence[Coverage], results: Sequence[Result], width: int) -> Iterator[str]:
+    """The failed checks, the guarantees that lack evidence, and the advice of checks that have passed."""
+    yield from describe_failures(results, width)
+    yield from describe_lacks(covered, results)
+    for advice in dict.fromkeys(result.outcome.advice for result in results if result.outcome.advice):
+        yield from ("", *indented(advice, indent=0, width=width))
 
 
 def describe_failures(results: Sequence[Result], width: int) -> Iterator[str]:

@@ -37,6 +37,15 @@ AREAS: Mapping[str, str] = {
 }
 AREAS_IN_ORDER = tuple(dict.fromkeys(("LOG", "REP", "OFF", "GRP", *AREAS)))
 """As verdicts list them: the four main areas are first."""
+CORE = "core"
+CORE_GUARANTEES = frozenset({
+    "LOG-1", "LOG-2", "LOG-3", "LOG-7",
+    "REP-1", "REP-2", "REP-3", "REP-4", "REP-5", "REP-6", "REP-7",
+    "OFF-1", "OFF-2", "OFF-3", "OFF-4", "OFF-5",
+    "GRP-1", "GRP-2", "GRP-3", "GRP-4",
+    "ASSIGN-1", "ASSIGN-2", "ASSIGN-3",
+})  # fmt: skip
+"""What the selection `core` names: log ordering, replication, offset commits, rebalancing and assignment."""
 AREA_WORDS: Mapping[str, str] = {
     "ordering": "LOG",
     "partitioning": "PART",

@@ -26,7 +26,7 @@ from logproof.checkers.simulator.result import Result
 from logproof.checkers.simulator.run import Run
 from logproof.checkers.simulator.shrink import EventsCase
 from logproof.checkers.simulator.simulation import Simulation
-from logproof.checkers.simulator.sizes import sizes_of
+from logproof.checkers.simulator.sizes import counts_of, sizes_of
 from logproof.checkers.simulator.story import build_story
 from logproof.checkers.simulator.story.last_events import repeat
 from logproof.model import protocol
@@ -130,6 +130,7 @@ def outcome_of(simulation: Simulation, violation: Violation | None, examined: Co
             goals=frozenset(goals),
             tolerances=TOLERANCES,
             sizes=sizes_of(simulation.state) if simulation.state.has_cluster else {},
+            counts=counts_of(simulation.state) if simulation.state.has_cluster else {},
             spec_runs=merge_instances(checker.spec_run() for checker in simulation.spec_checkers),
         )
     events = simulation.events[: violation.event or None]  # all of them, if the violation names no event

@@ -67,7 +67,7 @@ def find_unlinearizable(
         if result.verdict == "unknown" and gaps is not None:
             gaps.append(NotExamined(f"whether {rule.expected}", result.reason))
         if not rule.is_excused(broken_in("")):
-            rule.count(sum(part.verdict != "unknown" for part in result.partitions))
+            rule.count(sum(part.operations for part in result.partitions if part.verdict != "unknown"))
         keys = (str(part.key) for part in result.partitions if part.verdict == "violated")
         key = next((name for name in keys if not rule.is_excused(broken_in(name))), None)
         if key is not None:
