@@ -17,7 +17,7 @@ ENTRY_POINTS = {
     "Check a history or a trace": "check_history check_trace",
     "Check your code": "assert_in_step state_machine assert_assignor_holds assert_app_holds",
     "Fixtures and clusters for tests": "RecordedHistory RecordedTrace Nodes CrashingDisk KafkaCluster KafkaContainer",
-    "Simulate a cluster": "Simulation",
+    "Simulate a cluster": "start_cluster Simulation",
 }
 """The sections whose names each need an example."""
 MODULES = {
@@ -26,6 +26,7 @@ MODULES = {
     "RecordedTrace": "logproof.testing.recorded_trace",
     "Nodes": "logproof.testing.nodes.fixture",
     "Simulation": "logproof.simulator",
+    "start_cluster": "logproof.simulator",
 }
 SHOWN_BEFORE = {"Spec": ("State", "append", "never_shrinks", "SPEC"), "assert_in_step": ("ListAdapter",)}
 LEFT_OUT = {
@@ -41,12 +42,12 @@ ONLY_MEMBERS = {
     "RecordedTrace": "step assert_follows save",
     "Nodes": "start inject apply heal assert_no_exceptions",
     "Simulation": "__init__ now cluster apply run_for run_events run_until run end_faults heal violation verdict "
-    "messages history",
+    "messages history group_history",
 }
 """For the classes that also serve logproof's engines, the members that users need."""
 WITHOUT_CONSTRUCTOR = {
     "CheckResult", "CrashingDisk", "Exploration", "Messages", "Nodes", "Record", "RecordedHistory", "RecordedTrace",
-    "TraceResult",
+    "ScriptedCluster", "TraceResult",
 }  # fmt: skip
 """Users don't call the constructors of these classes."""
 

@@ -144,6 +144,14 @@ def test_kafka_container():
         assert kafka.get_bootstrap_server().startswith("127.0.0.1:")
 
 
+def test_start_cluster():
+    with simulator.start_cluster("orders") as cluster:
+        cluster.send(3)
+        cluster.apply(simulator.Kill(simulator.Leader("orders")))
+        cluster.send(2)
+        assert cluster.replica(1).log == [0, 1, 2, 3, 4]
+
+
 def test_simulation():
     send = simulator.Send(when=simulator.Every(10))
     scenario = simulator.Scenario(simulator.cluster_with("orders"), workload=[send])

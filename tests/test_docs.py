@@ -98,10 +98,12 @@ def test_the_index_names_every_page():
 
 
 def test_the_example_of_the_simulator_passes_and_needs_its_acks(tmp_path):
-    (example,) = re.findall(
+    scripted, example = re.findall(
         r"```python\n(.*?)```", (DOCS / "guides/simulator.md").read_text(encoding="utf-8"), re.DOTALL
     )
     path, name = tmp_path / "example.py", "test_no_acknowledged_record_is_lost"
+    path.write_text(scripted, encoding="utf-8")
+    runpy.run_path(str(path))["test_an_outdated_member_cannot_commit"]()
     path.write_text(example, encoding="utf-8")
     runpy.run_path(str(path))[name]()
     path.write_text(example.replace("brokers=3", "acks=1"), encoding="utf-8")
