@@ -119,12 +119,9 @@ def show(instance: Instance, violated: Violated, arguments: Namespace) -> int:
     if arguments.itf is not None:
         write_atomically(arguments.itf, json.dumps(to_itf(instance, violated), indent=1).encode())
     if arguments.svg is not None:
-        from logproof.reports.pages.counterexample import title_of  # noqa: PLC0415 - few need pages
-        from logproof.reports.pages.space_time import lay_out  # noqa: PLC0415
-        from logproof.reports.pages.space_time_svg import as_svg  # noqa: PLC0415
+        from logproof.reports.pages.counterexample import counterexample_svg  # noqa: PLC0415 - few need pages
 
-        drawing = as_svg(lay_out(instance, violated.trace), title_of(instance, violated))
-        write_atomically(arguments.svg, drawing.encode())
+        write_atomically(arguments.svg, counterexample_svg(instance, violated).encode())
     return code
 
 

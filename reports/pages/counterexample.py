@@ -11,7 +11,11 @@ from logproof.checkers.results.state_changes import CellRenderer, columns_of
 from logproof.checkers.results.verdict import Trace, Violated
 from logproof.reports.counterexample import ending, false_part, promise_of, what_happened
 from logproof.reports.pages.page import render_page
+from logproof.reports.pages.picture import PICTURE_STYLES, picture_of
+from logproof.reports.pages.picture.layout import Picture
+from logproof.reports.pages.picture.svg import picture_as_svg
 from logproof.reports.pages.space_time import SCRIPT, SHARED, STYLES, data_of, lay_out
+from logproof.reports.pages.space_time_svg import as_svg
 from logproof.specs.language.instance import FIXED, Instance
 from logproof.specs.language.rendering import drawings_of
 from logproof.specs.language.schema import Struct
@@ -42,7 +46,8 @@ def counterexample_page(instance: Instance, violated: Violated, command: str) ->
     return render_page(
         "counterexample.html",
         harm,
-        styles=STYLES,
+        styles=(*STYLES, *PICTURE_STYLES),
+        picture=picture_of_trace(instance, violated.trace),
         scripts=[SCRIPT],
         data=data_of(diagram),
         story=(*cause, *background_of(instance, violated)) if cause else story_of(instance, violated),
@@ -56,6 +61,22 @@ def counterexample_page(instance: Instance, violated: Violated, command: str) ->
         command=command,
         spec=instance.spec.name,
     )
+
+
+def counterexample_svg(instance: Instance, violated: Violated) -> str:
+    """The picture as a file. For a spec without a view, that is the space-time diagram."""
+    picture = picture_of_trace(instance, violated.trace)
+    title = title_of(instance, violated)
+    return as_svg(lay_out(instance, violated.trace), title) if picture is None else picture_as_svg(picture, title)
+
+
+def picture_of_trace(instance: Instance, trace: Trace) -> Picture | None:
+    view = instance.spec.view
+    if view is None:
+        return None
+    actions = "", *(str(entry.step) for entry in trace.steps)
+    steps = enumerate(zip(actions, trace.states, strict=True))
+    return picture_of([(str(number), action, view(state)) for number, (action, state) in steps])
 
 
 def last_changes(cells: CellRenderer, trace: Trace) -> list[NodeChange]:

@@ -6,7 +6,11 @@ from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.violation import Place
 from logproof.checkers.simulator.story import Story
 from logproof.reports.pages.page import render_page
+from logproof.reports.pages.picture import PICTURE_STYLES, picture_of
+from logproof.reports.pages.picture.layout import Picture
+from logproof.reports.pages.picture.svg import picture_as_svg
 from logproof.reports.pages.space_time import SCRIPT, STYLES, data_of
+from logproof.reports.pages.space_time_svg import as_svg
 from logproof.reports.run_story import lay_out_story
 from logproof.specs.catalogue.guarantees import GUARANTEES
 
@@ -30,7 +34,8 @@ def run_page(story: Story, command: str) -> str:
     return render_page(
         "counterexample.html",
         title_of(story),
-        styles=STYLES,
+        styles=(*STYLES, *PICTURE_STYLES),
+        picture=picture_of_story(story),
         scripts=[SCRIPT],
         data=data_of(diagram),
         story=(f"{violation.guarantee}: {GUARANTEES[violation.guarantee].statement}", f"The system: {story.system}."),
@@ -44,6 +49,19 @@ def run_page(story: Story, command: str) -> str:
         bounds={},
         command=command,
     )
+
+
+def run_svg(story: Story) -> str:
+    """The picture as a file. If the violation names no partition or group, that is the space-time diagram."""
+    picture = picture_of_story(story)
+    title = title_of(story)
+    return as_svg(lay_out_story(story), title) if picture is None else picture_as_svg(picture, title)
+
+
+def picture_of_story(story: Story) -> Picture | None:
+    """The steps have the numbers of the rows in the space-time diagram."""
+    steps = ((str(number), story.headline_of(line), line.view) for number, line in enumerate(story.lines, 1))
+    return picture_of([("0", "", story.first_view), *steps])
 
 
 def replicas_at_end(story: Story, partition: str) -> list[tuple[str, str]]:

@@ -16,6 +16,7 @@ from logproof.specs.language.elements import element_domains
 from logproof.specs.language.factory_names import name_apart
 from logproof.specs.language.fields import Array, Bool, Id, Int, Maybe, Record, SetOf
 from logproof.specs.language.used_constants import UsedConstants
+from logproof.specs.language.views import View
 
 Constant = TypeVar("Constant", bound=Bound | Ablation)
 F = TypeVar("F", bound=Callable[..., object])
@@ -216,6 +217,8 @@ class Spec:
     """Step properties that `prove` shows first for each action, and then uses to show that it keeps the invariants."""
     history_variables: HistoryVariables | None = field(default=None, kw_only=True)
     """Further fields that only proofs have."""
+    view: Callable[[Any], View] | None = field(default=None, kw_only=True)
+    """What the picture of a counterexample shows of a state. Without it, the page has only the changed fields."""
 
     def __post_init__(self) -> None:
         """Check the arguments, and give functions of the same factory different names."""
@@ -235,6 +238,8 @@ class Spec:
     def _check_types(self) -> None:
         """Raise SpecError unless all arguments have the right types."""
         single = {"name": TEXT, "doc": TEXT, "state": STATE, "initial": FUNCTION}
+        if self.view is not None:
+            single["view"] = FUNCTION
         functions = dict.fromkeys(("actions", "invariants", "step_properties", "reachable", "constraints"), FUNCTION)
         parts = {
             "liveness": instance_of(Eventually, "an Eventually(...)"),

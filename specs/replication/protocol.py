@@ -31,6 +31,7 @@ from logproof.specs.replication import kip_320_first_design as first_design
 from logproof.specs.replication.replica_log import append
 from logproof.specs.replication.state import EPOCH, LOG_SIZE, MAX_LEADER_EPOCH, MAX_RECORDS, REPLICA, REPLICAS, State
 from logproof.specs.replication.truncation import truncation_offset
+from logproof.specs.replication.view import logs_view
 
 # ------------------------------------------------------------------------------------------------------- the controller
 
@@ -272,4 +273,5 @@ SPEC = Spec(
     reachable=(properties.record_is_committed, properties.zombie_leader),
     variants=VERSIONS,
     columns="replicas",
+    view=logs_view,
 )

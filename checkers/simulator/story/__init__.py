@@ -14,8 +14,10 @@ from logproof.checkers.simulator.scenario import describe_system
 from logproof.checkers.simulator.story.events import describe_event, is_routine
 from logproof.checkers.simulator.story.last_events import trace_last_events
 from logproof.checkers.simulator.story.states import States, changes_between, states_of
+from logproof.checkers.simulator.story.views import view_of
 from logproof.model.client.events import HandleRequest, ReceiveResponse
 from logproof.model.events import CONTROLLER, Event
+from logproof.specs.language.views import View
 
 ENDING: Final = "the faults end, and the system goes on for {}"
 
@@ -33,6 +35,8 @@ class Line:
     changes: tuple[tuple[int, str], ...] = ()
     """The nodes that have changed, and how."""
     states: States | None = None
+    view: View | None = None
+    """What a picture shows after this line."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,6 +49,7 @@ class Story:
     lines: tuple[Line, ...]
     calls: tuple[str, ...] = ()
     """The functions of the model that have handled the last events, as lines of text."""
+    first_view: View | None = None
 
     def headline_of(self, line: Line) -> str:
         """Who does what."""
@@ -60,10 +65,11 @@ class Story:
 class Narrator:
     """Performs the events of a plan, and notes those that are worth describing."""
 
-    def __init__(self, run: Run, focus: str) -> None:
-        """`focus` is the partition of the violation, if it has one."""
+    def __init__(self, run: Run, place: Place) -> None:
+        """`place` is that of the violation."""
         self.run = run
-        self.focus = focus
+        self.place = place
+        self.focus = str(Place(place.topic, place.partition))
         self.lines = list[Line]()
         self.before = states_of(run)
         self.arrivals: dict[tuple[int, int], int] = {}
@@ -84,13 +90,14 @@ class Narrator:
         elif isinstance(event, ReceiveResponse):
             sender = self.arrivals.get((event.client, event.correlation_id), sender)
         states = states_of(self.run)
+        view = view_of(self.run, self.place)
         if not self.run.scheduler.perform_at(event, now):
             return False
-        self.begin_line(Line(self.number, now, text, node, sender), states)
+        self.begin_line(Line(self.number, now, text, node, sender), states, view)
         self.number = None
         return True
 
-    def begin_line(self, line: Line | None, states: States) -> None:
+    def begin_line(self, line: Line | None, states: States, view: View | None) -> None:
         """End the last line in some states, and begin another one."""
         if self.lines:
             changes = tuple(
@@ -98,7 +105,7 @@ class Narrator:
                 for node, subject, text in changes_between(self.before, states)
                 if not self.is_detail(node, subject, states)
             )
-            self.lines[-1] = replace(self.lines[-1], changes=changes, states=states)
+            self.lines[-1] = replace(self.lines[-1], changes=changes, states=states, view=view)
         self.before = states
         self.has_settled = False
         if line is not None:
@@ -131,7 +138,8 @@ def build_story(failure: Failure) -> Story:
     """Repeat a failing plan, and describe what happens."""
     run = failure.begin_again().state
     place = failure.violation.place
-    narrator = Narrator(run, str(Place(place.topic, place.partition)))
+    narrator = Narrator(run, place)
+    first_view = view_of(run, place)
     replay = Replay(run, narrator.perform)
     for number, step in enumerate(failure.plan.steps, 1):
         narrator.number = number
@@ -141,9 +149,10 @@ def build_story(failure: Failure) -> Story:
         text = ENDING.format(quantity(len(failure.simulation.events) - len(run.events), "event"))
         if missing_names:
             text += f", without {' and '.join(missing_names)}"
-        narrator.begin_line(Line(number=None, at=run.now, text=text, node=None, sender=None), states_of(run))
+        ending = Line(number=None, at=run.now, text=text, node=None, sender=None)
+        narrator.begin_line(ending, states_of(run), view_of(run, place))
         run = failure.simulation.state
-    narrator.begin_line(None, states_of(run))
+    narrator.begin_line(None, states_of(run), view_of(run, place))
     nodes = {node: run.name_of(node) for node in narrator.involved_nodes()}
     system = ", ".join(describe_system(failure.plan.system))
-    return Story(failure.explain(), system, nodes, tuple(narrator.lines), tuple(trace_last_events(failure)))
+    return Story(failure.explain(), system, nodes, tuple(narrator.lines), tuple(trace_last_events(failure)), first_view)

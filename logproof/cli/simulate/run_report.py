@@ -23,7 +23,6 @@ from logproof.checkers.simulator.story.text import story_lines
 from logproof.cli.report import print_text
 from logproof.reports.counterexample import draw, terminal_look
 from logproof.reports.progress import text_progress
-from logproof.reports.run_story import lay_out_story
 
 SHOWN_MAX = 200
 """How many of the last events of a run are printed without --verbose."""
@@ -67,13 +66,12 @@ def write_drawings(failure: Failure, story: Story, arguments: Namespace, command
     checker = failure.simulation.spec_checker_of(failure.violation)
     options = vars(arguments)
     if arguments.html or options.get("svg"):
-        from logproof.reports.pages.run_page import run_page, title_of  # noqa: PLC0415 - few need pages
-        from logproof.reports.pages.space_time_svg import as_svg  # noqa: PLC0415
+        from logproof.reports.pages.run_page import run_page, run_svg  # noqa: PLC0415 - few need pages
 
         if arguments.html:
             write_atomically(arguments.html, run_page(story, command).encode())
         if options.get("svg"):
-            write_atomically(arguments.svg, as_svg(lay_out_story(story), title_of(story)).encode())
+            write_atomically(arguments.svg, run_svg(story).encode())
     if options.get("itf") and checker is None:
         raise UserError(f"--itf {arguments.itf}: ITF has the states of a spec, and no spec has found this; use --html")
     if checker is not None and (options.get("itf") or arguments.verbose):

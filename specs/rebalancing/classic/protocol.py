@@ -28,6 +28,7 @@ from logproof.specs.rebalancing.classic import (
     state,
     static_members,
 )
+from logproof.specs.rebalancing.views import classic_view
 
 SPEC = Spec(
     name="classic_group",
@@ -90,6 +91,7 @@ SPEC = Spec(
         ),
     ),
     columns="consumers",
+    view=classic_view,
     variants=(
         Variant(
             "unheard_members",

@@ -29,6 +29,7 @@ from __future__ import annotations
 
 from logproof.specs.language import Eventually, Expect, Fairness, Spec, Variant
 from logproof.specs.rebalancing.consumer import ablations, consumers, coordinator, properties, state, static_members
+from logproof.specs.rebalancing.views import consumer_view
 
 SPEC = Spec(
     name="consumer_group",
@@ -88,6 +89,7 @@ SPEC = Spec(
         (properties.topic_is_unknown, state.LATE_NAMES),
     ),
     columns="members",
+    view=consumer_view,
     liveness=(
         Eventually(
             "group_settles",

@@ -24,6 +24,7 @@ from logproof.specs.language import NONE, Refinement, Spec, action, contains, co
 from logproof.specs.log import log_order
 from logproof.specs.replication.kraft import ablations, controller, properties, state
 from logproof.specs.replication.kraft.state import LOG_SIZE, MAX_RECORDS, REPLICA, REPLICAS, State
+from logproof.specs.replication.kraft.view import logs_view
 from logproof.specs.replication.replica_log import append, epoch_before, first_offset_above_epoch, last_epoch
 
 # --------------------------------------------------------------------------------------------------------- every broker
@@ -361,4 +362,5 @@ SPEC = Spec(
         (properties.isr_change_is_refused, state.MAX_FENCES),
     ),
     columns="replicas",
+    view=logs_view,
 )

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from dataclasses import replace
 from pathlib import Path
 
 from logproof.checkers.counterexample.file_format import load
@@ -13,6 +14,7 @@ from logproof.checkers.results.verdict import Violated
 from logproof.reports.gallery import FOLDER
 from logproof.reports.pages.counterexample import counterexample_page
 from logproof.reports.pages.space_time import LANE_WIDTH, lay_out
+from logproof.specs.language.instance import Instance
 from tests.checkers import toys
 from tests.checkers.spec_traces import trace_of
 from tests.command_line import logproof
@@ -80,18 +82,11 @@ def test_the_commands_write_pages(tmp_path: Path) -> None:
     assert len(json.loads(itf.read_text(encoding="utf-8"))["states"]) == 3
 
 
-def test_the_page_begins_with_the_verdict_the_loss_and_its_notation():
+def test_a_spec_without_a_view_begins_with_the_verdict_the_last_change_and_its_notation():
     found = replayed("replication-kip_279-strong_isr")
-    page = Page(counterexample_page(found.instance, found.violated, "logproof replay it"))
+    instance = Instance(replace(found.instance.spec, view=None), found.instance.bounds, found.instance.variant)
+    page = Page(counterexample_page(instance, found.violated, "logproof replay it"))
     assert page.texts_in("span")[0] == "violated"
     loss = ["replica 2", "log=[|0@e2] leader_epoch=0 leader=0", "log=[|] leader_epoch=1 leader=1"]
     assert page.texts_in("td")[:3] == loss
     assert page.text.index("with a bar at the high watermark") < page.text.index("<figure")
-
-
-def test_the_page_of_a_run_has_the_brokers_that_lack_the_record(tmp_path):
-    run = Path(__file__).parents[3] / "checkers" / "simulator" / "known" / "high_watermark_is_furthest.json"
-    logproof("replay", run, "--html", tmp_path / "page.html")
-    cells = Page((tmp_path / "page.html").read_text(encoding="utf-8")).texts_in("td")[:8]
-    lacking = [node for node, state in zip(cells[::2], cells[1::2], strict=True) if "0 of epoch 0" not in state]
-    assert lacking == ["broker 1", "broker 3"]

@@ -1,0 +1,106 @@
+"""What the picture of a failing run shows: the group or the partition that its violation names."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from logproof.checkers.results.violation import Place
+from logproof.checkers.simulator.ledger import records_of
+from logproof.checkers.simulator.run import Run
+from logproof.model.client.group_member import GroupMember
+from logproof.model.cluster.partition import Partition
+from logproof.model.cluster.replica import Replica
+from logproof.model.group.coordinator.consumer_group import ConsumerGroup
+from logproof.model.group.partitions import partitions_of
+from logproof.model.group.settings import Protocol
+from logproof.specs.language.views import GroupView, LoggedRecord, LogsView, MemberShare, ReplicaLog, View
+
+BATCHES_MAX: Final = 32
+"""Of a longer log, the view has only the last batches, and the log seems to start there."""
+DIGITS_MAX: Final = 3
+
+
+def view_of(run: Run, place: Place) -> View | None:
+    """None if the place is neither a group with members nor a partition that exists by now."""
+    if not run.has_cluster:
+        return None
+    if place.group is not None and (group := group_view(run, place.group)) is not None:
+        return group
+    wanted = Place(place.topic, place.partition)
+    number = next((number for number, known in run.ledger.places.items() if known == wanted), None)
+    return None if number is None else logs_view(run.ledger.partitions[number], has_messages=number in run.ledger.keys)
+
+
+def logs_view(partition: Partition, *, has_messages: bool) -> LogsView:
+    state = partition.state
+    return LogsView(
+        replicas=[replica_log(one, has_messages=has_messages) for _, one in sorted(partition.replicas.items())],
+        leader=None if state.leader is None else name_broker(state.leader),
+        leader_epoch=state.leader_epoch if state.leader_epoch >= 0 else None,
+        isr=frozenset(map(name_broker, state.isr)),
+        elr=frozenset(map(name_broker, state.elr)),
+    )
+
+
+def name_broker(number: int) -> str:
+    return f"broker {number}"
+
+
+def replica_log(replica: Replica, *, has_messages: bool) -> ReplicaLog:
+    """A message is named by its number, such as m3. Any other record is named by its offset, such as #3."""
+    log = replica.log
+    batches = log.batches[-BATCHES_MAX:]
+    start_offset = batches[0].header.base_offset if len(log.batches) > BATCHES_MAX else log.start_offset
+    records = []
+    for record in records_of(batches):
+        value = record.value or b""
+        is_message = has_messages and value.isdigit() and len(value) <= DIGITS_MAX
+        name = f"m{value.decode()}" if is_message else f"#{record.offset % 10**DIGITS_MAX}"
+        if record.offset >= start_offset:
+            records.append(LoggedRecord(record.offset, name, record.leader_epoch))
+    return ReplicaLog(
+        name_broker(replica.number),
+        records,
+        end_offset=log.end_offset,
+        high_watermark=replica.high_watermark,
+        leader_epoch=replica.state.leader_epoch if replica.state.leader_epoch >= 0 else None,
+        leads=replica.leads,
+        start_offset=start_offset,
+    )
+
+
+def group_view(run: Run, group_id: str) -> GroupView | None:
+    """The committed offsets are those in the memory of the broker that the controller has made the coordinator."""
+    everybody = (consumer.member for consumer in run.deployment.consumers)
+    members = [member for member in everybody if member is not None and member.settings.group_id == group_id]
+    if not members:
+        return None
+    settings = members[0].settings
+    names = {
+        number: name for number, name in run.ledger.keys.items() if run.ledger.topics[number].name in settings.topics
+    }
+    log = run.cluster.offsets_partition(group_id)
+    broker = None if log is None else log.state.leader
+    coordinator = None if broker is None else run.cluster.brokers[broker].groups.coordinator_of(group_id)
+    hosted = None if coordinator is None else coordinator.groups.get(group_id)
+    generation = None
+    committed = {}
+    if hosted is not None:
+        generation = hosted.group.epoch if isinstance(hosted.group, ConsumerGroup) else hosted.group.generation
+        committed = {names[one]: commit.offset for one, commit in hosted.offsets.committed.items() if one in names}
+    return GroupView(
+        partitions=list(names.values()),
+        members=[member_share(member, names) for member in members],
+        generation=generation,
+        committed=committed,
+        generation_word="epoch" if settings.protocol is Protocol.CONSUMER else "generation",
+    )
+
+
+def member_share(member: GroupMember, names: dict[int, str]) -> MemberShare:
+    return MemberShare(
+        f"consumer {member.client}",
+        generation=member.generation if member.generation > 0 else None,
+        owned=frozenset(names[one] for one in partitions_of(member.owned) if one in names),
+        positions={names[one]: at.offset for one, at in member.positions.items() if one in names and at.is_known},
+    )
