@@ -74,17 +74,6 @@ SELF_FENCED = Property(
     "only another process fences a static member",
     control="abandoned_join_replaces_member",
 )
-CLASSIC_MEMBERS_STAY_OR_GO = Property(
-    "GRP-3", "classic_members_stay_or_go", "a member goes just if it leaves, is replaced or times out"
-)
-CONSUMERS_STAY_OR_GO = Property(
-    "GRP-3", "consumers_stay_or_go", "a member goes just if it leaves, is replaced or times out"
-)
-MEMBERS_HAVE_THEIR_TIMEOUTS = Property(
-    "GRP-3", "members_have_their_timeouts", "a member has the timeouts with which it has joined", "service"
-)
-SESSION = Property("GRP-3", "members_keep_their_sessions", "a coordinator removes only a member whose time is up")
-SESSIONS = Property("GRP-3", "sessions_begin_anew", "a new coordinator gives each member a whole session")
 STATIC = Property("GRP-3", "static_members_stay_or_end", "a static member ends if replaced; a classic one never leaves")
 
 # GRP-4: A coordinator's fail-over loses nothing
@@ -179,6 +168,16 @@ ANSWERED = Property(
 COORDINATED = Property("GRP-5", "responses_leave_when_due", "a request gets one response, when it is due and no sooner")
 PROMPT = Property("GRP-5", "responses_wait_only_for_commits", "a coordinator keeps nothing to itself", "service")
 REVOCATIONS = Property("GRP-5", "revocations_end", "a member commits or gives up partitions, within its timeout")
+CLASSIC_MEMBERS_STAY_OR_GO = Property(
+    "GRP-5", "classic_members_stay_or_go", "a member goes just if it leaves, is replaced or times out"
+)
+CONSUMERS_STAY_OR_GO = Property(
+    "GRP-5", "consumers_stay_or_go", "a member goes just if it leaves, is replaced or times out"
+)
+MEMBERS_HAVE_THEIR_TIMEOUTS = Property(
+    "GRP-5", "members_have_their_timeouts", "a member has the timeouts with which it has joined", "service"
+)
+SESSION = Property("GRP-5", "members_keep_their_sessions", "a coordinator removes only a member whose time is up")
 SESSIONS_BEGIN_ANEW = Property("GRP-5", "sessions_begin_anew", "a new coordinator gives each member a whole session")
 
 # GRP-6: Share groups deliver until acknowledged

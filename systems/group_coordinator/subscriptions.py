@@ -26,8 +26,6 @@ from logproof.systems.group_coordinator.mirrored_group import GroupSettings, Hea
 from logproof.systems.kafka_classes.assumptions import NO_FAIL_OVER_IN_ABSENCE, STATIC_MEMBERS_JOIN_ONCE
 from logproof.systems.kafka_classes.reference_differences import note_difference
 
-RIGHT_MEMBERS = CONSUMERS_STAY_OR_GO.about("GRP-5")
-"""These runs examine no clause of GRP-2 or GRP-3, so this rule counts for GRP-5."""
 STEPS: Final = 100
 REMEMBERED_REQUESTS: Final = 12
 SESSION_SECONDS: Final = 20
@@ -212,14 +210,16 @@ class KafkaSubscriptions:
             self.pass_time(GRACE_SECONDS)
         for number, client in self.clients.items():
             is_overdue = client.deadline + GRACE_SECONDS <= self.now
-            RIGHT_MEMBERS.require(not is_overdue, f"member m{number} stays in the group after its timeout")
+            CONSUMERS_STAY_OR_GO.require(not is_overdue, f"member m{number} stays in the group after its timeout")
 
     def pass_time(self, seconds: int) -> None:
         self.now += seconds
         self.group.wait(seconds)
         for number in [number for number in self.clients if self.group.member(number) is None]:
             early = self.clients.pop(number).deadline - self.now
-            RIGHT_MEMBERS.require(early <= 0, f"member m{number} is removed at least {early} s before its timeout")
+            CONSUMERS_STAY_OR_GO.require(
+                early <= 0, f"member m{number} is removed at least {early} s before its timeout"
+            )
 
     def change_topics(self) -> None:
         self.group.age_topic("u")

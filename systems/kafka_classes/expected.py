@@ -27,6 +27,8 @@ BYTES_MAX: Final = 1 << 20
 SHOWN_MAX: Final = 60
 RARE: Final = " sometimes"
 DIFFERS: Final = "differs "
+OF_TRANSACTIONAL_CALL: Final = re.compile(r"^CLI-3(?= no_\w+_exception_from_\w+_transactions?$)")
+"""Up to release 0.8, these properties belonged to CLI-3 and not to TXN-6. Files of that time still say so."""
 
 
 class Entry(NamedTuple):
@@ -64,7 +66,7 @@ def read_expected(path: Path, parts: Collection[str]) -> dict[str, Entry]:
     lines = b"".join(read_chunks(path, BYTES_MAX)).decode("utf-8-sig", errors="replace").splitlines()
     for number, line in enumerate(lines, 1):
         words = " ".join(line.partition("#")[0].split())
-        text = words.removesuffix(RARE)
+        text = OF_TRANSACTIONAL_CALL.sub("TXN-6", words.removesuffix(RARE))
         place = f"{path}, line {number}"
         named_property = re.fullmatch(r"(\S+) [a-z_]+", text)
         names_difference = re.fullmatch(DIFFERS + r"[A-Z][\w.-]*", text)

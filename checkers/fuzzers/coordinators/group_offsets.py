@@ -18,7 +18,7 @@ from logproof.checkers.fuzzers.coordinators.leader_log import LeaderLog
 from logproof.checkers.fuzzers.coordinators.offset_rules import Effect, check_fetch, effect_of, no_effect
 from logproof.checkers.refinement.services.groups import is_in_log
 from logproof.checkers.rules.offsets import COMMIT_CONFIRMED, DELETIONS_ARE_CHECKED_AT_ONCE, EXPIRED, OFFSETS_IN_LOG
-from logproof.checkers.rules.rebalancing import ANSWERED, GROUP_IN_LOG, REFUSALS, SESSIONS, SESSIONS_BEGIN_ANEW, TIMELY
+from logproof.checkers.rules.rebalancing import ANSWERED, GROUP_IN_LOG, REFUSALS, SESSIONS_BEGIN_ANEW, TIMELY
 from logproof.checkers.simulator.bugs import bugs_of
 from logproof.model import protocol
 from logproof.model.group.coordinator.consumer_group import ConsumerGroup
@@ -403,7 +403,9 @@ class GroupOffsetsDriver:
         for hosted in self.coordinator.groups.values():
             if hosted.group.members:
                 session_end_ms = self.now + self.defaults.session_timeout_ms
-                SESSIONS.require_equal("the end of the first session", hosted.group.next_deadline(), session_end_ms)
+                SESSIONS_BEGIN_ANEW.require_equal(
+                    "the end of the first session", hosted.group.next_deadline(), session_end_ms
+                )
 
     def expect_loading(self) -> None:
         request = protocol.OffsetFetchRequest(NO_MEMBER, NO_GENERATION, partitions=0b1, group_id=self.group_id)

@@ -20,6 +20,8 @@ OF_CONSUMERS: Final = Property(
     "GRP-5", "consumers_throw_what_is_documented", "a call throws only what its Javadoc names", "clients"
 )
 OF_PRODUCERS: Final = replace(OF_CONSUMERS, guarantee="CLI-3", name="producers_throw_what_is_documented")
+OF_TRANSACTIONAL_CALLS: Final = replace(OF_PRODUCERS, guarantee="TXN-6")
+"""A call that begins or ends a transaction is about its responses, and not about the producer's buffer."""
 STATIC: Final = ("FencedInstanceId", "UnreleasedInstanceId")
 """Another process has the instance id, or has had it and has not left."""
 OF_COMMITS: Final = ("CommitFailed", "RebalanceInProgress", *STATIC)
@@ -81,11 +83,12 @@ def check_exceptions(record: Record) -> None:
         if event.kind == "error":
             call, _, chain = text.partition(" ")
             exception = exception_in(chain)
+            of_call = OF_TRANSACTIONAL_CALLS if "Transaction" in call else rule
             if exception in DOCUMENTED.get(call, ()):
-                rule.count()
+                of_call.count()
             else:
                 found = f"{event.process}: {call} fails with {chain}"
-                note_exception(record, named_after(rule, exception, call), found, index)
+                note_exception(record, named_after(of_call, exception, call), found, index)
         elif event.kind in ("logs", "Exception") and HANDLED not in text and (mistake := OF_THE_JDK.search(text)):
             broken = named_after(rule, mistake[1] or mistake[2], "own thread")
             note_exception(record, broken, f"{event.process} {event.kind} {text}", index)

@@ -156,3 +156,9 @@ def test_a_difference_is_shrunk_and_can_be_accepted(fork):
     _, lines = fork(*change, "--expected-failures", "expected.txt")
     assert not set(entries).intersection(lines)
     assert any(line.endswith("(expected)") for line in lines)
+
+
+def test_an_expected_exception_of_a_transactional_call_may_have_its_former_guarantee(tmp_path):
+    names = "no_illegal_state_exception_from_commit_transaction", "no_illegal_state_exception_from_send"
+    (tmp_path / "expected").write_text("".join(f"CLI-3 {name}\n" for name in names))
+    assert list(read_expected(tmp_path / "expected", ())) == [f"TXN-6 {names[0]}", f"CLI-3 {names[1]}"]

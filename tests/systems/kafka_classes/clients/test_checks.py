@@ -7,6 +7,7 @@ import pytest
 from logproof.checkers.environment.choices import choices_from_seed, first_alternatives
 from logproof.checkers.results.violation import Property, count_examined
 from logproof.systems.kafka_classes.clients import consumers, producers, recovery
+from logproof.systems.kafka_classes.clients.exceptions import check_exceptions
 from logproof.systems.kafka_classes.clients.part import judge
 from logproof.systems.kafka_classes.clients.plan import FAMILIES, draw_plan
 from logproof.systems.kafka_classes.clients.record import Event, Record
@@ -219,3 +220,11 @@ def test_consecutive_seeds_have_all_families_that_a_release_can_run():
 
     assert {plan.family for plan in plans((3, 9))} == set(FAMILIES)
     assert not any(plan.is_modern for plan in plans((3, 8)))
+
+
+@pytest.mark.parametrize(("call", "guarantee"), [("commitTransaction", "TXN-6"), ("send", "CLI-3")])
+def test_an_exception_counts_against_the_guarantee_of_its_call(call, guarantee):
+    plan = replace(draw_plan(first_alternatives(), (4, 4)), family="transactions")
+    record = Record(plan, (4, 4), [Event(0.0, "p", "error", [call, "IllegalStateException:"])], {})
+    check_exceptions(record)
+    assert [symptom.violation.guarantee for symptom in record.symptoms.values()] == [guarantee]
