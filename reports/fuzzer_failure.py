@@ -2,25 +2,51 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
+import re
+from collections.abc import Collection, Iterator
 from pathlib import Path
+from typing import Final, NamedTuple
 
-from logproof.checkers.evidence.check import FailingSeed
+from logproof.checkers.evidence.check import FailingSeed, Site
 from logproof.checkers.evidence.subjects import SUBJECTS
 from logproof.checkers.results.verdict import UserError
-from logproof.checkers.search.report import report_failure
+from logproof.checkers.search.report import FailureReport, report_failure
 from logproof.checkers.search.seeds import run_seeds
+from logproof.checkers.simulator.exceptions import origin_of
+
+PLACE: Final = re.compile(r"\(((?:specs|model)/[\w/]+\.py):(\d+)\)")
+"""How a guard and an exception of the model name their line."""
 
 
-def explain_seed(failing: FailingSeed, path: Path, changed: Collection[str]) -> tuple[list[str], str]:
-    """The story of a seed that has failed in a check, and the command that repeats it: from a file, if it is saved."""
+class Explanation(NamedTuple):
+    """`command` repeats the run: from a file, if it is saved."""
+
+    story: list[str]
+    command: str
+    sites: tuple[Site, ...] = ()
+
+
+def explain_seed(failing: FailingSeed, path: Path, changed: Collection[str]) -> Explanation:
+    """Shrink the run of a seed that has failed in a check, and save it."""
     fuzzer = SUBJECTS[failing.fuzzer].with_bug()
     run = run_seeds(fuzzer, [failing.seed]).failure
     if run is None:
-        return ["its seed does not fail again; has the code changed meanwhile?"], failing.command
+        return Explanation(["its seed does not fail again; has the code changed meanwhile?"], failing.command)
     report = report_failure(fuzzer, run, changed=changed)
+    sites = tuple(sites_of(report))
     try:
         path.parent.mkdir(parents=True, exist_ok=True)
-        return report.lines(), report.save(path)
+        return Explanation(report.lines(), report.save(path), sites)
     except (OSError, UserError) as error:
-        return [*report.lines(), f"not saved: {error}"], failing.command
+        return Explanation([*report.lines(), f"not saved: {error}"], failing.command, sites)
+
+
+def sites_of(report: FailureReport) -> Iterator[Site]:
+    """The changed functions that the run has called, and then the guard or the exception that has ended it."""
+    for call in report.changed_calls:
+        yield Site(call.function.partition(":")[0], call.line, str(call))
+    violation = report.violation
+    if guard := PLACE.search(violation.guard):
+        yield Site(guard[1], int(guard[2]), f"this guard refuses {violation.step}: {violation.guard}")
+    if origin := PLACE.search(origin_of(violation)):
+        yield Site(origin[1], int(origin[2]), "the exception is raised here")

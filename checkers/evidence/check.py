@@ -96,6 +96,14 @@ class FailingSeed(NamedTuple):
         return f"logproof simulate fuzzer {self.fuzzer} --seed {self.seed}"
 
 
+class Site(NamedTuple):
+    """A line of code to look at after a violation. The file is named from its part on, as in `model/deployment.py`."""
+
+    file: str
+    line: int
+    reason: str
+
+
 @dataclass(frozen=True, slots=True)
 class CheckOutcome:
     """The result of a check; it passed if there is no problem."""
@@ -117,6 +125,8 @@ class CheckOutcome:
     failing_seed: FailingSeed | None = None
     story: tuple[str, ...] = ()
     """The lines that describe the shrunk run of a violation."""
+    sites: tuple[Site, ...] = ()
+    """The changed functions that this run has called, and the code that has refused it."""
     reach: Reach | None = None
     violated: tuple[str, str] | None = None
     """The clause and the property that an injected bug has violated in a run. They replace what the check declares."""

@@ -15,6 +15,8 @@ CORE_FUZZERS: Final = frozenset({
     "assignor-groups", "assignor-histories",
 })  # fmt: skip
 """The fuzzers whose runs the main specs follow, and those of the assignors."""
+SUPPORTING_CHECKS: Final = "assignor-"
+"""How the names of the checks begin that try further promises of an assignor, which are evidence for no clause."""
 
 
 def is_in_quick_core(check: GuaranteeCheck) -> bool:
@@ -23,7 +25,7 @@ def is_in_quick_core(check: GuaranteeCheck) -> bool:
         return False
     if proof := next((evidence.property for evidence in check.evidence if evidence.kind == "P"), None):
         return is_core_proof(proof)
-    if check.effort != "quick":
+    if check.effort != "quick" or check.name.startswith(SUPPORTING_CHECKS):
         return False
     if check.name.startswith("fuzz-"):
         return check.name.removeprefix("fuzz-").rpartition("-")[0] in CORE_FUZZERS

@@ -72,6 +72,7 @@ def outcome_of(proof: Proof, proved: ProofResult, *, is_deep: bool) -> CheckOutc
             "for_every_size": not proof.limits_of(deep=is_deep),
             "scope": scope,
             "spec": proof.spec,
+            "violated_by_controls": sorted({control.violated_property for control in proved.controls} - {""}),
         },
     )
 

@@ -49,6 +49,8 @@ class NegativeControl:
     """Where the proof failed, for example the action and the conjunct."""
     clauses: tuple[str, ...] = ()
     """The clauses that the broken code violates."""
+    violated_property: str = ""
+    """The property of the proof's spec that a real trace of the broken spec violates, if there is such a trace."""
 
 
 @dataclass(frozen=True, slots=True)

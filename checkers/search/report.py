@@ -15,10 +15,12 @@ from logproof.checkers.search.seeds import FailingRun
 from logproof.checkers.search.shrinking import SavableCase, shrink_case
 from logproof.checkers.search.story import describe_violation
 from logproof.checkers.search.subject import Subject
-from logproof.checkers.search.watched_calls import describe_changed_calls
+from logproof.checkers.search.watched_calls import LastCall, find_changed_calls
 
 SHRINK_EVENTS: Final = 150_000
 """The budget for shrinking: how many events of the cluster all attempts together may take."""
+LONG_RUN_FACTOR: Final = 10
+"""While a run is too long to be read, shrinking may take this many times its budget."""
 EVENTS_OF_A_STEP: Final = 3
 """A step of a component takes about as long as this many events of the cluster."""
 
@@ -30,6 +32,7 @@ class FailureReport:
     violation: Violation
     story: list[str]
     file_text: str
+    changed_calls: tuple[LastCall, ...] = ()
 
     def lines(self) -> list[str]:
         """The violation and the story, for a terminal."""
@@ -49,9 +52,17 @@ def case_of(subject: Subject, run: FailingRun) -> SavableCase:
 
 
 def report_failure(
-    subject: Subject, run: FailingRun, budget: int = SHRINK_EVENTS, changed: Collection[str] = ()
+    subject: Subject, run: FailingRun, budget: int | None = None, changed: Collection[str] = ()
 ) -> FailureReport:
-    """Shrink a failing run, and tell it. The story begins with those of the `changed` functions that it runs."""
-    shrunk = shrink_case(case_of(subject, run), budget)
+    """Shrink a failing run, and tell it. The story begins with those of the `changed` functions that it runs.
+
+    Without a `budget`, a long run gets a larger one than a short run.
+    """
+    case = case_of(subject, run)
+    if budget is None:
+        shrunk = shrink_case(case, SHRINK_EVENTS, budget_if_too_long=LONG_RUN_FACTOR * SHRINK_EVENTS)
+    else:
+        shrunk = shrink_case(case, budget)
     violation, story = shrunk.tell()
-    return FailureReport(violation, [*describe_changed_calls(shrunk, changed), *story], shrunk.to_json())
+    calls = find_changed_calls(shrunk, changed)
+    return FailureReport(violation, [*map(str, calls), *story], shrunk.to_json(), calls)

@@ -31,6 +31,11 @@ class Case(ABC):
         return 1
 
     @property
+    def is_too_long(self) -> bool:
+        """Whether nobody would read its story."""
+        return False
+
+    @property
     def key(self) -> Hashable | None:
         """Of the cases with one key, only the first is played. None: this one is played in any case."""
         return None
@@ -59,16 +64,23 @@ T = TypeVar("T")
 C = TypeVar("C", bound=Case)
 
 
-def shrink_case(case: C, budget: float = inf, progress: Callable[[C, float], None] | None = None) -> C:
+def shrink_case(
+    case: C, budget: float = inf, progress: Callable[[C, float], None] | None = None, *, budget_if_too_long: float = 0
+) -> C:
     """The simplest case that is found within the budget, beginning with a case that has been played.
 
+    A long case makes each attempt expensive, so it gets the fewest. It may get a larger budget while it is too long.
     After each attempt, `progress` gets the best case and the share of the budget that is used.
     """
     improvements = [case]
     tried = {case.key}
     used = 0
     candidates = case.simpler(lambda: improvements[-1])
-    while used < budget and (candidate := next(candidates, None)) is not None:
+
+    def may_go_on() -> bool:
+        return used < budget or (used < budget_if_too_long and improvements[-1].is_too_long)
+
+    while may_go_on() and (candidate := next(candidates, None)) is not None:
         key = candidate.key
         if key is not None and key in tried:
             continue

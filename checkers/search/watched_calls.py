@@ -66,10 +66,10 @@ class LastCall:
         return f"changed: {name} ({file}:{self.line}), which {when}"
 
 
-def describe_changed_calls(case: SavableCase, changed: Collection[str]) -> list[str]:
-    """A line for each changed function that a failing case runs. The one that ran last comes first."""
+def find_changed_calls(case: SavableCase, changed: Collection[str]) -> tuple[LastCall, ...]:
+    """The last call of each changed function that a failing case runs. The one that ran last comes first."""
     if not changed or sys.getprofile() is not None:
-        return []
+        return ()
     calls: dict[str, LastCall] = {}
     current_step = 0
 
@@ -80,12 +80,13 @@ def describe_changed_calls(case: SavableCase, changed: Collection[str]) -> list[
     def note_call(frame: FrameType, event: str, _argument: object) -> None:
         name = name_in_model(frame.f_code) if event == "call" else None
         if name is not None and name in changed:
-            calls.pop(name, None)  # so that the order is that of the last calls
-            calls[name] = LastCall(name, frame.f_code.co_firstlineno, current_step)
+            earlier = calls.pop(name, None)  # so that the order is that of the last calls
+            line = frame.f_code.co_firstlineno  # that of an inner function or a comprehension is later
+            calls[name] = LastCall(name, line if earlier is None else min(line, earlier.line), current_step)
 
     sys.setprofile(note_call)
     try:
         case.retrace(begin_step)
     finally:
         sys.setprofile(None)
-    return [str(call) for call in reversed(calls.values())][:FUNCTIONS_NAMED_MAX]
+    return tuple(reversed(calls.values()))[:FUNCTIONS_NAMED_MAX]

@@ -121,6 +121,10 @@ class EventsCase(SavableCase):
         return size_of(self.plan) < size_of(other.plan)
 
     @property
+    def is_too_long(self) -> bool:
+        return len(self.plan) > EVENTS_SHOWN
+
+    @property
     def cost(self) -> int:
         return min(self.events, 10 * len(self.plan)) + COSTS[self.stage]
 

@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Final
 
 import msgspec
 
-from logproof.checkers.evidence.check import EFFORTS, Evidence, GuaranteeCheck, simulated
+from logproof.checkers.evidence.check import EFFORTS, Evidence, GuaranteeCheck, Site, simulated
 from logproof.checkers.evidence.results.coverage import Coverage, all_evidence, coverage_of, overall_verdict, verdict_of
 from logproof.checkers.evidence.results.git_revisions import checkout_root, is_run_from_checkout
 from logproof.checkers.evidence.results.kept_results import KeptResults
@@ -58,6 +58,7 @@ RESULTS: Final = "results"
 """The folder of the kept results, in that of the compiled specs."""
 FAILURES: Final = "failures"
 """The folder of the failing runs, beside that of the results."""
+UPLOADED_FAILURES: Final = Path("logproof-failures")
 STORIES_MAX: Final = 3
 """One bug often violates many properties. For the others, the command that is printed tells the story."""
 FURTHER_STORY_LINES_MAX: Final = 60
@@ -151,7 +152,7 @@ def verify_reference(arguments: Namespace, ids: frozenset[str]) -> int:
         checks, left_out = select_checks(arguments.ids, arguments.effort)
         checks = changes.aim(checks, has_extra_seeds=arguments.effort != "quick")
         results += results_of(checks, kept, deadline, arguments)
-    results = with_stories(results, deadline, changes.functions)
+    results = with_stories(results, deadline, changes.functions, failures_folder(arguments))
     warn_of_cache(kept)
 
     omitted = left_out_evidence(left_out) if arguments.effort == "quick" else ()
@@ -251,7 +252,12 @@ def goal_checks(results: Sequence[Result], effort: str) -> list[GuaranteeCheck]:
     return [check_of_goals(goals)] if effort != "quick" and have_passed and has_goals else []
 
 
-def with_stories(results: Sequence[Result], deadline: float, changed: Collection[str]) -> list[Result]:
+def failures_folder(arguments: Namespace) -> Path:
+    """Nobody can look into the cache of a machine in CI, so a workflow gets a folder that it can upload."""
+    return UPLOADED_FAILURES if arguments.format == "github" else results_folder().with_name(FAILURES)
+
+
+def with_stories(results: Sequence[Result], deadline: float, changed: Collection[str], folder: Path) -> list[Result]:
     """Shrink, describe and save the easiest run that violates each property, while there is time."""
     explained = list(results)
     seeds = {place: result.outcome.failing_seed for place, result in enumerate(results) if result.outcome.failing_seed}
@@ -259,16 +265,16 @@ def with_stories(results: Sequence[Result], deadline: float, changed: Collection
     for place, seed in sorted(seeds.items(), key=lambda item: item[1].difficulty):
         result = results[place]
         story: list[str] = []
+        sites: tuple[Site, ...] = ()
         command = seed.command
         if cause_of(result) not in causes and len(causes) < STORIES_MAX and now() < deadline:
             from logproof.reports.fuzzer_failure import explain_seed  # noqa: PLC0415 - --help starts without
 
-            path = results_folder().with_name(FAILURES) / f"{seed.fuzzer}-{seed.seed}.json"
-            story, command = explain_seed(seed, path, changed)
+            story, command, sites = explain_seed(seed, folder / f"{seed.fuzzer}-{seed.seed}.json", changed)
             if causes and len(story) > FURTHER_STORY_LINES_MAX:
                 story = []
             causes.add(cause_of(result))
-        outcome = replace(result.outcome, story=tuple(story))
+        outcome = replace(result.outcome, story=tuple(story), sites=sites)
         explained[place] = Result(replace(result.check, command=command), outcome, result.seconds)
     return explained
 
@@ -328,6 +334,8 @@ def select_checks(names: Sequence[str], effort: str) -> tuple[list[GuaranteeChec
     if not checks:
         reason = f"its checks need more than --{effort}" if supporting else "there is no evidence for it yet"
         raise UserError(f"nothing to check for {', '.join(sorted(ids))}: {reason}")
+    if has_quick_core:  # so that the slow proofs start first, and don't run alone at the end
+        checks = [replace(check, effort="quick") for check in checks]
     return checks, [check for check in supporting if check.effort != "deep" and not is_run(check)]
 
 

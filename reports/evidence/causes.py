@@ -8,6 +8,7 @@ from functools import partial
 from pathlib import Path
 
 from logproof.checkers.evidence.results.runner import Result
+from logproof.checkers.host.cache_key.code import PACKAGE, folders
 from logproof.specs.catalogue import NAMES, find_spec
 from logproof.specs.language import Eventually, Refinement
 from logproof.specs.language.properties import properties
@@ -32,10 +33,33 @@ def place_of(result: Result) -> Place:
     raised = RAISED_AT.search(result.outcome.problem or "")
     if raised:
         return Path(raised["file"]), int(raised["line"])
+    if (seed := result.outcome.failing_seed) is not None and (place := definition_of(seed.broken)):
+        return place
     for candidate in (property_of(result), *functions_of(result.check.run)):
         if inspect.isfunction(candidate):
             return Path(candidate.__code__.co_filename), candidate.__code__.co_firstlineno
     return Path(inspect.getfile(Result)), 1
+
+
+def definition_of(name: str) -> Place | None:
+    """Where a property that a run has violated is written: as an action or a property of a spec, or as a rule."""
+    from logproof.specs.catalogue.followed import FOLLOWED_SPECS  # noqa: PLC0415 - it imports nine specs
+
+    for spec in FOLLOWED_SPECS.values():
+        for function in (*spec.actions, *spec.invariants, *spec.step_properties):
+            if function.__name__ == name:
+                return Path(function.__code__.co_filename), function.__code__.co_firstlineno
+    for file in sorted(file_of("checkers/rules").glob("*.py")):
+        before, found, _ = file.read_text(encoding="utf-8").partition(f'"{name}"')
+        if found:
+            return file, before.count("\n") + 1
+    return None
+
+
+def file_of(name: str) -> Path:
+    """A file or a folder of logproof that is named from its part on, such as `model/deployment.py`."""
+    part, _, rest = name.partition("/")
+    return folders()[f"{PACKAGE}.{part}"] / rest
 
 
 def property_of(result: Result) -> object:

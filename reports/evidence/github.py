@@ -16,9 +16,10 @@ from typing import TYPE_CHECKING
 from logproof.checkers.evidence.check import FAILED, UNKNOWN
 from logproof.checkers.evidence.results.coverage import Coverage
 from logproof.checkers.evidence.results.runner import Result
+from logproof.checkers.host.cache_key.code import PARTS
 from logproof.checkers.results.printable import printable, printable_lines
 from logproof.reports.evidence.advice import TITLES
-from logproof.reports.evidence.causes import cause_of, place_of
+from logproof.reports.evidence.causes import cause_of, file_of, place_of
 from logproof.reports.evidence.known_breaks import closing_sentence
 from logproof.reports.evidence.table import HEADINGS, REMARK, by_area, cell_of, verdict_word
 from logproof.reports.evidence.text import QUICK_REMARK, summary
@@ -42,17 +43,26 @@ def annotate(results: Sequence[Result]) -> Iterator[str]:
         for result in results:
             if result.outcome.exit_code == exit_code:
                 causes.setdefault(cause_of(result), []).append(result)
-        for first, *others in causes.values():
-            yield _annotation(level, first, others)
+        for same_cause in causes.values():
+            first, *others = sorted(same_cause, key=lambda result: not (result.outcome.sites or result.outcome.story))
+            yield from _annotations(level, first, others)
 
 
-def _annotation(level: str, first: Result, others: Sequence[Result]) -> str:
-    """The workflow command for one cause. It describes the first check, and only names the others."""
-    file, line = place_of(first)
+def _annotations(level: str, first: Result, others: Sequence[Result]) -> Iterator[str]:
+    """The workflow commands for one cause. They describe the first check, and only name the others.
+
+    Each changed function that the failing run has called gets one, and so does what has refused the run.
+    """
     message = [str(first.outcome.problem), f"to reproduce: {first.check.command}"]
     if others:
         message.append(f"likewise: {', '.join(other.check.name for other in others)}")
-    return _command(level, in_workspace(file), line, first.check.name, "\n".join(message))
+    sites = first.outcome.sites
+    for site in sites:
+        text = "\n".join((site.reason, *message))
+        yield _command(level, in_workspace(file_of(site.file)), site.line, first.check.name, text)
+    if not any(site.file.startswith("specs/") for site in sites):
+        file, line = place_of(first)
+        yield _command(level, in_workspace(file), line, first.check.name, "\n".join(message))
 
 
 def annotate_advice(notes: Sequence[Note], root: Path) -> Iterator[str]:
@@ -69,9 +79,13 @@ def _command(level: str, file: str, line: int, title: str, message: str) -> str:
 
 
 def in_workspace(file: Path) -> str:
-    """The path of a file from the root of the checkout, if it is below that."""
+    """The path of a file from the root of the checkout, if it is below that, or is installed from there."""
     root = Path(os.environ.get("GITHUB_WORKSPACE", ".")).resolve()
     absolute = file.resolve()
+    for part in PARTS:
+        folder = file_of(part).resolve()
+        if absolute.is_relative_to(folder) and (root / part / absolute.relative_to(folder)).is_file():
+            return (part / absolute.relative_to(folder)).as_posix()
     return (absolute.relative_to(root) if absolute.is_relative_to(root) else absolute).as_posix()
 
 

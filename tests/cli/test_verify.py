@@ -12,13 +12,17 @@ from xml.etree.ElementTree import fromstring
 import pytest
 
 from logproof.checkers.evidence import catalogue
-from logproof.checkers.evidence.check import CheckOutcome, Effort, Evidence, GuaranteeCheck
+from logproof.checkers.evidence.check import CheckOutcome, Effort, Evidence, Examination, GuaranteeCheck
+from logproof.checkers.evidence.core import CORE_FUZZERS
 from logproof.checkers.evidence.model_checking import evidence_of, expected_violations, fixed_check, violation_check
+from logproof.checkers.evidence.results.coverage import refuted_evidence
 from logproof.checkers.evidence.results.runner import Result, run_one
+from logproof.checkers.prove.catalogue import proofs
 from logproof.cli import verify
 from logproof.cli.main import main
-from logproof.specs.catalogue import find_spec
-from logproof.specs.catalogue.guarantees import GUARANTEES
+from logproof.specs.catalogue import NAMES, find_spec
+from logproof.specs.catalogue.followed import MAIN_SPECS
+from logproof.specs.catalogue.guarantees import CORE_GUARANTEES, GUARANTEES
 from logproof.specs.log.log_order import SPEC as LOG_ORDER
 from logproof.specs.replication.alter_partition import SPEC as ALTER_PARTITION
 from tests.command_line import logproof, logproof_json
@@ -392,3 +396,60 @@ def test_the_job_summary_keeps_text_as_text(monkeypatch, tmp_path):
     logproof("verify", "REP-3", "--format", "github")
     row = r"| own | failed | \<b\> \*a\* \_b\_ c_d | <code>./broker \`pwd\` \| tee</code> |"
     assert row in (tmp_path / "summary.md").read_text()
+
+
+def test_core_is_a_selection_like_an_area():
+    listed = [entry["id"] for entry in logproof_json("verify", "--list", "CORE", "CAP-1")[1]["guarantees"]]
+    assert set(listed) == CORE_GUARANTEES | {"CAP-1"}
+    assert len(listed) == 24
+
+
+@pytest.mark.slow
+def test_the_quick_core_has_the_main_specs_with_all_their_proofs_and_other_selections_keep_their_checks():
+    def names(*selection, effort="quick"):
+        return {check.name for check in verify.select_checks(selection, effort)[0]}
+
+    core = names("core")
+    is_wanted = {
+        f"proof-{proof.name}": proof.spec in MAIN_SPECS
+        or any(map(("ASSIGN-1", "ASSIGN-2").__contains__, proof.guarantees))
+        for proof in proofs().values()
+        if not proof.deep_only
+    }
+    assert {name for name in core if name.startswith("proof-")} == set(filter(is_wanted.get, is_wanted))
+    assert core & set(NAMES) == set(MAIN_SPECS)
+    assert {f"fuzz-{name}-0" for name in CORE_FUZZERS} <= core
+    assert names("core", "REP-3") == core | names("REP-3")
+    assert names("core", effort="default") == names(*CORE_GUARANTEES, effort="default")
+
+
+def test_the_report_of_the_core_is_one_short_table_with_the_work_below_it(monkeypatch):
+    explored = CheckOutcome("holds", "", figures={"distinct_states": 1200})
+    counts = {"runs of the cluster": 4, "crashes": 7, "network partitions": 1}
+    operations = (Examination("LOG-9.leader", "log_is_linearizable", 90),)
+    simulated = CheckOutcome("holds", "", figures={"counts": counts}, examined=operations)
+    control = replace(CAUGHT, figures={"distinct_states": 6})
+    give(monkeypatch, explored, control, simulated, CheckOutcome("holds", "", figures={"obligations": 31}))
+    lines = logproof("verify", "core")[1]
+    assert sum("explored" in line for line in lines[:31]) == 1
+    start = lines.index("explored   1,200 states of 1 spec")
+    assert start <= 35
+    assert lines[start + 1 : start + 5] == [
+        "proved     31 obligations in 1 proof, with Z3",
+        "simulated  4 runs of the reference cluster, with 7 crashes and 1 network partition",
+        "checked    90 operations of their clients for linearizability",
+        "caught     1 injected bug, which shows that these checks can fail",
+    ]
+
+
+def test_a_proofs_control_counts_only_for_the_property_and_the_spec_that_it_violates():
+    explored = Result(GuaranteeCheck("explored", "", "", (STRONG_ISR,), lambda: HOLDS), HOLDS)
+
+    def counts(spec, name):
+        outcome = replace(HOLDS, figures={"spec": spec, "violated_by_controls": [name]})
+        proof = Result(GuaranteeCheck("proof", "", "", (), lambda: outcome), outcome)
+        return STRONG_ISR not in refuted_evidence([explored, proof])
+
+    assert counts("replication", "strong_isr")
+    assert not counts("replication", "weak_isr")
+    assert not counts("whole_replication", "strong_isr")

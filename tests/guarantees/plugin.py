@@ -194,7 +194,7 @@ def report_run(reporter, config, fields):
     seed = FailingSeed(*fields)
     folder = config.rootpath / config.getini("cache_dir") / "d" / "logproof"
     changed = ModelChanges(results_folder(), KeptResults(results_folder()).sources.copies).functions
-    story, command = explain_seed(seed, Path(shorten_path(folder / f"{seed.fuzzer}-{seed.seed}.json")), changed)
+    story, command, _ = explain_seed(seed, Path(shorten_path(folder / f"{seed.fuzzer}-{seed.seed}.json")), changed)
     reporter.section(f"seed {seed.seed} of {seed.fuzzer}, shrunk")
     for line in *story, f"to replay: {command}":
         reporter.line(line)

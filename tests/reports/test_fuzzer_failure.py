@@ -1,14 +1,25 @@
 """From an edit of the model to its line: the failure is shrunk, told, saved, and repeated by the printed command."""
 
 import ast
+import re
 import shlex
 import subprocess
 import sys
+from argparse import Namespace
+from math import inf
 
 import pytest
 
+from logproof.checkers.evidence.fuzzing import check_of_seeds
+from logproof.checkers.evidence.results.runner import Result
+from logproof.checkers.results.violation import Property
+from logproof.checkers.rules import rebalancing
+from logproof.cli import verify
+from logproof.reports.evidence.causes import definition_of
+from logproof.reports.evidence.github import annotate
 from tests.command_line import logproof, logproof_json
 from tests.mutation.mutants import install, restore, source_of
+from tests.tree import ROOT
 
 
 @pytest.fixture
@@ -93,3 +104,35 @@ def test_the_debugger_stops_in_the_model_at_the_last_event(bug, stop):
 def test_a_run_can_go_on_to_one_property_and_then_never_holds_beside_other_violations(wanted, verdict):
     options = "--bug", "divergence_never_checked", "--property", wanted, "--max-shrink-events", "0"
     assert logproof_json("simulate", "cluster", *options)[1]["verdict"] == verdict
+
+
+@pytest.mark.slow
+def test_ci_annotates_the_changed_function_and_the_guard_and_saves_the_run_for_upload(edit, tmp_path, monkeypatch):
+    edit("cluster/replica.py", "else min(others)", "else max(others)")
+    check = check_of_seeds("replication", range(20))
+    results = [Result(check, check.run())]
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("GITHUB_WORKSPACE", str(ROOT))
+    changed = {"model/cluster/replica.py:Replica.next_high_watermark"}
+    folder = verify.failures_folder(Namespace(format="github"))
+    annotations = list(annotate(verify.with_stories(results, inf, changed, folder)))
+
+    places = [re.match(r"::error file=(.+?),line=(\d+),", annotation).groups() for annotation in annotations]
+    function, guard = ((file, (ROOT / file).read_text().splitlines()[int(line) - 1]) for file, line in places)
+    assert function == ("model/cluster/replica.py", "    def next_high_watermark(self) -> int:")
+    assert guard[0].startswith("specs/replication/kraft/")
+    assert "log_end_offset" in guard[1]
+    saved = re.search(r"to reproduce: logproof replay (logproof-failures/\S+\.json)", annotations[0])[1]
+    assert logproof("replay", saved)[0] == 1
+
+
+@pytest.mark.parametrize("name", ["members_keep_their_sessions", "leader_advance_high_watermark", "one_owner"])
+def test_without_a_known_change_the_annotation_is_at_the_rule_or_the_action(name):
+    file, line = definition_of(name)
+    assert name in "".join(file.read_text(encoding="utf-8").splitlines()[line - 1 : line + 3])
+
+
+def test_a_rule_of_static_members_is_about_static_members():
+    rules = [rule for rule in vars(rebalancing).values() if isinstance(rule, Property) and rule.guarantee == "GRP-3"]
+    assert rules
+    assert [rule.name for rule in rules if "static" not in rule.expected] == []

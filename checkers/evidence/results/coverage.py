@@ -148,6 +148,7 @@ def refuted_evidence(results: Sequence[Result]) -> dict[Evidence, str]:
         else:
             violated_by_bugs.update(result.evidence)
     controlled = {(evidence.clause, evidence.kind) for evidence in (held & violated_by_bugs) - failed}
+    controlled |= {(evidence.clause, evidence.kind) for evidence in controlled_by_proofs(held - failed, results)}
     reasons = dict.fromkeys(violated_by_bugs - held, "only injected bugs were checked")
     for evidence in held:
         if evidence.clause not in CLAUSES or evidence.subject == LEMMA:
@@ -157,6 +158,13 @@ def refuted_evidence(results: Sequence[Result]) -> dict[Evidence, str]:
         elif evidence.kind != "P" and (evidence.clause, evidence.kind) not in controlled:
             reasons[evidence] = f"no injected bug has violated {evidence.clause}"
     return reasons | dict.fromkeys(failed, "a check has not passed")
+
+
+def controlled_by_proofs(held: Iterable[Evidence], results: Sequence[Result]) -> list[Evidence]:
+    """The explored properties that a control of their spec's proof violates, in a trace that the proof has replayed."""
+    figures = (result.outcome.figures for result in results if result.outcome.problem is None)
+    violated = {(one["spec"], name) for one in figures for name in one.get("violated_by_controls", ())}
+    return [evidence for evidence in held if evidence.kind == "E" and (evidence.subject, evidence.property) in violated]
 
 
 def verdict_of(covered: Coverage, results: Sequence[Result]) -> VerdictName:

@@ -162,7 +162,8 @@ class ProtocolProof:
                 yield NegativeControl(control.variant, failed=False, detail=detail, clauses=clauses)
             else:
                 has_failed = not is_proved(control.variant, trace.section, trace.goal)
-                yield NegativeControl(control.variant, has_failed, f"{trace.section}: {trace.goal}", clauses)
+                detail = f"{trace.section}: {trace.goal}"
+                yield NegativeControl(control.variant, has_failed, detail, clauses, control.violates)
 
     def _is_proved(self, variant: str, section: str, goal: str) -> bool:
         broken = (one for one in Obligations(self._theorem_of(variant)).of_section(section) if one.name == goal)

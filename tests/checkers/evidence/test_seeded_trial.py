@@ -62,7 +62,7 @@ def test_a_failing_trial_is_shrunk_saved_and_replayed(monkeypatch, tmp_path, cap
     broken = replace(SORTING, play=duplicates_are_dropped)
     monkeypatch.setitem(subjects.SUBJECTS, "sorting", broken.entry)
     path = tmp_path / "run.json"
-    story, command = explain_seed(run_seeded_trial(broken).failing_seed, path, changed=())
+    story, command, _ = explain_seed(run_seeded_trial(broken).failing_seed, path, changed=())
     assert story[-3:] == ["2 steps:", "   1  add 0", "   2  add 0"]
     assert command == f"logproof replay {path}"
     assert main(["replay", str(path)]) == 1
