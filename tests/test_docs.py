@@ -63,6 +63,17 @@ def test_the_picture_of_the_readme_is_its_counterexample(tmp_path: Path) -> None
     assert drawn.read_bytes() == (DOCS / "images" / drawn.name).read_bytes()
 
 
+def test_the_scenario_of_the_readme_passes(tmp_path):
+    (example,) = re.findall(r"(?s)```python\n(.*?)```", (DOCS.parent / "README.md").read_text(encoding="utf-8"))
+    (tmp_path / "example.py").write_text(example, encoding="utf-8")
+    runpy.run_path(str(tmp_path / "example.py"))["test_an_outdated_member_cannot_commit"]()
+
+
+def test_the_readme_shows_at_most_six_commands():
+    text = (DOCS.parent / "README.md").read_text(encoding="utf-8")
+    assert len(re.findall(r"(?m)(?:^ {4}|&& |`)(?:logproof [a-z]|pytest\b)", text)) <= 6
+
+
 def table_of(name: str) -> str:
     """The table of a counterexample in the gallery, as it is drawn now."""
     replayed = replay(load(GALLERY / f"{name}.json"))

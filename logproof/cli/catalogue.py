@@ -6,44 +6,34 @@ from collections.abc import Mapping
 from typing import Final, NamedTuple
 
 GROUPS: Final[Mapping[str, Mapping[str, str]]] = {
-    "to verify the guarantees": {
-        "verify": "run the checks for all guarantees, or for the named ones, and show which evidence is missing",
-        "simulate": "run the reference cluster under faults, or take random walks through a spec",
-        "prove": "run proofs of properties that hold for every input and any number of steps",
-    },
-    "to reproduce a counterexample": {
+    "the suite": {
+        "verify": "check all guarantees, the named ones, or the core; with options, Apache Kafka or another broker",
         "replay": "replay a saved counterexample step by step, or write it as an HTML page",
+        "simulate": "run the reference cluster under faults, or take random walks through a spec",
+        "explore": "search every reachable state of a spec, and print exact counts or a shortest counterexample",
+        "prove": "run proofs of properties that hold for every input and any number of steps",
+        "list": "list the specs, or show the actions, fields, bounds, properties and bugs of one",
         "gallery": "list the included counterexamples, or write them as HTML pages",
         "bugs": "list the known bugs of Kafka and those that can be injected, or explain one",
         "findings": "list the bugs that logproof has found, or describe one",
     },
-    "to gate CI": {
-        "init": "write an example of each kind of test, and a workflow for CI, into your repository",
-    },
-    "for your application": {
+    "other systems": {
+        "check": "check a history for linearizability and Kafka's anomalies, or a trace of your code against a spec",
         "app": "search for the fault that makes your application lose or repeat messages",
         "assignor": "prove what your partition assignor promises, or refute it by the smallest group",
-        "serve": "run the reference cluster for real clients, without Java or Docker",
-    },
-    "for your recordings": {
-        "check": "check a history for linearizability and Kafka's anomalies, or a trace of your code against a spec",
-    },
-    "for your cluster": {
-        "audit": "say whether a cluster's settings can lose messages, or whether its log directories are intact",
         "record": "record a history of a real system, for `logproof check`",
+        "serve": "run the reference cluster for real clients, without Java or Docker",
         "groups": "check a copy of a group coordinator's log, or let random consumers use Apache Kafka's coordinator",
         "systems": "list the systems that can be recorded, or install one",
+        "init": "write an example of each kind of test, and a workflow for CI, into your repository",
     },
-    "for your design": {
-        "explore": "search every reachable state of a spec, and print exact counts or a shortest counterexample",
-        "list": "list the specs, or show the actions, fields, bounds, properties and bugs of one",
-    },
-    "for a question about Kafka": {
-        "recipes": "list recipes: questions of people who run Kafka, and the commands that answer them",
+    "other tools": {
+        "audit": "say whether a cluster's settings can lose messages, or whether its log directories are intact",
         "model": "ask a mathematical model: durability, throughput, latency, partitions, queues, CAP",
+        "recipes": "list recipes: questions of people who run Kafka, and the commands that answer them",
     },
 }
-"""The commands with their help texts, in the order of the README."""
+"""The commands with their help texts."""
 COMMANDS: Final = {name: text for group in GROUPS.values() for name, text in group.items()}
 """A command is the module of the same name, which is imported only when needed."""
 

@@ -66,6 +66,7 @@ def describe_program() -> Iterator[str]:
     width = max(map(len, COMMANDS))
     for title, group in GROUPS.items():
         yield "\n".join([f"{title}:", *(f"  {name:{width}}  {text}" for name, text in group.items())])
+    yield "To begin, run: logproof verify core --quick"
     yield "The help of each command has examples and its exit codes."
     yield f"A command that checks exits with 0 if everything holds, and with 1 if something is violated. {OTHER_CODES}"
 

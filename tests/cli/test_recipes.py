@@ -15,11 +15,9 @@ FEW = "--operations", 300, "--set", "pause_milliseconds_max=400"
 
 
 @pytest.mark.slow
-def test_the_recipe_of_the_readme_tells_the_story_of_the_manual(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    text = (Path(__file__).parents[2] / "README.md").read_text(encoding="utf-8")
-    (command,) = re.findall(r"^    logproof (record cluster .*)$", text, re.MULTILINE)
+def test_the_recipe_of_the_guide_tells_the_story_of_the_manual(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    text = (Path(__file__).parents[2] / "docs/guides/recordings.md").read_text(encoding="utf-8")
+    (command,) = re.findall(r"`logproof (record cluster [^`]*)` prints:", text)
     monkeypatch.chdir(tmp_path)
     code, lines = logproof(*command.split())
     assert (code, lines[0]) == (0, "Can acks=1 lose messages that Kafka has acknowledged?")
