@@ -5,6 +5,7 @@ from dataclasses import dataclass, field
 import pytest
 from hypothesis import event, given
 from hypothesis import strategies as st
+from hypothesis.control import current_build_context
 
 from logproof.checkers.fuzzers.catalogue import FUZZERS, is_of_cluster
 from logproof.checkers.search.hypothesis_choices import DrawnRun, runs_of
@@ -42,9 +43,15 @@ def drive_components(area=None, *, examples):
         for guarantee in sorted(examined):
             event(f"examines {guarantee}")
         if run.failure is not None:
-            file = kept_file(request, ".json")
-            save(subject, run.failure, file)  # Hypothesis ends with the simplest run
-            blame(request, run.failure.violation.guarantee, run.failure.violation.property)
-            pytest.fail(f"{repr(run).lstrip()}\nto replay: logproof replay {shorten_path(file)}", pytrace=False)
+            is_simplest = current_build_context().is_final
+            pytest.fail(report_run(request, run) if is_simplest else "", pytrace=False)
 
     return test
+
+
+def report_run(request, run):
+    """Save a failing run, and return its story."""
+    file = kept_file(request, ".json")
+    save(run.subject, run.failure, file)
+    blame(request, run.failure.violation.guarantee, run.failure.violation.property)
+    return f"{repr(run).lstrip()}\nto replay: logproof replay {shorten_path(file)}"

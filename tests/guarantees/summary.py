@@ -97,7 +97,7 @@ def verdicts_of(reports, missing=()):
 
 
 def summary_lines(reports, missing=()):
-    """A line for each area that has tests among the reports."""
+    """A line for each area of which the tests among the reports give some verdict."""
     verdicts = verdicts_of(reports, missing)
     coverages, _ = evidence_in(reports)
     tests = defaultdict(set)
@@ -105,11 +105,11 @@ def summary_lines(reports, missing=()):
         properties = properties_of(report)
         for name in filter(None, (properties.get(BROKEN), *properties.get(ABOUT, ()))):
             tests[GUARANTEES[name].area].add(report.nodeid)
+    passed_without_verdict = set()
     for area in filter(tests.__contains__, AREAS_IN_ORDER):
         names = [name for name, guarantee in GUARANTEES.items() if guarantee.area == area]
         if not any(name in verdicts for name in names):
-            count = quantity(len(tests[area]), "test")
-            yield f"{AREAS[area]:<38}{count}, none failed; `logproof verify {area}` gives the verdicts"
+            passed_without_verdict |= tests[area]
             continue
         holding = sum(verdicts.get(name) == "holds" for name in names)
         line = f"{AREAS[area]:<38}{holding:>2} of {len(names):>2} hold, {len(tests[area]):>3} tests"
@@ -121,6 +121,9 @@ def summary_lines(reports, missing=()):
             if listed := [name for name in names if verdicts.get(name, "not tried") == verdict]:
                 line += f"; {verdict}: {' '.join(listed)}"
         yield line
+    if passed_without_verdict:
+        count = quantity(len(passed_without_verdict), "test")
+        yield f"No failure in {count}. A verdict needs more evidence: run `logproof verify`, or a whole file of tests."
 
 
 def sentence_lines(name, reports, missing):

@@ -113,3 +113,15 @@ def test_a_bug_of_a_component_fails_with_a_run_of_its_fuzzer(capsys, tmp_path, r
     assert code == pytest.ExitCode.TESTS_FAILED
     command = next(line for line in lines if line.startswith("to replay: logproof "))
     assert logproof(*command.split()[3:])[0] == 1
+
+
+def test_passing_tests_that_give_no_verdict_do_not_say_that_nothing_holds():
+    (line,) = summary_lines([report("OFF-1 REP-1 a", "passed"), report("OFF-2 b", "passed")])
+    assert line.startswith("No failure in 2 tests.")
+
+
+@pytest.mark.slow
+def test_the_statistics_of_hypothesis_include_the_state_machines(capsys, tmp_path, request):
+    file = str(request.path.with_name("test_replication.py"))
+    lines = run_pytest(capsys, tmp_path, file, "-k", "to_the_cluster", "--hypothesis-show-statistics")[1]
+    assert any("Stopped because settings.max_examples" in line for line in lines)

@@ -252,3 +252,14 @@ def test_the_keys_go_through_what_happens_to_a_partition(browser: Browser, rebal
     assert "partition 4: consumer B" in details.inner_text()
     page.emulate_media(media="print")
     assert figure.locator(".lanes").evaluate("each => each.scrollWidth <= each.clientWidth")
+
+
+@pytest.mark.parametrize("size", [DESKTOP, PHONE], ids=["desktop", "phone"])
+def test_the_replicas_of_a_picture_stand_side_by_side(browser: Browser, steps: Path, size: tuple[int, int]) -> None:
+    page, problems = show(browser, steps, size)
+    boxes = [box.bounding_box() for box in page.locator(".picture .row").last.locator(".boxes svg").all()]
+    assert len(boxes) == 3
+    assert len({box["y"] for box in boxes}) == 1
+    assert all(box["width"] >= 100 and box["x"] + box["width"] <= size[0] for box in boxes)
+    assert page.evaluate(OVERLAPS, ".picture .node, .picture .tag, .picture .status, .picture .told span") == []
+    assert problems == []
