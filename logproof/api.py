@@ -225,7 +225,8 @@ def check_history(  # noqa: PLR0913 - as the options of the command
         partition: Their partition, in the same way, if they name none.
         sent: Further exports, whose records were acknowledged and not read.
         **options: What a recording of logs does not say, as for `logproof check`: `partial` and `ends_early` (bools);
-            `compacted`, `retention`, `recreated` and `pipeline` (a text or a list); `id`, `promise` and `isolation`.
+            `compacted`, `retention`, `recreated`, `pipeline` and `complete` (a text or a list); `id`, `promise`
+            and `isolation`.
 
     Returns:
         The result. Its `verdict` is "holds", "violated" or "unknown"; `linearizability` and `anomalies` say why.

@@ -9,6 +9,7 @@ from typing import TypedDict
 
 from logproof.checkers.history.check_history import CheckOptions
 from logproof.checkers.history.check_recordings import Request
+from logproof.checkers.history.completeness import parse_kinds
 from logproof.checkers.history.settings import Isolation, Settings
 from logproof.checkers.results.verdict import UserError
 
@@ -25,6 +26,7 @@ class LogOptions(TypedDict, total=False):
     promise: str
     isolation: Isolation | None
     ends_early: bool
+    complete: str | Sequence[str]
 
 
 def _as_tuple(names: str | Sequence[str]) -> tuple[str, ...]:
@@ -47,6 +49,7 @@ def request_of(options: CheckOptions, log: LogOptions) -> Request:
         id=log.get("id"),
         pipelines=_as_tuple(log.get("pipeline", ())),
         promise=log.get("promise", Settings().promise),
+        complete=parse_kinds(_as_tuple(log.get("complete", ())), "--complete"),
     )
     return Request(replace(options, settings=settings), log.get("partial"), log.get("isolation"))
 

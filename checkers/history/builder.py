@@ -17,8 +17,12 @@ from logproof.checkers.results.verdict import UserError
 
 EVENTS_MAX = (1 << 31) - 1
 FUNCTIONS_MAX = (1 << 15) - 1
-OF_LISTENERS = ("assigned", "revoked", "seek", "processed")
+OF_LISTENERS = ("assigned", "revoked", "seek", "processed", "pause", "resume")
 """A rebalance listener runs within a poll, so these events may come while their process has another one open."""
+WITH_CALLBACKS = ("poll", "txn", "close", "subscribe", "unsubscribe")
+"""The calls of a consumer within which its listener and the callbacks of its commits run."""
+IN_CALLBACKS = ("commit", "fetch", "end_offset", "assign", "seek", "pause", "resume")
+"""The operations that may begin and end within those calls."""
 
 
 @dataclass
@@ -42,6 +46,8 @@ class HistoryBuilder:
         self.rows = {name: array(code) for name, code in ROW_COLUMNS}
         """The columns of all events and rows so far."""
         self._open_invokes: dict[int, int] = {}
+        self._overlapping_invokes: dict[tuple[int, int], int] = {}
+        """By process and function, the open operations that overlap a call with callbacks."""
         self._count = 0
         self._event_appenders = tuple(self.events[name].append for name, _ in EVENT_COLUMNS)
         self._row_appenders = tuple(self.rows[name].append for name, _ in ROW_COLUMNS)
@@ -64,11 +70,12 @@ class HistoryBuilder:
                 f"{self.where()}: more than {EVENTS_MAX:,} events or {FUNCTIONS_MAX:,} functions are not read"
             )
         if type == EventType.INVOKE:
-            if process_code in self._open_invokes:
-                self._refuse_second_invoke(process, function, index)
-            self._open_invokes[process_code] = number
-        elif function not in OF_LISTENERS or self._has_open(process_code, function_code):
-            partner = self._open_invokes.pop(process_code, NONE)
+            if process_code not in self._open_invokes and not self._overlapping_invokes:
+                self._open_invokes[process_code] = number
+            else:
+                self._open_beside_others(process, function, index)
+        else:
+            partner = self._take_invoke(process_code, function_code)
             if partner != NONE:
                 if self.events["function"][partner] != function_code:
                     self._refuse_completion(process, function, partner)
@@ -86,12 +93,41 @@ class HistoryBuilder:
         add_rows(len(self.rows["key"]))
         self._count = number + 1
 
-    def _has_open(self, process_code: int, function_code: int) -> bool:
-        invoke = self._open_invokes.get(process_code)
-        return invoke is not None and self.events["function"][invoke] == function_code
+    def _function_of(self, event: int) -> Json:
+        return self.functions.names[self.events["function"][event]]
 
-    def _refuse_second_invoke(self, process: Json, function: str, index: int) -> NoReturn:
-        before = self.events["index"][self._open_invokes[self.processes.find(process)]]
+    def _open_beside_others(self, process: Json, function: str, index: int) -> None:
+        """Open an operation of a callback, or a call during which the answer to an asynchronous commit may come."""
+        process_code = self.processes.find(process)
+        label = process_code, self.functions.find(function)
+        if label in self._overlapping_invokes:
+            self._refuse_second_invoke(process, function, index, self._overlapping_invokes[label])
+        earlier = self._open_invokes.get(process_code)
+        if earlier is None:
+            self._open_invokes[process_code] = self._count
+        elif function in IN_CALLBACKS and self._function_of(earlier) in WITH_CALLBACKS:
+            self._overlapping_invokes[label] = self._count
+        elif function in WITH_CALLBACKS and self._function_of(earlier) == "commit":
+            self._overlapping_invokes[process_code, self.events["function"][earlier]] = earlier
+            self._open_invokes[process_code] = self._count
+        else:
+            self._refuse_second_invoke(process, function, index, earlier)
+
+    def _take_invoke(self, process_code: int, function_code: int) -> int:
+        """The open invoke that a completion ends, or NONE if the completion is an event of its own."""
+        if self._overlapping_invokes and (process_code, function_code) in self._overlapping_invokes:
+            return self._overlapping_invokes.pop((process_code, function_code))
+        invoke = self._open_invokes.get(process_code)
+        if invoke is None:
+            return NONE
+        if self.events["function"][invoke] != function_code:
+            function = self.functions.names[function_code]
+            if function in OF_LISTENERS or (function == "commit" and self._function_of(invoke) in WITH_CALLBACKS):
+                return NONE
+        return self._open_invokes.pop(process_code)
+
+    def _refuse_second_invoke(self, process: Json, function: str, index: int, earlier: int) -> NoReturn:
+        before = self.events["index"][earlier]
         advice = "; give each send in flight a process, and all the same producer_name" if function == "send" else ""
         raise UserError(
             f"{self.where()}: process = {json.dumps(process)}: invokes {json.dumps(function)} at index {index}, but "

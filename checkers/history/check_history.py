@@ -18,6 +18,7 @@ import numpy as np
 
 from logproof.checkers.history.anomalies.analysis import Analysis, OtherFiles, analyse
 from logproof.checkers.history.check_result import CheckResult
+from logproof.checkers.history.completeness import declared_kinds
 from logproof.checkers.history.consistency.hierarchy import find_violations
 from logproof.checkers.history.coverage import (
     find_uncovered_operations,
@@ -51,6 +52,7 @@ from logproof.checkers.history.model_choice import (
     require_operations,
     weaker_model,
 )
+from logproof.checkers.history.own_events import without_own_events
 from logproof.checkers.history.restarts import separate_restarts
 from logproof.checkers.history.result_anomalies import (
     with_anomalies,
@@ -97,7 +99,7 @@ def check_history(history: History, options: CheckOptions, others: OtherFiles | 
     checked = set_initial_value(history, models, options.initial)
     if "counter" in models:
         checked = with_nil_as_zero(checked)
-    settings = options.settings
+    settings = replace(options.settings, complete=options.settings.complete | declared_kinds(history))
     if is_cut:
         checked = checked.prefix_before(uncovered.first)
         settings = replace(settings, drained=False)
@@ -143,7 +145,7 @@ def select_models(history: History, options: CheckOptions) -> tuple[str | OwnMod
 
 def analyse_logs(history: History, settings: Settings, others: OtherFiles | None) -> tuple[Analysis, History]:
     """The analysis for Kafka's anomalies, and the history as the check of linearizability must see it."""
-    with_ids = identify_by_field(history, settings)
+    with_ids = identify_by_field(without_own_events(history, settings), settings)
     analysis = analyse(separate_restarts(with_ids), settings, others)
     other_files_commit = others is not None and others.commit
     has_all_commits = not settings.partial and not other_files_commit

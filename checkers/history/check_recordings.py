@@ -20,10 +20,11 @@ from logproof.checkers.history.accounting.ledger import LINE_BITS, UNKNOWN, Ledg
 from logproof.checkers.history.accounting.ledger_builder import LedgerBuilder
 from logproof.checkers.history.accounting.ordering import ORDER_ANOMALIES, Order
 from logproof.checkers.history.anomalies.allowed import allowed_in
-from logproof.checkers.history.anomalies.analysis import OtherFiles
-from logproof.checkers.history.anomalies.groups.owners import two_owners_across_files
+from logproof.checkers.history.anomalies.analysis import Analysis, OtherFiles
+from logproof.checkers.history.anomalies.groups.across_files import analyse_member, check_across_files
 from logproof.checkers.history.check_history import CheckOptions, check_history
 from logproof.checkers.history.check_result import CheckResult
+from logproof.checkers.history.completeness import declared_kinds
 from logproof.checkers.history.findings.failure_rule import FailureRule, apply_failure_rule
 from logproof.checkers.history.formats.method_calls import (
     reading_calls,
@@ -33,6 +34,7 @@ from logproof.checkers.history.labels import format_value
 from logproof.checkers.history.linearizability.check import Linearizability
 from logproof.checkers.history.message_ids import identify_by_field
 from logproof.checkers.history.model_choice import LOG, NO_MODEL, OFFSETS, applicable_models
+from logproof.checkers.history.own_events import without_own_events
 from logproof.checkers.history.recordings import Recordings
 from logproof.checkers.history.related_files import (
     TOOLS,
@@ -184,13 +186,14 @@ def _check_family(
 
     for number, history in histories.items():
         part_settings = _settings_of_part(history, settings, request)
-        ledger = ledger_of(identify_by_field(history, settings), part_settings)
+        ledger = ledger_of(identify_by_field(without_own_events(history, part_settings), settings), part_settings)
         if part_settings.isolation != settings.isolation:  # it is read_uncommitted, so it may have aborted records
             ledger.deliveries.status[ledger.deliveries.status == Status.CERTAIN] = Status.UNCERTAIN
         builder.add_ledger(number, ledger, digest_of)
     fates = fates_of(builder.build(lambda log: any(map(log.is_named, settings.compacted))), settings)
     _require_comparable_payloads(fates)
     order = Order(fates)
+    members = [analyse_member(history, settings) for history in builder.members]
 
     def check(variant: Settings) -> CheckResult:
         part_order = order if variant is settings else Order(Fates(fates.ledger, variant, fates), order)
@@ -198,7 +201,7 @@ def _check_family(
             _check_part(history, request, _other_files(part_order, file, histories))
             for file, history in histories.items()
         ]
-        return _check_ledger(part_order, parts)
+        return _check_ledger(part_order, parts, members)
 
     return None, _check_and_suggest(check, settings, request.rule)
 
@@ -257,6 +260,7 @@ def _settings_of_part(history: History, settings: Settings, request: Request) ->
         settings,
         subscribed=subscribes(history) or (settings.subscribed and not len(choices_of_partitions(history))),
         isolation=request.isolation or isolation_of(history),
+        complete=settings.complete | declared_kinds(history),
     )
 
 
@@ -276,13 +280,15 @@ def _check_part(history: History, request: Request, others: OtherFiles) -> Check
     return check_history(rest, replace(request.options, model=LOG if has_others else None, settings=settings), others)
 
 
-def _check_ledger(order: Order, parts: Sequence[CheckResult]) -> CheckResult:
+def _check_ledger(order: Order, parts: Sequence[CheckResult], members: Sequence[Analysis]) -> CheckResult:
     """The findings of the accounting, and those that each history has by itself."""
     ledger = order.fates.ledger
     account = account_for(order.fates)
     allowed = allowed_in(order)
     of_order = {name: evidence for name, find in ORDER_ANOMALIES.items() if len(evidence := find(order))}
-    owned_twice = two_owners_across_files([part.analysis for part in parts if part.analysis])
+    analyses = [part.analysis for part in parts if part.analysis]
+    groups = check_across_files(analyses, members)
+    allowed |= groups.allowed
     not_linearizable = [
         part for part in parts if any(checked.verdict == "violated" for checked in part.linearizabilities)
     ]
@@ -292,7 +298,7 @@ def _check_ledger(order: Order, parts: Sequence[CheckResult]) -> CheckResult:
         model=LOG,
         operations=len(ledger.sends) + len(ledger.deliveries),
         settings=order.fates.settings,
-        anomalies={**account.anomalies, **of_order, **({"two_owners": owned_twice} if owned_twice else {})},
+        anomalies={**account.anomalies, **of_order, **groups.anomalies},
         allowed=allowed,
         linearizability=Linearizability("unknown", LOG, operations=0, partitions=()),
         others=tuple(
@@ -311,7 +317,10 @@ def _check_ledger(order: Order, parts: Sequence[CheckResult]) -> CheckResult:
             ),
             Examined(len(ledger.batches), "header", "of batches"),
         ),
-        not_examined=_not_examined(ledger, parts),
+        not_examined=(*_not_examined(ledger, parts), *groups.not_examined),
+        parts=tuple(analyses),
+        members=tuple(members),
+        fates=order.fates,
         never_happened=tuple(
             f"{missing}, in the events {part.examined[0].detail}" for part in parts for missing in part.never_happened
         ),

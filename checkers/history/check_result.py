@@ -6,6 +6,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 
 from logproof.checkers.history.accounting.account import Account
+from logproof.checkers.history.accounting.fates import Fates
 from logproof.checkers.history.anomalies.analysis import Analysis
 from logproof.checkers.history.consistency.violations import Inconsistency
 from logproof.checkers.history.coverage import (
@@ -64,6 +65,12 @@ class CheckResult:
     """False for several files and for the output of tools. Then `others` has all results of linearizability."""
     analysis: Analysis | None = field(default=None, repr=False, compare=False)
     """The analysis of the logs of one history, as far as it was checked."""
+    parts: tuple[Analysis, ...] = field(default=(), repr=False, compare=False)
+    """The analyses of the histories among several files."""
+    members: tuple[Analysis, ...] = field(default=(), repr=False, compare=False)
+    """Those of the verifiable consumers."""
+    fates: Fates | None = field(default=None, repr=False, compare=False)
+    """What became of the messages of several files."""
     final_reads: FinalReads | None = None
     """The final reads of a counter."""
     examined: tuple[Examined, ...] = ()

@@ -27,7 +27,7 @@ from logproof.checkers.history.linearizability.models.catalogue import MODELS
 from logproof.checkers.history.linearizability.models.own_model import OwnModel, functions_of
 from logproof.checkers.history.linearizability.plain_class.model import ClassModel
 from logproof.checkers.history.linearizability.plain_class.operations import describe
-from logproof.checkers.history.subscriptions import PROCESSED, malformed_processing, malformed_seeks
+from logproof.checkers.history.subscriptions import PROCESSED, malformed_processing, malformed_seeks, pause_events
 from logproof.checkers.history.topics import understood_events
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.verdict import UserError
@@ -107,11 +107,12 @@ def find_uncovered_operations(
         return UncoveredOperations()
     event = operations.event[is_uncovered]
     invoke = operations.invoke[is_uncovered]
-    matters = ~_is_note(history, event)
+    matters = ~is_note(history, event)
     matters &= ~np.isin(history.function[event], _function_codes(history, (*HARMLESS_FUNCTIONS, *ignored)))
     if "log" in models:
         is_seek = history.function[event] == history.functions.find("seek")
         matters &= ~is_seek | np.isin(event, malformed_seeks(history))
+        matters &= ~np.isin(event, [pause.begin for pause in pause_events(history)])
     if "log" in models or "offsets" in models:
         is_processing = history.function[event] == history.functions.find(PROCESSED)
         matters &= ~is_processing | np.isin(event, malformed_processing(history))
@@ -192,7 +193,7 @@ def _covers_deletes(models: Sequence[str | OwnModel], kinds: frozenset[Kind]) ->
     return all(Kind.DELETE in model_kinds for model_kinds in kinds_by_model if kinds & set(model_kinds))
 
 
-def _is_note(history: History, event: Events) -> NDArray[np.bool_]:
+def is_note(history: History, event: Events) -> NDArray[np.bool_]:
     """Whether each event is a note and not an operation of a client."""
     invoked = history.type == EventType.INVOKE
     is_operation = invoked.copy()
@@ -203,8 +204,8 @@ def _is_note(history: History, event: Events) -> NDArray[np.bool_]:
     )
     notes &= ~is_operation
     notes |= history.process == history.processes.find(NEMESIS)
-    is_note: NDArray[np.bool_] = notes[event]
-    return is_note
+    selected: NDArray[np.bool_] = notes[event]
+    return selected
 
 
 def _function_codes(history: History, names: Collection[str]) -> NDArray[np.int64]:

@@ -39,8 +39,9 @@ def with_anomalies(result: CheckResult, analysis: Analysis) -> CheckResult:
         account = account_for(analysis.fates, ("missed_by_group", "passed_over", "poll_ignores_seek"))
         allowed = allowed_in(analysis.order)
     groups = check_groups(analysis)
-    anomalies = {**anomalies_in(analysis), **(account.anomalies if account else {}), **groups.anomalies}
-    allowed |= groups.allowed
+    anomalies = {**anomalies_in(analysis), **(account.anomalies if account else {})}
+    allowed |= {name: reason for name, reason in groups.allowed.items() if name not in anomalies}
+    anomalies |= {name: evidence for name, evidence in groups.anomalies.items() if name not in anomalies}
     not_examined = (*result.not_examined, *groups.not_examined)
     result = replace(
         result, anomalies=anomalies, allowed=allowed, account=account, analysis=analysis, not_examined=not_examined

@@ -39,6 +39,8 @@ class Settings:
     """Pairs of topics as IN:OUT or IN:OUT:GROUP; see `checkers.history.accounting.pipelines`."""
     promise: str = "at-least-once"
     """How often the pipelines must write the output of an input: "at-least-once" or "exactly-once"."""
+    complete: frozenset[str] = frozenset()
+    """The kinds of event that are recorded completely; see `checkers.history.completeness`."""
 
 
 class PipelineNames(NamedTuple):

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Any
+from typing import Any, NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
@@ -123,3 +123,50 @@ def malformed_processing(history: History) -> Ints:
     field_names = [history.keys.find(name) for name in FIELD_NAMES]
     is_malformed = (history.offset[rows] < 0) | np.isin(history.key[rows], [NONE, *field_names])
     return np.unique(history.event[rows[is_malformed]]).astype(np.int64)
+
+
+class PauseEvent(NamedTuple):
+    """A `pause` or a `resume` of a consumer that did not fail, with the names of its partitions."""
+
+    begin: int
+    end: int
+    pauses: bool
+    is_ok: bool
+    names: frozenset[str]
+
+
+def pause_events(history: History) -> list[PauseEvent]:
+    """The events `pause` and `resume` of the processes that poll, if their value is a list of keys."""
+    events = np.flatnonzero(events_of(history, "pause", "resume"))
+    if len(events) == 0:
+        return []
+    events = events[np.isin(history.process[events], history.process[history.event[history.kind == Kind.POLL]])]
+    pauses = []
+    for event in events.tolist():
+        partner = int(history.partner[event])
+        if partner != NONE and partner < event:
+            continue
+        end = max(event, partner)
+        values = [history.decode_value(int(history.value[row])) for row in history.rows_of(event)]
+        keys = values[0] if len(values) == 1 else None
+        if isinstance(keys, list) and all(type(key) in (int, str) for key in keys):
+            is_ok = bool(history.type[end] == EventType.OK)
+            if history.type[end] != EventType.FAIL:
+                is_pause = history.function_name(event) == "pause"
+                pauses.append(PauseEvent(event, end, is_pause, is_ok, frozenset(map(str, keys))))
+    return pauses
+
+
+def resubscriptions(history: History) -> Bools:
+    """The events `subscribe` of a process whose listener has reported an assignment. It reports what they change."""
+    is_subscribe = events_of(history, "subscribe")
+    reports = np.flatnonzero(events_of(history, "assigned") & (history.type == EventType.OK))
+    events = np.flatnonzero(is_subscribe)
+    stops = np.flatnonzero(events_of(history, *ASSIGNING) & ~is_subscribe)
+    # The index NONE (-1) selects the appended value.
+    last_report, last_stop = (
+        np.append(marks, np.int64(NONE))[last_before(history.process[events], events, history.process[marks], marks)]
+        for marks in (reports, stops)
+    )
+    is_subscribe[events] = last_report > last_stop
+    return is_subscribe

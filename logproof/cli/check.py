@@ -14,6 +14,7 @@ from logproof.checkers.history.anomalies.catalogue import SEVERITY_OF
 from logproof.checkers.history.check_history import CheckOptions
 from logproof.checkers.history.check_recordings import check_recordings
 from logproof.checkers.history.check_result import CheckResult
+from logproof.checkers.history.completeness import EVENT_KINDS
 from logproof.checkers.history.consistency.hierarchy import LEVELS
 from logproof.checkers.history.detect import AUTO, FORMATS, Progress
 from logproof.checkers.history.findings.failure_rule import (
@@ -93,6 +94,8 @@ def add_log_arguments(group: _ArgumentGroup) -> None:
     )
     add("--partial", action=BooleanOptionalAction, help=text)
     add_flag(group, "--ends-early", "allow unseen messages, because the consumers may not have polled everything")
+    text = f"the files have every event of these kinds, with commas: {', '.join(EVENT_KINDS)}"
+    add_list(group, "--complete", "KINDS", text)
     text = "the consumers' isolation level (default: as recorded, else read_committed for a history)"
     add("--isolation", choices=("read_committed", "read_uncommitted"), help=text)
     add_list(group, "--compacted", "TOPIC", "this topic is compacted")
@@ -112,6 +115,7 @@ def add_log_arguments(group: _ArgumentGroup) -> None:
 def values(_subcommand: str) -> Values:
     return {
         "--model": {"": " ".join(MODELS)},
+        "--complete": {"": " ".join(EVENT_KINDS)},
         "--spec": {"": " ".join(NAMES)},
         "--fail-on": {"": " ".join((*SEVERITIES, *SEVERITY_OF, *OTHER_FINDINGS))},
     }

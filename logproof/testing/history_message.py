@@ -12,7 +12,6 @@ import numpy as np
 from logproof.check_request import LogOptions, command_words
 from logproof.checkers.history.anomalies.catalogue import ACCOUNT_ANOMALIES, EXPLANATIONS
 from logproof.checkers.history.check_result import CheckResult
-from logproof.checkers.history.findings.failure_rule import OBSERVED_IN
 from logproof.checkers.history.findings.losses import LostMessage
 from logproof.checkers.history.history import NONE, EventType, History, Json, Kind
 from logproof.checkers.history.model_choice import NO_MODEL
@@ -67,8 +66,13 @@ NEEDS: Mapping[str, tuple[str, ...]] = {
     "write_cycle_realtime": (SENDS,),
     "committed_offset_regression": (COMMITS,),
     "missed_by_group": (SENDS, COMMITS, "poll"),
-    **{name: (function,) for name, function in OBSERVED_IN.items()},
-    "unassigned_poll": ("assigned", RECORDS),
+    "two_owners": ("assigned",),
+    "sequence_out_of_order": ("batch",),
+    "sequence_repeated": ("batch",),
+    "high_watermark_regression": ("high_watermark",),
+    "last_stable_offset_regression": ("last_stable_offset",),
+    "divergent_leaders": ("leader",),
+    "unassigned_poll": (RECORDS,),
     "unassigned_commit": ("assigned", COMMITS),
     "needless_repeat": ("assigned", RECORDS),
     "commit_beyond_end": ("end_offset", COMMITS),

@@ -34,7 +34,9 @@ from logproof.checkers.history.anomalies.groups.findings import GROUP_RULES
 from logproof.checkers.history.check_history import CheckOptions
 from logproof.checkers.history.check_recordings import check_recordings
 from logproof.checkers.history.check_result import CheckResult
+from logproof.checkers.history.completeness import declaration, parse_kinds
 from logproof.checkers.history.detect import read_history
+from logproof.checkers.history.findings.examined import unexamined
 from logproof.checkers.history.findings.failure_rule import OTHER_FINDINGS, SHORTENED_LOG
 from logproof.checkers.history.formats.json_lines_writer import LINE_FIELDS, Completion, Event, Recorder
 from logproof.checkers.history.formats.method_calls import (
@@ -203,6 +205,7 @@ class RecordedHistory:
         self.on_event: Callable[[Event], None] = lambda _event: None
         self._has_reported = False
         self._is_used = False
+        self._declarations = 0
         self._argument_error: UserError | None = None
         """The error of a call whose arguments only a user's class can take. Checking another model raises it."""
 
@@ -233,6 +236,16 @@ class RecordedHistory:
     def observe(self, function: str, value: Json, *, client: str = "observer", **fields: Json) -> None:
         """Record something that is no call, such as `high_watermark` with `{key: offset}`."""
         self.record(Event("ok", client, function, value, fields=fields))
+
+    def declare_complete(self, *kinds: str) -> None:
+        """Say that the history has every event of these kinds, also if it has none.
+
+        The kinds are "sends", "seeks", "pauses", "rebalances" and "processing". For example, a consumer that goes back
+        in its log is a violation only if its seeks are declared. Raises UserError for another kind.
+        """
+        declared = sorted(parse_kinds(kinds, "history.declare_complete"))
+        self.record(Event("info", "recorder", "declare", fields=declaration(*declared)))
+        self._declarations += 1
 
     def record(self, event: Event) -> None:
         """Record an event. Raises UserError if it has something that JSON can't express."""
@@ -289,6 +302,8 @@ class RecordedHistory:
             is_undecided = not anomalies and omission.what in GROUP_RULES and not omission.rule
             if omission.what in anomalies or is_undecided:
                 self._fail_if(f"no verdict: {omission.what} was not examined: {omission.reason}", options=options)
+        for omission in unexamined(outcome, anomalies):
+            self._fail_if(f"no verdict: {omission}", options=options, kind=NothingExamined)
         if outcome.shortened_logs and not anomalies:
             self._fail_if(OTHER_FINDINGS[SHORTENED_LOG], options=options)
         has_checked_nothing = outcome.silent_models and not anomalies
@@ -310,7 +325,7 @@ class RecordedHistory:
     def require_use(self) -> None:
         """Raise AssertionError if something was recorded, but neither checked nor saved."""
         __tracebackhide__ = True
-        if len(self._recorder) and not self._is_used:
+        if len(self._recorder) > self._declarations and not self._is_used:
             advice = "end the test with history.assert_linearizable(), history.assert_no() or history.save(PATH)"
             self._fail_if(f"no verdict: the history was recorded, but never checked; {advice}")
 
@@ -332,7 +347,7 @@ class RecordedHistory:
     def _read(self, model: str | OwnModel | None = None) -> History:
         __tracebackhide__ = True
         self._is_used = True
-        if not len(self._recorder):
+        if len(self._recorder) == self._declarations:
             raise NothingExamined("no verdict: the history is empty; record calls with history.call(...)")
         if self._argument_error is not None and not isinstance(model, type):
             raise self._argument_error

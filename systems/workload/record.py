@@ -16,6 +16,7 @@ from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import cast
 
+from logproof.checkers.history.completeness import PAUSES, REBALANCES, SEEKS, SENDS, declaration
 from logproof.checkers.history.formats.json_lines_writer import Event, Recorder
 from logproof.checkers.history.history import Json
 from logproof.checkers.history.missing_faults import FAULT_BEGINS, FAULTS, MISSING_FAULTS, describe_missing
@@ -111,7 +112,9 @@ def _start(system: System, workload: Workload, recorder: Recorder) -> None:
     system.start()
     system.prepare(Topics(workload.topic_names, workload.partitions, workload.replication, topic_settings(workload)))
     description = cast("Json", {"system": system.name} | workload.as_json())
-    recorder.record(Event("info", "workload", "workload", description))
+    recorder.record(
+        Event("info", "workload", "workload", description, fields=declaration(SENDS, SEEKS, PAUSES, REBALANCES))
+    )
 
 
 def topic_settings(workload: Workload) -> dict[str, str]:

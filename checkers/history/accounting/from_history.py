@@ -56,6 +56,7 @@ from logproof.checkers.history.subscriptions import (
     events_of,
     is_subscribed,
     rebalanced_keys,
+    resubscriptions,
     seek_rows,
     seeks_to_beginning,
 )
@@ -112,7 +113,7 @@ def ledger_of(history: History, settings: Settings) -> Ledger:
     removals = [(NONE, key, EVERYTHING, event) for key, event in history.deleted.items()]
     is_failed = outcome[polls] != EventType.OK
     return Ledger(
-        sources=[Source(history.source, "history", history.index, history.notes)],
+        sources=[Source(history.source, "history", history.index, history.notes, complete=settings.complete)],
         logs=[Log(name, topic_of(name)) for name in history.keys.names],
         groups=clients.groups,
         clients=clients.clients,
@@ -285,8 +286,10 @@ def _assignments(history: History, outcome: Outcomes, clients: _Clients) -> Iter
     is_over = (outcome != EventType.INVOKE) & (history.type != EventType.INVOKE)
     moves = events_of(history, *ASSIGNING) & is_over & (outcome != EventType.FAIL)
 
+    is_resubscription = resubscriptions(history)
+
     # An assignment may move a process in all logs. So may a poll whose records are not known.
-    for event in np.flatnonzero(moves | (_is_blind(history, outcome) & is_over)).tolist():
+    for event in np.flatnonzero((moves & ~is_resubscription) | (_is_blind(history, outcome) & is_over)).tolist():
         yield from marks_of_process(event)
 
     # A rebalance that is an event of its own may move it in the logs that it lists.
@@ -300,6 +303,7 @@ def _assignments(history: History, outcome: Outcomes, clients: _Clients) -> Iter
         yield from marks_of_process(event, key)
 
     # A member of a group also gets a mark for each log that it subscribes to, or assigns to itself.
+    moves &= ~is_resubscription
     rows = np.flatnonzero(moves[history.event] & ((history.kind == Kind.SUBSCRIBE) | (history.kind == Kind.ASSIGN)))
     for event, key in zip(history.event[rows].tolist(), history.key[rows].tolist(), strict=True):
         client = int(clients.of_event[event])
@@ -342,6 +346,7 @@ def _resets(history: History, outcome: Outcomes, clients: _Clients) -> Marks:
     An assignment discards all positions but those of the keys that it names, unless it seeks to the beginning.
     """
     is_effective = (outcome == EventType.OK) | (outcome == EventType.INFO)
+    is_effective &= ~resubscriptions(history)
     replacing = np.flatnonzero(events_of(history, *ASSIGNING) & is_effective)
     rows, naming = rows_at_outcomes(history, [Kind.ASSIGN, Kind.SUBSCRIBE])
     is_kept = is_effective[naming] & ~np.isin(naming, seeks_to_beginning(history))

@@ -145,6 +145,8 @@ class Source:
     notes: tuple[str, ...] = ()
     contents: str = ""
     """How many messages it has, and at which offsets."""
+    complete: frozenset[str] = frozenset()
+    """The kinds of event that it has completely; see `checkers.history.completeness`."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -261,6 +263,10 @@ class Ledger:
     def is_one_history(self) -> bool:
         """Whether a single history is all that was given."""
         return len(self.sources) == 1 and self.sources[0].index is not None
+
+    def records_all(self, kind: str) -> Bools:
+        """For each client, whether its file has all events of a kind."""
+        return np.array([kind in self.sources[client.file].complete for client in self.clients], bool)
 
     @cached_property
     def topic_of_log(self) -> Ints:

@@ -29,7 +29,7 @@ from logproof.checkers.history.accounting.ledger import (
     records_of,
 )
 from logproof.checkers.history.grouping import Ints, last_in_groups, number_tuples
-from logproof.checkers.history.history import NIL, NONE, Json
+from logproof.checkers.history.history import NIL, NONE, History, Json
 from logproof.checkers.history.open_transactions import OpenTransaction
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.scope import NotExamined
@@ -101,6 +101,8 @@ class LedgerBuilder:
         self.values: dict[int, Callable[[int, int], Json]] = {}
         """For each file, the function that finds a value; see `Ledger.value_at`."""
         self.omissions: list[NotExamined] = []
+        self.members: list[History] = []
+        """The rebalances, polls and commits of each verifiable consumer."""
         self.batches = array("q")
         self.log_ends: dict[int, int] = {}
         self.open_transactions: list[OpenTransaction] = []

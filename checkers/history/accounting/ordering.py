@@ -30,6 +30,7 @@ from logproof.checkers.history.accounting.fates import Fates
 from logproof.checkers.history.accounting.ledger import LINE_MASK, UNKNOWN, Marks, Offsets, Records, Reset, Status
 from logproof.checkers.history.accounting.payloads import has_all_sends
 from logproof.checkers.history.accounting.runs import has_listener, last_assignment_line
+from logproof.checkers.history.completeness import SEEKS
 from logproof.checkers.history.grouping import (
     Bools,
     Columns,
@@ -120,23 +121,29 @@ class Order:
         explained: Bools = is_declared | (
             is_undeclared & (rows.may_be_shared[steps.before] | rows.may_be_shared[steps.after])
         )
-        return explained & ~steps.is_internal & ~self._has_no_rebalance(steps)
+        return explained & ~steps.is_internal & ~(self.has_no_rebalance(steps) & self._has_all_seeks(steps))
 
-    def _has_no_rebalance(self, steps: Steps) -> Bools:
-        """Whether the consumer of each step records its rebalances, and has recorded none during the step.
-
-        A history without any seek may come from a recorder that leaves seeks out, so each step may be one. In a partial
-        history, a step back may always be a seek that was not recorded. It loses nothing.
-        """
+    def has_no_rebalance(self, steps: Steps) -> Bools:
+        """Whether the consumer of each step records its rebalances, and has recorded none during the step."""
         ledger = self._ledger
-        if not np.any(ledger.resets.offset == Reset.SEEKS):
-            return np.zeros(len(steps.delta), bool)
         before = ledger.deliveries.where(steps.before)
         after = ledger.deliveries.where(steps.after)
         earlier = last_assignment_line(ledger, before.client, before.log, before.place & LINE_MASK)
         later = last_assignment_line(ledger, after.client, after.log, after.place & LINE_MASK)
         is_steady: Bools = has_listener(ledger, before.client, before.log, before.place) & (earlier == later)
-        return is_steady & (steps.delta > 1) if self.fates.settings.partial else is_steady
+        return is_steady
+
+    def _has_all_seeks(self, steps: Steps) -> Bools:
+        """Whether no step can be a seek that was not recorded.
+
+        A history that has any seek must have all. In a partial history, that does not hold for a step back, which loses
+        nothing.
+        """
+        ledger = self._ledger
+        is_declared: Bools = ledger.records_all(SEEKS)[ledger.deliveries.client[steps.after]]
+        if not np.any(ledger.resets.offset == Reset.SEEKS):
+            return is_declared
+        return is_declared | (steps.delta > 1) | (not self.fates.settings.partial)
 
     def gravest_polls(self, *, skips: bool) -> tuple[Steps, bool]:
         """The steps between polls that skip, or else those that go back, and whether subscriptions explain them.

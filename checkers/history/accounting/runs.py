@@ -14,6 +14,7 @@ from numpy.typing import NDArray
 
 from logproof.checkers.history.accounting.ledger import LINE_MASK, Ledger, Marks, Offsets, Reset, Status
 from logproof.checkers.history.accounting.messages import Messages
+from logproof.checkers.history.completeness import REBALANCES
 from logproof.checkers.history.grouping import Bools, Ints, is_group_start, last_before, sort_order
 from logproof.checkers.history.history import NONE
 
@@ -134,13 +135,13 @@ def run_before(ledger: Ledger, runs: Runs, marks: Marks) -> tuple[Ints, Ints]:
 
 
 def has_listener(ledger: Ledger, client: NDArray[Any], log: NDArray[Any], place: Ints) -> Bools:
-    """Whether each client's listener had reported an assignment of a log by some place. Then it reports all."""
+    """Whether each client records all rebalances: its file says so, or it had reported one of a log by some place."""
     marks = ledger.resets.where(ledger.resets.offset == Reset.OWNS)
     logs = len(ledger.logs)
     wanted = client.astype(np.int64) * logs + log
     reported = marks.client.astype(np.int64) * logs + marks.log
     is_reported: Bools = last_before(wanted, place & LINE_MASK, reported, marks.place & LINE_MASK) != NONE
-    return is_reported
+    return is_reported | ledger.records_all(REBALANCES)[client]
 
 
 def is_seek(ledger: Ledger, runs: Runs) -> Bools:

@@ -12,6 +12,7 @@ from dataclasses import dataclass
 
 from logproof.checkers.history.accounting.evidence import gravest_ignored_seeks
 from logproof.checkers.history.accounting.ordering import Order
+from logproof.checkers.history.completeness import REBALANCES, SEEKS, undeclared
 from logproof.checkers.history.settings import Settings
 
 
@@ -106,10 +107,15 @@ def allowed_in(order: Order) -> dict[str, str]:
     for name, skips in (("poll_skip", True), ("nonmonotonic_poll", False)):
         if name not in reasons:
             continue
-        _, is_explained = order.gravest_polls(skips=skips)
+        steps, is_explained = order.gravest_polls(skips=skips)
         if not is_explained:
             del reasons[name]
+        elif steady := int(order.has_no_rebalance(steps).sum()):
+            doubt = f"{steady:,} of them had no rebalance, so only a seek that was not recorded can explain them"
+            reasons[name] = undeclared(SEEKS, doubt)
+        elif len(steps.delta) and not order.fates.ledger.records_all(REBALANCES).all():
+            reasons[name] += f", and --complete {REBALANCES},{SEEKS} would excuse only those that are recorded"
     _, is_explained = gravest_ignored_seeks(order.fates)
     if is_explained:
-        reasons["poll_ignores_seek"] = "with subscribe and no recorded listener: a rebalance may have undone the seek"
+        reasons["poll_ignores_seek"] = undeclared(REBALANCES, "a rebalance may have undone the seek")
     return reasons

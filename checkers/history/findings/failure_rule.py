@@ -11,11 +11,11 @@ Left out: how bad a single piece of evidence is.
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 
 from logproof.checkers.history.anomalies.catalogue import EXPLANATIONS, SEVERITY_OF
 from logproof.checkers.history.check_result import CheckResult
-from logproof.checkers.history.history import NONE
+from logproof.checkers.history.findings.examined import unexamined
 from logproof.checkers.history.model_choice import LOG
 from logproof.checkers.history.severity import SEVERITIES, Severity
 from logproof.checkers.results.scope import Conclusion, NotExamined, Scope
@@ -47,22 +47,6 @@ OTHER_FINDINGS = {
 """The findings that are not anomalies."""
 ON_REQUEST = {OFFSET_JUMP: "jumps", OFFSET_REWIND: "rewinds", REPEATED_PAYLOAD: "repeated_payloads"}
 """The findings that count only if the rule names them, with their attributes of an account."""
-OBSERVED_IN = {
-    "two_owners": "assigned",
-    "unassigned_poll": "assigned",
-    "unassigned_commit": "assigned",
-    "needless_repeat": "assigned",
-    "commit_beyond_end": "end_offset",
-    "commit_before_processing": "processed",
-    "unfinished_close": "close",
-    "poll_ignores_seek": "seek",
-    "sequence_out_of_order": "batch",
-    "sequence_repeated": "batch",
-    "high_watermark_regression": "high_watermark",
-    "last_stable_offset_regression": "last_stable_offset",
-    "divergent_leaders": "leader",
-}
-"""The anomalies that only the events with a certain function can show."""
 RANKS = tuple(SEVERITIES)
 """The severities, the worst first."""
 
@@ -135,19 +119,9 @@ def apply_failure_rule(result: CheckResult, rule: FailureRule) -> Assessment:
     scope = result.scope_of_verdict
     if WRONG_FINAL_READ in rule.names and result.final_reads is None:
         scope += Scope((), (NotExamined("the final reads of a counter", "the history has none"),))
-    scope += Scope((), tuple(_unchecked(result, rule)))
+    scope += Scope((), tuple(unexamined(result, rule.names)))
     tolerated = tuple(finding for finding in findings if finding not in failures)
     return Assessment(rule, Conclusion(scope, bool(failures)), failures, tolerated)
-
-
-def _unchecked(result: CheckResult, rule: FailureRule) -> Iterator[NotExamined]:
-    """The anomalies that the rule names, and that the history lacks the events or the fields to show."""
-    yield from (replace(omission, rule="") for omission in result.not_examined if omission.what in rule.names)
-    if result.analysis is None or result.analysis.others:
-        return
-    for name in rule.names:
-        if name in OBSERVED_IN and result.analysis.history.functions.find(OBSERVED_IN[name]) == NONE:
-            yield NotExamined(name, f"the history has no event {OBSERVED_IN[name]}")
 
 
 def _findings(result: CheckResult, rule: FailureRule) -> Iterator[HistoryFinding]:

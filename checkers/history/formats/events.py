@@ -11,6 +11,7 @@ from typing import Any, NoReturn
 import numpy as np
 
 from logproof.checkers.history.builder import CompletionPairs, EventColumns, HistoryBuilder, RowColumns, int_column
+from logproof.checkers.history.completeness import DECLARATION, is_declaration, parse_kinds
 from logproof.checkers.history.formats.field_values import FieldEncoder, without_fraction
 from logproof.checkers.history.formats.method_calls import (
     RAW_VALUE,
@@ -149,6 +150,8 @@ class Events:
             self._fields.refuse(name, value, "must be a string")
         elif name in CHOICES and value not in CHOICES[name]:
             self._fields.refuse(name, value, f"must be {' or '.join(map(shorten_value, CHOICES[name]))}")
+        elif name == DECLARATION and is_declaration(value):
+            parse_kinds(value, f"{self._builder.where()}: {DECLARATION}")
 
     def _parse_rebalance_log(self, value: Json) -> list[dict[str, Json]]:
         """A log of rebalances, with its keys named as in the history."""

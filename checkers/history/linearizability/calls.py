@@ -18,6 +18,7 @@ from numpy.typing import NDArray
 from logproof.checkers.history.formats.events import INPUT_KINDS
 from logproof.checkers.history.history import NIL, NONE, EventType, History, Kind
 from logproof.checkers.history.linearizability.wing_gong_lowe.preparation import OPEN
+from logproof.checkers.history.outcomes import begins_of_reported_commits
 
 INPUT_KINDS_AND_COMMIT = np.array([*INPUT_KINDS, Kind.COMMIT], np.int8)
 """Kinds of calls whose value is known from the invocation on. The value of a commit is its generation."""
@@ -144,13 +145,15 @@ def operations_of(history: History) -> OperationTable:
 def _earliest_invocations(history: History, alone: NDArray[np.intp]) -> NDArray[np.int64]:
     """The earliest time at which completions without an invocation may have been invoked.
 
-    That is right after the previous event of their process.
+    That is right after the previous event of their process, unless a callback reports them.
     """
     events = np.flatnonzero(np.isin(history.process, np.unique(history.process[alone])))
     events = events[np.argsort(history.process[events], kind="stable")]
     begins = np.zeros(len(history), np.int64)
     same_process = history.process[events[1:]] == history.process[events[:-1]]
     begins[events[1:][same_process]] = events[:-1][same_process] + 1
+    for commit, previous in begins_of_reported_commits(history).items():
+        begins[commit] = previous + 1
     return begins[alone]
 
 

@@ -33,8 +33,9 @@ from logproof.checkers.history.accounting.ledger import (
 from logproof.checkers.history.builder import int_column
 from logproof.checkers.history.formats.json_objects import first_objects
 from logproof.checkers.history.grouping import Ints
-from logproof.checkers.history.history import NIL, NONE
+from logproof.checkers.history.history import NIL, NONE, Json
 from logproof.checkers.history.tool_output.json_records import decode_blocks, decode_objects
+from logproof.checkers.history.tool_output.member_history import MemberHistory
 from logproof.checkers.history.tool_output.rising_numbers import RisingNumbers
 from logproof.checkers.history.tool_output.tool_file import (
     BATCH_ROWS,
@@ -112,6 +113,7 @@ class VerifiableReader:
         self._file = file
         self._producer = file.client()
         self._consumer = file.client(ASSUMED_GROUP, shows_order=True)
+        self._member = MemberHistory(file.name)
         self._first_name = ""
         self._last_name = ""
         """The names of the first and the last event of the consumer so far."""
@@ -190,6 +192,7 @@ class VerifiableReader:
                 self._has_records = False
             else:
                 self._add_marks(event, line)
+            self._follow_member(event, line)
         self._has_records |= main == RECORD and count > next_place
         if deliveries:
             rows = Records.join(deliveries)
@@ -197,11 +200,29 @@ class VerifiableReader:
                 rows.where(np.argsort(rows.place, kind="stable")) if len(deliveries) > 1 else rows
             )
 
+    def _follow_member(self, event: Event, line: int) -> None:
+        def key_of(entry: Partition) -> Json:
+            return self._file.builder.logs[self._file.log(entry.topic, entry.partition, line)].name
+
+        if event.name == CONSUMED:
+            for entry in event.partitions:
+                if 0 <= entry.min_offset <= entry.max_offset <= MAX_INTEGER:
+                    self._member.poll(key_of(entry), entry.min_offset, entry.max_offset, line)
+        elif event.name == COMMITTED and event.success:
+            for entry in event.offsets:
+                self._member.commit(key_of(entry), entry.offset or 0, line)
+        elif event.name in REBALANCES:
+            self._member.rebalance(event.name.removeprefix("partitions_"), [*map(key_of, event.partitions)], line)
+        elif event.name in RESTARTS:
+            self._member.restart(line)
+
     def finish(self) -> None:
         """Note whether the file has the whole life of its consumer, and of which topic its group is."""
         builder = self._file.builder
         clients = self._file.builder.clients
         self._run.end()
+        if member := self._member.build(self._file.options.group):
+            builder.members.append(member)
         if builder.groups[clients[self._consumer].group].is_assumed and self._topics:
             group = builder.assumed_group(replace(ASSUMED_GROUP, topic=min(self._topics)), self._topics)
             clients[self._consumer] = replace(clients[self._consumer], group=group)

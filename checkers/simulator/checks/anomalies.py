@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Container, Iterable, Iterator, Mapping
+from dataclasses import replace
 from typing import Final, NamedTuple
 
 from logproof.checkers.history.anomalies.catalogue import ANOMALIES
 from logproof.checkers.history.check_history import CheckOptions, check_history
+from logproof.checkers.history.completeness import PAUSES
 from logproof.checkers.history.history import History
 from logproof.checkers.history.linearizability.check import Linearizability
 from logproof.checkers.history.settings import Settings
@@ -43,6 +45,7 @@ def find_anomalies(
     context = context or Context()
     rules, broken_in, group = context
     are_excused(rules.with_assumptions(), broken_in(""))  # this counts the run, whether or not it has an anomaly
+    settings = replace(settings, complete=settings.complete | {PAUSES})  # the simulated consumers never pause
     outcome = check_history(history, CheckOptions(settings=settings))
     for name in outcome.forbidden:
         if name in rules.allowed:

@@ -13,6 +13,7 @@ from collections.abc import Mapping
 from dataclasses import fields
 from typing import Final, cast
 
+from logproof.checkers.history.completeness import PAUSES, SENDS, declaration
 from logproof.checkers.history.formats.json_lines_writer import Event
 from logproof.checkers.history.history import Json
 from logproof.checkers.history.missing_faults import FAULT_BEGINS, FAULTS, MISSING_FAULTS
@@ -81,7 +82,8 @@ def record_settings(arguments: Namespace, given: Mapping[str, object], bug: str 
         if event.process == FAULTS and event.function != FAULT_BEGINS:
             print_text(arguments, f"after {now_ms / 1000:.1f} s: {event.value}")
     settings = cast("Json", {"system": SIMULATION} | workload.as_json())
-    header = -1, 0, Event("info", WORKLOAD, WORKLOAD, settings)  # its place is before all others, at 0 ms
+    description = Event("info", WORKLOAD, WORKLOAD, settings, fields=declaration(SENDS, PAUSES))
+    header = -1, 0, description  # its place is before all others, at 0 ms
     write_atomically(arguments.out, Recorder((header, *recorded.recorder.entries)).as_lines())
     return figures_of(recorded, now() - started)
 

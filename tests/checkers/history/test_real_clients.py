@@ -69,12 +69,18 @@ def test_a_seek_of_another_form_is_no_pass(check, value):
         (ASSIGNED + poll("a", 0)[:1] + REVOKED + poll("a", 0)[1:], 0),
         (ASSIGNED + REVOKED + poll("a", 0)[:1] + ASSIGNED + poll("a", 0)[1:], 0),
         (ASSIGNED + REVOKED + call("a", "assign", ["t-0"], ["t-0"]) + poll("a", 0), 0),
-        (REVOKED + poll("a", 0), 0),
     ],
 )
 def test_a_member_polls_only_what_it_owns(check, events, code):
     actual, output = check(sends(1) + SUBSCRIBE + events)
     assert (actual, "unassigned_poll" in output) == (code, code == 1), output
+
+
+def test_a_member_that_records_only_revocations_may_have_been_assigned_again(check):
+    events = sends(1) + SUBSCRIBE + REVOKED + poll("a", 0)
+    code, output = check(events)
+    assert (code, "without --complete rebalances" in output) == (0, True), output
+    assert check(events, "--complete", "rebalances")[0] == 1
 
 
 @pytest.mark.parametrize("options", [(), JUMPS])

@@ -14,16 +14,21 @@ from typing import NamedTuple
 
 import numpy as np
 
-from logproof.checkers.history.anomalies.groups.model import Case, GroupModel, GroupPartition, grouped
+from logproof.checkers.history.anomalies.groups.model import UNLESS_NAMED, Case, GroupModel, GroupPartition, grouped
 from logproof.checkers.history.anomalies.groups.steps import OffsetOperation, begin_of, deliveries
+from logproof.checkers.history.completeness import PROCESSING, SENDS, undeclared
+from logproof.checkers.history.coverage import is_note
 from logproof.checkers.history.event_fields import observation_rows, string_field
 from logproof.checkers.history.grouping import Evidence, Ints
 from logproof.checkers.history.history import NIL, NONE, EventType, Kind
 from logproof.checkers.history.subscriptions import PROCESSED, events_of, malformed_processing
+from logproof.checkers.history.topics import topic_of
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.scope import NotExamined
 
 AT_MOST_ONCE = "at-most-once"
+UNRECORDED_SEND = undeclared(SENDS, "the log may have grown since its end was asked")
+OWN_MEANING = undeclared(PROCESSING, "an observer's events processed may mean something else than a polled record")
 
 
 class EndOffset(NamedTuple):
@@ -37,8 +42,8 @@ class EndOffset(NamedTuple):
 class LogEnd:
     """What a history shows of the end of one log."""
 
-    def __init__(self, model: GroupModel, key: int, rows: Ints) -> None:
-        """`rows` has the sends, records and end offsets of the key."""
+    def __init__(self, model: GroupModel, rows: Ints) -> None:
+        """`rows` has the sends, records and end offsets of its key."""
         history = model.history
         event = history.event[rows].astype(np.int64)
         partner = history.partner[event]
@@ -58,9 +63,8 @@ class LogEnd:
 
         is_send = kind == Kind.SEND
         outcome = model.analysis.outcome[event]
-        self._has_all_sends = not (
-            model.analysis.is_foreign_key[key]
-            or model.analysis.others
+        self._has_exact_sends = not (
+            model.analysis.others
             or np.any(is_send & events_of(history, "txn")[event])  # markers take offsets
             or np.any(is_send & (outcome != EventType.OK) & (outcome != EventType.INVOKE))
         )
@@ -69,11 +73,11 @@ class LogEnd:
     def answer_below(self, commit: OffsetOperation) -> EndOffset | None:
         """An end offset below a commit that can't be out of date.
 
-        It was asked after the commit, or nobody has sent anything in between. If anything shows that the log had
+        It was asked after the commit, or no send is recorded in between. If anything shows that the log had
         reached the committed offset, the end offset is wrong, and not the commit.
         """
         later = bisect_left(self._answers, (commit.event,))
-        for answer in self._answers[max(later - 1, 0) : later + 1]:
+        for answer in reversed(self._answers[max(later - 1, 0) : later + 1]):
             last = max(answer.end, commit.event)
             shown_end = int(self._highest_offset[np.searchsorted(self._shown_at, last) - 1]) + 1
             if shown_end < commit.offset and (answer.begin > commit.event or self._is_quiet(answer.begin, last)):
@@ -82,7 +86,7 @@ class LogEnd:
 
     def _is_quiet(self, first: int, last: int) -> bool:
         begin, end = self._sends
-        return self._has_all_sends and not np.any((begin < last) & (end > first))
+        return self._has_exact_sends and not np.any((begin < last) & (end > first))
 
 
 def commit_beyond_end(model: GroupModel) -> Iterator[Case]:
@@ -93,13 +97,21 @@ def commit_beyond_end(model: GroupModel) -> Iterator[Case]:
     rows = np.flatnonzero(np.isin(history.kind, (Kind.SEND, Kind.RECORD, Kind.END)))
     rows = rows[np.argsort(history.key[rows], kind="stable")]
     keys = history.key[rows]
+    sent_keys = np.unique(history.key[history.kind == Kind.SEND]).tolist()
+    sent_topics = {topic_of(model.analysis.key(key)) for key in sent_keys}
     for key, commits in grouped(model.commits, lambda commit: commit.key).items():
         low, high = np.searchsorted(keys, [key, key + 1])
-        log_end = LogEnd(model, key, rows[low:high])
+        log_end = LogEnd(model, rows[low:high])
+        has_producers = topic_of(model.analysis.key(key)) in sent_topics and not model.analysis.is_foreign_key[key]
+        has_all_sends = has_producers or SENDS in model.settings.complete
         for commit in commits:
             if (answer := log_end.answer_below(commit)) is not None:
                 operations = model.indexes(commit.event, answer.end)
-                yield Case(describe_commit(model, commit) | {"end_offset": answer.offset, "operations": operations})
+                evidence = describe_commit(model, commit) | {"end_offset": answer.offset, "operations": operations}
+                if has_all_sends or answer.begin > commit.event:
+                    yield Case(evidence)
+                elif not model.analysis.is_foreign_key[key]:
+                    yield NotExamined("commit_beyond_end", UNRECORDED_SEND, UNLESS_NAMED)
 
 
 def describe_commit(model: GroupModel, commit: OffsetOperation) -> Evidence:
@@ -113,16 +125,22 @@ def commit_before_processing(model: GroupModel) -> Iterator[Case | NotExamined]:
     rows = rows[history.type[history.event[rows]] != EventType.FAIL]
     if not len(rows) or not model.commits:
         return
+    is_declared = PROCESSING in model.settings.complete
     if len(malformed := malformed_processing(history)):
         why = f"the value of {quantity(len(malformed), 'event')} processed is not {{key: offset}}"
-        yield NotExamined("commit_before_processing", why, "--fail-on does not name it")
+        yield NotExamined("commit_before_processing", why, "" if is_declared else UNLESS_NAMED)
         return
-    processed_at, groups = first_processing(model, rows)
+    polled_at = first_polls(model)
+    doubtful = [] if is_declared else rows_of_other_meaning(model, rows, polled_at)
+    if len(doubtful):
+        yield NotExamined("commit_before_processing", OWN_MEANING, UNLESS_NAMED)
+    processed_at, groups = first_processing(model, rows[~np.isin(rows, doubtful)])
     committing = {commit.consumer.group for commit in model.commits}
     if None in groups - committing:
-        yield NotExamined("commit_before_processing", "some events processed name no group, and several groups commit")
+        why = "some events processed name no group, and several groups commit"
+        is_of_observers = not is_declared and is_note(history, history.event[rows].astype(np.int64)).all()
+        yield NotExamined("commit_before_processing", why, UNLESS_NAMED if is_of_observers else "")
         return
-    polled_at = first_polls(model, groups)
     for partition, commits in grouped(model.commits, lambda commit: (commit.consumer.group, commit.key)).items():
         group, _ = partition
         if group in groups:
@@ -133,11 +151,44 @@ FirstEvents = defaultdict[GroupPartition, dict[int, int]]
 """For each partition of a group, the first event at which something happened to each offset."""
 
 
+def only_group_of(model: GroupModel) -> str | None:
+    """The group of the events `processed` that name none: the only one that commits."""
+    committing = {commit.consumer.group for commit in model.commits}
+    return next(iter(committing)) if len(committing) == 1 else None
+
+
+def rows_of_other_meaning(model: GroupModel, rows: Ints, polled_at: FirstEvents) -> list[int]:
+    """The rows of the observers whose events `processed` may be counts or positions, and not records.
+
+    An observer records processing if it names only records that had been polled. Also, the first polled record of each
+    partition that it names must be among the processed ones.
+    """
+    history = model.history
+    only_group = only_group_of(model)
+    events = history.event[rows].astype(np.int64)
+    partitions = [
+        (model.consumers.at(event).group or only_group, key)
+        for event, key in zip(events.tolist(), history.key[rows].tolist(), strict=True)
+    ]
+    offsets = history.offset[rows].tolist()
+    first_polled = {partition: min(polled_at[partition], default=NONE) for partition in set(partitions)}
+    begun = {
+        partition for partition, offset in zip(partitions, offsets, strict=True) if offset == first_polled[partition]
+    }
+    is_record = [
+        partition in begun and polled_at[partition].get(offset, len(history)) < event
+        for partition, offset, event in zip(partitions, offsets, events.tolist(), strict=True)
+    ]
+    is_observed = is_note(history, events)
+    observers = history.process[events[is_observed & ~np.array(is_record, bool)]]
+    doubtful: list[int] = rows[is_observed & np.isin(history.process[events], observers)].tolist()
+    return doubtful
+
+
 def first_processing(model: GroupModel, rows: Ints) -> tuple[FirstEvents, set[str | None]]:
     """When each record was processed, and the groups that promise to commit only afterwards."""
     history = model.history
-    committing = {commit.consumer.group for commit in model.commits}
-    only_group = next(iter(committing)) if len(committing) == 1 else None
+    only_group = only_group_of(model)
     processed_at = FirstEvents(dict)
     groups = set[str | None]()
     for row in rows.tolist():
@@ -149,15 +200,14 @@ def first_processing(model: GroupModel, rows: Ints) -> tuple[FirstEvents, set[st
     return processed_at, groups
 
 
-def first_polls(model: GroupModel, groups: set[str | None]) -> FirstEvents:
-    """The invoke of the poll in which each record first came to some groups."""
+def first_polls(model: GroupModel) -> FirstEvents:
+    """The invoke of the poll in which each record first came to each group."""
     polled_at = FirstEvents(dict)
     for delivery in deliveries(model.analysis, model.consumers, events_of(model.history, "poll", "txn")):
-        if delivery.consumer.group in groups:
-            first_events = polled_at[delivery.consumer.group, delivery.key]
-            begin = begin_of(model.history, delivery.end)
-            for offset in delivery.offsets.tolist():
-                first_events[offset] = min(first_events.get(offset, begin), begin)
+        first_events = polled_at[delivery.consumer.group, delivery.key]
+        begin = begin_of(model.history, delivery.end)
+        for offset in delivery.offsets.tolist():
+            first_events[offset] = min(first_events.get(offset, begin), begin)
     return polled_at
 
 

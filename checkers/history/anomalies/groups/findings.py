@@ -6,20 +6,23 @@ reported. The rules that are always decided are in `checkers.history.anomalies.c
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, field
 from typing import Final
 
 from logproof.checkers.history.anomalies.analysis import Analysis
+from logproof.checkers.history.anomalies.groups.closing import unfinished_close
 from logproof.checkers.history.anomalies.groups.commits import commit_before_processing, commit_beyond_end
 from logproof.checkers.history.anomalies.groups.model import Case, GroupModel, model_of
-from logproof.checkers.history.anomalies.groups.owners import unassigned_commit, unassigned_poll, unnamed_owners
-from logproof.checkers.history.anomalies.groups.progress import stalled_group, unfinished_close
+from logproof.checkers.history.anomalies.groups.overlaps import overlapping_owners
+from logproof.checkers.history.anomalies.groups.owners import unassigned_commit, unassigned_poll
+from logproof.checkers.history.anomalies.groups.progress import stalled_group
 from logproof.checkers.history.anomalies.groups.repeats import needless_repeat
 from logproof.checkers.history.grouping import Evidence
 from logproof.checkers.results.scope import NotExamined
 
 GROUP_RULES: Final[dict[str, Callable[[GroupModel], Iterable[Case | NotExamined]]]] = {
+    "two_owners": overlapping_owners,
     "unassigned_poll": unassigned_poll,
     "unassigned_commit": unassigned_commit,
     "commit_beyond_end": commit_beyond_end,
@@ -38,17 +41,20 @@ class GroupFindings:
     allowed: dict[str, str] = field(default_factory=dict)
     not_examined: list[NotExamined] = field(default_factory=list)
 
+    def add(self, name: str, results: Sequence[Case | NotExamined]) -> None:
+        """Add all that the rule for an anomaly has found."""
+        self.not_examined += (result for result in results if isinstance(result, NotExamined))
+        cases = [result for result in results if isinstance(result, Case)]
+        if certain := [case.evidence for case in cases if not case.excuse]:
+            self.anomalies[name] = certain
+        elif cases:
+            self.anomalies[name] = [case.evidence for case in cases]
+            self.allowed[name] = "; ".join(dict.fromkeys(case.excuse for case in cases))
+
 
 def check_groups(analysis: Analysis) -> GroupFindings:
     model = model_of(analysis)
-    findings = GroupFindings(not_examined=list(unnamed_owners(model)))
+    findings = GroupFindings()
     for name, rule in GROUP_RULES.items():
-        results = list(rule(model))
-        findings.not_examined += (result for result in results if isinstance(result, NotExamined))
-        cases = [result for result in results if isinstance(result, Case)]
-        if certain := [case.evidence for case in cases if not case.excuse]:
-            findings.anomalies[name] = certain
-        elif cases:
-            findings.anomalies[name] = [case.evidence for case in cases]
-            findings.allowed[name] = "; ".join(dict.fromkeys(case.excuse for case in cases))
+        findings.add(name, list(rule(model)))
     return findings

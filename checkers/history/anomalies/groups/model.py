@@ -31,12 +31,15 @@ from logproof.checkers.history.anomalies.groups.steps import (
 from logproof.checkers.history.anomalies.groups.tenures import Tenures
 from logproof.checkers.history.faults import Fault, faults_of
 from logproof.checkers.history.grouping import Evidence
-from logproof.checkers.history.history import NONE, Json
+from logproof.checkers.history.history import NIL, NONE, Json
+from logproof.checkers.history.subscriptions import PauseEvent, pause_events
 
 Item = TypeVar("Item")
 Label = TypeVar("Label", bound=Hashable)
 GroupPartition = tuple[str | None, int]
 """The name of a group, and a key."""
+UNLESS_NAMED = "--fail-on does not name it"
+"""The rule of what was not examined, if that prevents "holds" only for a user who asks for this very anomaly."""
 
 
 class Case(NamedTuple):
@@ -83,6 +86,7 @@ class GroupModel:
     def deliveries(self) -> list[Delivery]:
         """The deliveries to the processes that name a group or have a listener."""
         listeners = [owner.process for owner in self.tenures.reports if isinstance(owner, Consumer)]
+        listeners += {tenure.consumer.process for tenure in self.tenures.all}
         is_member = np.isin(self.history.process, [*self.consumers.in_groups, *listeners])
         return list(steps.deliveries(self.analysis, self.consumers, is_member))
 
@@ -96,6 +100,10 @@ class GroupModel:
         """The seeks by consumer and key."""
         pairs = grouped(steps.seeks(self.history, self.consumers), lambda pair: (pair[0], pair[1].key))
         return {label: [seek for _, seek in own] for label, own in pairs.items()}
+
+    @cached_property
+    def pauses(self) -> dict[Consumer, list[PauseEvent]]:
+        return grouped(pause_events(self.history), lambda pause: self.consumers.at(pause.begin))
 
     def seeks_between(self, consumer: Consumer, key: int, after: int, before: int) -> list[Seek]:
         seeks = (*self.seeks.get((consumer, key), ()), *self.seeks.get((consumer, NONE), ()))
@@ -128,6 +136,11 @@ class GroupModel:
         """The event that ended the last fault. NONE if there was no fault, and None if one outlasts the history."""
         ends = [fault.end for fault in self.faults if fault.end is not None]
         return max(ends, default=NONE) if len(ends) == len(self.faults) else None
+
+    def seconds_between(self, first: int, last: int) -> int | None:
+        """How long the history lasts from an event to the latest time up to another, or None if it has no times."""
+        time = self.history.time
+        return None if time[first] == NIL else (int(time[first : last + 1].max()) - int(time[first])) // 10**9
 
     def process_name(self, consumer: Consumer) -> Json:
         return self.history.processes.names[consumer.process]

@@ -1,7 +1,8 @@
 """The rules about owners: a partition has one in each generation, and only its owner polls and commits it.
 
 Source: the rules `one_owner_per_generation` and `only_owners_commit` of the contracts.
-Left out: an operation that was under way when the partition was revoked; a process without any event `assigned`.
+Left out: an operation that was under way when the partition was revoked. Members that don't tell their generation
+are in `overlaps`.
 """
 
 from __future__ import annotations
@@ -15,12 +16,12 @@ from logproof.checkers.history.anomalies.analysis import Analysis
 from logproof.checkers.history.anomalies.groups.model import Case, GroupModel, grouped, model_of
 from logproof.checkers.history.anomalies.groups.steps import Consumer, OffsetOperation
 from logproof.checkers.history.anomalies.groups.tenures import Member, Report, Tenure
+from logproof.checkers.history.completeness import REBALANCES, undeclared
 from logproof.checkers.history.grouping import Evidence
 from logproof.checkers.history.history import NONE
-from logproof.checkers.results.quantity import quantity
-from logproof.checkers.results.scope import NotExamined
 
 IN_LISTENER = "before the next assignment: the member may have committed within its listener"
+UNRECORDED_ASSIGNMENT = undeclared(REBALANCES, "an event assigned may not have been recorded")
 
 
 class Claim(NamedTuple):
@@ -120,21 +121,9 @@ def two_owners_across_files(analyses: Sequence[Analysis]) -> list[Evidence]:
     return evidence
 
 
-def unnamed_owners(model: GroupModel) -> Iterator[NotExamined]:
-    """The assignments in which `two_owners` can't be found. They prevent "holds" only if a rule names that anomaly."""
-    reports = model.tenures.reports
-    total = sum(len(own) for owner, own in reports.items() if isinstance(owner, Consumer))
-    named = (report for owner, own in reports.items() if isinstance(owner, Member) for report in own)
-    if unnamed := total - sum(report.generation is not None for report in named):
-        why = f"the field member or generation is missing in {quantity(unnamed, 'assignment')}"
-        yield NotExamined("two_owners", why, "--fail-on does not name it")
-
-
 def given_up_at(model: GroupModel, owner: Member | Consumer, key: int, span: tuple[int, int]) -> int | None:
     """The revocation before an operation, or NONE if the key was never assigned. None if the owner may have the key."""
     begin, end = span
-    if owner not in model.tenures.reports:
-        return None
     tenure = model.tenures.last(owner, key, end)
     if tenure is not None and not (tenure.is_revoked and tenure.has_ended_before(begin)):
         return None
@@ -152,18 +141,19 @@ def given_up_at(model: GroupModel, owner: Member | Consumer, key: int, span: tup
 
 def unassigned_poll(model: GroupModel) -> Iterator[Case]:
     """Polls that began after their partition was revoked, or, in a whole history, when only others were assigned."""
-    if not model.tenures.reports:
+    if not model.tenures.all and not model.tenures.reports:
         return
+    reporting_groups = {owner.group for owner in model.tenures.reports if isinstance(owner, Consumer)}
     for delivery in model.deliveries:
         revoked = given_up_at(model, delivery.consumer, delivery.key, (delivery.begin, delivery.end))
         if revoked is not None:
-            yield Case(
-                {
-                    "process": model.process_name(delivery.consumer),
-                    "key": model.analysis.key(delivery.key),
-                    "operations": model.indexes(revoked, delivery.end),
-                }
-            )
+            evidence: Evidence = {
+                "process": model.process_name(delivery.consumer),
+                "key": model.analysis.key(delivery.key),
+                "operations": model.indexes(revoked, delivery.end),
+            }
+            has_all_assignments = delivery.consumer.group in reporting_groups or REBALANCES in model.settings.complete
+            yield Case(evidence, "" if has_all_assignments else UNRECORDED_ASSIGNMENT)
 
 
 def unassigned_commit(model: GroupModel) -> Iterator[Case]:
@@ -177,10 +167,10 @@ def unassigned_commit(model: GroupModel) -> Iterator[Case]:
     by_partition = grouped(model.tenures.all, lambda tenure: (tenure.consumer.group, tenure.key))
     for commit in model.commits:
         is_outside_group = commit.generation is not None and commit.generation < 0
-        if is_outside_group or commit.begin == commit.event:
+        if is_outside_group or model.history.partner[commit.event] == NONE:
             continue
         owners: list[Member | Consumer] = [Member(commit.group, commit.member)] if commit.member else []
-        owners = [owner for owner in (*owners, commit.consumer) if owner in model.tenures.reports]
+        owners = [owner for owner in (*owners, commit.consumer) if is_reported(model, owner, commit)]
         revoked = given_up_at(model, owners[0], commit.key, (commit.begin, commit.event)) if owners else None
         if revoked is None:
             continue
@@ -196,7 +186,14 @@ def unassigned_commit(model: GroupModel) -> Iterator[Case]:
             "owner": successor.member.name if successor and successor.member else None,
             "operations": model.indexes(revoked, commit.event),
         }
-        yield Case(evidence, "" if successor or has_gone_on else IN_LISTENER)
+        may_lack_assignments = owners[0] not in model.tenures.reports and REBALANCES not in model.settings.complete
+        excuse = "" if successor or has_gone_on else IN_LISTENER
+        yield Case(evidence, UNRECORDED_ASSIGNMENT if may_lack_assignments else excuse)
+
+
+def is_reported(model: GroupModel, owner: Member | Consumer, commit: OffsetOperation) -> bool:
+    """Whether the listener of a committer has reported any assignment, or the revocation of its partition."""
+    return owner in model.tenures.reports or model.tenures.last(owner, commit.key, commit.event) is not None
 
 
 def has_taken_over(tenure: Tenure, own: Tenure | None, commit: OffsetOperation) -> bool:

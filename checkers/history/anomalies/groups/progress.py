@@ -1,23 +1,24 @@
-"""The rules about progress: once the faults are over, each group reads what is left, and a consumer closes.
+"""The rule about progress: once the faults are over, each group reads what is left of each partition.
 
-A history is finite, so both rest on the setting that consumers had time to finish, which `--ends-early` takes back.
-Messages that nobody has read are `unseen`. These rules are about the others, so that one group can't hide another.
+A history is finite, so the rule rests on the setting that consumers had time to finish, which `--ends-early` takes
+back. Messages that nobody has read are `unseen`. This rule is about the others, so that one reader can't hide another.
 
 Left out: a group that only its commits name. A reader without a group may stop wherever it likes.
 """
 
 from __future__ import annotations
 
-from collections import defaultdict
-from collections.abc import Iterator
+from bisect import bisect_right
+from collections.abc import Collection, Iterator
 from typing import NamedTuple
 
 import numpy as np
 
 from logproof.checkers.history.accounting.ledger import LINE_BITS, LINE_MASK
-from logproof.checkers.history.anomalies.groups.model import Case, GroupModel, grouped
+from logproof.checkers.history.anomalies.groups.model import UNLESS_NAMED, Case, GroupModel, grouped
 from logproof.checkers.history.anomalies.groups.steps import Consumer, begin_of
 from logproof.checkers.history.anomalies.groups.tenures import STOPS
+from logproof.checkers.history.completeness import PAUSES, REBALANCES, undeclared
 from logproof.checkers.history.grouping import Evidence, Ints
 from logproof.checkers.history.history import NIL, NONE, EventType, Kind
 from logproof.checkers.history.outcomes import rows_at_outcomes
@@ -26,11 +27,13 @@ from logproof.checkers.history.topics import topic_of
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.scope import NotExamined
 
-EMPTY_POLLS_MIN = 3
+IDLE_POLLS_MIN = 3
 """A consumer has stalled after so many polls without records. Fewer are usual while it connects and fetches."""
-CLOSE_SECONDS_MAX = 60
-"""Twice the default timeout of `close` in Apache Kafka's consumer."""
+IDLE_SECONDS_MIN = 60
+"""If these polls return records of other partitions, or another member reads on, they must also span more than this."""
 BEHIND = "unless its polls show a stall: a group has not read everything, but it may only be behind"
+UNRECORDED_PAUSE = undeclared(PAUSES, "its polls return nothing of the partition, but it may have paused it")
+UNRECORDED_OWNER = undeclared(REBALANCES, "its polls return only other partitions, but this one may have another owner")
 ADVICE = "If the history ends before the consumers were done, use --ends-early"
 
 
@@ -42,25 +45,60 @@ class Backlog(NamedTuple):
     size: int
     readable_at: int
     """The event after which a consumer can get the first of them, or NONE if that is not known."""
+    last_readable_at: int
+    """The same for the last of them."""
     has_position: bool
     """False if the group has no offset in the log at all, as with auto.offset.reset=latest."""
 
 
+class Polls(NamedTuple):
+    """The polls of a consumer. A transaction that did not succeed counts as one that has records of every key."""
+
+    begins: list[int]
+    ends: list[int]
+    last_with_records: int
+    last_unknown: int
+    last_success: int
+
+
+class Wait(NamedTuple):
+    """The invokes of the last polls in which a member could have got a backlog, and did not."""
+
+    polls: list[int]
+    empty_polls: list[int]
+    """The last of those, which returned no record of any partition."""
+    has_only_failures: bool
+    """Whether enough of the last polls have failed. A pause does not explain that."""
+    is_long: bool
+
+
 def stalled_group(model: GroupModel) -> Iterator[Case | NotExamined]:
-    """Partitions of which a group has messages left, although its members go on polling and get nothing."""
+    """Partitions of which a group has messages left, although its members go on polling and get none of them."""
     if model.settings.partial or not model.settings.drained or model.healed_at is None:
         return
-    empty_polls = last_empty_polls(model)
-    for group, members in grouped(empty_polls, lambda consumer: consumer.group).items():
+    polls = polls_of(model)
+    for group, members in grouped(polls, lambda consumer: consumer.group).items():
         if group is None or not is_known_group(model, group, members):
             continue
-        for backlog in backlogs_of(model, group):
-            polls = []
-            for reader, since in readers_of(model, members, backlog).items():
-                due_at = max(since, backlog.readable_at, model.healed_at, last_move(model, members, reader, backlog))
-                polls.append([poll for poll in empty_polls[reader] if poll > due_at])
-            if polls:
-                yield judge_backlog(model, group, backlog, polls)
+        backlogs = list(backlogs_of(model, group, ()))
+        for backlog in backlogs:
+            yield from judge_backlog(model, group, {member: polls[member] for member in members}, backlog)
+        final_readers = final_readers_of(model, members, polls)
+        others = {member: polls[member] for member in members if member not in final_readers}
+        judged = {backlog.key for backlog in backlogs}
+        for backlog in backlogs_of(model, group, final_readers) if final_readers and others else ():
+            if backlog.key not in judged:
+                yield from judge_backlog(model, group, others, backlog, has_final_reader=True)
+
+
+def final_readers_of(model: GroupModel, members: list[Consumer], polls: dict[Consumer, Polls]) -> list[Consumer]:
+    """The members that read beside the subscribers by `assign`, or that begin only after all others have ended."""
+    functions = {member: {choice.function for choice in model.choices.get(member, [])} for member in members}
+    subscribers = {member for member in members if "subscribe" in functions[member] or member in model.tenures.reports}
+    if subscribers and (assigning := [one for one in members if one not in subscribers and "assign" in functions[one]]):
+        return assigning
+    *others, last = sorted(members, key=lambda member: polls[member].begins[0])
+    return [last] if all(polls[other].ends[-1] < polls[last].begins[0] for other in others) else []
 
 
 def is_known_group(model: GroupModel, group: str, members: list[Consumer]) -> bool:
@@ -69,48 +107,124 @@ def is_known_group(model: GroupModel, group: str, members: list[Consumer]) -> bo
     return is_named or any(member in model.tenures.reports for member in members)
 
 
-def judge_backlog(model: GroupModel, group: str, backlog: Backlog, polls: list[list[int]]) -> Case | NotExamined:
-    """`polls` has the empty polls of each member that may be the one to read the backlog."""
+def judge_backlog(
+    model: GroupModel, group: str, members: dict[Consumer, Polls], backlog: Backlog, *, has_final_reader: bool = False
+) -> Iterator[Case | NotExamined]:
+    """Yield what the polls of the members show about a backlog, if any of them may be the one to read it."""
+    readers = readers_of(model, list(members), backlog)
+    if not readers:
+        return
+    waits = [wait_of(model, members, reader, since, backlog) for reader, since in readers.items()]
     key = model.analysis.key(backlog.key)
-    longest = max(polls, key=len)
     evidence: Evidence = {"group": group, "key": key, "offset": backlog.offset, "count": backlog.size}
-    if min(map(len, polls)) < EMPTY_POLLS_MIN or backlog.readable_at == NONE:
-        return Case(evidence, BEHIND)
-    if backlog.has_position and not model.analysis.others:
-        return Case(evidence | {"empty_polls": len(longest), "operations": model.indexes(longest[0], longest[-1])})
-    return NotExamined(
-        "stalled_group",
-        f"the group {group} has not read {quantity(backlog.size, 'acknowledged message')} of {key}, from offset "
-        f"{backlog.offset}, and a member ends with {quantity(len(longest), 'poll')} without records. {ADVICE}",
+    is_silent = all(len(wait.empty_polls) >= IDLE_POLLS_MIN for wait in waits)
+    is_long = all(wait.is_long for wait in waits)
+    if backlog.readable_at == NONE or not (is_long or (is_silent and not has_final_reader)):
+        yield from () if has_final_reader else (Case(evidence, BEHIND),)
+        return
+    longest = max((wait.empty_polls if is_silent else wait.polls for wait in waits), key=len)
+    excuse = excuse_for(model, list(readers), backlog, waits, is_silent=is_silent and not has_final_reader)
+    may_begin_at_end = not backlog.has_position and not all(
+        was_reading(members[reader], since, backlog) for reader, since in readers.items()
     )
+    unread = (
+        f"the group {group} has not read {quantity(backlog.size, 'acknowledged message')} of {key}, from offset "
+        f"{backlog.offset}, and a member ends with {quantity(len(longest), 'poll')} without them"
+    )
+    if may_begin_at_end:
+        yield NotExamined("stalled_group", f"{unread}. The group may have begun at the end of the log", UNLESS_NAMED)
+    elif model.analysis.others and not excuse:
+        yield NotExamined("stalled_group", f"{unread}. A member in another file may have had the partition. {ADVICE}")
+    elif not backlog.has_position and PAUSES not in model.settings.complete:
+        yield Case(evidence, UNRECORDED_PAUSE)
+    else:
+        operations = model.indexes(longest[0], longest[-1])
+        yield Case(evidence | {"empty_polls": len(longest), "operations": operations}, excuse)
 
 
-def last_empty_polls(model: GroupModel) -> dict[Consumer, list[int]]:
-    """For each consumer that polls, the invokes of its polls since it last received a record.
+def was_reading(polls: Polls, since: int, backlog: Backlog) -> bool:
+    """Whether a member had looked up its position before the last message was written, and has polled since."""
+    first = bisect_right(polls.begins, since)
+    middle = bisect_right(polls.ends, backlog.last_readable_at)
+    return min(middle - first, len(polls.ends) - middle - 1) >= IDLE_POLLS_MIN
 
-    A transaction that did not succeed may have received records that are not recorded.
-    """
+
+def excuse_for(
+    model: GroupModel, readers: list[Consumer], backlog: Backlog, waits: list[Wait], *, is_silent: bool
+) -> str:
+    """What may explain a stall, because the history does not declare that it records it. Empty if nothing does."""
+    tenures = [model.tenures.last(reader, backlog.key, len(model.history)) for reader in readers]
+    is_unowned = all(tenure is not None and tenure.is_revoked for tenure in tenures)
+    if is_silent and (is_unowned or all(wait.has_only_failures for wait in waits)):
+        return ""
+    if PAUSES not in model.settings.complete:
+        return UNRECORDED_PAUSE
+    is_owned = any(tenure is not None and not tenure.is_revoked for tenure in tenures)
+    return "" if is_silent or is_owned or REBALANCES in model.settings.complete else UNRECORDED_OWNER
+
+
+def wait_of(model: GroupModel, members: dict[Consumer, Polls], reader: Consumer, since: int, backlog: Backlog) -> Wait:
+    """The wait of a member that may have been the one to read a backlog since some event."""
+    own = members[reader]
+    due_at = max(
+        since,
+        backlog.readable_at,
+        NONE if model.healed_at is None else model.healed_at,
+        last_move(model, list(members), reader, backlog),
+        model.last_deliveries.get((reader, backlog.key), NONE),
+        own.last_unknown,
+        resumed_at(model, reader, backlog.key),
+    )
+    polls = own.begins[bisect_right(own.begins, due_at) :]
+    empty_polls = polls[bisect_right(polls, own.last_with_records) :]
+    failures = len(empty_polls) - bisect_right(empty_polls, own.last_success)
+    is_long = len(polls) >= IDLE_POLLS_MIN and (model.seconds_between(polls[0], polls[-1]) or 0) > IDLE_SECONDS_MIN
+    return Wait(polls, empty_polls, failures >= IDLE_POLLS_MIN, is_long)
+
+
+def resumed_at(model: GroupModel, reader: Consumer, key: int) -> int:
+    """The event since which a consumer has not paused a partition. It is the end of the history if it still has."""
+    name = str(model.analysis.key(key))
+    end = len(model.history)
+    last = next((pause for pause in reversed(model.pauses.get(reader, [])) if name in pause.names), None)
+    if last is None:
+        return NONE
+    return last.end if last.is_ok and not last.pauses else end
+
+
+def polls_of(model: GroupModel) -> dict[Consumer, Polls]:
+    """The polls of each consumer that names a group."""
     history = model.history
+    outcome = model.analysis.outcome
     _, polls = rows_at_outcomes(history, [Kind.POLL])
     polls = np.unique(polls[np.isin(history.process[polls], model.consumers.in_groups)])
-    may_have_records = np.isin(polls, history.event[history.kind == Kind.RECORD])
-    may_have_records |= (events_of(history, "txn") & (model.analysis.outcome != EventType.OK))[polls]
-    empty_polls = defaultdict[Consumer, list[int]](list)
-    for poll, is_progress in zip(polls.tolist(), may_have_records.tolist(), strict=True):
-        own = empty_polls[model.consumers.at(poll)]
-        if is_progress:
-            own.clear()
-        else:
-            own.append(begin_of(history, poll))
-    return dict(empty_polls)
+    has_records = np.zeros(len(history), bool)
+    has_records[history.event[history.kind == Kind.RECORD]] = True
+    is_ok = outcome == EventType.OK
+    is_unknown = events_of(history, "txn") & ~is_ok
+    result = {}
+    for consumer, ends in grouped(polls.tolist(), model.consumers.at).items():
+        events = np.array(ends)
+        last_events = (int(events[is_kind[events]].max(initial=NONE)) for is_kind in (has_records, is_unknown, is_ok))
+        result[consumer] = Polls([begin_of(history, end) for end in ends], ends, *last_events)
+    return result
 
 
-def backlogs_of(model: GroupModel, group: str) -> Iterator[Backlog]:
+def backlogs_of(model: GroupModel, group: str, left_out: Collection[Consumer]) -> Iterator[Backlog]:
+    """The backlogs of a group, if what some of its members have read and committed does not count."""
     analysis = model.analysis
     fates = analysis.fates
     messages = fates.messages
     ledger = fates.ledger
-    is_member = np.array([ledger.groups[client.group].label == group for client in ledger.clients], bool)
+    file = analysis.others.file if analysis.others else 0
+    names = [model.process_name(consumer) for consumer in left_out]
+    is_member = np.array(
+        [
+            ledger.groups[client.group].label == group and not (client.file == file and client.name in names)
+            for client in ledger.clients
+        ],
+        bool,
+    )
     passed = np.full(len(ledger.logs), NIL)  # the last offset before the farthest position
     is_own = is_member[fates.runs.client]
     np.maximum.at(passed, fates.runs.log[is_own], fates.runs.last_offset[is_own])
@@ -118,18 +232,19 @@ def backlogs_of(model: GroupModel, group: str) -> Iterator[Backlog]:
         own = marks.where(is_member[marks.client])
         np.maximum.at(passed, own.log, own.offset - 1)
     for delivery in model.deliveries:  # the accounting leaves out a member's polls that don't name its group
-        if delivery.consumer.group == group and len(delivery.offsets):
+        if delivery.consumer.group == group and delivery.consumer not in left_out and len(delivery.offsets):
             log = analysis.log_of_key[delivery.key]
             passed[log] = max(passed[log], delivery.offsets[-1])
     is_due = messages.is_acknowledged & fates.is_read & ~fates.is_gone & ~fates.removal.is_removable
     is_due &= messages.offset > np.maximum(passed[messages.log], NONE)
-    file = analysis.others.file if analysis.others else 0
     for key, log in enumerate(analysis.log_of_key.tolist()):
         due: Ints = messages.begin[log] + np.flatnonzero(is_due[messages.begin[log] : messages.begin[log + 1]])
         if len(due):
-            place = int(ledger.sends.place[messages.acknowledgement[due[0]]])
-            readable_at = stable_at(model, key, place & LINE_MASK) if place >> LINE_BITS == file else NONE
-            yield Backlog(key, int(messages.offset[due[0]]), len(due), readable_at, passed[log] != NIL)
+            places = ledger.sends.place[messages.acknowledgement[due[[0, -1]]]].tolist()
+            first, last = (
+                stable_at(model, key, place & LINE_MASK) if place >> LINE_BITS == file else NONE for place in places
+            )
+            yield Backlog(key, int(messages.offset[due[0]]), len(due), first, last, passed[log] != NIL)
 
 
 def stable_at(model: GroupModel, key: int, acknowledged_at: int) -> int:
@@ -186,33 +301,3 @@ def last_move(model: GroupModel, members: list[Consumer], reader: Consumer, back
 def has_stopped(model: GroupModel, consumer: Consumer) -> bool:
     choice = model.last_choice(consumer, len(model.history))
     return choice is not None and choice.function in STOPS
-
-
-def unfinished_close(model: GroupModel) -> Iterator[Case | NotExamined]:
-    """Calls of `close` that failed or timed out after the faults, or that are still open when the history ends."""
-    history = model.history
-    outcome = model.analysis.outcome
-    if model.healed_at is None:
-        return
-    for event in np.flatnonzero(events_of(history, "close") & (outcome > EventType.OK)).tolist():
-        is_open = history.type[event] == EventType.INVOKE
-        begin = begin_of(history, event)
-        last = len(history) - 1 if is_open else event
-        if not is_open and (begin == event or event < model.healed_at):
-            continue
-        process = model.process_name(model.consumers.at(event))
-        seconds = seconds_between(model, max(begin, model.healed_at), last)
-        evidence: Evidence = {"process": process, "seconds": seconds, "operations": model.indexes(event)}
-        may_end_early = model.settings.partial or not model.settings.drained
-        if seconds is not None and seconds > CLOSE_SECONDS_MAX and not (is_open and may_end_early):
-            yield Case(evidence)
-        elif not is_open or may_end_early:
-            yield Case(evidence, f"within {CLOSE_SECONDS_MAX} s, or if the history ends early: it may need more time")
-        else:
-            yield NotExamined("unfinished_close", f"the close of process {process} has not returned. {ADVICE}")
-
-
-def seconds_between(model: GroupModel, first: int, last: int) -> int | None:
-    """How long the history lasts from an event to the latest time up to another, or None if it has no times."""
-    time = model.history.time
-    return None if time[first] == NIL else (int(time[first : last + 1].max()) - int(time[first])) // 10**9

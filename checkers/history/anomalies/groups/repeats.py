@@ -18,12 +18,13 @@ import numpy as np
 from logproof.checkers.history.anomalies.groups.model import Case, GroupModel, grouped
 from logproof.checkers.history.anomalies.groups.steps import Delivery, OffsetOperation
 from logproof.checkers.history.anomalies.groups.tenures import Tenure
+from logproof.checkers.history.completeness import SEEKS, undeclared
 from logproof.checkers.history.grouping import Evidence
 from logproof.checkers.history.history import NONE, EventType
 from logproof.checkers.history.subscriptions import events_of
 
 UNCOMMITTED = "with at-least-once delivery: the last owner had not committed these records"
-UNRECORDED_SEEK = "with --partial, or without any seek of the group: a seek or a reset may not have been recorded"
+UNRECORDED_SEEK = undeclared(SEEKS, "a seek or a reset of the offset may not have been recorded")
 
 
 def needless_repeat(model: GroupModel) -> Iterator[Case]:
@@ -41,7 +42,7 @@ def needless_repeat(model: GroupModel) -> Iterator[Case]:
             if tenure is not None and tenure not in begun:
                 begun.add(tenure)
                 before = reversed(deliveries[:number]) if offset <= highest else ()
-                earlier = next((other for other in before if offset in other.offsets), None)
+                earlier = next((other for other in before if other.offsets[0] <= offset <= other.offsets[-1]), None)
                 if earlier and not is_explained(model, earlier, delivery, mishaps[group]):
                     yield describe_repeat(model, tenure, earlier, delivery)
             highest = max(highest, delivery.offsets[-1])
@@ -86,6 +87,7 @@ def describe_repeat(model: GroupModel, tenure: Tenure, earlier: Delivery, delive
         return Case(evidence, UNCOMMITTED)
     records_seeks = any(consumer.group in (None, delivery.consumer.group) for consumer, _ in model.seeks)
     has_all_moves = records_seeks and not model.settings.partial and not model.analysis.others
+    has_all_moves |= SEEKS in model.settings.complete
     return Case(evidence, "" if has_all_moves else UNRECORDED_SEEK)
 
 

@@ -16,7 +16,7 @@ from logproof.checkers.history.anomalies.analysis import Analysis
 from logproof.checkers.history.event_fields import int_field, string_field
 from logproof.checkers.history.grouping import Bools, Ints, is_group_start
 from logproof.checkers.history.history import NIL, NONE, EventType, History, Kind
-from logproof.checkers.history.outcomes import rows_at_outcomes
+from logproof.checkers.history.outcomes import begins_of_reported_commits, rows_at_outcomes
 from logproof.checkers.history.subscriptions import ASSIGNING, events_of, seek_rows
 
 NOWHERE = -1
@@ -153,13 +153,14 @@ def seeks(history: History, consumers: Consumers) -> Iterator[tuple[Consumer, Se
 def offset_operations(analysis: Analysis, consumers: Consumers) -> Iterator[OffsetOperation]:
     """Yield the commits, and then the fetches."""
     history = analysis.history
+    reported = begins_of_reported_commits(history)
     for kind in (Kind.COMMIT, Kind.FETCH):
         rows, owner = rows_at_outcomes(history, [kind])
         outcome = analysis.outcome[owner]
         may_have_happened = (outcome == EventType.OK) | ((outcome == EventType.INFO) & (kind == Kind.COMMIT))
         reader_of_event = first_readers(analysis) if kind == Kind.COMMIT and len(rows) else np.empty(0, np.int64)
         for row, event in zip(rows[may_have_happened].tolist(), owner[may_have_happened].tolist(), strict=True):
-            begin = begin_of(history, event)
+            begin = reported.get(event, begin_of(history, event))
             is_ok = bool(analysis.outcome[event] == EventType.OK)
             offset = int(history.offset[row])
             end = event if is_ok else None

@@ -72,7 +72,7 @@ class Tenures:
         self._open: dict[Consumer, dict[Tenure, None]] = defaultdict(dict)
         # A partition stays assigned when its topic is created again, although its key then has a new code.
         self._partition = [history.keys.find(name) for name in history.keys.names]
-        if history.functions.find("assigned") == NONE:
+        if not events_of(history, "assigned", "revoked").any():
             return
         self._pollers = set(np.unique(history.process[history.event[history.kind == Kind.POLL]]).tolist())
         is_recorded = history.type != EventType.INVOKE

@@ -74,6 +74,7 @@ BEGUN = sends(0, 1, 2) + assigned("a", 1)
 READ = BEGUN + poll("a", 0, 1, 2)
 HANDED_OVER = READ + commit("a", 1, 2) + revoked("a", 1) + assigned("b", 2)
 SEEKS_ARE_RECORDED = seek("z", 0)
+NEVER_PAUSES = note("recorder", "declare", None, "info", recorded_completely=["pauses"])
 ARCHIVED = sends(0, 1, 2) + poll("z", 0, 1, 2, group="archive")
 BEHIND = ARCHIVED + assigned("a", 1) + poll("a", 0)
 CLOSE = note("a", "close", None, "invoke", time=0)
@@ -109,8 +110,11 @@ VIOLATED = {
     "a worker is slow": ("commit_before_processing", READ + processed("a", 0, 2) + commit("a", 1, 3)),
     "the next owner starts over": ("needless_repeat", SEEKS_ARE_RECORDED + HANDED_OVER + poll("b", 0, 1, 2)),
     "a seek is ignored": ("poll_ignores_seek", BEGUN + poll("a", 0, 1) + seek("a", 0) + poll("a", 2)),
-    "an owner gets nothing": ("stalled_group", BEHIND + poll("a") * 3),
-    "a subscriber gets nothing": ("stalled_group", ARCHIVED + subscribe("a") + poll("a", 0) + poll("a") * 3),
+    "an owner gets nothing": ("stalled_group", BEHIND + poll("a") * 3 + NEVER_PAUSES),
+    "a subscriber gets nothing": (
+        "stalled_group",
+        ARCHIVED + subscribe("a") + poll("a", 0) + poll("a") * 3 + NEVER_PAUSES,
+    ),
     "nobody is given the partition": ("stalled_group", subscribe("a") + BEHIND + revoked("a", 1) + poll("a") * 3),
     "polls fail after the fault": ("stalled_group", BEHIND + FAULT + HEAL + poll("a", outcome="fail") * 3),
     "a close hangs": ("unfinished_close", READ + CLOSE + MUCH_LATER),
@@ -137,6 +141,7 @@ NOTED = {
         "stalled_group",
         ARCHIVED + subscribe("a") + subscribe("b") + poll("b", 0) + poll("a") * 3 + call("b", "close", None),
     ),
+    "a pause may be missing": ("stalled_group", BEHIND + poll("a") * 3),
     "two empty polls": ("stalled_group", BEHIND + poll("a") * 2),
     "a transaction may be open": (
         "stalled_group",
@@ -145,8 +150,6 @@ NOTED = {
     "a close fails": ("unfinished_close", READ + call("a", "close", None, outcome="fail")),
 }
 UNKNOWN = {
-    "a group may begin at the end": ARCHIVED + assigned("a", 1) + poll("a") * 3,
-    "a close has not returned": READ + CLOSE,
     "processing has another form": READ + note("a", "processed", {"partition": 0, "offset": 0}) + commit("a", 1, 3),
 }
 CLEAN = {
@@ -164,6 +167,8 @@ CLEAN = {
     "a commit after a seek back": READ + commit("a", 1, 3) + seek("a", 0) + poll("a", 0) + commit("a", 1, 1),
     "a group catches up": BEHIND + poll("a") * 3 + poll("a", 1, 2) + poll("a") * 3,
     "the fault never ends": BEHIND + FAULT + poll("a") * 3,
+    "a group may begin at the end": ARCHIVED + assigned("a", 1) + poll("a") * 3 + NEVER_PAUSES,
+    "a close has not returned": READ + CLOSE,
     "a close returns": READ + call("a", "close", None),
 }
 
@@ -323,4 +328,4 @@ def test_the_fixture_records_processing_and_passes_no_open_close(history):
         pass
     history.assert_no("commit_before_processing")
     with history.call("close", client="a"), pytest.raises(AssertionError, match="has not returned"):
-        history.assert_no()
+        history.assert_no("unfinished_close")
