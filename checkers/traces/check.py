@@ -17,7 +17,7 @@ from logproof.checkers.traces.logged_steps import fields_of_others, without_fiel
 from logproof.checkers.traces.machine import INITIAL
 from logproof.checkers.traces.orders import Check, Propose, check_in_order
 from logproof.checkers.traces.reading.files import LoggedTrace
-from logproof.checkers.traces.reading.plain_reading import plain_reading, prefer_plain
+from logproof.checkers.traces.reading.plain_reading import plain_reading, prefer_plain, without_incomplete_steps
 from logproof.checkers.traces.reading.settings import require_rule
 from logproof.checkers.traces.results import SpecResult, TraceOptions, TraceResult, merge_results
 from logproof.checkers.traces.searched import action_names, question_for, search_result
@@ -34,7 +34,12 @@ def check_logged(trace: LoggedTrace, instances: Sequence[Instance], options: Tra
     """
     check_options(trace, instances, options)
     with rare_garbage_collection():
+        logged = trace
+        trace = without_incomplete_steps(logged)
         results = results_for(trace, instances, options)
+        if trace is not logged and any(result.verdict != "holds" for result in results):
+            guessed = results_for(logged, instances, options)
+            results = guessed if all(result.verdict == "holds" for result in guessed) else results
         may_differ = trace.reader.taken_from_beside or any(result.verdict != "holds" for result in results)
         if may_differ and (plain := plain_reading(trace)):
             results = tuple(map(prefer_plain, results, results_for(plain, instances, options)))
@@ -156,6 +161,9 @@ def apply_doubts(result: SpecResult, trace: LoggedTrace, instance: Instance, opt
         doubt = next(doubts_about_holds(result, trace, instance, options), None)
     if warning := trace.reader.missing.warning:
         result = replace(result, remarks=(warning, *result.remarks))
+    own_events = (why for event, why in trace.reader.own_events.items() if not result.actions.get(event))
+    if "load_snapshot" in action_names(instance):
+        result = replace(result, remarks=(*result.remarks, *own_events))
     return result if doubt is None else result.without_verdict(doubt)
 
 

@@ -89,7 +89,14 @@ class Functions(Instance):
     def rules(self) -> BrokenRules:
         return BrokenRules()
 
+    @cached_property
+    def replacements(self) -> dict[Callable[..., Any], Callable[..., Any]]:
+        """Other functions to call in place of some helpers of the spec."""
+        return {}
+
     def value_of(self, value: object) -> object:
+        if isinstance(value, FunctionType) and value in self.replacements:
+            return self.replacements[value]
         if value is enforce:
             return self.rules.enforce
         if isinstance(value, FunctionType) and value in OPERATORS:
@@ -132,7 +139,7 @@ class Functions(Instance):
 class Machine:
     """Before its first step, which is `initial`, all fields have their defaults."""
 
-    def __init__(
+    def __init__(  # noqa: PLR0913 - two are keywords
         self,
         spec: Spec,
         variant: Variant,
@@ -140,11 +147,13 @@ class Machine:
         watched: Collection[str] = (),
         *,
         checks_properties: bool = True,
+        replacements: Mapping[Callable[..., Any], Callable[..., Any]] | None = None,
     ) -> None:
         """The `watched` bounds note in `reached` when a value reaches them."""
         self.reached: Reached = {}
         limits = {name: Limit(bounds[name], (name,), self.reached) for name in watched}
         functions = Functions(spec, {**bounds, **limits}, variant)
+        functions.replacements.update(replacements or {})
         self._functions = functions
         self.rules = functions.rules
         self.layout = layout_of(spec.state, functions.bounds)

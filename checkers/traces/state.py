@@ -282,6 +282,12 @@ def layout_at(value: Any) -> Layout:
     return place.layout
 
 
+def path_of(value: Any) -> Path:
+    """Where a record, an array or a container is in its state."""
+    place: Place = value._place
+    return place.path
+
+
 def log_of(value: Any) -> list[Write]:
     """The log of the state that a record belongs to."""
     place: Place = value._place

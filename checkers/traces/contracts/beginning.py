@@ -52,7 +52,7 @@ NEEDED_FACTS: Final = {
 class Beginning:
     """Where the lines of a partition or a group begin."""
 
-    def __init__(self, lines: Sequence[Line]) -> None:
+    def __init__(self, lines: Sequence[Line], *, is_partial: bool = False) -> None:
         """Raises UserError."""
         self.lines = lines
         self.logged_ends: dict[str, int | None] = {}
@@ -62,6 +62,9 @@ class Beginning:
         """The offsets at which clients have seen a record."""
         self.names: dict[str, set[str]] = {"replica": set(), "member": set(), "partition": set()}
         self._is_new_log = False
+        self._is_partial = is_partial
+        self._ends: dict[str, int] = {}
+        """An upper bound for the end of each log that has grown since the first append of the trace."""
         for line in lines:
             if line.action == "change_voters" and line.parameters.get("voters") == []:
                 raise UserError(
@@ -86,7 +89,8 @@ class Beginning:
                 end = step.get("end_offset", step.get("offset"))
                 self.logged_ends[replica] = 0 if self._is_new_log else end and max(end, 0)
             elif action == "load_snapshot":
-                self.logged_ends.setdefault(replica, 0)
+                self._read_snapshot(replica, step.get("end_offset", 0))
+            self._follow_end(replica, action, step)
             if action == "append" and not self._is_new_log:
                 self._is_new_log = self.first_epoch is not None and self._all_were_empty()
         elif action in ("acknowledge", "read") and "offset" in step:
@@ -97,6 +101,25 @@ class Beginning:
             self.names["partition"].update(map(name_of, step.get("partitions", ())))
             for kind in step.keys() & self.names.keys():
                 self.names[kind].add(name_of(step[kind]))
+
+    def _read_snapshot(self, replica: str, end_offset: int) -> None:
+        """A replica's first snapshot is from before the trace, if no step of the trace can have written its records."""
+        if self._is_partial:
+            is_first = replica not in self._ends and not self.logged_ends.get(replica)
+            is_older = is_first and end_offset > max(self._ends.values(), default=0)
+        else:
+            is_older = replica not in self.logged_ends and not self._ends
+        if is_older:
+            self.logged_ends[replica] = max(end_offset, 0)
+        else:
+            self.logged_ends.setdefault(replica, 0)
+
+    def _follow_end(self, replica: str, action: str, step: Mapping[str, Any]) -> None:
+        end = self._ends.get(replica, self.logged_ends.get(replica) or 0)
+        if action == "append":
+            self._ends[replica] = max(end, step.get("offset", 0)) + 1
+        elif self._ends and action in ("load_snapshot", "advance_log_start"):
+            self._ends[replica] = max(end, step.get("end_offset", step.get("start_offset", 0)))
 
     def _all_were_empty(self) -> bool:
         """A replica that shows up after the first record of a new log can have no older records."""

@@ -40,6 +40,8 @@ OTHER_ACTIONS: Final = {
 """The actions that only watchers read, in some contracts."""
 NEEDS_ALL_PARAMETERS: Final = frozenset({"advance_log_start", "assign_offset", "resume"})
 """The actions whose parameters are neither optional nor guessed."""
+NEEDS_WHOLE_FORM: Final = frozenset({"load_snapshot", "report_state", "change_voters", "assign_offset"})
+"""A logger's line is one of these steps only if it has all its parameters. Otherwise it is the program's own event."""
 OF_REPLICAS: Final[dict[str, Mapping[str, object]]] = {
     "append": {"offset": OFFSET, "epoch": EPOCH, "client_offset": log.OFFSET},
     "load_snapshot": {"digest": logs.DIGEST},

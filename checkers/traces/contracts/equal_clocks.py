@@ -47,7 +47,7 @@ class Rehearsal:
 
     def __init__(self, instances: Sequence[Instance], options: TraceOptions, lines: Sequence[Line]) -> None:
         lines = with_given_offsets(instances, lines)
-        self._beginning = Beginning(lines)
+        self._beginning = Beginning(lines, is_partial=options.is_partial)
         self._logs = self._beginning.first_logs()
         self._machines = [unbounded_machine(one, self._beginning.names, options.bounds)[:2] for one in instances]
         excused = NEEDED_FACTS if options.is_partial else ()

@@ -11,6 +11,7 @@ from typing import Any, Final
 
 from logproof.checkers.results.verdict import UserError
 from logproof.checkers.traces.contracts.findings import Findings
+from logproof.checkers.traces.contracts.skipped_records import SkippedRecords
 from logproof.checkers.traces.explanation import Explainer
 from logproof.checkers.traces.ids import in_natural_order
 from logproof.checkers.traces.lines import Line
@@ -33,11 +34,12 @@ WITHOUT_EFFECT: Final = frozenset(
 
 
 def unbounded_machine(
-    instance: Instance, names: Mapping[str, Collection[str]], given: Mapping[str, int]
+    instance: Instance, names: Mapping[str, Collection[str]], given: Mapping[str, int], *, copies_records: bool = True
 ) -> tuple[Machine, Translator, dict[str, int]]:
     """A contract in its initial state, with its translator and its bounds. Raises UserError.
 
-    `names` has the ids of each kind, and `given` the bounds that the user has set.
+    `names` has the ids of each kind, and `given` the bounds that the user has set. Without `copies_records`, the
+    logs of the replicas lack the records that they skip, and a step that is undone must be taken after all.
     """
     bounds = dict.fromkeys(instance.bounds, UNBOUNDED)
     for bound in sorted(bounds.keys() & ID_BOUNDS.keys()):
@@ -45,7 +47,8 @@ def unbounded_machine(
         bounds[bound] = given.get(bound, max(len(ids), 1))
         if bounds[bound] < len(ids):
             raise UserError(f"{bound} is set to {given[bound]}, but the trace has {len(ids)}: {listed(sorted(ids))}")
-    machine = Machine(instance.spec, instance.variant, bounds, checks_properties=False)
+    replacements = {} if copies_records else SkippedRecords().replacements
+    machine = Machine(instance.spec, instance.variant, bounds, checks_properties=False, replacements=replacements)
     machine.attempt(machine.initial, ())
     machine.keep()
     numbering = {kind: in_natural_order(ids) for kind, ids in names.items()}
@@ -56,11 +59,19 @@ class Follower:
     """The state of one contract for one partition or group."""
 
     def __init__(
-        self, instance: Instance, names: Mapping[str, Collection[str]], given: Mapping[str, int], findings: Findings
+        self,
+        instance: Instance,
+        names: Mapping[str, Collection[str]],
+        given: Mapping[str, int],
+        findings: Findings,
+        *,
+        compares_fields: bool,
     ) -> None:
         """Raises UserError."""
         self.spec = instance.spec
-        self._machine, self._translator, self.bounds = unbounded_machine(instance, names, given)
+        self._machine, self._translator, self.bounds = unbounded_machine(
+            instance, names, given, copies_records=compares_fields
+        )
         self.compared_fields = 0
         self._steps = 0
         self._findings = findings

@@ -35,7 +35,7 @@ Handler = Callable[[dict[str, Any]], None]
 def check_stream(instances: Sequence[Instance], options: TraceOptions, lines: Sequence[Line]) -> list[SpecResult]:
     """The result of each contract. Raises UserError."""
     lines = with_given_offsets(instances, lines)
-    beginning = Beginning(lines)
+    beginning = Beginning(lines, is_partial=options.is_partial)
     lines = without_refilled_skips(lines, beginning)
     if beginning.unplaced_replicas and (beginning.replica_base or options.is_partial):
         reason = f"the trace does not say where the log of {beginning.unplaced_replicas[0]} begins; {UNPLACED}"
@@ -93,7 +93,10 @@ class ContractCheck:
         self._searched_lines: list[Line] = []
         self._follower = None
         if not self._needs_search():
-            self._follower = Follower(instance, beginning.names, options.bounds, self.findings)
+            has_fields = any(line.state for line in context.lines)
+            self._follower = Follower(
+                instance, beginning.names, options.bounds, self.findings, compares_fields=has_fields
+            )
 
     def _needs_search(self) -> bool:
         offsets = self._context.beginning.client_offsets if "read" in self._contract.guards else ()

@@ -6,7 +6,12 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Literal
 
-from logproof.checkers.traces.contracts.catalogue import APPEND_IN_EPOCH, NEEDS_ALL_PARAMETERS, contract_of
+from logproof.checkers.traces.contracts.catalogue import (
+    APPEND_IN_EPOCH,
+    NEEDS_ALL_PARAMETERS,
+    NEEDS_WHOLE_FORM,
+    contract_of,
+)
 from logproof.checkers.traces.machine import INITIAL
 from logproof.specs.language import Bool, Id, Int, Maybe, SetOf
 from logproof.specs.language.instance import Instance
@@ -24,6 +29,8 @@ class Signature:
     """The parameters that have to be guessed if they are missing, each with its zero, if it has one."""
     fields: set[str] = field(default_factory=set)
     """The fields of the state that a line could have beside "state" by mistake."""
+    needs_whole_form: bool = False
+    """Whether a logger's line with this name is the step only if it has all required parameters."""
 
 
 Vocabulary = Mapping[str, Signature]
@@ -57,8 +64,9 @@ def vocabulary_of(instances: Sequence[Instance]) -> dict[str, Signature]:
         for action in (*functions, *optional):
             if contract is not None and action == APPEND_IN_EPOCH:
                 continue
-            signature = vocabulary.setdefault(action, Signature(action))
+            signature = vocabulary.setdefault(action, Signature(action, needs_whole_form=action in NEEDS_WHOLE_FORM))
             if contract is None:
+                signature.needs_whole_form = False
                 signature.fields.update(instance.spec.state.fields)
             domains = {**getattr(functions.get(action), "domains", {}), **optional.get(action, {})}
             for name, domain in domains.items():

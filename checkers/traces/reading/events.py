@@ -79,6 +79,10 @@ class EventReader:
         """Whether no step needs anything but its `action` and its `parameters`."""
         self.taken_from_beside: dict[tuple[str, int], tuple[str, ...]] = {}
         """For a file and a line with `parameters`, the optional parameters that were found beside these."""
+        self.own_events: dict[str, str] = {}
+        """For a step's name, the first line that was taken for the program's own event of that name."""
+        self.incomplete_steps: set[tuple[str, int]] = set()
+        """The files and lines of a logger that have nothing but some parameters of a step that needs all."""
         self._specs = " or ".join(instance.spec.name for instance in instances)
         self._has_other_lines = has_other_lines
         self._of_contracts = vocabulary_of([at(contract.spec) for contract in CONTRACTS])
@@ -137,6 +141,9 @@ class EventReader:
                 if signature and signature.required and is_plain_message and not self.settings.omits_zeros:
                     break
                 if signature is not None and event not in self.settings.ignore:
+                    if self._is_own_event(event, signature, fields, (file, number)):
+                        self.skip(short_json(event))
+                        return None
                     del fields[key]
                     self.has_only_own_form &= key == "action"
                     self.missing.note_step(logged, signature.action, file)
@@ -149,6 +156,27 @@ class EventReader:
         return None
 
     # -- other lines
+
+    def _is_own_event(self, event: str, signature: Signature, fields: Fields, place: tuple[str, int]) -> bool:
+        """Whether a logger's line only has the name of a step, such as `report_state` with a role and no digest."""
+        is_meant = event in self.settings.events or "parameters" in fields or not self._has_other_lines
+        if is_meant or not signature.needs_whole_form:
+            return False
+        values = {self._meaning(signature, key): value for key, value in fields.items()}
+        given = {name: values[name] for name in signature.kinds if name in values and not is_absent(values[name])}
+        is_valid = all(has_type(name, signature.kinds[name], value) for name, value in given.items())
+        missing = signature.required.keys() - given.keys()
+        if is_valid and (not missing or (self.settings.omits_zeros and given.keys() - {"replica"})):
+            return False
+        needed = ", ".join(signature.required)
+        self.own_events.setdefault(
+            event, f"{place[0]}:{place[1]} was taken for the program's own event, since the step {event} has {needed}"
+        )
+        has_other_keys = any(not self._meaning(signature, key) and not is_loggers_key(key) for key in fields)
+        if is_valid and not has_other_keys and event == "load_snapshot":
+            self.incomplete_steps.add(place)
+            return False
+        return True
 
     def _skip_event(self, fields: Fields, file: str, number: int) -> None:
         """Count a line that is no step, unless it was probably meant to be one."""
@@ -172,7 +200,9 @@ class EventReader:
         advice = "In logproof.toml, name its action under [trace.events], or add it to `ignore` under [trace]"
         if similar := similar_name(event, (*actions, *self.settings.events)):
             signature = self.vocabulary.get(self.settings.events.get(similar, similar))
-            if signature and (key == "action" or not signature.required or self._required_keys_in(signature, fields)):
+            if signature and signature.needs_whole_form and "parameters" not in fields:
+                self.own_events.setdefault(similar, f"{place} was skipped, since {event!r} is not the step {similar}")
+            elif signature and (key == "action" or not signature.required or self._required_keys_in(signature, fields)):
                 raise BadValue(f"{self._specs} has no action {event!r}; did you mean {similar}? {advice}")
         self._look_for_action(fields, place)
         if "parameters" in fields or (key == "action" and self._has_all_parameters(fields)):
@@ -193,7 +223,7 @@ class EventReader:
         return {self._meaning(signature, key) for key in fields} & signature.required.keys()
 
     def _has_all_parameters(self, fields: Fields) -> bool:
-        signatures = self.vocabulary.values()
+        signatures = (signature for signature in self.vocabulary.values() if not signature.needs_whole_form)
         return any(
             0 < len(signature.required) == len(self._required_keys_in(signature, fields)) for signature in signatures
         )
@@ -228,7 +258,8 @@ class EventReader:
         if len(values) > len(declared_names):
             beside = [name for name in values if name in signature.kinds and name not in declared_names]
             self._note_beside(signature, beside, values, (file, number), has_own_form=has_own_form)
-        missing = [name for name in signature.required if name not in values] if others else []
+        is_doubtful = others and (file, number) not in self.incomplete_steps
+        missing = [name for name in signature.required if name not in values] if is_doubtful else []
         if self.settings.omits_zeros:
             values = {name: zero for name, zero in signature.required.items() if zero is not None} | values
         line = Line(file, number, signature.action, take_parameters(signature, values), state)
@@ -394,6 +425,13 @@ def take_parameters(signature: Signature, values: Fields) -> Fields:
             if value is not None or name in signature.required:
                 parameters[name] = value if type(value) is int and kind != "set" else convert(name, kind, value)
     return parameters
+
+
+def has_type(name: str, kind: Kind, logged: Any) -> bool:
+    try:
+        return convert(name, kind, logged) != [] or name == "old_voters"
+    except BadValue:
+        return False
 
 
 def convert(name: str, kind: Kind, logged: Any) -> Any:

@@ -36,6 +36,8 @@ class MissingSteps:
         for found in self._event_pair.finditer(text):
             signature = self._events.get(found[1] or found[2])
             keys = set(map(letters_of, KEY.findall(text)))
+            if signature and signature.needs_whole_form and not keys.issuperset(map(letters_of, signature.required)):
+                continue
             if signature and (not signature.required or not keys.isdisjoint(map(letters_of, signature.kinds))):
                 self.doubt = (
                     f"{place} names the step {signature.action}, but can't be read. Log each step as JSON, or add "

@@ -47,3 +47,11 @@ def prefer_plain(result: SpecResult, plain: SpecResult) -> SpecResult:
         problem = f"{line.place}, {line}, is refused; {ADVICE}"
     remark = f'the keys beside "parameters" were left out. If they are meant for the check, then {problem}'
     return replace(plain, remarks=(remark, *plain.remarks))
+
+
+def without_incomplete_steps(trace: LoggedTrace) -> LoggedTrace:
+    """The trace without the lines that may be the program's own events, or steps whose parameters must be guessed."""
+    places = trace.reader.incomplete_steps
+    if not places:
+        return trace
+    return replace(trace, lines=[line for line in trace.lines if (line.file, line.number) not in places])
