@@ -180,9 +180,13 @@ def run_search(arguments: Namespace, instance: Instance, options: SearchOptions)
 
     named = tuple(name for name in arguments.liveness if name != ALL_LIVENESS)
     result = check_liveness(instance, named or None, options)
+    verdict = worst_verdict((result.exploration.verdict, *result.verdicts.values()))
+    is_mixed = any(own.verdict != verdict.verdict for own in result.verdicts.values())
+    each = ", ".join(f"{name} {own.verdict}" for name, own in result.verdicts.items())
     return replace(
         result.exploration,
-        verdict=worst_verdict((result.exploration.verdict, *result.verdicts.values())),
+        verdict=verdict,
+        notes=(*result.exploration.notes, *([f"liveness: {each}"] if is_mixed and result.states else [])),
         properties=(*result.exploration.properties, *result.verdicts),
         peak_rss_bytes=result.peak_rss_bytes,
     )

@@ -4,7 +4,8 @@ In spec functions, a bound is an int and an ablation is a bool, like the CONSTAN
 arithmetic with bounds. Anywhere else they have no value, and using them is an error.
 
 There is one exception. In declarations, a bound is true, and equal to no number, like any Python object. So
-`size or 2` is `size`. Such an answer is kept as a `Premise`, and values for which it is wrong are refused.
+`size or 2` is `size`. Such an answer is kept as a `Premise`, and values for which it is wrong are refused. A helper
+that compares its argument with a bound, as in `size == NODES`, asks which bound it has got, and needs no premise.
 """
 
 from __future__ import annotations
@@ -79,7 +80,9 @@ class Expression:
     def __eq__(self, other: object) -> bool:
         """Outside the declarations of a spec, a comparison of two expressions asks whether they are the same one."""
         is_other_expression = isinstance(other, Expression) and other is not self
-        if isinstance(other, int | float) or (is_other_expression and is_called_by_declaration(self)):
+        if isinstance(other, int | float) or (
+            is_other_expression and is_called_by_declaration(self) and not asks_which_bound(self, other)
+        ):
             self._assume_different(cast("Operand", other))
         return self is other
 
@@ -260,6 +263,16 @@ def is_called_by_declaration(expression: Expression) -> bool:
             return False
         frame = frame.f_back
     return any(value is bound for value in frame.f_globals.values() for bound in expression.bounds)
+
+
+def asks_which_bound(*sides: object) -> bool:
+    """Whether the caller is a function that has one of two bounds in a variable of its own, and names the other one."""
+    frame = calling_frame()
+    if not is_called_by_function() or not all(isinstance(side, Bound) for side in sides):
+        return False
+    code = frame.f_code
+    held = [frame.f_locals.get(name) for name in (*code.co_varnames, *code.co_cellvars)]
+    return sum(any(value is side for value in held) for side in sides) == 1
 
 
 def is_called_with_state() -> bool:

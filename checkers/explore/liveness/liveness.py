@@ -30,7 +30,7 @@ import numpy as np
 
 from logproof.checkers.compiler.specs.renaming import symmetry_of
 from logproof.checkers.counterexample.fairness import Promise, fairness_group_key, promises_of
-from logproof.checkers.explore.explore import vacuity
+from logproof.checkers.explore.explore import VACUITY_HINT, vacuity
 from logproof.checkers.explore.liveness.fair_components import Array, Fairness, Graph, Group, fair_components
 from logproof.checkers.explore.liveness.graph_algorithms import ShortestPaths
 from logproof.checkers.explore.liveness.lasso import NO_LIMIT, Lasso, LassoSearch, shortest_lasso
@@ -182,13 +182,16 @@ def predicate_fault_violation(graph: StateGraph, node: int) -> Violated | Unknow
 def verdict_for_all_values(graph: StateGraph, promises: Iterable[Promise], held: HoldingStates) -> Verdict:
     """The verdict on a property for all values of its parameters: the first violation, if there is one.
 
-    It is vacuous only if the trigger is never met for any of the values.
+    It is vacuous only if the trigger is never met for any of the values, and the spec does not intend that.
     """
     verdicts = []
     vacuous = []
     for promise in promises:
         if promise.trigger is not None and not held.by_key[promise.trigger.key].any():
-            vacuous.append(Unknown(f"vacuous at these bounds: the trigger {promise.trigger.name} is never met"))
+            name = promise.trigger.name.partition("(")[0]
+            hint = VACUITY_HINT.format(names=name, first=name)
+            reason = f"vacuous at these bounds: the trigger {promise.trigger.name} is never met; {hint}"
+            vacuous.append(Holds() if name in graph.instance.impossible else Unknown(reason))
             continue
         decide = verdict_on_staying if promise.property.stays else verdict_on
         verdicts.append(decide(graph, promise, held))

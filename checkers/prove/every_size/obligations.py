@@ -130,10 +130,6 @@ class Obligations:
 
     def _of_safety(self) -> Iterator[Obligation]:
         system = self.system
-        for function in self.theorem.step_predicates:
-            system.check_declared_property(function, states=2)
-        for function in self.theorem.state_predicates:
-            system.check_declared_property(function, states=1)
         conjuncts = self._formulas(self.theorem.conjuncts)
         for function in self.theorem.state_predicates:
             predicate = system.predicate(function)

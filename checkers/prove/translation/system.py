@@ -10,7 +10,7 @@ must be shown to repeat no record.
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterator, Mapping
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from functools import cached_property
 from itertools import takewhile
 from typing import Any
@@ -49,8 +49,11 @@ class Unknown:
         self.symbols = {leaf.path: Symbol(".".join(leaf.path), leaf.scalar.sort) for leaf in leaves_of(shape)}
         self.cells = {leaf.path: Lambda(leaf.parameters, self._content(leaf)) for leaf in leaves_of(shape)}
 
-    def allocate(self, memory: Memory) -> Place:
-        return memory.allocate(self.shape, lambda leaf: self.cells[leaf.path].body)
+    def allocate(self, memory: Memory, shape: Shape | None = None) -> Place:
+        """A place with this value, or with only those of its fields that another shape has."""
+        if shape is None or shape is self.shape:
+            return memory.allocate(self.shape, lambda leaf: self.cells[leaf.path].body)
+        return memory.allocate(shape, lambda leaf: self.cells[leaf.path](*leaf.parameters))
 
     def _content(self, leaf: Leaf) -> Term:
         """A set is finite by construction. Nothing has been removed from a sequence when a step begins."""
@@ -131,20 +134,43 @@ class System:
     def predicate(self, function: Function, states: int = 1) -> Predicate:
         """An invariant, or with two states a step property, for all values of its parameters."""
         if function not in self._predicates:
-            interpreter = self._interpreter()
-            memory = interpreter.memory
-            places = [state.allocate(memory) for state in (self.state, self.next_state)[:states]]
-            before = dict(memory.cells)
-
-            def fails(parameters: list[Value]) -> Term:
-                return not_(memory.truth(interpreter.call_declared(function, [*places, *parameters])))
-
-            holds = not_(interpreter.for_some(list(interpreter.parameter_shapes(function).values()), fails))
-            if any(memory.cells[location].body is not cell.body for location, cell in before.items()):
-                raise Unsupported(f"{function.__name__} changes the state: use `enabled`, or a copy")
-            requirements = tuple(memory.path.requirements)
-            self._predicates[function] = Predicate(holds, requirements, memory.reads_order, memory.counts_records)
+            predicate = self._translate(function, states, self.state.shape)
+            self._predicates[function] = self._without_history(function, states, predicate) or predicate
         return self._predicates[function]
+
+    def _translate(self, function: Function, states: int, shape: Shape) -> Predicate:
+        """A predicate about states that have only the fields of a shape."""
+        interpreter = self._interpreter()
+        memory = interpreter.memory
+        places = [state.allocate(memory, shape) for state in (self.state, self.next_state)[:states]]
+        before = dict(memory.cells)
+
+        def fails(parameters: list[Value]) -> Term:
+            return not_(memory.truth(interpreter.call_declared(function, [*places, *parameters])))
+
+        holds = not_(interpreter.for_some(list(interpreter.parameter_shapes(function).values()), fails))
+        if any(memory.cells[location].body is not cell.body for location, cell in before.items()):
+            raise Unsupported(f"{function.__name__} changes the state: use `enabled`, or a copy")
+        return Predicate(holds, tuple(memory.path.requirements), memory.reads_order, memory.counts_records)
+
+    def _without_history(self, function: Function, states: int, predicate: Predicate) -> Predicate | None:
+        """What a property of the spec itself says, if history variables would change that. Otherwise None.
+
+        Without naming one, a property can read them by a comparison of whole states. One that names a history variable
+        has no meaning without them.
+        """
+        spec = self.instance.spec
+        if spec.history_variables is None or function not in (*spec.invariants, *spec.step_properties):
+            return None
+        plain_state = spec.history_variables.state.__bases__[0]
+        read = predicate.holds.symbols.union(*(requirement.formula.symbols for requirement in predicate.requirements))
+        symbols = (*self.state.symbols.items(), *self.next_state.symbols.items())
+        if all(hasattr(plain_state, path[0]) for path, symbol in symbols if symbol in read):
+            return None
+        try:
+            return self._translate(function, states, self.sizes.shape(plain_state))
+        except (Unsupported, SpecError):
+            return None
 
     @cached_property
     def initial(self) -> Step:
@@ -175,32 +201,6 @@ class System:
                 raise SpecError(f"the update of {action.__name__} writes {symbol.name}, which is no history variable")
             if symbol in read and is_history[symbol]:
                 raise SpecError(f"{action.__name__} reads the history variable {symbol.name}: move it into the state")
-
-    def check_declared_property(self, function: Function, states: int) -> None:
-        """Raise SpecError if history variables could change what a property of the spec itself says.
-
-        Without naming one, a property can read them by a comparison of whole states. One that names a history variable
-        has no meaning without them.
-        """
-        spec = self.instance.spec
-        if spec.history_variables is None or function not in (*spec.invariants, *spec.step_properties):
-            return
-        plain_state = spec.history_variables.state.__bases__[0]
-        predicate = self.predicate(function, states)
-        read = predicate.holds.symbols.union(*(requirement.formula.symbols for requirement in predicate.requirements))
-        symbols = (*self.state.symbols.items(), *self.next_state.symbols.items())
-        name = next((path[0] for path, symbol in symbols if symbol in read and not hasattr(plain_state, path[0])), None)
-        if name is None:
-            return
-        plain_spec = replace(spec, state=plain_state, history_variables=None)
-        plain = System(Instance(plain_spec, self.instance.bounds, self.instance.variant), self.fixed)
-        try:
-            plain.predicate(function, states)
-        except (Unsupported, SpecError):
-            return
-        raise SpecError(
-            f"{function.__name__} compares whole states, and so reads the history variable {name}: compare the fields"
-        )
 
     def _written_by_update(self, action: Function) -> Collection[Symbol]:
         """The fields that the update of an action can write, between any two states."""

@@ -60,6 +60,11 @@ def test_a_test_of_a_bound_refuses_the_values_for_which_it_was_wrong(test, wrong
         at(spec, a=wrong)
 
 
+@pytest.mark.parametrize("helper", ["size == A", "A != size", "size in (A, A + 1)[:1]", "[A, B].index(size)"])
+def test_a_helper_may_ask_which_bound_it_has_got(helper, tmp_path):
+    assert at(spec_with(f"(lambda size: {helper})(B)", tmp_path), a=4).bounds == {"a": 4, "b": 4}
+
+
 def test_a_bound_may_be_the_key_of_a_table(tmp_path):
     assert at(spec_with("{A: 1, B: 2}[A]", tmp_path), a=1).bounds == {"a": 1, "b": 4}
 

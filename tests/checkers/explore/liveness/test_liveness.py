@@ -66,8 +66,15 @@ def test_always_eventually_fails_though_the_goal_was_met_before() -> None:
 
 def test_a_trigger_that_is_never_met_is_vacuous() -> None:
     assert lamp().verdicts["green_leads_to_out"] == Unknown(
-        "vacuous at these bounds: the trigger is_green is never met"
+        "vacuous at these bounds: the trigger is_green is never met; if that is intended, give the Spec "
+        "may_be_vacuous=(is_green,), or vacuous_if_zero=((is_green, BOUND),)"
     )
+
+
+def test_a_trigger_may_be_vacuous_on_purpose() -> None:
+    instance = lamp_instance()
+    spec = replace(instance.spec, may_be_vacuous=tuple(one.trigger for one in instance.spec.liveness if one.trigger))
+    assert check_liveness(at(spec), ("green_leads_to_out",)).verdicts == {"green_leads_to_out": Holds()}
 
 
 @pytest.mark.slow

@@ -27,6 +27,7 @@ from logproof import (
 from logproof.checkers.prove.every_size.obligations import Obligations, Theorem
 from logproof.checkers.prove.every_size.prover import Prover
 from logproof.checkers.prove.logic.solving import USUAL
+from logproof.checkers.prove.translation.system import System
 from logproof.checkers.results.verdict import UserError
 from logproof.reports.spec_proof import scope_of
 from logproof.specs.language import SpecError
@@ -148,10 +149,11 @@ def is_new_without_holders(s):
     return s.has_missed or (s == Copies()) == (s.holders == 0)
 
 
-def test_a_property_of_the_spec_can_not_read_the_past_through_a_whole_state():
-    spec = with_history(replace(WITH_PAST, step_properties=(no_idle_step,)))
-    with pytest.raises(SpecError, match="no_idle_step compares whole states, and so reads the history variable copied"):
-        list(Obligations(Theorem(at(spec), (), step_properties=(no_idle_step,))).all())
+@pytest.mark.parametrize("declared", [True, False])
+def test_only_a_lemma_reads_the_past_through_a_whole_state(declared):
+    system = System(at(with_history(replace(WITH_PAST, step_properties=(no_idle_step,) if declared else ()))))
+    read = {symbol.name.partition(".")[0] for symbol in system.predicate(no_idle_step, 2).holds.symbols}
+    assert ("holders" in read, "copied" in read) == (True, not declared)
 
 
 @pytest.mark.slow
