@@ -36,6 +36,7 @@ PARTITION_DAMAGE: Final = frozenset({"sequence repeats", "hanging transaction", 
 SKIP_REASONS: Final[Mapping[str, tuple[str, str]]] = {
     "foreign": ("no segment, index or checkpoint", "a broker reads no records from there"),
     "missing": ("missing or empty", "such files have no records, and a broker writes them again"),
+    "stale": ("its last entries may be from before a truncation", "a broker rebuilds the indexes of an open segment"),
     "leftover": ("left by an unfinished operation", "a broker removes such files when it starts"),
     "set aside": ("a partition that is being deleted or moved", "no broker serves it from there"),
     "deleted": ("only an old high watermark names it", "a broker keeps that when it deletes its last partition"),

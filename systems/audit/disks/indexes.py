@@ -3,6 +3,10 @@
 An index may have fewer entries than another broker would write, and may be missing: a broker rebuilds it. It is wrong
 if an entry says what the batches don't, or if a fetch can miss an aborted transaction in it.
 
+A broker that truncates a segment only lowers the count of entries in the offset index and the time index, and writes
+over them later. That count is not on the disk until the segment is closed. So these indexes of an open segment may end
+with entries from before a truncation. A broker rebuilds them when it starts.
+
 Source: Apache Kafka's OffsetIndex, TimeIndex, TransactionIndex, LogSegment.append and fetchUpperBoundOffset.
 """
 
@@ -53,12 +57,19 @@ class Index:
         self.offsets = self.entries["offset"].astype(np.int64)
         if kind != TRANSACTION_INDEX:  # the other indexes store offsets relative to the segment
             self.offsets += base_offset
-        self.is_confirmed = np.zeros(entry_count, np.bool_)
+        self.may_have_stale_entries = is_open and kind != TRANSACTION_INDEX
+        self.offsets_after_fall = self.offsets[:0]
+        """Those of the entries from the first that goes back, if they may be from before a truncation."""
 
         slot = self.slot_out_of_order(may_repeat_offsets=kind == TIME_INDEX)
-        self.is_sorted = slot is None
-        if slot is not None:
+        if slot is not None and self.may_have_stale_entries:
+            self.offsets_after_fall = self.offsets[slot:]
+            self.entries = self.entries[:slot]
+            self.offsets = self.offsets[:slot]
+        elif slot is not None:
             self.report(slot, "its entries go back", int(self.offsets[slot]))
+        self.is_sorted = slot is None or self.may_have_stale_entries
+        self.is_confirmed = np.zeros(len(self.entries), np.bool_)
 
     def read_used_bytes(self) -> bytes:
         """The file without the zeros at its end. Empty if it can't be read, which goes to the findings."""
@@ -100,6 +111,14 @@ class Index:
         is_bad = ~self.is_confirmed
         if end_offset is not None:
             is_bad &= self.offsets < end_offset
+        if len(self.offsets_after_fall) and not self.is_confirmed[-1]:  # the entry before the fall is to blame
+            self.report(len(self.entries), "its entries go back", int(self.offsets_after_fall[0]))
+            return
+        if self.may_have_stale_entries:
+            first_stale = int(np.flatnonzero(self.is_confirmed).max(initial=-1)) + 1
+            if is_bad[first_stale:].any() or len(self.offsets_after_fall):
+                self.findings.skip(self.path, "stale")
+            is_bad[first_stale:] = False
         bad_slots = np.flatnonzero(is_bad)
         if len(bad_slots) and self.is_sorted:
             slot = int(bad_slots[0])
