@@ -16,6 +16,7 @@ from logproof.checkers.results.printable import printable_lines
 from logproof.checkers.results.verdict import UserError
 from logproof.cli.catalogue import COMMANDS
 from logproof.cli.help_text import CommandParser, values_of
+from logproof.cli.old_reports import withdraw_old_reports
 from logproof.cli.terminal import guarded_output
 from logproof.old_names import command_line as old_spellings
 from logproof.specs.language import SpecError
@@ -118,6 +119,7 @@ def main(arguments: Sequence[str]) -> int:
     Errors are printed to standard error, on one line each. An internal error is never a verdict.
     """
     try:
+        withdraw_old_reports(arguments)
         with guarded_output():
             return run_command(parse(arguments))
     except BrokenPipeError:

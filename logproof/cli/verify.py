@@ -39,7 +39,7 @@ from logproof.cli.options import (
     add_verbose,
 )
 from logproof.cli.report import Report, emit, print_text, render
-from logproof.cli.verify_output import publish, withdraw_earlier_reports
+from logproof.cli.verify_output import publish
 from logproof.reports.evidence.advice import advice_lines
 from logproof.reports.evidence.causes import cause_of
 from logproof.reports.evidence.github import annotate_advice
@@ -126,7 +126,6 @@ def run(arguments: Namespace) -> int:
         raise UserError("--part needs --kafka VERSION")
     if arguments.against is not None and arguments.kafka is None:
         raise UserError("--against needs --kafka VERSION")
-    withdraw_earlier_reports(arguments)
     if arguments.kafka is not None:
         from logproof.cli.verify_kafka import verify_kafka  # noqa: PLC0415 - --help starts without
 

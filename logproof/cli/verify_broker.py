@@ -213,10 +213,14 @@ def replay_script(node: Node, arguments: Namespace) -> int:
             _, reason = refusal
             raise UserError(f"{node.file}: can't be played: {reason}")
         results = runner.play([saved.script] * REPEATS + other_endings(saved.script))
-    runs = results[:REPEATS]
-    if not any(run.violation for run in runs):
-        runs += [run for run in results[REPEATS:] if run.violation]
-    return emit(report_of_replay(runs), arguments)
+    return emit(report_of_replay(runs_that_count(results[:REPEATS], results[REPEATS:])), arguments)
+
+
+def runs_that_count(repeats: Sequence[Played], endings: Sequence[Played]) -> list[Played]:
+    """The runs of the script itself. Unless one has a violation, also the other endings that have one or are stuck."""
+    if any(run.violation for run in repeats):
+        return list(repeats)
+    return [*repeats, *(run for run in endings if run.violation or run.stuck)]
 
 
 def report_of_replay(runs: Sequence[Played]) -> Report:

@@ -7,7 +7,6 @@ from argparse import Namespace
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from pathlib import Path
-from typing import Final
 
 from logproof.checkers.evidence.results.coverage import Coverage
 from logproof.checkers.evidence.results.runner import Result
@@ -15,17 +14,7 @@ from logproof.checkers.host.files.atomic_write import write_atomically
 from logproof.cli.report import Report, emit, shows_text
 from logproof.cli.terminal import print_command
 from logproof.reports.evidence.github import SUMMARY_VARIABLE, annotate, job_summary
-from logproof.reports.evidence.machine_readable import as_junit, junit_without_verdict
-
-UNFINISHED: Final = "No verdict: logproof verify has not finished."
-
-
-def withdraw_earlier_reports(arguments: Namespace) -> None:
-    """Overwrite the reports of an earlier run, so that their verdict does not stand if this run ends without one."""
-    page = f"<!doctype html>\n<title>logproof verify</title>\n<p>{UNFINISHED}</p>\n".encode()
-    for path, content in (arguments.junit, junit_without_verdict(UNFINISHED)), (arguments.html, page):
-        if path is not None and path.is_file() and path.stat().st_size:
-            write_atomically(path, content)
+from logproof.reports.evidence.machine_readable import as_junit
 
 
 def publish(

@@ -127,15 +127,6 @@ def as_junit(results: Sequence[Result]) -> bytes:
     return as_xml(suites)
 
 
-def junit_without_verdict(reason: str) -> bytes:
-    """A JUnit report with one error."""
-    suites = Element("testsuites", name="logproof verify")
-    suite = SubElement(suites, "testsuite", name="logproof verify", tests="1", failures="0", errors="1")
-    case = SubElement(suite, "testcase", classname="logproof", name="verify")
-    SubElement(case, "error", type="unknown", message=reason)
-    return as_xml(suites)
-
-
 def as_xml(root: Element) -> bytes:
     indent(root)
     written: bytes = tostring(root, encoding="utf-8", xml_declaration=True)

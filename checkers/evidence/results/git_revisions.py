@@ -34,19 +34,31 @@ def model_at_last_commit() -> dict[str, bytes]:
 
 
 def model_at(revision: str) -> dict[str, bytes]:
-    """The Python files of the model by names such as `model/log/segment.py`. Raises UserError."""
+    """The Python files of the model by names such as `model/log/segment.py`. Raises UserError.
+
+    They are those of the commit at which the checkout has branched off from the revision. What others have changed
+    there since is no part of this edit. If the two have no commit in common, as in a shallow clone, it is the revision
+    itself.
+    """
     root = checkout_root()
-    command = ["git", "--no-optional-locks", "-C", str(root), "archive", "--format=tar", "--", revision, "model"]
-    try:
-        git = subprocess.run(command, capture_output=True, check=False, timeout=GIT_SECONDS_MAX)  # noqa: S603
-    except (OSError, subprocess.SubprocessError) as error:
-        raise UserError(f"--since {revision}: git can't be run: {error}") from error
-    if git.returncode != 0:
-        reason = git.stderr.decode(errors="replace").strip().partition("\n")[0]
+    base = run_git(revision, "merge-base", "--", revision, "HEAD")
+    commit = base.stdout.decode().strip() if base.returncode == 0 else revision
+    archive = run_git(revision, "archive", "--format=tar", "--", commit, "model")
+    if archive.returncode != 0:
+        reason = archive.stderr.decode(errors="replace").strip().partition("\n")[0]
         raise UserError(
             f"--since {revision}: git finds no model/ at this revision in {root} ({reason}); "
             "name a commit such as HEAD or origin/main, and fetch it first if the clone is shallow"
         )
-    with tarfile.open(fileobj=BytesIO(git.stdout)) as archive:
-        files = ((member.name, archive.extractfile(member)) for member in archive if member.isfile())
+    with tarfile.open(fileobj=BytesIO(archive.stdout)) as tar:
+        files = ((member.name, tar.extractfile(member)) for member in tar if member.isfile())
         return {name: file.read() for name, file in files if file is not None and name.endswith(".py")}
+
+
+def run_git(revision: str, *words: str) -> subprocess.CompletedProcess[bytes]:
+    """Run git in the checkout. Raises UserError, which names the revision, if that is not possible."""
+    command = ["git", "--no-optional-locks", "-C", str(checkout_root()), *words]
+    try:
+        return subprocess.run(command, capture_output=True, check=False, timeout=GIT_SECONDS_MAX)  # noqa: S603
+    except (OSError, subprocess.SubprocessError) as error:
+        raise UserError(f"--since {revision}: git can't be run: {error}") from error

@@ -30,6 +30,8 @@ OF_PRODUCERS: Final = {
     "forgotten-partition": r".*IllegalStateException: Trying to get txnPartitionEntry",
 }
 """Patterns for a call and its exception, or for a line of the log."""
+CATCH_UP_SECONDS: Final = 2.0
+"""How long a broker may take after a cut to learn that it is no coordinator any more."""
 MINOR_FAULTS: Final = (SECOND_CALLBACK, OUTDATED_COORDINATOR, *OF_KIP_848, *OF_PRODUCERS)
 FINDINGS_OF_CLIENTS: Final = (
     EARLY_COMMIT,
@@ -54,8 +56,22 @@ def fault_behind_exception(record: Record, index: int) -> str | None:
 
 
 def is_refused_by_cut_broker(record: Record, index: int) -> bool:
-    """Whether the last INVALID_TXN_STATE of a process has come from a broker that had been cut off."""
-    story = "\n".join(map(str, record.events[:index]))
+    """Whether the last INVALID_TXN_STATE of a process has come from a broker that can't know its transaction.
+
+    That takes version 2, and a broker that is still cut off, and has been since before the first acknowledgement of the
+    transaction. The refusal must be of the current transaction.
+    """
     process = record.events[index].process
-    refusals = list(re.finditer(rf" {process} hears INVALID_TXN_STATE at EndTxn from broker (\d+)", story))
-    return bool(refusals) and f"cut broker, at broker {refusals[-1][1]}" in story[: refusals[-1].start()]
+    own = [event for event in record.events[:index] if event.process == process]
+    begin = max((number for number, event in enumerate(own) if event.kind in ("opens", "begins")), default=0)
+    refusals = [event for event in own[begin:] if event.kind == "hears" and "INVALID_TXN_STATE" in str(event)]
+    refusal = re.search(r"at EndTxn from broker (\d+)$", str(refusals[-1])) if refusals else None
+    if refusal is None or record.plan.transaction_version < 2:
+        return False
+    refused_at = refusals[-1].seconds
+    known_at = next((event.seconds for event in own[begin:] if event.kind == "acknowledged"), refused_at)
+    for event in record.events[:index]:
+        cut = re.search(rf"fault: cut broker, at broker {refusal[1]}, for ([\d.]+) s$", str(event))
+        if cut and event.seconds <= known_at and refused_at <= event.seconds + float(cut[1]) + CATCH_UP_SECONDS:
+            return True
+    return False

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from typing import Any, Final, NamedTuple
 
 RANDOM_ID: Final = re.compile(rb'[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}|(?<=")[A-Za-z0-9_-]{21}[AQgw](?=")')
@@ -35,6 +35,15 @@ class Difference(NamedTuple):
     @property
     def is_in_response(self) -> bool:
         return self.old is not None and self.new is not None and self.old.kind.endswith("Response")
+
+    @property
+    def is_in_plain_field(self) -> bool:
+        """Whether it is in a number or a text, such as a time, and not in an error, a list or a whole observation."""
+        if self.old is None or self.new is None or self.kind.endswith(".errorCode"):
+            return False
+        _, *path = self.kind.split(".")
+        values = [*values_at(self.old.fields, path), *values_at(self.new.fields, path)]
+        return bool(path and values) and not any(isinstance(value, dict | list) for value in values)
 
 
 class RandomIds:
@@ -73,8 +82,32 @@ def in_order(value: Any) -> Any:
     return value
 
 
-def read_observations(text: bytes) -> list[Observation]:
-    return [Observation(kind, in_order(fields)) for kind, fields in json.loads(text)]
+def without_fields(value: Any, name: str, ignored: Collection[str]) -> Any:
+    """A value without the fields that have one of some names, such as FetchResponse.topics.throttle."""
+    if isinstance(value, dict):
+        named = ((key, f"{name}.{key}", inner) for key, inner in value.items())
+        return {key: without_fields(inner, path, ignored) for key, path, inner in named if path not in ignored}
+    if isinstance(value, list):
+        return [without_fields(item, name, ignored) for item in value]
+    return value
+
+
+def read_observations(text: bytes, ignored: Collection[str] = ()) -> list[Observation]:
+    return [
+        Observation(kind, in_order(without_fields(fields, kind, ignored) if ignored else fields))
+        for kind, fields in json.loads(text)
+    ]
+
+
+def values_at(value: Any, path: Sequence[str]) -> Iterator[Any]:
+    """The values to which some names lead, in all elements of the arrays on the way."""
+    if not path:
+        yield value
+    elif isinstance(value, list):
+        for item in value:
+            yield from values_at(item, path)
+    elif isinstance(value, dict) and path[0] in value:
+        yield from values_at(value[path[0]], path[1:])
 
 
 def differing_paths(old: Any, new: Any) -> Iterator[tuple[str, ...]]:
@@ -101,12 +134,12 @@ def without(observations: Sequence[Observation], others: Sequence[Observation]) 
     return rest
 
 
-def find_differences(old_text: bytes, new_text: bytes) -> list[Difference]:
-    """The differences after one event. Those in responses come first."""
+def find_differences(old_text: bytes, new_text: bytes, ignored: Collection[str] = ()) -> list[Difference]:
+    """The differences after one event, except in some fields, by their kinds. Those in responses come first."""
     if old_text == new_text:
         return []
-    old = read_observations(old_text)
-    new = read_observations(new_text)
+    old = read_observations(old_text, ignored)
+    new = read_observations(new_text, ignored)
     only_new = without(new, old)
     differences = []
     for one in without(old, new):

@@ -10,6 +10,8 @@ from xml.etree.ElementTree import parse
 import pytest
 
 from logproof.checkers.host.clock import sleep
+from logproof.cli.verify_broker import report_of_replay, runs_that_count
+from logproof.systems.blackbox.played import Played
 from logproof.systems.blackbox.runner import Runner
 from logproof.systems.blackbox.steps import other_endings, parse_script, text_of
 from logproof.systems.blackbox.suite import VISIBLE, shrink, verify
@@ -232,3 +234,8 @@ def test_differences_fail_a_strict_run_unless_they_are_expected():
         }
         Path("expected").write_text("protocol\n")
         assert logproof(*options, "--expected-failures", "expected")[0] == 0
+
+
+@pytest.mark.parametrize(("problem", "verdict"), [({}, "holds"), ({"stuck": "no leader is elected"}, "unknown")])
+def test_a_replay_has_no_verdict_if_an_added_ending_is_stuck(problem, verdict):
+    assert report_of_replay(runs_that_count([Played(())], [Played((), **problem)])).verdict == verdict

@@ -2,6 +2,7 @@
 
 import json
 from dataclasses import replace
+from itertools import count
 from pathlib import Path
 from types import SimpleNamespace
 
@@ -89,20 +90,65 @@ def test_a_difference_fails_unless_it_is_expected(tmp_path, expected, has_differ
     assert replace(differences, comparisons=[], is_whole=False).verdict == "unknown", "nothing was compared"
 
 
-@pytest.mark.parametrize(("flaky_build", "verdict"), [("old", "holds"), ("new", "unknown")])
-def test_only_the_old_build_may_differ_from_itself(flaky_build, verdict):
-    same, other = text_of(FIRST), text_of(SECOND)
-    steps = [Step(b'{"call":"Begin"}', same)]
+def heartbeat(time, owner):
+    return ["HeartbeatResponse", {"throttleTimeMs": time, "owner": owner}]
+
+
+def compare(old, new, accepted=()):
+    """Compare two builds, each of which is a function from the number of an event and a random number to a response."""
+    draws = count()
+
+    def play_by(build):
+        return lambda _, event: text_of(*build(json.loads(event)["seed"], next(draws)))
+
+    def record(sources, steps):
+        return [Step(step.event, play_by(old)(sources, step.event)) for step in steps]
+
     comparer = object.__new__(Comparer)
-    comparison = Comparison(list_parts(FOLDER)["controller"], runs=1)
+    comparison = Comparison(list_parts(FOLDER)["controller"], accepted, runs=1)
     comparer.comparison = comparison
-    shown_by_new = iter([other, other if flaky_build == "old" else same])
-    comparer.new = SimpleNamespace(play=lambda *_: next(shown_by_new))
-    comparer.old = SimpleNamespace(record=lambda *_: [Step(steps[0].event, other)] if flaky_build == "old" else steps)
-    assert list(comparer.compare_episode(SimpleNamespace(sources=(), steps=steps))) == []
+    comparer.new = SimpleNamespace(play=play_by(new))
+    comparer.old = SimpleNamespace(record=record)
+    steps = record((), [Step(b'{"call":"Beat","seed":%d}' % number, b"") for number in range(10)])
+    comparison.counts.update(comparer.compare_episode(SimpleNamespace(sources=(), steps=steps)))
     comparison.conclude()
     build = KafkaBuild("4.4.0", "4.4.0", ())
-    assert KafkaDifferences(build, build, "", {}, [comparison]).verdict == verdict
+    expected = {f"differs {kind}": None for kind in accepted}
+    return KafkaDifferences(build, build, "", expected, [comparison]).verdict, comparison.skipped_events
+
+
+def steady(_event, _draw):
+    return [heartbeat(0, "a")]
+
+
+def with_time(_event, draw):
+    return [heartbeat(draw, "a")]
+
+
+def with_records(event, draw):
+    return [FIRST] * (draw if event > 2 else 0)
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "verdict"),
+    [
+        (with_time, with_time, "holds"),
+        (with_time, lambda event, draw: [heartbeat(draw, "b" if event == 9 else "a")], "violated"),
+        (steady, with_time, "unknown"),
+        (with_records, with_records, "unknown"),
+    ],
+)
+def test_only_a_field_in_which_the_old_build_differs_from_itself_is_left_out(old, new, verdict):
+    actual, skipped = compare(old, new)
+    assert (actual, skipped > 0) == (verdict, verdict == "unknown")
+
+
+@pytest.mark.parametrize(("first_record", "verdict"), [(8, "holds"), (2, "unknown")])
+def test_an_expected_difference_may_not_hide_most_events(first_record, verdict):
+    def new(event, draw):
+        return steady(event, draw) + [FIRST] * (event == first_record)
+
+    assert compare(steady, new, accepted={"PartitionRecord"})[0] == verdict
 
 
 def test_wrong_options_are_refused(monkeypatch, capsys):

@@ -108,6 +108,9 @@ def test_the_model_of_a_revision_comes_from_git(monkeypatch, tmp_path):
     (tmp_path / "model/a.py").write_text("A = 2\n")
     monkeypatch.setattr(git_revisions, "checkout_root", lambda: tmp_path)
     assert git_revisions.model_at("HEAD") == {"model/a.py": b"A = 1\n"}
+    for words in ("checkout", "-qb", "others"), ("commit", "-qam", "second"), ("checkout", "-q", "-"):
+        subprocess.run([*git, *words], check=True)  # noqa: S603
+    assert git_revisions.model_at("others") == {"model/a.py": b"A = 1\n"}, "the merge base"
     for revision in "mian", "--list", "":
         with pytest.raises(UserError, match=f"--since {revision}: git finds no model/"):
             git_revisions.model_at(revision)

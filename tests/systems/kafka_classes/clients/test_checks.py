@@ -8,6 +8,7 @@ from logproof.checkers.environment.choices import choices_from_seed, first_alter
 from logproof.checkers.results.violation import Property, count_examined
 from logproof.systems.kafka_classes.clients import consumers, producers, recovery
 from logproof.systems.kafka_classes.clients.exceptions import check_exceptions
+from logproof.systems.kafka_classes.clients.known_faults import fault_behind_exception
 from logproof.systems.kafka_classes.clients.part import judge
 from logproof.systems.kafka_classes.clients.plan import FAMILIES, draw_plan
 from logproof.systems.kafka_classes.clients.record import Event, Record
@@ -192,11 +193,26 @@ def test_an_exception_is_known_only_in_its_own_client(settings, finding):
     assert found == {"no_disconnect_exception_from_end_offsets": finding}
 
 
-@pytest.mark.parametrize(("broker", "finding"), [(1, "outdated-coordinator"), (2, None)])
-def test_only_a_broker_that_was_cut_off_explains_an_invalid_commit(broker, finding):
-    lines = f"x fault: cut broker, at broker {broker}; p hears INVALID_TXN_STATE at EndTxn from broker 1"
-    found = symptoms("transactions", f"{lines}; p error commitTransaction InvalidTxnStateException: no")
-    assert found == {"no_invalid_txn_state_exception_from_commit_transaction": finding}
+CUT = "x fault: cut broker, at broker 1, for 5.0 s"
+REFUSED = "p hears INVALID_TXN_STATE at EndTxn from broker 1"
+
+
+@pytest.mark.parametrize(
+    ("lines", "version", "finding"),
+    [
+        ({1: CUT, 2: "p acknowledged x 0", 3: REFUSED}, 2, "outdated-coordinator"),
+        ({1: CUT, 2: "p acknowledged x 0", 3: REFUSED}, 1, None),
+        ({1: CUT.replace("broker 1", "broker 2"), 3: REFUSED}, 2, None),
+        ({1: CUT, 12: REFUSED}, 2, None),
+        ({1: "p acknowledged x 0", 2: CUT, 3: REFUSED}, 2, None),
+        ({1: CUT, 2: REFUSED, 3: "p begins"}, 2, None),
+    ],
+)
+def test_only_a_broker_that_is_cut_off_from_the_transaction_explains_an_invalid_commit(lines, version, finding):
+    plan = replace(draw_plan(first_alternatives(), (4, 4)), transaction_version=version)
+    timed = {0: "p begins", **lines, 20: "p error commitTransaction InvalidTxnStateException: no"}
+    events = [Event(seconds, *line.split()[:2], line.split()[2:]) for seconds, line in timed.items()]
+    assert fault_behind_exception(Record(plan, (4, 4), events), len(events) - 1) == finding
 
 
 @pytest.mark.parametrize(
