@@ -53,7 +53,7 @@ def begins_of_reported_commits(history: History) -> dict[int, int]:
     commits = np.flatnonzero(
         (history.function == history.functions.find("commit")) & (history.type != EventType.INVOKE)
     )
-    begins = {}
+    begins: dict[int, int] = {}
     for process in np.unique(history.process[commits[history.partner[commits] == NONE]]).tolist():
         events = np.flatnonzero(history.process == process)
         is_invoke = history.type[events] == EventType.INVOKE

@@ -18,6 +18,7 @@ from concurrent.futures import Executor, Future, ProcessPoolExecutor, ThreadPool
 from contextlib import contextmanager
 from dataclasses import dataclass
 from functools import partial
+from importlib import import_module
 from multiprocessing import forkserver, resource_tracker
 from multiprocessing.connection import Connection, wait
 from threading import Lock, Thread, get_ident
@@ -25,13 +26,14 @@ from typing import Any, Final, Generic, ParamSpec, TypeVar
 
 from logproof.checkers.host.platforms import processors as processors  # noqa: PLC0414
 
+RECORDING: Final = "logproof.checkers.host.cache_key.recording"
 PRELOADED: Final = [
     "numpy",
     "llvmlite.binding",
     "msgspec",
     "scipy.sparse.csgraph",
     "z3",
-    "logproof.checkers.host.cache_key.recording",
+    RECORDING,
     "logproof.checkers.evidence.results.runner",
     "logproof.checkers.explore.liveness.liveness",
     "logproof.checkers.explore.search.trace",
@@ -211,6 +213,7 @@ class FreshProcesses(Executor):
 def serve_tasks(connection: Connection) -> None:
     """Do the tasks that the parent sends, and send back the result and the error of each."""
     follow_the_parent()
+    import_module(RECORDING)  # a process that is no copy has not done so yet
     gc.freeze()  # the garbage collector need not scan the imported modules, which stay anyway
     gc.set_threshold(100_000)  # collect far less often than by default
     while True:

@@ -302,8 +302,6 @@ class RecordedHistory:
             is_undecided = not anomalies and omission.what in GROUP_RULES and not omission.rule
             if omission.what in anomalies or is_undecided:
                 self._fail_if(f"no verdict: {omission.what} was not examined: {omission.reason}", options=options)
-        for omission in unexamined(outcome, anomalies):
-            self._fail_if(f"no verdict: {omission}", options=options, kind=NothingExamined)
         if outcome.shortened_logs and not anomalies:
             self._fail_if(OTHER_FINDINGS[SHORTENED_LOG], options=options)
         has_checked_nothing = outcome.silent_models and not anomalies
@@ -311,6 +309,8 @@ class RecordedHistory:
         if outcome.uncovered.counts or has_checked_nothing or has_doubts:
             kind = NothingExamined if has_examined_nothing(outcome) else AssertionError
             self._fail_if(f"no verdict: {printable(' '.join(doubts(outcome)))}", options=options, kind=kind)
+        for omission in unexamined(outcome, anomalies):
+            self._fail_if(f"no verdict: {omission}", options=options, kind=NothingExamined)
         if "lost_write" in anomalies and "unseen" in outcome.forbidden:
             warnings.warn(unseen_warning(outcome), stacklevel=2)
 

@@ -2,7 +2,8 @@
 
 The cache key of a check is the function that it calls with its arguments, the versions of Python and the libraries, and
 the version of the code: all of `checkers/` and `specs/`, and the modules of `model/` that its engine imports.
-The process of a check also reports the code that it has really used, wherever that is. All of it must be unchanged.
+The process of a check also reports the code that it has really used, wherever that is, and all else that it has read
+(`checkers.host.cache_key.watched_reads`). All of it must be unchanged.
 
 Only results that are as expected are kept, and a check that fails deletes its earlier result. A result is not kept if
 a file was changed while the checks ran. `logproof verify --fresh` repeats every check.
@@ -22,8 +23,10 @@ import msgspec
 from logproof.checkers.evidence.check import CheckOutcome, GuaranteeCheck
 from logproof.checkers.host.cache_key import CacheKey, digest_of
 from logproof.checkers.host.cache_key.code import installed_versions
+from logproof.checkers.host.cache_key.inputs import input_version
 from logproof.checkers.host.cache_key.source_tree import SourceTree
 from logproof.checkers.host.cache_key.used_modules import outside_code, outside_version, used_model_files
+from logproof.checkers.host.cache_key.watched_reads import READS
 from logproof.checkers.host.files.atomic_write import write_atomically
 from logproof.checkers.results.verdict import UserError
 
@@ -31,16 +34,22 @@ COPIES: Final = "sources.zst"
 
 
 class UsedCode(msgspec.Struct, frozen=True):
-    """What the process of a check has run."""
+    """What the process of a check has run and read."""
 
     model_files: tuple[str, ...] = ()
     outside_versions: dict[str, str] = {}
     """For the names of `outside_code`."""
+    inputs: dict[str, str] = {}
+    """For the names of `checkers.host.cache_key.inputs`."""
 
 
 def used_code(roots: tuple[str, ...]) -> UsedCode:
     """What this process has run so far for the checks with some roots."""
-    return UsedCode(tuple(used_model_files(roots)), {name: outside_version(name) for name in set(outside_code())})
+    with READS.paused():
+        read_files, inputs = READS.versions()
+        model_files = {*used_model_files(roots), *(file for file in read_files if file.startswith("model/"))}
+        outside = {name: outside_version(name) for name in set(outside_code())}
+    return UsedCode(tuple(sorted(model_files)), outside, inputs)
 
 
 class Kept(msgspec.Struct, frozen=True):
@@ -64,6 +73,7 @@ class KeptResults:
         self.sources = SourceTree(folder / COPIES)
         self.installed = installed_versions()
         self._outside_version = cache(outside_version)
+        self._input_version = cache(input_version)
         self._version_of_files = cache(self.sources.version_of)
 
     def find(self, check: GuaranteeCheck) -> CheckOutcome | None:
@@ -117,6 +127,8 @@ class KeptResults:
     def _is_valid(self, kept: Kept, check: GuaranteeCheck) -> bool:
         outside = kept.used.outside_versions.items()
         is_outside_same = all(version and version == self._outside_version(name) for name, version in outside)
+        inputs = kept.used.inputs.items()
+        is_outside_same &= all(version and version == self._input_version(name) for name, version in inputs)
         return kept.outcome.problem is None and is_outside_same and kept.cache_key == self._cache_key(check, kept.used)
 
     def _cache_key(self, check: GuaranteeCheck, used: UsedCode) -> CacheKey:

@@ -20,6 +20,7 @@ from logproof.checkers.evidence.results.divided import GroupOutcome, submit_in_p
 from logproof.checkers.evidence.results.kept_results import KeptResults, used_code
 from logproof.checkers.host.cache_key.code import installed_versions
 from logproof.checkers.host.cache_key.used_modules import RECORD
+from logproof.checkers.host.cache_key.watched_reads import READS
 from logproof.checkers.host.clock import now
 from logproof.checkers.host.worker_processes import FamilyTask, open_executor, processors
 from logproof.checkers.results.verdict import UserError
@@ -244,13 +245,15 @@ def run_group(
     gc.collect()  # what an earlier group has left
     gc.freeze()  # modules and machine code stay, so the collector need not look at them again
     RECORD.has_run_checks = True
+    READS.include_children()
     outcomes = []
     for run in runs:
         outcome, seconds = run_one(run)
         outcomes.append((outcome, seconds))
         if stops_at_violation and outcome.is_violation:
             break
-    return outcomes, installed_versions(), used_code(roots)
+    with READS.paused():
+        return outcomes, installed_versions(), used_code(roots)
 
 
 def run_one(run: Callable[[], CheckOutcome]) -> tuple[CheckOutcome, float]:

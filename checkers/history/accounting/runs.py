@@ -141,7 +141,8 @@ def has_listener(ledger: Ledger, client: NDArray[Any], log: NDArray[Any], place:
     wanted = client.astype(np.int64) * logs + log
     reported = marks.client.astype(np.int64) * logs + marks.log
     is_reported: Bools = last_before(wanted, place & LINE_MASK, reported, marks.place & LINE_MASK) != NONE
-    return is_reported | ledger.records_all(REBALANCES)[client]
+    is_reported |= ledger.records_all(REBALANCES)[client]
+    return is_reported
 
 
 def is_seek(ledger: Ledger, runs: Runs) -> Bools:

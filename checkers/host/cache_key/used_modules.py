@@ -15,7 +15,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from pathlib import Path
-from types import CodeType, FrameType
+from types import FrameType
 from typing import Any, Final
 
 from logproof.checkers.host.cache_key import digest_of
@@ -34,11 +34,10 @@ STANDARD_LIBRARY: Final = os.path.dirname(os.__file__)  # noqa: PTH120 - it is c
 
 
 class Record:
-    """What this process has imported and executed."""
+    """What this process has imported."""
 
     def __init__(self) -> None:
         self.imports: defaultdict[str, set[str]] = defaultdict(set)
-        self.executed_files: set[str] = set()
         self.is_started = False
         self.has_run_checks = False
 
@@ -68,13 +67,8 @@ class Record:
             self._note([module.__name__])
             return module
 
-        def audit(event: str, arguments: tuple[Any, ...]) -> None:
-            if event == "exec" and isinstance(arguments[0], CodeType):
-                self.executed_files.add(arguments[0].co_filename)
-
         builtins.__import__ = import_statement
         importlib.import_module = import_module
-        sys.addaudithook(audit)
 
     def _note(self, names: list[str]) -> None:
         importer = ANYBODY if self.has_run_checks else importer_of(sys._getframe(2))
@@ -121,27 +115,27 @@ def used_model_files(roots: tuple[str, ...]) -> list[str]:
     return sorted(file for name, file in files.items() if name in used and file.startswith("model/"))
 
 
+def required_modules() -> frozenset[str]:
+    """The top modules of the libraries that logproof needs."""
+    return frozenset(LIBRARY_MODULES.get(name.lower(), name.lower().replace("-", "_")) for name in libraries())
+
+
 def outside_code() -> Iterator[str]:
     """What this process has run beside `source_tree`, Python and the required libraries.
 
-    That is a module of logproof, another module or package by its top name, or a file by its absolute path.
+    That is a module of logproof, or another module or package by its top name.
     """
-    required = {LIBRARY_MODULES.get(name.lower(), name.lower().replace("-", "_")) for name in libraries()}
-    loaded_files = set[str]()
+    required = required_modules()
     for name, module in tuple(sys.modules.items()):
         attributes = getattr(module, "__dict__", {})
         file = attributes.get("__file__")
         if not isinstance(file, str):
             continue
-        loaded_files.add(file)
         own_name = getattr(attributes.get("__spec__"), "name", name)
         top = own_name.partition(".")[0]
         if top in ("__main__", "__mp_main__", *required) or is_pythons_own(file) or f"{own_name}.".startswith(TREE):
             continue
         yield own_name if is_module(own_name) else top
-    for file in RECORD.executed_files - loaded_files:
-        if Path(file).is_file() and not is_pythons_own(file):
-            yield str(Path(file).absolute())
 
 
 def is_pythons_own(file: str) -> bool:
@@ -150,8 +144,6 @@ def is_pythons_own(file: str) -> bool:
 
 def outside_files(name: str) -> list[Path]:
     """The files that a name of `outside_code` stands for now. There are none if an import would not find it."""
-    if Path(name).is_absolute():
-        return [Path(name)]
     if is_module(name):
         return list(files_of(name)[:1])
     with suppress(ImportError, ValueError):

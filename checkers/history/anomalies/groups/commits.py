@@ -89,7 +89,7 @@ class LogEnd:
         return self._has_exact_sends and not np.any((begin < last) & (end > first))
 
 
-def commit_beyond_end(model: GroupModel) -> Iterator[Case]:
+def commit_beyond_end(model: GroupModel) -> Iterator[Case | NotExamined]:
     """Successful commits of an offset beyond the end of the log. The group will skip the next records."""
     history = model.history
     if not model.commits or not np.any(history.kind == Kind.END):
@@ -107,9 +107,9 @@ def commit_beyond_end(model: GroupModel) -> Iterator[Case]:
         for commit in commits:
             if (answer := log_end.answer_below(commit)) is not None:
                 operations = model.indexes(commit.event, answer.end)
-                evidence = describe_commit(model, commit) | {"end_offset": answer.offset, "operations": operations}
+                evidence: Evidence = {"end_offset": answer.offset, "operations": operations}
                 if has_all_sends or answer.begin > commit.event:
-                    yield Case(evidence)
+                    yield Case(describe_commit(model, commit) | evidence)
                 elif not model.analysis.is_foreign_key[key]:
                     yield NotExamined("commit_beyond_end", UNRECORDED_SEND, UNLESS_NAMED)
 

@@ -1,5 +1,6 @@
 """A kept result depends on the code that its check has really run, however the check has got to that code."""
 
+import os
 import subprocess
 import sys
 
@@ -11,6 +12,9 @@ from logproof.checkers.host.worker_processes import prepare_processes
 from logproof.checkers.evidence.check import CheckOutcome, GuaranteeCheck
 from logproof.checkers.evidence.results.kept_results import KeptResults
 from logproof.checkers.evidence.results.runner import Resources, run_checks
+
+def limit():
+    return open("outside/limit").read()
 
 def run():
     STATEMENT
@@ -24,10 +28,11 @@ if __name__ == "__main__":
 """
 
 
-def run(folder, statement, preloaded="json"):
+def run(folder, statement, preloaded="json", **variables):
     (folder / "program.py").write_text(PROGRAM.replace("STATEMENT", statement))
     command = [sys.executable, "program.py", preloaded]
-    return subprocess.run(command, cwd=folder, capture_output=True, text=True, check=True).stdout.split()  # noqa: S603
+    done = subprocess.run(command, cwd=folder, env=os.environ | variables, capture_output=True, text=True, check=True)  # noqa: S603
+    return done.stdout.split()
 
 
 @pytest.mark.slow
@@ -51,3 +56,36 @@ def test_a_module_of_the_model_counts_although_no_source_names_it(tmp_path):
 def test_what_is_only_loaded_in_advance_does_not_count(tmp_path):
     files = run(tmp_path, "pass", preloaded="logproof.checkers.evidence.preloaded")
     assert (files[0], "model/cluster/broker.py" in files) == ("holds", False)
+
+
+IN_A_CHILD = """from logproof.checkers.host.worker_processes import process_pool
+    with process_pool(1) as pool: pool.submit(limit).result()"""
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("statement", "changed"),
+    [
+        ("limit()", "outside/limit"),
+        ("exec(limit())", "outside/limit"),
+        (IN_A_CHILD, "outside/limit"),
+        ("pathlib.Path('outside/switch').exists()", "outside/switch"),
+        ("list(pathlib.Path('outside').iterdir())", "outside/switch"),
+        ("import contextlib\n    with contextlib.suppress(ImportError): import faster", "faster.py"),
+        ("import os; os.getenv('LIMIT')", "LIMIT"),
+    ],
+    ids=["a file", "exec", "a child", "a missing file", "a folder", "an optional import", "a variable"],
+)
+def test_a_change_of_anything_that_a_check_has_read_repeats_it(tmp_path, statement, changed):
+    (tmp_path / "outside").mkdir()
+    (tmp_path / "outside/limit").write_text("1")
+    assert [run(tmp_path, statement, OTHER=value)[1] for value in "12"] == ["False", "True"]
+    if changed != "LIMIT":
+        (tmp_path / changed).write_text("22")
+    assert run(tmp_path, statement, LIMIT="22")[:2] == ["holds", "False"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("statement", ["import ctypes; ctypes.CDLL(None)", "import os; os.system('true')"])
+def test_a_check_whose_reads_are_not_known_is_always_repeated(tmp_path, statement):
+    assert [run(tmp_path, statement)[:2] for _ in range(2)] == [["holds", "False"]] * 2

@@ -72,8 +72,7 @@ def test_a_trigger_that_is_never_met_is_vacuous() -> None:
 
 
 def test_a_trigger_may_be_vacuous_on_purpose() -> None:
-    instance = lamp_instance()
-    spec = replace(instance.spec, may_be_vacuous=tuple(one.trigger for one in instance.spec.liveness if one.trigger))
+    spec = replace(LAMP, may_be_vacuous=tuple(one.trigger for one in LAMP.liveness if one.trigger))
     assert check_liveness(at(spec), ("green_leads_to_out",)).verdicts == {"green_leads_to_out": Holds()}
 
 

@@ -147,6 +147,17 @@ def test_an_unknown_kind_is_refused_with_its_line(tmp_path):
         check_files(path)
 
 
+def test_the_fixture_records_a_pause_and_a_commit_within_a_poll(history):
+    history.observe("assigned", ["t-0"], client="a", group="g")
+    with history.call("pause", ["t-1"], client="a"):
+        pass
+    with history.call("poll", client="a", group="g") as polled:
+        with history.call("commit", {"t-0": 0}, client="a", group="g"):
+            pass
+        polled.ok({"t-0": [(0, "x")]})
+    history.assert_no(complete="pauses")
+
+
 def test_the_fixture_declares(history):
     history.declare_complete("seeks", "rebalances")
     with history.call("subscribe", "t", client="a", group="g"):

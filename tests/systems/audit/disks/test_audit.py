@@ -90,6 +90,8 @@ DAMAGE = {
     "an index points beyond the file": (
         lambda b: b.patch(None, struct.pack(">ii", 50, 9_999), "index"), "wrong index", 40, 50),
     "an index goes back": (lambda b: b.patch(16, number(2), "index"), "wrong index", 16, 2),
+    "an open index is wrong before a right entry": (
+        lambda b: (b.kill(), b.patch(4, number(1), "index", LAST)), "wrong index", 0, 12),
     "an index is cut off": (lambda b: b.cut(-3, "index"), "wrong index", 32, None),
     "a wrong time": (lambda b: b.patch(0, number(START_MS + 1, 8), "timeindex"), "wrong index", 0, 3),
     "times go back": (lambda b: b.patch(12, number(5, 8), "timeindex"), "wrong index", 12, 5),
@@ -140,6 +142,9 @@ HEALTHY = {
         bytes(1_200), "timeindex", LAST)),
         set()),
     "an index is ahead of its segment": (lambda b: (b.kill(18), b.cut(position(10), base=LAST)), {"behind"}),
+    "indexes have entries from before a truncation": (
+        lambda b: (b.kill(), b.patch(None, struct.pack(">ii", 1, 77), "index", LAST),
+                   b.patch(None, struct.pack(">qi", START_MS + 9_000, 11), "timeindex", LAST)), set()),
     "no indexes": (lambda b: b.remove(0, "index", "timeindex"), set()),
     "retention": (
         lambda b: (b.remove(0), write_checkpoint(b.folder() / "leader-epoch-checkpoint", ["2 11", "3 16"])), set()),
