@@ -19,7 +19,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from functools import partial
 from importlib import import_module
-from multiprocessing import forkserver, resource_tracker
+from multiprocessing import forkserver, resource_tracker, util
 from multiprocessing.connection import Connection, wait
 from threading import Lock, Thread, get_ident
 from typing import Any, Final, Generic, ParamSpec, TypeVar
@@ -86,9 +86,26 @@ def start_fork_server() -> None:
     resource_tracker.ensure_running()  # its start unblocks the signal
     mask = signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGINT})
     try:
-        forkserver.ensure_running()
+        with without_current_folder():
+            forkserver.ensure_running()
     finally:
         signal.pthread_sigmask(signal.SIG_SETMASK, mask)
+
+
+@contextmanager
+def without_current_folder() -> Iterator[None]:
+    """Within this context, `multiprocessing` starts Python with -P, unless the current folder is in `sys.path`.
+
+    Otherwise the fork server would look there first. Within a second checkout, the workers would run that one's code.
+    """
+    members = vars(util)
+    usual_flags = members["_args_from_interpreter_flags"]
+    if os.path.realpath(os.curdir) not in map(os.path.realpath, sys.path):
+        members["_args_from_interpreter_flags"] = lambda: [*usual_flags(), "-P"]
+    try:
+        yield
+    finally:
+        members["_args_from_interpreter_flags"] = usual_flags
 
 
 @contextmanager

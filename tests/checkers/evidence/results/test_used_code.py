@@ -89,3 +89,12 @@ def test_a_change_of_anything_that_a_check_has_read_repeats_it(tmp_path, stateme
 @pytest.mark.parametrize("statement", ["import ctypes; ctypes.CDLL(None)", "import os; os.system('true')"])
 def test_a_check_whose_reads_are_not_known_is_always_repeated(tmp_path, statement):
     assert [run(tmp_path, statement)[:2] for _ in range(2)] == [["holds", "False"]] * 2
+
+
+@pytest.mark.slow
+def test_workers_run_the_code_of_their_program_also_within_a_second_checkout(tmp_path):
+    (tmp_path / "second/logproof").mkdir(parents=True)
+    (tmp_path / "second/logproof/__init__.py").write_text("open('imported', 'w')")
+    (tmp_path / "program.py").write_text(PROGRAM.replace("STATEMENT", "pass"))
+    subprocess.run([sys.executable, "../program.py", "json"], cwd=tmp_path / "second", check=True)
+    assert not (tmp_path / "second/imported").exists()

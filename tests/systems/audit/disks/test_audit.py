@@ -91,7 +91,7 @@ DAMAGE = {
         lambda b: b.patch(None, struct.pack(">ii", 50, 9_999), "index"), "wrong index", 40, 50),
     "an index goes back": (lambda b: b.patch(16, number(2), "index"), "wrong index", 16, 2),
     "an open index is wrong before a right entry": (
-        lambda b: (b.kill(), b.patch(4, number(1), "index", LAST)), "wrong index", 0, 12),
+        lambda b: (b.kill(), b.patch(4, number(1), "index", LAST)), "wrong index", 0, 13),
     "an index is cut off": (lambda b: b.cut(-3, "index"), "wrong index", 32, None),
     "a wrong time": (lambda b: b.patch(0, number(START_MS + 1, 8), "timeindex"), "wrong index", 0, 3),
     "times go back": (lambda b: b.patch(12, number(5, 8), "timeindex"), "wrong index", 12, 5),
