@@ -24,7 +24,7 @@ VERSIONS_END_THEIR_OWN: Final = Assumption(
 STATIC_MEMBERS_JOIN_ONCE: Final = Assumption(
     "static_members_join_once",
     "While subscriptions change, a static member of KIP-848 does not repeat its join, which Kafka refuses (G13).",
-    share_max=1.0,
+    share_max=0.95,  # on 4.4.0, it leaves out 1 heartbeat in 22, and so touches 9 runs in 10
 )
 NO_FAIL_OVER_IN_ABSENCE: Final = Assumption(
     "no_fail_over_in_absence",
