@@ -10,6 +10,7 @@ from dataclasses import replace
 from typing import Final
 
 from logproof.checkers.counterexample.file_format import Change, Counterexample, RecordedStep, changes
+from logproof.checkers.counterexample.offsets_migration import is_of_release_0_8, migrate_offsets
 from logproof.specs.language import NONE
 
 LATER_BOUNDS: Final = {"fetch_size": 1, "parked_fetches": 0, "acks_1": 0}
@@ -30,6 +31,8 @@ def migrate(counterexample: Counterexample) -> Counterexample:
     read one record of the metadata log at a time. A leader also appended while its ISR was below the minimum, as it now
     does only with acks=1.
     """
+    if is_of_release_0_8(counterexample.subject, counterexample.bounds):
+        return migrate_offsets(counterexample)
     if counterexample.subject == "transactions":
         return replace(counterexample, bounds=LATER_BOUNDS_OF_TRANSACTIONS | dict(counterexample.bounds))
     if counterexample.subject in ("isr_contract", "majority_contract"):

@@ -4,8 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import replace
+from functools import cache
 from importlib import import_module
 
+from logproof.checkers.prove.hypotheses import unfounded_hypotheses
 from logproof.checkers.prove.proof import Proof
 from logproof.checkers.results.verdict import UserError
 from logproof.specs.language.nearest_names import hint_for
@@ -15,6 +17,8 @@ MODULES = (
     "logproof.checkers.prove.proofs.controller_quorum",
     "logproof.checkers.prove.proofs.log_order",
     "logproof.checkers.prove.proofs.main_specs",
+    "logproof.checkers.prove.proofs.group_offsets",
+    "logproof.checkers.prove.proofs.classic_group_offsets",
     "logproof.checkers.prove.proofs.replication",
     "logproof.checkers.prove.proofs.replication_messages",
     "logproof.checkers.prove.proofs.committed_offsets",
@@ -47,6 +51,7 @@ COVERED_BY = {
 """The names of lemmas in earlier releases. Each now runs the proof of the whole."""
 
 
+@cache
 def proofs() -> Mapping[str, Proof]:
     """All proofs by name, in the order of the modules. The modules are imported only when this is called."""
     by_name: dict[str, Proof] = {}
@@ -54,7 +59,9 @@ def proofs() -> Mapping[str, Proof]:
         for proof in import_module(module).PROOFS:
             assert proof.name not in by_name, f"two proofs are named {proof.name}"
             by_name[proof.name] = proof
-    return by_name
+    return {
+        name: replace(proof, unfounded=tuple(unfounded_hypotheses(proof, by_name))) for name, proof in by_name.items()
+    }
 
 
 def find_proofs(names: list[str], *, deep: bool) -> list[Proof]:

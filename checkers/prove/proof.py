@@ -120,6 +120,8 @@ class Proof:
     """The actions that an implementation may take, and that the proof does not cover."""
     is_divisible: bool = False
     """Whether `run` is also a `RunShare`."""
+    unfounded: tuple[str, ...] = ()
+    """What it takes for granted without a proof or a declared assumption; see `hypotheses`. Then it is unknown."""
 
     def with_controls_required(self, result: ProofResult) -> ProofResult:
         """A proof of several clauses is unknown unless each of them has a control of its own."""
@@ -176,4 +178,6 @@ def join_shares(proof: Proof, results: Sequence[ProofResult]) -> ProofResult:
     )
     if whole.verdict == "holds" and len({result.divided for result in results}) > 1:
         return replace(whole, verdict="unknown", detail="its processes have found different obligations")
+    if whole.verdict == "holds" and proof.unfounded:
+        return replace(whole, verdict="unknown", detail="\n".join(proof.unfounded))
     return proof.with_controls_required(whole)

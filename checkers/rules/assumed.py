@@ -24,6 +24,7 @@ from logproof.specs.catalogue.action_clauses import clauses_of
 from logproof.specs.catalogue.assumptions import ASSUMPTIONS, Assumption
 from logproof.specs.catalogue.followed import FOLLOWED_SPECS
 from logproof.specs.catalogue.guarantees import CLAUSES, guarantee_id
+from logproof.specs.catalogue.hypotheses import CONDITIONS
 
 AREAS: Final = log, partitioning, replication, quorum, rebalancing, offsets, transactions, clients, queues
 ASSUMED_BY_SPECS: Final[Mapping[str, tuple[Assumption, ...]]] = {
@@ -60,6 +61,8 @@ def assumed_pairs() -> Iterator[tuple[str, str]]:
             yield from ((assumption.name, clause) for clause in clauses)
     for assumption, others in ASSUMED_ELSEWHERE.items():
         yield from ((assumption.name, clause) for clause in others)
+    for condition in CONDITIONS.values():
+        yield from ((one.name, clause) for one in condition.basis.assumptions for clause in condition.clauses)
 
 
 @cache

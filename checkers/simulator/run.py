@@ -9,6 +9,7 @@ from enum import Enum
 from functools import cached_property
 
 from logproof.checkers.environment.choices import Choices
+from logproof.checkers.refinement.groups.follower import GroupFollower
 from logproof.checkers.results.scope import NotExamined
 from logproof.checkers.results.violation import Violation
 from logproof.checkers.simulator.history.recorder import Recorder
@@ -58,6 +59,8 @@ class Run:
         self.events = self.scheduler.events
         self.ledger = Ledger()
         self.rare_states = RareStates()
+        self.group_followers: dict[str, GroupFollower] = {}
+        """What lets the main spec of each group follow it. The check of offsets adds its steps to these journals."""
         self.notes = Recorder()
         """When faults began and ended, as a history has it."""
         self.violations: dict[str, Violation] = {}

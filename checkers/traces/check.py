@@ -24,6 +24,7 @@ from logproof.checkers.traces.searched import action_names, question_for, search
 from logproof.checkers.traces.streams import split_by_stream, with_topic_names
 from logproof.specs.language.instance import Instance
 from logproof.specs.language.nearest_names import hint_for
+from logproof.specs.language.renamed_bounds import current_bounds
 from logproof.specs.language.schema import MAX_INT
 
 
@@ -32,6 +33,8 @@ def check_logged(trace: LoggedTrace, instances: Sequence[Instance], options: Tra
 
     Each spec gets the lines whose action it has, with the parameters and fields that it has.
     """
+    known_bounds = {bound.name for instance in instances for bound in instance.spec.bounds}
+    options = replace(options, bounds=current_bounds(options.bounds, known_bounds))
     check_options(trace, instances, options)
     with rare_garbage_collection():
         logged = trace

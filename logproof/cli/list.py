@@ -17,6 +17,7 @@ from logproof.specs.catalogue import all_specs
 from logproof.specs.language import Bound, Spec, Variant
 from logproof.specs.language.instance import variants
 from logproof.specs.language.properties import first_sentence, properties
+from logproof.specs.language.renamed_bounds import old_bounds
 from logproof.specs.language.renamed_properties import PROPERTIES
 
 
@@ -74,7 +75,8 @@ def format_bound(bound: Bound) -> str:
 
 
 def as_json(spec: Spec) -> dict[str, Any]:
-    bounds = spec.bounds
+    bounds = {bound.name: bound for bound in spec.bounds}
+    bounds |= {old: bounds[new] for old, new in old_bounds(bounds).items()}
     by_name = dict(properties(spec))
     by_old_name = {old: by_name[PROPERTIES[old]] for old in STILL_LISTED if PROPERTIES[old] in by_name}
     return {
@@ -83,8 +85,8 @@ def as_json(spec: Spec) -> dict[str, Any]:
         "actions": [asdict(action) for action in actions_of(spec)],
         "fields": dict(fields_of(spec.state)),
         "bounds": {
-            bound.name: {"default": bound.default, "low": bound.low, "high": bound.high, "doc": bound.doc}
-            for bound in bounds
+            name: {"default": bound.default, "low": bound.low, "high": bound.high, "doc": bound.doc}
+            for name, bound in bounds.items()
         },
         "properties": {
             name: {"kind": checked.kind, "doc": checked.first_sentence}

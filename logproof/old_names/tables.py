@@ -279,6 +279,8 @@ MOVED_NAMES: Final[Mapping[str, str]] = {
             "properties",
         )
     ),
+    "specs.rebalancing.classic.with_offsets": "SPEC=specs.rebalancing.classic_group_offsets",
+    "specs.rebalancing.consumer.with_offsets": "SPEC=specs.rebalancing.consumer_group_offsets",
 }
 """For a module of today, the names that it used to have, as name=the module that has it now."""
 MEMBERS: Final[Mapping[str, str]] = {

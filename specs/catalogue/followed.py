@@ -10,9 +10,7 @@ from logproof.specs.log import partition_log
 from logproof.specs.offsets import consumer
 from logproof.specs.offsets.group import protocol as group_offsets
 from logproof.specs.quorum import protocol as quorum
-from logproof.specs.rebalancing import share_partition
-from logproof.specs.rebalancing.classic import with_offsets as classic_group
-from logproof.specs.rebalancing.consumer import with_offsets as consumer_group
+from logproof.specs.rebalancing import classic_group_offsets, consumer_group_offsets, share_partition
 from logproof.specs.replication.kraft import whole_protocol
 from logproof.specs.transactions import producer
 
@@ -21,8 +19,8 @@ FOLLOWED_SPECS: Final[Mapping[str, Spec]] = {
     for spec in (
         whole_protocol.SPEC,
         quorum.SPEC,
-        classic_group.SPEC,
-        consumer_group.SPEC,
+        classic_group_offsets.SPEC,
+        consumer_group_offsets.SPEC,
         share_partition.SPEC,
         producer.SPEC,
         consumer.SPEC,
@@ -32,6 +30,12 @@ FOLLOWED_SPECS: Final[Mapping[str, Spec]] = {
 }
 MAIN_SPECS: Final = tuple(
     spec.name
-    for spec in (partition_log.SPEC, whole_protocol.SPEC, group_offsets.SPEC, classic_group.SPEC, consumer_group.SPEC)
+    for spec in (
+        partition_log.SPEC,
+        whole_protocol.SPEC,
+        group_offsets.SPEC,
+        classic_group_offsets.SPEC,
+        consumer_group_offsets.SPEC,
+    )
 )
 """The specs that are explored, proved and followed, and whose properties are evaluated after each step of a run."""

@@ -33,6 +33,7 @@ from logproof.specs.language.faults import FAULT_ERRORS, full_container, message
 from logproof.specs.language.nearest_names import hint_for
 from logproof.specs.language.predicates import BoundPredicate, Member, Parameters, bindings
 from logproof.specs.language.rebinding import is_from_python, rebind_module, rebind_names
+from logproof.specs.language.renamed_bounds import current_bounds
 from logproof.specs.language.schema import (
     Scalar,
     Shape,
@@ -517,6 +518,7 @@ def at(spec: Spec, variant: str = FIXED, /, **bounds: int) -> Instance:
     if not __debug__:
         raise SpecError("Python leaves out assertions, which specs are made of: run it without -O and PYTHONOPTIMIZE")
     declared = {bound.name: bound for bound in spec.bounds}
+    bounds = current_bounds(bounds, declared)
     for name, value in bounds.items():
         if name not in declared:
             hint = hint_for(name, declared, f"it has {', '.join(declared) or 'none'}")

@@ -53,7 +53,7 @@ def entries_of(topics: list[Data] | None) -> Iterator[tuple[str, Data]]:
 
 
 def describe(value: Offset) -> str:
-    details = f" with leader epoch {value.leader_epoch} and metadata {value.text[:20]!r}"
+    details = f" with leader epoch {value.leader_epoch} and metadata {value.metadata[:20]!r}"
     return f"{value.offset}{'' if value == Offset(value.offset) else details}"
 
 

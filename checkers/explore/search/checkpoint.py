@@ -40,6 +40,7 @@ from logproof.checkers.host.cache_key import CacheKey, digest_of
 from logproof.checkers.host.files.atomic_write import is_replaceable, refuse_unwritable, temporary_file
 from logproof.checkers.results.verdict import UserError
 from logproof.specs.language.instance import Instance
+from logproof.specs.language.renamed_bounds import old_bounds
 
 FORMAT = "logproof-checkpoint"
 VERSION = 2
@@ -209,7 +210,9 @@ class Checkpoint:
         differences = set(self.cache_key.differences(saved))
         if not is_included(self.search.instance) or differences & ARGUMENT_PARTS:
             return False
-        has_its_bounds = set(saved.parts["bounds"].split()) <= set(self.cache_key.parts["bounds"].split())
+        bounds = self.search.instance.bounds
+        with_old_names = bounds | {old: bounds[new] for old, new in old_bounds(bounds).items()}
+        has_its_bounds = set(saved.parts["bounds"].split()) <= {f"{name}={n}" for name, n in with_old_names.items()}
         return has_its_bounds and bool(differences - READABLE_PARTS)
 
     def compare(self, saved: CacheKey) -> None:

@@ -1,7 +1,8 @@
-"""The proof that a partition has one owner in KIP-848, and that fenced members change nothing.
+"""The proof of `consumer_group_offsets`: a partition has one owner in KIP-848, and fenced members change nothing.
 
-The invariant is that of `inductive_invariant` and `commit_invariant` in `specs.rebalancing.consumer`. Each ablation in
-`BREAKS` must break the proof. It says where, so that a negative control checks only one obligation.
+The invariant is that of `inductive_invariant` and `commit_invariant` in `specs.rebalancing.consumer`, with the
+conjuncts of `specs.rebalancing.handover_invariant`. Each ablation in `BREAKS` must break the proof. It says where, so
+that a negative control checks only one obligation.
 """
 
 from __future__ import annotations
@@ -17,16 +18,18 @@ from logproof.checkers.prove.induction.induction import Invariant
 from logproof.checkers.prove.induction.parallel import Task, prove_sections
 from logproof.checkers.prove.proof import Proof, ProofResult
 from logproof.specs.language.instance import FIXED, at, variants
-from logproof.specs.rebalancing.committed_offsets import current_commits_have_a_member
+from logproof.specs.offsets.group.properties import commits_come_in_turn
+from logproof.specs.rebalancing import committed_offsets, consumer_group_offsets, handover_invariant
 from logproof.specs.rebalancing.consumer import (
     ablations,
     commit_invariant,
     consumers,
     coordinator,
+    group_log,
+    main_properties,
     properties,
     protocol,
     static_members,
-    with_offsets,
 )
 from logproof.specs.rebalancing.consumer.inductive_invariant import CONJUNCTS, SAFETY, UNBOUNDED
 from logproof.specs.rebalancing.consumer.state import State
@@ -62,17 +65,26 @@ def prove_owners(*, deep: bool) -> ProofResult:
 
 
 def ownership_theorem(variant: str) -> Theorem:
-    instance = at(with_offsets.SPEC, variant, renumbered=0, commits=1, instances=1, max_disturbances=1)
-    of_instances = with_offsets.instances_are_of_members, with_offsets.one_member_per_instance
-    conjuncts = (*CONJUNCTS, *commit_invariant.CONJUNCTS, *of_instances, current_commits_have_a_member)
-    safety = (*SAFETY, properties.owner_may_commit, properties.late_commits_are_refused)
+    conjuncts = (
+        *CONJUNCTS,
+        group_log.group_is_in_the_log,
+        *commit_invariant.CONJUNCTS,
+        main_properties.one_member_per_instance,
+        *handover_invariant.CONJUNCTS,
+        commits_come_in_turn,
+    )
+    consequences = (*SAFETY, properties.owner_may_commit)
     step_properties = (
         properties.fenced_heartbeats_change_nothing,
         properties.only_what_moves_is_revoked,
         properties.consumers_keep_what_is_theirs,
         properties.static_member_keeps_its_partitions,
+        main_properties.outdated_commits_are_refused,
+        committed_offsets.late_commits_are_refused,
     )
-    return Theorem(instance, conjuncts, safety, step_properties, fixed=("renumbered",))
+    bounds = {"instances": 1, "max_disturbances": 1, "max_commits": 2, "max_writes": 2, "max_faults": 1}
+    instance = at(consumer_group_offsets.SPEC, variant, renumbered=0, **bounds)
+    return Theorem(instance, conjuncts, consequences, step_properties, fixed=("renumbered",))
 
 
 def control_of(ablation: str, violates: str) -> Control:
@@ -98,6 +110,11 @@ def partitions_are_not_inherited(before: State, s: State, member: int, _old: int
     s.members[member].assigned = before.members[member].assigned
 
 
+def members_are_not_loaded(_before: State, s: State) -> None:
+    s.joined = 0
+
+
+WITH_COMMITS = {"max_disturbances": 1, "max_epoch": 5}
 GROUP_ALONE = ablations.BOUNDS | {"reading": 0}
 TWO_PARTITIONS = GROUP_ALONE | {"partitions": 2, "commits": 0, "instances": 0, "late_names": 1}
 REPLACE = static_members.coordinator_replace_member
@@ -112,7 +129,8 @@ EVERY_SIZE = ProtocolProof(
         "GRP-1.fenced": control_of("fenced_heartbeat_counts", "fenced_heartbeats_change_nothing"),
         "GRP-2.moved": control_of("named_partitions_taken_for_all", "consumers_keep_what_is_theirs"),
         "GRP-3.back": control_of("returning_member_is_new", "static_member_keeps_its_partitions"),
-        "OFF-1.fenced": control_of("assignment_epoch_ignored", "late_commits_are_refused"),
+        "GRP-4": Control("revocation_not_logged", "group_is_in_the_log"),
+        "OFF-1.fenced": Control("assignment_epoch_ignored", "late_commits_are_refused", WITH_COMMITS),
     },
     effects={
         "GRP-1.owner": DroppedEffect(HEARTBEAT, revocation_is_not_noted, "one_owner", GROUP_ALONE),
@@ -122,19 +140,30 @@ EVERY_SIZE = ProtocolProof(
         "GRP-3.back": DroppedEffect(
             REPLACE, partitions_are_not_inherited, "static_member_keeps_its_partitions", GROUP_ALONE
         ),
+        "GRP-4": DroppedEffect(
+            group_log.coordinator_fail_over, members_are_not_loaded, "group_is_in_the_log", GROUP_ALONE
+        ),
         "OFF-1.fenced": DroppedEffect(
-            HEARTBEAT, assignment_epoch_is_not_noted, "late_commits_are_refused", GROUP_ALONE
+            HEARTBEAT, assignment_epoch_is_not_noted, "late_commits_are_refused", WITH_COMMITS
         ),
     },
-    deep_controls=(control_of("inherited_partitions_lack_epoch", "late_commits_are_refused"),),
+    deep_controls=(
+        Control(
+            "inherited_partitions_lack_epoch",
+            "late_commits_are_refused",
+            WITH_COMMITS | {"max_disturbances": 2, "instances": 1},
+        ),
+    ),
 )
 GUARANTEES = ("GRP-1",)
 PROOFS = (
     EVERY_SIZE.as_proof(
         "In a consumer group of KIP-848, a partition has one owner and one member that may commit it, and fenced "
-        "members change nothing. The coordinator accepts the commits of an owner, and refuses a commit that was sent "
-        "before the partition was last assigned. Members give up only what moves, and a static member that is back "
-        "in time has its partitions again.",
+        "members change nothing. A new coordinator has the same group. The coordinator accepts the commits of an "
+        "owner, and writes none after the partition has gone to another member, so the commits of different owners "
+        "come in turn. Members give up only what moves, and a static member that is back in time has its partitions "
+        "again.",
+        supports=("OFF-2",),
     ),
     Proof(
         "partition_owners_small",

@@ -6,8 +6,9 @@ from copy import copy
 from functools import cache
 from typing import Final
 
-from logproof.checkers.refinement.groups.consumer_oracle import MEMBERS, PARTITIONS
+from logproof.checkers.refinement.groups.consumer_oracle import MEMBERS, PARTITIONS, bounds_of_offsets
 from logproof.checkers.refinement.oracle import Oracle
+from logproof.specs.rebalancing import classic_group_offsets
 from logproof.specs.rebalancing.classic import with_offsets
 
 GENERATIONS: Final = 2000
@@ -15,7 +16,7 @@ INSTANCES: Final = 5
 
 
 @cache
-def oracle_of_both(partitions: int) -> Oracle:
+def oracle_of_both(partitions: int, *, is_large: bool) -> Oracle:
     """The spec with room for every run. What it says of disturbances only limits a search."""
     bounds = {
         "members": MEMBERS,
@@ -23,15 +24,15 @@ def oracle_of_both(partitions: int) -> Oracle:
         "max_generation": GENERATIONS,
         "max_disturbances": 1_000_000,
         "instances": INSTANCES,
-        "reading": 0,
+        **bounds_of_offsets(is_large=is_large),
     }
-    return Oracle(with_offsets.SPEC, bounds, with_offsets.HISTORY)
+    return Oracle(classic_group_offsets.SPEC, bounds, with_offsets.HISTORY, checks_properties=True)
 
 
 @cache
-def classic_oracle(partitions: int = PARTITIONS, *, is_cooperative: bool) -> Oracle:
+def classic_oracle(partitions: int = PARTITIONS, *, is_cooperative: bool, is_large: bool = False) -> Oracle:
     """The spec that checks eager or cooperative groups. Only the initial state differs."""
-    oracle = copy(oracle_of_both(partitions))
+    oracle = copy(oracle_of_both(partitions, is_large=is_large))
     oracle.initial = oracle.initial.copy()
     oracle.initial[oracle.places["is_cooperative",]] = is_cooperative
     return oracle

@@ -247,6 +247,7 @@ class ClassicGroupStates(GroupStates):
 
     def take(self, consumer: GroupMember, partitions: PartitionSet) -> None:
         """A consumer has its assignment."""
+        self.member_ids[consumer.client] = id_of(consumer)
         self.write_consumer("consumer_handle_sync_response", consumer)
 
     def lose_membership(self, consumer: GroupMember) -> None:

@@ -5,8 +5,10 @@ from __future__ import annotations
 from functools import cache
 from typing import Final
 
+from logproof.checkers.refinement.offsets.offset_states import FEW_COMMITS, MANY_COMMITS, UNLIMITED
 from logproof.checkers.refinement.oracle import Oracle
-from logproof.specs.language.instance import FIXED
+from logproof.model.group.coordinator.consumer_group import FIRST_EPOCH
+from logproof.specs.rebalancing import consumer_group_offsets
 from logproof.specs.rebalancing.consumer import with_offsets
 
 MEMBERS: Final = 60
@@ -18,8 +20,13 @@ INSTANCES: Final = 8
 """How many instance ids there may be."""
 
 
+def bounds_of_offsets(*, is_large: bool) -> dict[str, int]:
+    """As much room for the offsets of one partition as their own journal has."""
+    return {"reading": 1} | UNLIMITED | (MANY_COMMITS if is_large else FEW_COMMITS)
+
+
 @cache
-def consumer_oracle(max_size: int = 0, partitions: int = PARTITIONS, variant: str = FIXED) -> Oracle:
+def consumer_oracle(max_size: int = 0, partitions: int = PARTITIONS, *, is_large: bool = False) -> Oracle:
     """The spec with room for every run, for groups that may have this many members; 0: no limit.
 
     What the spec says of disturbances only limits a search.
@@ -29,10 +36,10 @@ def consumer_oracle(max_size: int = 0, partitions: int = PARTITIONS, variant: st
         "partitions": partitions,
         "max_epoch": EPOCHS,
         "max_disturbances": 100_000,
-        "commits": 0,
+        "first_epoch": FIRST_EPOCH,
         "instances": INSTANCES,
         "late_names": 1,
         "max_size": max_size,
-        "reading": 0,
+        **bounds_of_offsets(is_large=is_large),
     }
-    return Oracle(with_offsets.SPEC, bounds, with_offsets.HISTORY, variant)
+    return Oracle(consumer_group_offsets.SPEC, bounds, with_offsets.HISTORY, checks_properties=True)

@@ -64,8 +64,6 @@ class ConsumerGroupStates(GroupStates):
         self.joined = place["joined",]
         self.target = place["target", 0]
         self.unassigned = self.target + self.partitions
-        self.initial = self.initial.copy()
-        self.initial[self.epoch_column] = FIRST_EPOCH
         count = oracle.instance.bounds["members"]
         self.members = [place["members", member, "epoch"] for member in range(count)]
         self.consumers = [place["consumers", member, "is_running"] for member in range(count)]
@@ -153,6 +151,12 @@ class ConsumerGroupStates(GroupStates):
         parts = self.group_part(group), self.member_part(group, old), self.member_part(group, new)
         self.coordinate("coordinator_replace_member", (new, old), *parts)
 
+    def load_group(self, group: ConsumerGroup) -> None:
+        """A new coordinator has read the log."""
+        no_members = self.members[0], self.members[0] - self.consumers[0]
+        members = (self.member_part(group, member) for member in group.members)
+        self.coordinate("coordinator_fail_over", (), self.group_part(group), no_members, *members)
+
     def handle_heartbeat(self, group: ConsumerGroup, member: int, error: Error) -> None:
         """A heartbeat got a response."""
         recipient = group.members.get(member, NOBODY) if error is Error.NONE else NOBODY
@@ -206,6 +210,7 @@ class ConsumerGroupStates(GroupStates):
 
     def take(self, consumer: GroupMember, partitions: PartitionSet) -> None:
         """A consumer owns what it was assigned."""
+        self.member_ids[consumer.client] = consumer.member_id
         self.consume("consumer_take", (consumer.member_id, partitions), self.consumer_part(consumer))
 
     def revoke(self, consumer: GroupMember, partitions: PartitionSet) -> None:

@@ -3,6 +3,8 @@
 As long as it can, it follows the coordinators and the consumers together, through a journal. It cannot once a request
 about membership arrives that its consumer has given up, the group or its log is lost, or the ids of members or
 partitions are beyond its bounds. From then on it checks each step of a coordinator alone (`coordinator_checker`).
+
+The spec includes the offsets of one partition, so the journal also gets each step of that partition's offsets.
 """
 
 from __future__ import annotations
@@ -18,6 +20,8 @@ from logproof.checkers.refinement.groups.consumer_states import ConsumerGroupSta
 from logproof.checkers.refinement.groups.coordinator_checker import CoordinatorChecker
 from logproof.checkers.refinement.groups.group_states import GroupStates
 from logproof.checkers.refinement.groups.observer_list import ObserverList
+from logproof.checkers.refinement.offsets.offset_states import OffsetStates
+from logproof.checkers.refinement.oracle import Oracle
 from logproof.model.client.applications import Consumer
 from logproof.model.client.group_member import GroupMember
 from logproof.model.cluster.cluster import Cluster
@@ -26,16 +30,35 @@ from logproof.model.deployment import Deployment
 from logproof.model.group.coordinator.coordinator import Group
 from logproof.model.group.settings import Protocol, Settings
 from logproof.model.protocol import GroupRequest, HeartbeatRequest, Request
+from logproof.specs.language import NONE
 
 PARTITIONS: Final = 30
 """The ids of the partitions in a journal are below this."""
+CHANGES_OF_OWNERSHIP: Final = "member_take", "member_drop"
+"""The steps of `group_offsets` that the spec of a group takes as part of its consumers' steps."""
+
+
+def oracle_of(group: Settings, *, is_large: bool) -> Oracle:
+    """The main spec of a group's protocol, with room for few commits or for many."""
+    if group.protocol is Protocol.CONSUMER:
+        return consumer_oracle(min(group.group_max_size, MEMBERS), PARTITIONS, is_large=is_large)
+    return classic_oracle(PARTITIONS, is_cooperative=group.protocol is Protocol.COOPERATIVE, is_large=is_large)
 
 
 def journal_of(group: Settings, events: Sized) -> GroupStates:
     """The journal of a group of either protocol."""
-    if group.protocol is Protocol.CONSUMER:
-        return ConsumerGroupStates(consumer_oracle(min(group.group_max_size, MEMBERS), PARTITIONS), events)
-    return ClassicGroupStates(classic_oracle(PARTITIONS, is_cooperative=group.protocol is Protocol.COOPERATIVE), events)
+    kind = ConsumerGroupStates if group.protocol is Protocol.CONSUMER else ClassicGroupStates
+    return kind(oracle_of(group, is_large=False), events)
+
+
+def included_partition(cluster: Cluster, group: Settings) -> int:
+    """The partition whose offsets the spec of a group includes. The seed of the cluster chooses among the group's."""
+    numbers = [
+        partition.id
+        for partition in cluster.partitions.values()
+        if partition.state.topic.name in group.topics and partition.id < PARTITIONS
+    ]
+    return numbers[cluster.settings.seed % len(numbers)] if numbers else 0
 
 
 def active_group(cluster: Cluster, group_id: str) -> Group | None:
@@ -54,6 +77,8 @@ class GroupFollower(GroupObserver):
         self.journal = journal_of(settings, events)
         self.coordinator_checker = CoordinatorChecker()
         self.observers = ObserverList(self, self.journal)
+        self.partition: int | None = None
+        """The partition whose offsets the journal includes."""
 
     def begin(self, system: Deployment) -> None:
         """The cluster and its clients have been created."""
@@ -67,6 +92,32 @@ class GroupFollower(GroupObserver):
         ]
         self.journal.consumers_now = lambda: [consumer.member for consumer in members if consumer.member is not None]
         self.journal.group_now = partial(active_group, system.cluster, self.settings.group_id)
+        self.partition = included_partition(system.cluster, self.settings)
+        places = self.journal.oracle.places
+        self.journal.initial = self.journal.initial.copy()
+        self.journal.initial[places["partition",]] = self.partition
+        self.journal.initial[places["offsets", "commits_first"]] = self.settings.commits_before_processing
+
+    def include(self, partition: int, offsets: OffsetStates) -> None:
+        """Let the journal have the steps of a partition's offsets, if that is the partition of its spec."""
+        if partition == self.partition:
+            offsets.on_step = partial(self.add_offset_step, offsets)
+
+    def add_offset_step(self, offsets: OffsetStates, action: str, arguments: tuple[int, ...]) -> None:
+        """Repeat a step in the group's journal, where members go by their member ids."""
+        journal = self.journal
+        if offsets.stopped:
+            self.end_journal(offsets.stopped)
+        if journal.narrowing is not None or action in CHANGES_OF_OWNERSHIP:
+            return
+        if offsets.bounds["max_commits"] > journal.oracle.instance.bounds["max_commits"]:
+            journal.widen(oracle_of(self.settings, is_large=True))
+        names = (name for name, _ in journal.oracle.instance.actions[journal.oracle.numbers[action]].parameters)
+        translated = (
+            journal.member_ids[list(offsets.members)[value]] if name == "member" and value != NONE else value
+            for name, value in zip(names, arguments, strict=True)
+        )
+        journal.add_offset_step(action, tuple(translated))
 
     def end_journal(self, reason: str) -> None:
         """Follow only the coordinators from now on. The steps that wait for their commit are still checked."""

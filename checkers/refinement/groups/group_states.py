@@ -43,6 +43,8 @@ class GroupStates(GroupObserver, Journal):
         """The leader epochs of the committed batches by their end offsets."""
         self.commits: dict[RequestId, OffsetCommitRequest] = {}
         """The commits of members that no coordinator has accepted or refused yet."""
+        self.member_ids: dict[int, int] = {}
+        """The member id under which each client has last taken partitions."""
 
     @property
     def is_readable(self) -> bool:
@@ -67,6 +69,16 @@ class GroupStates(GroupObserver, Journal):
             self.undecided.append((0, 0, step))
         else:
             self.add(step)
+
+    def add_offset_step(self, action: str, arguments: tuple[int, ...]) -> None:
+        """Write down a step of the offsets that the spec includes.
+
+        The write of a commit is a step of the coordinator. In a log without followers, it is committed at once.
+        """
+        if action == "coordinator_write_commit" or self.new_steps:
+            self.coordinate(action, arguments)
+        else:
+            self.consume(action, arguments)
 
     def send(self, consumer: GroupMember, number: int, request: Request) -> None:
         """Note a commit that names a generation or a member epoch."""

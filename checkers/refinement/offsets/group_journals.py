@@ -27,8 +27,9 @@ Commits = list[tuple[int, int]]
 
 def offsets_of(message: OffsetCommitRequest | OffsetFetchResponse) -> Iterator[tuple[int, Offset]]:
     """The partitions of a request or a response, with their offsets."""
-    for (partition, offset, leader_epoch), text in zip(message.offsets, message.metadata or repeat(""), strict=False):
-        yield partition, Offset(offset, leader_epoch, text)
+    texts = message.metadata or repeat("")
+    for (partition, offset, leader_epoch), metadata in zip(message.offsets, texts, strict=False):
+        yield partition, Offset(offset, leader_epoch, metadata)
 
 
 class GroupJournals(GroupObserver):
@@ -39,6 +40,8 @@ class GroupJournals(GroupObserver):
         self.begin_journal = begin_journal
         self.clients = clients
         self.journals: dict[int, OffsetStates] = {}
+        self.predecessors: dict[int, OffsetStates] = {}
+        """For a partition of a topic that was created again, the journal of the deleted partition of the same name."""
         self.commits: dict[RequestId, Commits] = {}
         """The commits that have no response yet."""
         self.fetches: dict[int, int] = {}
@@ -55,6 +58,12 @@ class GroupJournals(GroupObserver):
             self.journals[partition] = self.begin_journal(partition)
         return self.journals[partition]
 
+    def recreate(self, deleted: int, partition: int) -> None:
+        """A partition is created under the name of a deleted one."""
+        if deleted in self.journals:
+            self.predecessors[partition] = self.journals[deleted]
+            self.journals[deleted].write("operator_create_topic")
+
     def send_commit(self, request_id: RequestId, request: OffsetCommitRequest, client: int | None) -> None:
         self.commits[request_id] = [
             (partition, self[partition].send_commit(client, value)) for partition, value in offsets_of(request)
@@ -64,8 +73,11 @@ class GroupJournals(GroupObserver):
         client, number = request_id
         waiting_client = client if self.fetches.get(client) == number else None
         for partition, value in offsets_of(response):
-            if partition in self.journals or value != Offset():
-                self[partition].answer_fetch(waiting_client, value, is_former=is_former)
+            journal = self[partition]
+            journal.answer_fetch(waiting_client, value, is_former=is_former)
+            predecessor = self.predecessors.get(partition)
+            if predecessor is not None and journal.is_uncommitted:
+                predecessor.answer_for_new_topic(value)
 
     # -- the coordinator's look for the offsets of deleted topics counts when its log is committed
 
@@ -110,9 +122,11 @@ class GroupJournals(GroupObserver):
 
     def poll(self, consumer: GroupMember, records: list[Records]) -> None:
         if consumer.client in self.clients:
-            ends = {partition: returned[-1].offset + 1 for partition, returned in records}
+            offsets = {partition: [record.offset for record in returned] for partition, returned in records}
             for partition, position in consumer.positions.items():
-                self[partition].poll(consumer.client, position, ends.get(partition))
+                self[partition].poll(consumer.client, position, offsets.pop(partition, ()))
+            for partition, returned in offsets.items():  # the member has no position in these
+                self[partition].process(consumer.client, returned)
 
     def send(self, consumer: GroupMember, number: int, request: Request) -> None:
         client = consumer.client

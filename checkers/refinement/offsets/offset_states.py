@@ -6,7 +6,7 @@ journal proposes the earliest one that fits, and the spec checks it.
 
 from __future__ import annotations
 
-from collections.abc import Sized
+from collections.abc import Callable, Sequence, Sized
 from dataclasses import dataclass
 from functools import cache, partial
 from typing import Final, NamedTuple
@@ -22,9 +22,11 @@ from logproof.specs.offsets.group import protocol, state
 NUMBER_MAX: Final = (1 << 30) - 1
 PAST_MS: Final = 1 << 28
 """How long before the beginning of a journal the time of the spec begins."""
-SMALL: Final = {"members": 8, "max_commits": 64, "max_writes": 64}
-LARGE: Final = {"members": 256, "max_commits": 2560, "max_writes": 2560}
-UNLIMITED: Final = dict.fromkeys(("max_offset", "max_time", "max_note", "max_interruptions"), NUMBER_MAX)
+FEW_COMMITS: Final = {"max_commits": 96, "max_writes": 96}
+MANY_COMMITS: Final = {"max_commits": 2560, "max_writes": 2560}
+SMALL: Final = {"members": 8} | FEW_COMMITS
+LARGE: Final = {"members": 256} | MANY_COMMITS
+UNLIMITED: Final = dict.fromkeys(("max_offset", "max_time", "max_metadata", "max_faults"), NUMBER_MAX)
 HISTORY: Final = ("offsets",)
 
 
@@ -33,7 +35,7 @@ class Offset(NamedTuple):
 
     offset: int = NO_OFFSET
     leader_epoch: int = NO_EPOCH
-    text: str = ""
+    metadata: str = ""
 
 
 ABSENT: Final = Offset()
@@ -43,7 +45,7 @@ class Answer(NamedTuple):
     """The response to a member's last OffsetFetch."""
 
     version: int
-    text: str
+    metadata: str
     is_fresh: bool
     """Whether the current coordinator has given it, while the member has owned the partition without a position."""
 
@@ -60,7 +62,7 @@ class Reader:
 
 @cache
 def offsets_oracle(*, is_large: bool) -> Oracle:
-    return Oracle(protocol.SPEC, UNLIMITED | (LARGE if is_large else SMALL), HISTORY)
+    return Oracle(protocol.SPEC, UNLIMITED | (LARGE if is_large else SMALL), HISTORY, checks_properties=True)
 
 
 def within_bounds(number: int) -> int:
@@ -79,7 +81,7 @@ class OffsetStates(GrowingJournal):
         self.commits_first = settings.commits_before_processing
         self.first_offset = first_offset
         self.first_ms = now_ms - PAST_MS
-        self.notes = {ABSENT: 0}
+        self.metadata_numbers = {ABSENT: 0}
         self.versions = [ABSENT]
         self.earliest_version = 0
         """The coordinator may answer with no version before this one."""
@@ -90,11 +92,18 @@ class OffsetStates(GrowingJournal):
         self.owners = set[int]()
         self.answers: dict[int, Answer] = {}
         self.readers: dict[int, Reader] = {}
+        self.on_step: Callable[[str, tuple[int, ...]], None] | None = None
+        """Gets each step with its arguments, if the spec of the group includes this partition."""
+
+    def write(self, action: str, *arguments: int) -> None:
+        super().write(action, *arguments)
+        if self.on_step is not None and not self.is_ended:
+            self.on_step(action, arguments)
 
     def in_spec(self, value: Offset) -> tuple[int, int]:
-        """The arguments `offset` and `note`. The note tells all values apart, also beyond the bounds."""
+        """The arguments `offset` and `metadata`. The second tells all values apart, also beyond the bounds."""
         offset = NONE if value.offset < 0 else self.shifted(value.offset)
-        return offset, self.notes.setdefault(value, len(self.notes))
+        return offset, self.metadata_numbers.setdefault(value, len(self.metadata_numbers))
 
     def shifted(self, offset: int) -> int:
         return within_bounds(offset - self.first_offset)
@@ -157,9 +166,8 @@ class OffsetStates(GrowingJournal):
 
     def remove(self, now_ms: int, action: str, *arguments: int) -> None:
         """A tombstone is committed. It may be for an offset that is only staged, or is gone already."""
-        if self.versions[-1] != ABSENT:
-            self.add_version(ABSENT, now_ms)
-            self.write(action, *arguments)
+        self.add_version(ABSENT, now_ms)
+        self.write(action, *arguments)
 
     # -- fetches
 
@@ -173,13 +181,23 @@ class OffsetStates(GrowingJournal):
         is_fresh = not is_former and client in self.owners and client not in self.readers
         version = self.version_with(value, 0 if is_former else self.earliest_version)
         if client is not None:
-            self.answers[client] = Answer(version, value.text, is_fresh)
+            self.answers[client] = Answer(version, value.metadata, is_fresh)
         if is_former:
             self.write("former_coordinator_answer_fetch", version, *self.in_spec(value))
             return
         self.earliest_version = max(self.earliest_version, version)
         member = self.member_of(client) if is_fresh and client is not None else NONE
         self.write("coordinator_answer_fetch", member, version, *self.in_spec(value))
+
+    @property
+    def is_uncommitted(self) -> bool:
+        """Whether nobody has committed an offset of the partition yet."""
+        return len(self.versions) == 1
+
+    def answer_for_new_topic(self, value: Offset) -> None:
+        """A coordinator answers for the partition that has taken the name of this one."""
+        offset, _ = self.in_spec(value)
+        self.write("coordinator_answer_for_new_topic", offset)
 
     # -- members
 
@@ -189,8 +207,8 @@ class OffsetStates(GrowingJournal):
 
     def begin(self, client: int, offset: int, leader_epoch: int) -> None:
         """A member has got a position, at an offset or at `NO_OFFSET`."""
-        answer = self.answers.pop(client, Answer(version=0, text="", is_fresh=True))
-        value = self.in_spec(Offset(offset, leader_epoch, answer.text))
+        answer = self.answers.pop(client, Answer(version=0, metadata="", is_fresh=True))
+        value = self.in_spec(Offset(offset, leader_epoch, answer.metadata))
         start = self.shifted(offset)
         self.readers[client] = Reader(received=start, processed=start)
         if answer.is_fresh:
@@ -206,15 +224,16 @@ class OffsetStates(GrowingJournal):
         if self.shifted(offset) != reader.received or reader.reset_offset is not None:
             reader.reset_offset = self.shifted(offset)
 
-    def poll(self, client: int, position: Position, returned_end: int | None) -> None:
-        """A poll has ended. It has returned records of the partition up to `returned_end`, or none.
+    def poll(self, client: int, position: Position, returned: Sequence[int]) -> None:
+        """A poll has ended. It has returned the records of the partition that have some offsets.
 
         The application has processed the records of its last poll. If it commits first, it processes these at once.
         """
         reader = self.readers[client]
         member = self.member_of(client)
-        if not self.commits_first:
-            self.process(client, reader.received)
+        if not self.commits_first and reader.received != reader.processed:
+            reader.processed = reader.received
+            self.write("member_process", member, reader.received)
         if reader.reset_offset is not None and position.is_known:
             reader = Reader(received=reader.reset_offset, processed=reader.reset_offset)
             self.readers[client] = reader
@@ -222,20 +241,17 @@ class OffsetStates(GrowingJournal):
         if reader.reset_offset is None and self.shifted(position.offset) != reader.received:
             reader.received = self.shifted(position.offset)
             self.write("member_receive", member, reader.received)
-        if self.commits_first and returned_end is not None:
-            self.process(client, self.shifted(returned_end))
+        if self.commits_first:
+            self.process(client, returned)
 
-    def process(self, client: int, end: int) -> None:
-        reader = self.readers[client]
-        if end > reader.processed:
-            reader.processed = end
-            self.write("member_process", self.member_of(client), end)
+    def process(self, client: int, offsets: Sequence[int]) -> None:
+        """The application processes the records at some offsets, one by one."""
+        for offset in offsets:
+            self.write("member_process", self.member_of(client), self.shifted(offset + 1))
 
     def give_up(self, client: int, action: str) -> None:
         """A member no longer owns the partition."""
-        if client not in self.owners:
-            return
-        self.owners.remove(client)
+        self.owners.discard(client)
         self.readers.pop(client, None)
         if client in self.answers:
             self.answers[client] = self.answers[client]._replace(is_fresh=False)

@@ -5,17 +5,18 @@ The steps of coordinators are read from their requests, their responses and thei
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from functools import partial
 from typing import Final, NamedTuple
 
+from logproof.checkers.refinement.offsets.assumptions import note_broken_assumptions
 from logproof.checkers.refinement.offsets.group_journals import GroupJournals, MemberPositions
 from logproof.checkers.refinement.offsets.offset_states import Offset, OffsetStates
 from logproof.checkers.refinement.services.groups import COORDINATOR_ERRORS, Groups, Values, of_kind
 from logproof.checkers.refinement.spec_checker import SpecChecker
 from logproof.checkers.results.excuses import excuses
-from logproof.checkers.results.violation import NOWHERE
+from logproof.checkers.results.violation import NOWHERE, Violation
 from logproof.checkers.simulator.checks.check import Check
 from logproof.checkers.simulator.run import Run
 from logproof.model.client.fetcher import PositionObserver
@@ -93,6 +94,8 @@ class OffsetSpecs(Check):
         """The leader epoch of the last batch that each partition of `__consumer_offsets` has committed."""
         self.writes: dict[tuple[int, int, int], list[Write]] = {}
         """The writes of each batch that is not committed yet, by its partition, its leader epoch and its offset."""
+        self.partition_ids: dict[tuple[str, int], int] = {}
+        """The last partition that has had each name of a topic and index."""
         self.requests: dict[RequestId, GroupRequest] = {}
         self.handling: RequestId | None = None
         self.is_ended = False
@@ -119,6 +122,9 @@ class OffsetSpecs(Check):
         first_offset = self.run.ledger.first_offsets[partition]
         journal = OffsetStates(self.run.events, self.settings_of(group_id), first_offset, self.run.now)
         journal.is_ended = self.is_ended
+        journal.is_excused = self.is_ended
+        if follower := self.run.group_followers.get(group_id):
+            follower.include(partition, journal)
         if partition in self.run.ledger.deleted:
             journal.write("operator_delete_topic")
         if group_id in self.members:
@@ -139,7 +145,20 @@ class OffsetSpecs(Check):
         else:
             journal.change_members(state.UNSUBSCRIBED, members.since_ms)
 
+    def finish(self, *, is_drained: bool) -> Iterator[Violation]:
+        del is_drained
+        for checker in self.spec_checkers:
+            note_broken_assumptions(checker)
+        yield from ()
+
     # -- topics
+
+    def create_partition(self, partition: Partition) -> None:
+        name = partition.state.topic.name, partition.state.index
+        if name in self.partition_ids:
+            for group in self.groups.values():
+                group.recreate(self.partition_ids[name], partition.id)
+        self.partition_ids[name] = partition.id
 
     def delete_partition(self, partition: Partition) -> None:
         for group in self.groups.values():
@@ -157,6 +176,7 @@ class OffsetSpecs(Check):
             for group in self.groups.values():
                 for journal in group.journals.values():
                     journal.is_ended = True
+                    journal.is_excused = True
 
     # -- requests
 

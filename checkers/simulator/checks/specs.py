@@ -151,6 +151,7 @@ class GroupSpecs(Check):
     def __init__(self, run: Run) -> None:
         super().__init__(run)
         self.groups = {group.group_id: GroupFollower(group, run.events) for group in run.system.cluster.all_groups}
+        run.group_followers = self.groups
         self.shown: GroupFollower | None = None
         """The group without a journal whose request is being handled."""
         self.partitions: list[str] = []
@@ -186,6 +187,7 @@ class GroupSpecs(Check):
         for group in self.groups.values():
             group.end_journal("the log of a group was deleted, or had an unclean election")
             group.journal.undecided.clear()
+            group.journal.is_excused = True
 
     def elect_uncleanly(self, partition: Partition) -> None:
         """Groups may lose the end of their log."""

@@ -14,6 +14,7 @@ import numpy as np
 
 from logproof.checkers.counterexample.faults import FAULT_ERRORS
 from logproof.checkers.counterexample.file_format import Change, changes, fields_of, read_integers, read_step
+from logproof.checkers.counterexample.offsets_migration import rename_in_step
 from logproof.checkers.counterexample.validation import TraceBuilder
 from logproof.checkers.history.settings import Settings as HistorySettings
 from logproof.checkers.host.files.json_input import Node
@@ -35,12 +36,13 @@ from logproof.model.cluster.settings import Settings
 from logproof.specs.catalogue.followed import MAIN_SPECS
 from logproof.specs.language import Record, Spec, SpecError
 from logproof.specs.language.instance import FIXED, Instance, Step, variants
+from logproof.specs.language.renamed_bounds import old_bounds
 from logproof.specs.language.schema import show_path
 from logproof.specs.log import partition_log
 from logproof.specs.offsets import consumer
 from logproof.specs.offsets.group import protocol as group_offsets
 from logproof.specs.quorum import protocol as quorum
-from logproof.specs.rebalancing import changing_topics, share_partition
+from logproof.specs.rebalancing import changing_topics, classic_group_offsets, consumer_group_offsets, share_partition
 from logproof.specs.rebalancing.classic import with_offsets as classic_group
 from logproof.specs.rebalancing.consumer import with_offsets as consumer_group
 from logproof.specs.replication.kraft import whole_protocol
@@ -61,6 +63,7 @@ LARGEST_CLUSTER: Final = Settings(replica_fetch_wait_max_ms=1, fetch_size=FETCH_
 GROUP_BOUNDS_MAX: Final = {
     "members": consumer_oracle.MEMBERS, "max_size": consumer_oracle.MEMBERS, "instances": consumer_oracle.INSTANCES,
     "partitions": follower.PARTITIONS, "max_disturbances": 1_000_000,
+    **consumer_oracle.bounds_of_offsets(is_large=True),
 }  # fmt: skip
 CLASSIC_BOUNDS_MAX: Final = GROUP_BOUNDS_MAX | {"max_generation": classic_oracle.GENERATIONS}
 CONSUMER_BOUNDS_MAX: Final = GROUP_BOUNDS_MAX | {"max_epoch": consumer_oracle.EPOCHS}
@@ -77,8 +80,8 @@ SUBJECTS: Final[Mapping[str, Subject]] = {
         Subject(producer.SPEC, (), {"partitions": producer_states.PARTITIONS}),
         Subject(consumer.SPEC, (), {"positions": consumer_states.POSITIONS}),
         Subject(share_partition.SPEC, share_partition.HISTORY, {"offsets": share_states.OFFSETS}),
-        Subject(classic_group.SPEC, classic_group.HISTORY, CLASSIC_BOUNDS_MAX),
-        Subject(consumer_group.SPEC, consumer_group.HISTORY, CONSUMER_BOUNDS_MAX),
+        Subject(classic_group_offsets.SPEC, classic_group.HISTORY, CLASSIC_BOUNDS_MAX),
+        Subject(consumer_group_offsets.SPEC, consumer_group.HISTORY, CONSUMER_BOUNDS_MAX),
         Subject(partition_log.SPEC, log_states.HISTORY, log_states.UNLIMITED | log_states.LARGE),
         Subject(group_offsets.SPEC, offset_states.HISTORY, offset_states.UNLIMITED | offset_states.LARGE),
         # Runs that were saved before 0.8 have the specs of groups without offsets.
@@ -157,13 +160,16 @@ def check_saved_trace(node: Node) -> CheckedTrace:
     subject = SUBJECTS[fields["subject"].text()]
     instance = read_instance(subject, fields["bounds"])
     builder = TraceBuilder(node.file, instance)
-    initial = builder.initial(read_integers(fields["initial"]))
+    initial_fields = read_integers(fields["initial"])
+    if "first_epoch" in instance.bounds:  # release 0.8 had no log of the group
+        initial_fields.setdefault("log.epoch", initial_fields.get("epoch", 0))
+    initial = builder.initial(initial_fields)
 
     before = state = initial
     steps = list[TraceStep]()
     problem = ""
     for place in fields["steps"].items():
-        reported = read_step(place)
+        reported = rename_in_step(read_step(place))
         steps.append(builder.entry(place.place, reported))
         after = state_after(instance, state, steps[-1].step)
         if isinstance(after, str):
@@ -199,7 +205,8 @@ def find_false_property(instance: Instance, before: Record, after: Record) -> st
 def read_instance(subject: Subject, node: Node) -> Instance:
     """The spec at the bounds of a file. Bounds that the file lacks have their defaults."""
     bounds = {bound.name: bound.default for bound in subject.spec.bounds} | dict(subject.later_bounds)
-    given = node.fields((), bounds)
+    renamed = old_bounds(bounds)
+    given = {renamed.get(name, name): value for name, value in node.fields((), (*bounds, *renamed)).items()}
     for bound in subject.spec.bounds:
         if bound.name in given:
             bounds[bound.name] = given[bound.name].integer()

@@ -29,6 +29,7 @@ from logproof.checkers.traces.reading.missing_steps import MissingSteps
 from logproof.checkers.traces.reading.settings import Settings
 from logproof.specs.language.instance import Instance, at
 from logproof.specs.language.nearest_names import hint_for, letters_of
+from logproof.specs.language.renamed_bounds import current_parameter
 
 EXAMPLE: Final = '{"action": "append", "parameters": {"replica": 0}}'
 OWN_KEYS: Final = frozenset({"action", "parameters", "state", "clock"})
@@ -236,6 +237,7 @@ class EventReader:
         if key not in meanings:
             of_action = self.settings.fields.get(signature.action)
             name = (self._renamed | (of_action if isinstance(of_action, dict) else {})).get(key, key)
+            name = current_parameter(signature.action, name, signature.kinds)
             known = STREAM_KEYS | {letters_of(parameter): parameter for parameter in signature.kinds}
             meaning = name if name in signature.kinds else known.get(letters_of(name), "")
             meanings[key] = "" if key in self.settings.ignore else sys.intern(meaning)

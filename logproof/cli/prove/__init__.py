@@ -90,7 +90,7 @@ def format_proof(proof: Proof, result: ProofResult, *, deep: bool) -> str:
     figures = f"{quantity(result.obligations, 'obligation')}, {paths}{result.seconds:.1f} s"
     statement = proof.statement.removesuffix(".")
     return (
-        f"{result.verdict:8} {proof.name} ({', '.join(proof.clauses or proof.guarantees)}): {statement}; "
+        f"{verdict_of(result):8} {proof.name} ({', '.join(proof.clauses or proof.guarantees)}): {statement}; "
         f"{proof.scope(deep=deep)}; {figures}; negative control: {format_controls(result)}"
     )
 
@@ -109,7 +109,7 @@ def as_json(proof: Proof, result: ProofResult, *, deep: bool) -> dict[str, objec
         "guarantee": list(proof.guarantees),
         "clauses": list(proof.clauses),
         "statement": proof.statement,
-        "verdict": result.verdict,
+        "verdict": verdict_of(result),
         "bounds": dict(proof.bounds_of(deep=deep)),
         "for_every_size": not proof.limits_of(deep=deep),
         "assumptions": list(proof.assumptions),

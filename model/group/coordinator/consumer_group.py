@@ -62,6 +62,9 @@ class ConsumerGroupObserver:
     def return_member(self, group: ConsumerGroup, old: int, new: int) -> None:
         """A static member is back under another member id."""
 
+    def load_group(self, group: ConsumerGroup) -> None:
+        """A new coordinator has read the log."""
+
 
 @dataclass
 class ConsumerGroup:

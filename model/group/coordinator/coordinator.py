@@ -356,7 +356,9 @@ class Coordinator:
             hosted.group.start(now)
             if isinstance(hosted.group, ClassicGroup):
                 hosted.observer.fail_over(hosted.group)
-                hosted.observer.append(self.epoch, self.end_offset)
+            else:
+                hosted.observer.load_group(hosted.group)
+            hosted.observer.append(self.epoch, self.end_offset)
 
     # -- requests
 

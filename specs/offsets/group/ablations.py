@@ -5,7 +5,7 @@ from __future__ import annotations
 from logproof.specs.language import Expect, ablation
 
 ONE_MEMBER = {"members": 1}
-WITH_TIME = {"members": 1, "max_commits": 1, "max_time": 1, "max_interruptions": 1}
+WITH_TIME = {"members": 1, "max_commits": 1, "max_time": 1, "max_faults": 1}
 
 ANSWERED_BEFORE_COMMIT = ablation(
     "answered_before_commit",
@@ -45,5 +45,10 @@ EXPIRY_BY_COMMIT_TIME = ablation(
 DELETED_TOPIC_KEEPS_OFFSETS = ablation(
     "deleted_topic_keeps_offsets",
     "The coordinator keeps the offset of a topic that was deleted.",
-    Expect("deleted_topics_have_no_offsets", 3, ONE_MEMBER | {"max_interruptions": 2}),
+    Expect("deleted_topics_have_no_offsets", 3, ONE_MEMBER | {"max_faults": 2}),
+)
+TOPIC_ID_IGNORED = ablation(
+    "topic_id_ignored",
+    "The coordinator finds an offset by the name of its topic alone, as for clients that send no topic ids.",
+    Expect("new_topics_have_no_offsets", 4, ONE_MEMBER | {"max_faults": 2}),
 )

@@ -1,13 +1,56 @@
 """What must hold in `specs.offsets.group`, and what must be possible.
 
 The properties of OFF-2 speak of one record, at `watched_offset`. The proof is for each value of that bound.
+Each condition that excuses a property is a function of its own, which names the assumption or the proofs behind it.
 """
 
 from __future__ import annotations
 
+from logproof.specs.catalogue import assumptions
+from logproof.specs.catalogue.hypotheses import assumed, proved_by
 from logproof.specs.language import NONE
 from logproof.specs.offsets.group import state
-from logproof.specs.offsets.group.state import MEMBERS, WATCHED_OFFSET, Offsets, State
+from logproof.specs.offsets.group.state import MEMBERS, WATCHED_OFFSET, State
+
+
+@assumed(assumptions.ONLY_MEMBERS_COMMIT)
+def only_members_have_committed(s: State) -> bool:
+    return not s.offsets.is_overwritten
+
+
+@assumed(assumptions.NO_POSITION_RESET)
+def no_position_was_reset(s: State) -> bool:
+    return not s.offsets.is_reset
+
+
+@assumed(assumptions.ONLY_MEMBERS_COMMIT, assumptions.NO_POSITION_RESET)
+def nobody_has_passed_over_the_record(s: State) -> bool:
+    return not s.offsets.is_passed_over
+
+
+@assumed(assumptions.CURRENT_COORDINATOR_ANSWERS)
+def members_have_begun_at_current_answers(s: State) -> bool:
+    return not s.offsets.is_answer_outdated
+
+
+@assumed(assumptions.CURRENT_COORDINATOR_ANSWERS)
+def is_answer_current(before: State, after: State) -> bool:
+    """Of a step in which a member begins: only a beginning at an outdated answer counts as a fault."""
+    return after.offsets.faults == before.offsets.faults
+
+
+@assumed(assumptions.COMMITS_KEEP_THEIR_ORDER)
+def commits_have_kept_their_order(s: State) -> bool:
+    return not s.offsets.is_reordered
+
+
+@proved_by("classic_group_offsets", "partition_owners")
+def commits_come_in_turn(s: State) -> bool:
+    """OFF-1.fenced, OFF-2: between a member's fetch of the offset and its commit, no other member's commit is stored.
+
+    Here any member may commit at any time, so this is a hypothesis. It is an invariant of both specs of groups.
+    """
+    return not s.offsets.is_contested
 
 
 def acknowledged_commits_are_kept(s: State) -> bool:
@@ -33,9 +76,9 @@ def answers_never_go_back(before: State, after: State) -> bool:
     return after.offsets.answered == NONE or after.offsets.answered >= before.offsets.answered
 
 
-def is_dealt_with(o: Offsets) -> bool:
-    """Whether the watched record is processed, or was passed over on purpose."""
-    return o.times_processed > 0 or o.is_passed_over
+def is_at_least_once(s: State) -> bool:
+    """Whether members commit after processing, and nobody has skipped the watched record on purpose."""
+    return not s.offsets.commits_first and nobody_has_passed_over_the_record(s)
 
 
 def no_record_is_skipped(s: State) -> bool:
@@ -44,31 +87,40 @@ def no_record_is_skipped(s: State) -> bool:
     is_passed = state.committed_offset(o) > WATCHED_OFFSET or any(
         position.processed > WATCHED_OFFSET for position in o.positions
     )
-    return o.commits_first or not is_passed or is_dealt_with(o)
+    return not is_at_least_once(s) or not is_passed or o.times_processed > 0
 
 
-def is_at_most_once(o: Offsets) -> bool:
-    """Whether members commit first, and nothing has happened that lets records come again.
-
-    They may come again after the removal of the offset, a commit from outside the group, a reset of a position, an
-    outdated answer to OffsetFetch, and two commits of one member that are stored in the wrong order. They may also come
-    again after the commit of a member that the group should have fenced.
-    """
-    return o.commits_first and not o.may_repeat and not o.is_contested
+def is_at_most_once(s: State) -> bool:
+    """Whether members commit first, and nothing has happened after which Kafka delivers committed records again."""
+    return (
+        s.offsets.commits_first
+        and only_members_have_committed(s)
+        and no_position_was_reset(s)
+        and members_have_begun_at_current_answers(s)
+        and commits_have_kept_their_order(s)
+        and commits_come_in_turn(s)
+    )
 
 
 def no_record_is_processed_twice(s: State) -> bool:
     """OFF-2.once: if members commit before processing, no record is processed twice."""
-    return not is_at_most_once(s.offsets) or s.offsets.times_processed <= 1
+    return not is_at_most_once(s) or s.offsets.times_processed <= 1
 
 
 def next_owner_goes_on(before: State, after: State) -> bool:
-    """OFF-2.next: unless another write comes in between, the next owner begins where the last one has stopped."""
+    """OFF-2.next: the next owner begins just where the last one has stopped: it neither repeats nor skips a record.
+
+    Another write ends the handover. An answer that lacks the last write was given before that write was acknowledged
+    (`answers_have_acknowledged_commits`), so its member is not the next owner after an orderly handover.
+    """
+    o = before.offsets
+    if o.stop == NONE or not is_answer_current(before, after):
+        return True
     return all(
-        after.offsets.positions[m].received >= before.offsets.stop
+        after.offsets.positions[m].received == o.stop and after.offsets.positions[m].processed == o.stop
         for m in range(MEMBERS)
-        if before.offsets.positions[m].stage == state.TOLD and after.offsets.positions[m].stage == state.READING
-        if not after.offsets.positions[m].is_overtaken
+        if o.positions[m].stage == state.FETCHED and after.offsets.positions[m].stage == state.READING
+        if o.positions[m].version == o.end
     )
 
 
@@ -86,6 +138,11 @@ def deleted_topics_have_no_offsets(s: State) -> bool:
     return not s.offsets.is_cleaned or state.committed_offset(s.offsets) == NONE
 
 
+def new_topics_have_no_offsets(s: State) -> bool:
+    """OFF-5: a new topic of the same name begins without a committed offset."""
+    return s.offsets.offset_of_new_topic == NONE
+
+
 def partition_is_handed_over(s: State) -> bool:
     """A member has begun where an earlier owner has stopped after some records."""
     o = s.offsets
@@ -99,14 +156,4 @@ def record_is_processed_twice(s: State) -> bool:
 
 def record_is_processed_after_its_commit(s: State) -> bool:
     """A member that commits first has processed a record."""
-    return is_at_most_once(s.offsets) and s.offsets.times_processed == 1
-
-
-INVARIANTS = (
-    acknowledged_commits_are_kept,
-    answers_have_acknowledged_commits,
-    no_record_is_skipped,
-    no_record_is_processed_twice,
-    deleted_topics_have_no_offsets,
-)
-STEP_PROPERTIES = (answers_never_go_back, next_owner_goes_on, offsets_expire_when_due)
+    return is_at_most_once(s) and s.offsets.times_processed == 1

@@ -5,9 +5,11 @@ processes them, and commits. A coordinator writes each commit to its log, and ac
 it. A fail-over loses the writes that they lack. An offset is removed when it expires, on request, or with its topic.
 
 Any member may take the partition at any time here, and the coordinator may accept any commit. The protocols of groups
-restrict both: see `specs.rebalancing.classic.with_offsets` and `specs.rebalancing.consumer.with_offsets`, which include
-these actions. Offsets of different partitions don't depend on each other, so an instance of this spec follows each
-partition of each group in a run of the reference.
+restrict both: see `classic_group_offsets` and `consumer_group_offsets` in `specs.rebalancing`, which include these
+actions. Offsets of different partitions don't depend on each other, so an instance of this spec follows each partition
+of each group in a run of the reference.
+
+`SPEC` below lists all actions and properties, each with the module of this folder in which it is written.
 
 Source: KIP-211, KIP-496, KIP-516; OffsetMetadataManager and CoordinatorRuntime of Apache Kafka; its documentation,
 Message Delivery Semantics.
@@ -29,17 +31,6 @@ def initial(s: state.State, commits_first: bool) -> None:
     s.offsets.commits_first = commits_first
 
 
-OF_TIME = (removal.coordinator_read_clock, removal.group_change_members, removal.coordinator_expire_offset)
-INTERRUPTIONS = (
-    members.member_reset_position,
-    coordinator.client_send_commit,
-    coordinator.transaction_commit,
-    members.member_begin_at_outdated_answer,
-    coordinator.coordinator_load_offsets,
-    removal.operator_delete_offset,
-    removal.operator_delete_topic,
-    removal.coordinator_clean_deleted_topic,
-)
 SPEC = Spec(
     name="group_offsets",
     doc="The committed offset of a group: commits, fetches, fail-over, expiry, and the positions of members.",
@@ -48,22 +39,44 @@ SPEC = Spec(
     actions=(
         members.member_take,
         members.member_begin,
+        members.member_begin_at_outdated_answer,
         members.member_receive,
         members.member_process,
+        members.member_reset_position,
         members.member_send_commit,
         members.member_hand_over,
         members.member_drop,
+        coordinator.client_send_commit,
+        coordinator.transaction_commit,
         coordinator.coordinator_write_commit,
         coordinator.coordinator_refuse_commit,
         coordinator.log_store_commit,
         coordinator.coordinator_acknowledge,
         coordinator.coordinator_answer_fetch,
         coordinator.former_coordinator_answer_fetch,
-        *INTERRUPTIONS,
-        *OF_TIME,
+        coordinator.coordinator_load_offsets,
+        removal.coordinator_read_clock,
+        removal.group_change_members,
+        removal.coordinator_expire_offset,
+        removal.operator_delete_offset,
+        removal.operator_delete_topic,
+        removal.coordinator_clean_deleted_topic,
+        removal.operator_create_topic,
+        removal.coordinator_answer_for_new_topic,
     ),
-    invariants=properties.INVARIANTS,
-    step_properties=properties.STEP_PROPERTIES,
+    invariants=(
+        properties.acknowledged_commits_are_kept,
+        properties.answers_have_acknowledged_commits,
+        properties.no_record_is_skipped,
+        properties.no_record_is_processed_twice,
+        properties.deleted_topics_have_no_offsets,
+        properties.new_topics_have_no_offsets,
+    ),
+    step_properties=(
+        properties.answers_never_go_back,
+        properties.next_owner_goes_on,
+        properties.offsets_expire_when_due,
+    ),
     auxiliary_invariants=inductive_invariant.CONJUNCTS,
     reachable=(
         properties.partition_is_handed_over,
@@ -71,7 +84,18 @@ SPEC = Spec(
         properties.record_is_processed_after_its_commit,
     ),
     vacuous_if_zero=(
-        *((timed, state.MAX_TIME) for timed in OF_TIME),
-        *((interruption, state.MAX_INTERRUPTIONS) for interruption in INTERRUPTIONS),
+        (members.member_begin_at_outdated_answer, state.MAX_FAULTS),
+        (members.member_reset_position, state.MAX_FAULTS),
+        (coordinator.client_send_commit, state.MAX_FAULTS),
+        (coordinator.transaction_commit, state.MAX_FAULTS),
+        (coordinator.coordinator_load_offsets, state.MAX_FAULTS),
+        (removal.coordinator_read_clock, state.MAX_TIME),
+        (removal.group_change_members, state.MAX_TIME),
+        (removal.coordinator_expire_offset, state.MAX_TIME),
+        (removal.operator_delete_offset, state.MAX_FAULTS),
+        (removal.operator_delete_topic, state.MAX_FAULTS),
+        (removal.coordinator_clean_deleted_topic, state.MAX_FAULTS),
+        (removal.operator_create_topic, state.MAX_FAULTS),
+        (removal.coordinator_answer_for_new_topic, state.MAX_FAULTS),
     ),
 )

@@ -6,9 +6,9 @@ Source: KIP-211 (expiry from the time at which the group became empty), KIP-229,
 from __future__ import annotations
 
 from logproof.specs.catalogue.action_clauses import upholds
-from logproof.specs.language import NONE, Bool, action
+from logproof.specs.language import NONE, Bool, Maybe, action
 from logproof.specs.offsets.group import ablations, state
-from logproof.specs.offsets.group.state import MAX_TIME, MAX_WRITES, MEMBERSHIP, TIME, Offsets, State
+from logproof.specs.offsets.group.state import MAX_TIME, MAX_WRITES, MEMBERSHIP, OFFSET, TIME, Offsets, State
 
 
 @upholds("OFF-3")
@@ -39,7 +39,7 @@ def remove_offset(o: Offsets) -> bool:
     if o.end >= MAX_WRITES:
         return False
     state.store(o, NONE, 0, NONE)
-    o.may_repeat = True
+    o.is_overwritten = True
     return True
 
 
@@ -64,14 +64,14 @@ def coordinator_expire_offset(s: State) -> bool:
 @action()
 def operator_delete_offset(s: State) -> bool:
     """An operator deletes the offset, or the whole group."""
-    return state.interrupt(s.offsets) and remove_offset(s.offsets)
+    return state.count_fault(s.offsets) and remove_offset(s.offsets)
 
 
 @upholds("OFF-5")
 @action()
 def operator_delete_topic(s: State) -> bool:
     """The topic of the partition is deleted."""
-    if s.offsets.is_topic_deleted or not state.interrupt(s.offsets):
+    if s.offsets.is_topic_deleted or not state.count_fault(s.offsets):
         return False
     s.offsets.is_topic_deleted = True
     return True
@@ -89,4 +89,30 @@ def coordinator_clean_deleted_topic(s: State, is_removed: bool) -> bool:
     if is_removed and not remove_offset(o):
         return False
     o.is_cleaned = True
+    return True
+
+
+@upholds("OFF-5")
+@action()
+def operator_create_topic(s: State) -> bool:
+    """A new topic gets the name of the deleted one, maybe before any coordinator has read of the deletion."""
+    if not s.offsets.is_topic_deleted or s.offsets.is_topic_recreated:
+        return False
+    s.offsets.is_topic_recreated = True
+    return True
+
+
+@upholds("OFF-5")
+@action(offset=Maybe(OFFSET))
+def coordinator_answer_for_new_topic(s: State, offset: int) -> bool:
+    """The coordinator answers a fetch for the new topic, for which nobody has committed yet.
+
+    The log may still have an offset under the topic's name: the tombstone may come later, and so may a commit that was
+    on its way. That offset has the id of the deleted topic, so it does not count.
+    """
+    o = s.offsets
+    found = state.committed_offset(o) if ablations.TOPIC_ID_IGNORED else NONE
+    if not o.is_topic_recreated or offset != found:
+        return False
+    o.offset_of_new_topic = offset
     return True

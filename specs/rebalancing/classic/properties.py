@@ -15,11 +15,11 @@ def is_owner(s: State, member: int, partition: int) -> bool:
 def one_owner(s: State) -> bool:
     """GRP-1.owner: no two members of a generation consume the same partition."""
     return all(
-        not (is_owner(s, a, p) and is_owner(s, b, p))
-        for p in range(PARTITIONS)
+        a == b or s.consumers[a].owned & s.consumers[b].owned == 0
         for a in range(MEMBERS)
+        if state.is_in_generation(s, a)
         for b in range(MEMBERS)
-        if a != b
+        if state.is_in_generation(s, b)
     )
 
 
@@ -38,8 +38,9 @@ def members_are_consumers(s: State) -> bool:
 def one_member_per_instance(s: State) -> bool:
     """GRP-3.unique: an instance id belongs to one member at a time."""
     return all(
-        s.group.instance_ids[a] != s.group.instance_ids[b] or s.group.instance_ids[a] == 0
+        s.group.instance_ids[a] != s.group.instance_ids[b]
         for a in range(MEMBERS)
+        if s.group.instance_ids[a] != 0
         for b in range(MEMBERS)
         if a != b
     )
@@ -50,10 +51,9 @@ def static_member_keeps_its_partitions(before: State, after: State) -> bool:
     return before.state != state.STABLE or all(
         after.state == state.STABLE and after.group.assignment[new] == before.group.assignment[old]
         for old in range(MEMBERS)
+        if contains(before.group.members & ~after.group.members, old)
         for new in range(MEMBERS)
-        if old != new
-        and contains(before.group.members & ~after.group.members, old)
-        and contains(after.group.members & ~before.group.members, new)
+        if contains(after.group.members & ~before.group.members, new)
         and before.group.instance_ids[old] == after.group.instance_ids[new] != 0
     )
 

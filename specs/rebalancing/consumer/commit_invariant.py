@@ -1,4 +1,4 @@
-"""Why the coordinator of KIP-848 refuses late commits, and accepts those of owners: further conjuncts.
+"""Why `consumer_group_offsets` writes no late commit, and accepts those of owners: further conjuncts.
 
 A partition changes its owner only in a later epoch of the group than that of any commit in flight. The coordinator
 notes in which epoch a member has got each partition, and refuses commits of earlier epochs.
@@ -9,8 +9,11 @@ Source: as `specs.rebalancing.consumer`; KIP-1251.
 from __future__ import annotations
 
 from logproof.specs.language import NONE, contains
+from logproof.specs.offsets.group.state import NO_OWNER, SENT
+from logproof.specs.rebalancing.committed_offsets import READING
 from logproof.specs.rebalancing.consumer import state
-from logproof.specs.rebalancing.consumer.state import MEMBERS, PARTITIONS, State
+from logproof.specs.rebalancing.consumer.state import MEMBERS, PARTITIONS
+from logproof.specs.rebalancing.consumer.with_offsets import State, owns
 
 
 def epochs_are_of_the_past(s: State) -> bool:
@@ -19,7 +22,6 @@ def epochs_are_of_the_past(s: State) -> bool:
         s.members[m].epoch <= s.epoch
         and s.consumers[m].epoch <= s.epoch
         and s.responses[m].epoch <= s.epoch
-        and s.commits[m].epoch <= s.epoch
         and all(since <= s.members[m].epoch for since in s.members[m].assignment_epochs)
         for m in range(MEMBERS)
     )
@@ -50,31 +52,50 @@ def current_members_follow_the_target(s: State) -> bool:
     )
 
 
-def current_commits_are_not_late(s: State) -> bool:
-    """The partition of a commit of the group's epoch is with its target, so it won't move in this epoch."""
-    return all(
-        not commit.is_late
-        and s.unassigned == 0
-        and s.target[p] != NONE
-        and contains(s.members[s.target[p]].assigned, p)
-        for commit in s.commits
-        for p in range(PARTITIONS)
-        if commit.partition == p and commit.epoch == s.epoch
+def holders_are_the_assignee(s: State) -> bool:
+    """The coordinator has sent the partition to the member that has it. A static one that is back has no epoch yet."""
+    return READING == 0 or all(
+        contains(s.handover.assignee, m)
+        for m in range(MEMBERS)
+        if s.members[m].epoch > 0 and state.is_assigned(s, m, s.partition)
     )
 
 
-def only_commits_in_flight_are_late(s: State) -> bool:
-    """So a new commit is not late."""
-    return all(not commit.is_late for commit in s.commits if commit.partition == NONE)
+def positions_are_of_owners(s: State) -> bool:
+    """A consumer drops its position together with the partition."""
+    return all(owns(s, m) for m in range(MEMBERS) if s.offsets.positions[m].stage != NO_OWNER)
+
+
+def current_commits_are_of_the_holder(s: State) -> bool:
+    """The member of a commit of the group's epoch has the partition, and keeps it in this epoch unless it stops."""
+    return all(
+        s.commit_epochs[c] < s.epoch
+        or (s.commit_epochs[c] == s.epoch and (not s.consumers[commit.member].is_running or is_timely(s, c)))
+        for c, commit in enumerate(s.offsets.commits)
+        if commit.stage == SENT and commit.member != NONE
+    )
+
+
+def is_timely(s: State, commit: int) -> bool:
+    member = s.offsets.commits[commit].member
+    is_holder = s.members[member].epoch == s.epoch and state.is_assigned(s, member, s.partition)
+    return is_holder and not s.handover.is_late[commit]
 
 
 def late_commits_predate_the_assignment(s: State) -> bool:
     """If the sender of a late commit has the partition again, it has got it in a later epoch, or has no epoch yet."""
     return all(
-        commit.epoch < s.members[m].assignment_epochs[p] or s.members[m].epoch == 0
-        for m, commit in enumerate(s.commits)
-        for p in range(PARTITIONS)
-        if commit.partition == p and commit.is_late and state.is_assigned(s, m, p)
+        s.commit_epochs[c] < s.members[commit.member].assignment_epochs[s.partition]
+        for c, commit in enumerate(s.offsets.commits)
+        if commit.stage == SENT and commit.member != NONE and s.handover.is_late[c]
+        if s.members[commit.member].epoch > 0 and state.is_assigned(s, commit.member, s.partition)
+    )
+
+
+def instances_are_of_members(s: State) -> bool:
+    """Only members have instance ids, and only static members can be away."""
+    return all(
+        contains(s.joined, m) if s.members[m].instance_id != 0 else not contains(s.away, m) for m in range(MEMBERS)
     )
 
 
@@ -93,9 +114,11 @@ CONJUNCTS = (
     members_that_are_away_have_no_epoch,
     consumers_lag_behind,
     current_members_follow_the_target,
-    current_commits_are_not_late,
-    only_commits_in_flight_are_late,
+    holders_are_the_assignee,
+    positions_are_of_owners,
+    current_commits_are_of_the_holder,
     late_commits_predate_the_assignment,
+    instances_are_of_members,
     consumers_know_their_assignment_epochs,
 )
 """They are inductive together with those of `inductive_invariant`."""

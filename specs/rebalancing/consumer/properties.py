@@ -15,9 +15,11 @@ def is_owner(s: State, member: int, partition: int) -> bool:
 def one_owner(s: State) -> bool:
     """GRP-1.owner: no two members of the group consume the same partition."""
     return all(
-        not (is_owner(s, a, p) and is_owner(s, b, p))
-        for p in range(PARTITIONS)
+        not is_owner(s, b, p)
         for a in range(MEMBERS)
+        if s.members[a].epoch > 0
+        for p in range(PARTITIONS)
+        if is_owner(s, a, p)
         for b in range(MEMBERS)
         if a != b
     )
@@ -32,9 +34,11 @@ def may_commit_now(s: State, member: int, partition: int) -> bool:
 def one_committer(s: State) -> bool:
     """OFF-1.fenced: no two consumers that consume the same partition may both commit its offsets."""
     return all(
-        not (may_commit_now(s, a, p) and may_commit_now(s, b, p))
-        for p in range(PARTITIONS)
+        not may_commit_now(s, b, p)
         for a in range(MEMBERS)
+        if s.consumers[a].owned != 0
+        for p in range(PARTITIONS)
+        if may_commit_now(s, a, p)
         for b in range(MEMBERS)
         if a != b
     )
@@ -44,8 +48,9 @@ def owner_may_commit(s: State) -> bool:
     """OFF-1: a member may commit a partition that it owns, also if it has not heard of its last epoch yet."""
     return all(
         coordinator.may_commit(s, m, s.consumers[m].epoch, p)
-        for p in range(PARTITIONS)
         for m in range(MEMBERS)
+        if s.consumers[m].owned != 0
+        for p in range(PARTITIONS)
         if contains(s.consumers[m].owned, p)
         and state.is_assigned(s, m, p)
         and s.consumers[m].epoch in (s.members[m].epoch, s.members[m].previous_epoch)
@@ -67,8 +72,9 @@ def only_what_moves_is_revoked(before: State, after: State) -> bool:
     """GRP-2.moved: a member loses no partition that the target still gives it."""
     return all(
         after.target[p] != m or contains(after.members[m].assigned, p)
-        for p in range(PARTITIONS)
         for m in range(MEMBERS)
+        if before.members[m].assigned != 0
+        for p in range(PARTITIONS)
         if contains(before.members[m].assigned, p)
     )
 
@@ -83,21 +89,52 @@ def consumers_keep_what_is_theirs(before: State, after: State) -> bool:
 
 
 def fenced_heartbeats_change_nothing(before: State, after: State) -> bool:
-    """GRP-1.fenced: the heartbeat of a fenced or refused consumer changes neither the group nor what any member has."""
-    is_fenced = any(
-        after.responses[m].kind in (state.FENCED, state.REFUSED) and before.responses[m].kind == state.NOTHING
+    """GRP-1.fenced: the heartbeat of a fenced or refused consumer changes neither the group nor what any member has.
+
+    That holds whatever the response says, and such a consumer gets no assignment.
+    """
+    return all(
+        is_same_group(before, after) and after.responses[m].kind != state.ASSIGNED
         for m in range(MEMBERS)
+        if before.heartbeats[m].is_sent and has_arrived(before, after, m)
+        if is_outdated(before, m) or after.responses[m].kind in (state.FENCED, state.REFUSED)
     )
-    return not is_fenced or (
+
+
+def has_arrived(before: State, after: State, member: int) -> bool:
+    """Whether a step takes the heartbeat of a consumer off the network, or lets the consumer join."""
+    return not after.heartbeats[member].is_sent or contains(after.joined & ~before.joined, member)
+
+
+def is_outdated(s: State, member: int) -> bool:
+    """Whether a heartbeat names another epoch than its member has, and no lost response explains that."""
+    request = s.heartbeats[member]
+    m = s.members[member]
+    has_missed_response = request.epoch == m.previous_epoch and is_subset(request.owned, m.assigned)
+    return request.epoch not in (0, m.epoch) and not has_missed_response
+
+
+def is_same_group(before: State, after: State) -> bool:
+    return (
         before.joined == after.joined
+        and before.away == after.away
         and before.epoch == after.epoch
+        and before.unassigned == after.unassigned
+        and all(before.target[p] == after.target[p] for p in range(PARTITIONS))
         and all(
-            before.members[m].epoch == after.members[m].epoch
+            has_same_epoch(before, after, m)
             and before.members[m].assigned == after.members[m].assigned
             and before.members[m].pending_revocation == after.members[m].pending_revocation
             for m in range(MEMBERS)
         )
     )
+
+
+def has_same_epoch(before: State, after: State, member: int) -> bool:
+    """With renumbered=1, any step may give an old epoch another number. A real change is to the group's epoch, or 0."""
+    old = before.members[member].epoch
+    new = after.members[member].epoch
+    return old == new or (state.RENUMBERED == 1 and 0 < new < old < before.epoch)
 
 
 def members_wait_only_for_others(before: State, after: State) -> bool:
@@ -107,10 +144,10 @@ def members_wait_only_for_others(before: State, after: State) -> bool:
         or contains(after.members[m].assigned, p)
         or any(state.is_assigned(after, other, p) for other in range(MEMBERS) if other != m)
         for m in range(MEMBERS)
-        for p in range(PARTITIONS)
         if before.responses[m].kind == state.NOTHING
         and after.responses[m].kind == state.ASSIGNED
         and after.members[m].pending_revocation == 0
+        for p in range(PARTITIONS)
     )
 
 
@@ -132,9 +169,9 @@ def static_member_keeps_its_partitions(before: State, after: State) -> bool:
         and after.unassigned == before.unassigned
         and not contains(after.joined, old)
         for old in range(MEMBERS)
-        for new in range(MEMBERS)
         if contains(before.away, old)
-        and contains(after.joined & ~before.joined, new)
+        for new in range(MEMBERS)
+        if contains(after.joined & ~before.joined, new)
         and before.members[old].instance_id == after.members[new].instance_id
     )
 

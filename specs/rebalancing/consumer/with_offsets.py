@@ -1,35 +1,39 @@
-"""The main spec of groups of KIP-848: the protocol, topics that change, and the committed offset of one partition.
+"""The state of `consumer_group_offsets`, and the actions that touch both the group and the offsets of its partition.
 
-The consumer that takes the partition begins at its committed offset, and commits at its member epoch. The coordinator
-accepts a commit as `coordinator.may_commit` says. Everything else about offsets is `specs.offsets.group`.
+Each action here takes a step of `specs.rebalancing.consumer` or of `specs.offsets.group`, and adds the other half.
 
-Source: as `specs.rebalancing.consumer` and `specs.offsets.group`.
-Left out: what these two specs leave out; liveness, which `consumer_group` has; offsets of further partitions.
+Source: ConsumerGroup.validateOffsetCommit of Apache Kafka; KIP-1251.
 """
+
+# mypy: disable-error-code="arg-type"
+# The functions of `specs.offsets.group` and of `committed_offsets` take any state that has their fields.
 
 from __future__ import annotations
 
 from logproof.specs.catalogue.action_clauses import upholds, upholds_as
-from logproof.specs.language import NONE, Array, Bool, Expect, Maybe, Nested, Spec, action, contains
-from logproof.specs.language.redeclare import redeclare
+from logproof.specs.language import NONE, Array, Bool, Maybe, Nested, action, bound, contains, insert
 from logproof.specs.offsets.group import coordinator as offsets_coordinator
-from logproof.specs.offsets.group import members, removal
-from logproof.specs.offsets.group import properties as offsets_properties
-from logproof.specs.offsets.group import protocol as offsets_protocol
-from logproof.specs.offsets.group import state as offsets
-from logproof.specs.offsets.group.state import COMMIT, MAX_COMMITS, NOTE, OFFSET
-from logproof.specs.rebalancing import changing_topics, committed_offsets
-from logproof.specs.rebalancing.committed_offsets import READING, follow_ownership
-from logproof.specs.rebalancing.consumer import consumers, coordinator, protocol, state
-from logproof.specs.rebalancing.consumer.state import EPOCH, MEMBER, MEMBERS, OWNED, PARTITION, PARTITIONS
+from logproof.specs.offsets.group import members
+from logproof.specs.offsets.group.state import COMMIT, MAX_COMMITS, METADATA, OFFSET, Offsets
+from logproof.specs.rebalancing import committed_offsets
+from logproof.specs.rebalancing.committed_offsets import READING, Handover
+from logproof.specs.rebalancing.consumer import consumers, coordinator, group_log, state
+from logproof.specs.rebalancing.consumer.state import EPOCH, INSTANCE, MEMBER, OWNED, PARTITION, PARTITIONS
+
+FIRST_EPOCH = bound("first_epoch", 0, low=0, high=1, doc="the epoch of a new group; Apache Kafka begins with 1")
 
 
-class State(state.State):
-    """The group, and the offsets of one of its partitions."""
+class State(group_log.State):
+    """The group, its log, and the offsets of one of its partitions. `commits` stays empty: `offsets` has them."""
 
     partition = PARTITION
-    offsets = Nested(offsets.Offsets)
+    offsets = Nested(Offsets)
+    handover = Nested(Handover)
     commit_epochs = Array(EPOCH, MAX_COMMITS)
+
+
+HISTORY = "disturbances", "log", "partition", "offsets", "handover", "commit_epochs"
+"""The fields at the end of the state that a journal does not write. The spec keeps them by itself."""
 
 
 @upholds_as(state.initial)
@@ -38,6 +42,8 @@ def initial(s: State, partition: int, commits_first: bool) -> None:
     """There is no group, no consumer, and no offset."""
     assert not state.RENUMBERED or not READING, "with reading=1, the epochs of commits can't be renumbered"
     state.initial(s)
+    s.epoch = FIRST_EPOCH
+    group_log.write_target(s)
     s.partition = partition
     s.offsets.commits_first = commits_first and READING == 1
 
@@ -49,55 +55,79 @@ def owns(s: State, member: int) -> bool:
     return contains(s.consumers[member].owned, s.partition)
 
 
+def drop_position_unless_owned(s: State, member: int) -> None:
+    if not owns(s, member):
+        committed_offsets.drop_position(s, member)
+
+
+@upholds_as(consumers.consumer_start)
+@action(member=MEMBER, instance_id=INSTANCE)
+def consumer_start(s: State, member: int, instance_id: int) -> bool:
+    """A consumer starts, with a member id that no commit of an earlier consumer names."""
+    return not committed_offsets.has_commit_in_flight(s, member) and consumers.consumer_start(s, member, instance_id)
+
+
 @upholds_as(consumers.consumer_handle_response)
 @action(member=MEMBER)
 def consumer_handle_response(s: State, member: int) -> bool:
     """A consumer hears of its epoch and its partitions. If it is fenced, it loses its position."""
-    has_owned = owns(s, member)
     if not consumers.consumer_handle_response(s, member):
         return False
-    return follow_ownership(s.offsets, member, has_owned, owns(s, member))
+    drop_position_unless_owned(s, member)
+    return True
 
 
 @upholds_as(consumers.consumer_revoke)
 @action(member=MEMBER)
 def consumer_revoke(s: State, member: int) -> bool:
     """A consumer gives up the partitions that it was told to, with their positions."""
-    has_owned = owns(s, member)
     if not consumers.consumer_revoke(s, member):
         return False
-    return follow_ownership(s.offsets, member, has_owned, owns(s, member))
+    drop_position_unless_owned(s, member)
+    return True
 
 
 @upholds_as(consumers.consumer_take)
 @action(member=MEMBER, partitions=OWNED)
 def consumer_take(s: State, member: int, partitions: int) -> bool:
     """A consumer takes partitions that it was assigned, and asks for their committed offsets."""
-    has_owned = owns(s, member)
     if not consumers.consumer_take(s, member, partitions):
         return False
-    return follow_ownership(s.offsets, member, has_owned, owns(s, member))
+    drop_position_unless_owned(s, member)
+    return not contains(partitions, s.partition) or committed_offsets.take_position(s, member)
 
 
 @upholds_as(consumers.consumer_leave)
 @action(member=MEMBER)
 def consumer_leave(s: State, member: int) -> bool:
     """A consumer leaves or crashes, with its position."""
-    has_owned = owns(s, member)
     if not consumers.consumer_leave(s, member):
         return False
-    return follow_ownership(s.offsets, member, has_owned, owns(s, member))
+    committed_offsets.drop_position(s, member)
+    return True
+
+
+@upholds_as(coordinator.coordinator_handle_heartbeat)
+@action(member=MEMBER)
+def coordinator_handle_heartbeat(s: State, member: int) -> bool:
+    """A heartbeat arrives. The member's next assignment goes to the log, and may hand the partition over."""
+    if not group_log.handle_heartbeat(s, member):
+        return False
+    if contains(s.responses[member].assigned, s.partition):
+        nobody = s.joined & 0  # the empty set, written so that the prover sees a set
+        committed_offsets.hand_to(s, insert(nobody, member))
+    return True
 
 
 # -------------------------------------------------------------------------------------------------------------- commits
 
 
 @upholds_as(members.member_send_commit)
-@action(member=MEMBER, offset=OFFSET, note=NOTE)
-def member_send_commit(s: State, member: int, offset: int, note: int) -> bool:
+@action(member=MEMBER, offset=OFFSET, metadata=METADATA)
+def member_send_commit(s: State, member: int, offset: int, metadata: int) -> bool:
     """A member commits at the epoch that it knows."""
     commit = s.offsets.sent
-    if not members.member_send_commit(s, member, offset, note):  # type: ignore[arg-type]
+    if not committed_offsets.send_commit(s, member, offset, metadata):
         return False
     s.commit_epochs[commit] = s.consumers[member].epoch
     return True
@@ -106,7 +136,10 @@ def member_send_commit(s: State, member: int, offset: int, note: int) -> bool:
 @upholds("OFF-1.fenced")
 @action(member=MEMBER, epoch=EPOCH, partition=PARTITION)
 def coordinator_accept_commit(s: State, member: int, epoch: int, partition: int) -> bool:
-    """The coordinator accepts the commit of a partition that the member has had since the epoch of the commit."""
+    """The coordinator accepts the commit of a partition that the member has had since the epoch of the commit.
+
+    As a step of its own, this checks the commits of all the partitions whose offsets the state does not have.
+    """
     return coordinator.may_commit(s, member, epoch, partition)
 
 
@@ -117,101 +150,13 @@ def coordinator_refuse_stale_commit(s: State, member: int, epoch: int, partition
     return not all(coordinator.may_commit(s, member, epoch, p) for p in range(PARTITIONS) if contains(partitions, p))
 
 
-@upholds_as(offsets_coordinator.coordinator_write_commit)
-@action(commit=COMMIT, offset=Maybe(OFFSET), note=NOTE)
-def coordinator_write_commit(s: State, commit: int, offset: int, note: int) -> bool:
+@upholds("OFF-1.fenced")
+@action(commit=COMMIT, offset=Maybe(OFFSET), metadata=METADATA)
+def coordinator_write_commit(s: State, commit: int, offset: int, metadata: int) -> bool:
     """The coordinator writes a commit that it accepts. A client that is no member may commit for an empty group."""
     member = s.offsets.commits[commit].member
     if member == NONE and s.joined != 0:
         return False
     if member != NONE and not coordinator_accept_commit(s, member, s.commit_epochs[commit], s.partition):
         return False
-    return offsets_coordinator.coordinator_write_commit(s, commit, offset, note)  # type: ignore[arg-type]
-
-
-def membership_of(s: State) -> int:
-    return offsets.EMPTY if s.joined == 0 else offsets.SUBSCRIBED
-
-
-@upholds_as(removal.group_change_members)
-@action()
-def coordinator_note_members(s: State) -> bool:
-    """The coordinator notes that the group has become empty, or has members again."""
-    return removal.group_change_members(s, membership_of(s))  # type: ignore[arg-type]
-
-
-@upholds_as(removal.coordinator_expire_offset)
-@action()
-def coordinator_expire_offset(s: State) -> bool:
-    """An old offset expires if the group has been empty for as long."""
-    return s.offsets.membership == membership_of(s) and removal.coordinator_expire_offset(s)  # type: ignore[arg-type]
-
-
-def one_member_per_instance(s: State) -> bool:
-    """GRP-3.unique: an instance id belongs to one member at a time."""
-    return all(
-        a == b or s.members[a].instance_id == 0 or s.members[a].instance_id != s.members[b].instance_id
-        for a in range(MEMBERS)
-        for b in range(MEMBERS)
-    )
-
-
-def instances_are_of_members(s: State) -> bool:
-    """Only members have instance ids, and only static members can be away."""
-    return all(
-        contains(s.joined, m) if s.members[m].instance_id != 0 else not contains(s.away, m) for m in range(MEMBERS)
-    )
-
-
-EXTENDED_ACTIONS = consumer_handle_response, consumer_revoke, consumer_take, consumer_leave
-DISTURBANCES = (
-    consumer_leave,
-    coordinator.coordinator_begin_epoch,
-    coordinator.coordinator_fence,
-    changing_topics.coordinator_notice_topics,
-)
-EXTENDED_BY_NAME = {extended.__name__: extended for extended in EXTENDED_ACTIONS}
-INCLUDED_ABLATIONS = *protocol.SPEC.ablations, *offsets_protocol.SPEC.ablations
-EXPECTATIONS = {"untaken_partitions_not_named": (Expect("one_owner", 17, {"reading": 0}),)}
-SPEC = Spec(
-    name="consumer_group_offsets",
-    doc="The main spec of groups of KIP-848: heartbeats, assignments, and the commits of their members.",
-    state=State,
-    initial=initial,
-    actions=(
-        *(EXTENDED_BY_NAME.get(action.__name__, action) for action in changing_topics.CONSUMER.actions),
-        member_send_commit,
-        coordinator_accept_commit,
-        coordinator_refuse_stale_commit,
-        coordinator_write_commit,
-        coordinator_note_members,
-        coordinator_expire_offset,
-        offsets_coordinator.coordinator_load_offsets,
-        *committed_offsets.UNCHANGED_ACTIONS,
-    ),
-    invariants=(
-        *protocol.SPEC.invariants,
-        one_member_per_instance,
-        committed_offsets.commits_come_in_turn,
-        *offsets_properties.INVARIANTS,
-    ),
-    step_properties=(*protocol.SPEC.step_properties, *offsets_properties.STEP_PROPERTIES),
-    reachable=(offsets_properties.record_is_processed_after_its_commit,),
-    vacuous_if_zero=(
-        *((what, bound) for what, bound in protocol.SPEC.vacuous_if_zero if what in protocol.SPEC.actions),
-        *((disturbance, state.MAX_DISTURBANCES) for disturbance in DISTURBANCES),
-        (consumer_revoke, state.MEMBERS - 1),
-        (member_send_commit, READING),
-        (coordinator_write_commit, READING),
-        (offsets_properties.record_is_processed_after_its_commit, READING),
-        (coordinator_note_members, offsets.MAX_TIME),
-        (coordinator_expire_offset, offsets.MAX_TIME),
-        (offsets_coordinator.coordinator_load_offsets, offsets.MAX_INTERRUPTIONS),
-        *committed_offsets.VACUOUS_IF_ZERO,
-    ),
-    variants=tuple(redeclare(flag, EXPECTATIONS) for flag in INCLUDED_ABLATIONS),
-    defaults={"commits": 0, "instances": 0, "max_disturbances": 0, "max_writes": 1, "max_interruptions": 0},
-    columns="members",
-)
-HISTORY = "disturbances", "partition", "offsets", "commit_epochs"
-"""The fields at the end of the state that a journal of the group lacks. Each partition's offsets have their own."""
+    return offsets_coordinator.coordinator_write_commit(s, commit, offset, metadata)

@@ -1,0 +1,132 @@
+"""What the included proofs take for granted, and why they may. `checkers.prove.hypotheses` checks that.
+
+A proof prints its conditions with each verdict. `CONDITIONS` declares each of them for the clauses that may rest on it.
+
+A condition in the code of a property is a function that says what stands behind it:
+
+    @assumed(assumptions.NO_POSITION_RESET)
+    def no_position_was_reset(s: State) -> bool: ...
+
+    @proved_by("classic_group_offsets", "partition_owners")
+    def commits_come_in_turn(s: State) -> bool: ...
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass
+from typing import Final, TypeVar
+
+from logproof.specs.catalogue import assumptions
+from logproof.specs.catalogue.assumptions import Assumption
+
+F = TypeVar("F", bound=Callable[..., object])
+
+
+@dataclass(frozen=True, slots=True)
+class Basis:
+    """Why a theorem may take a condition for granted."""
+
+    assumptions: tuple[Assumption, ...] = ()
+    """Each must be declared for each clause whose property has the condition."""
+    proofs: tuple[str, ...] = ()
+    """Each must have the condition as an invariant."""
+
+
+def assumed(*kept: Assumption) -> Callable[[F], F]:
+    """Mark a condition that holds in each run that keeps some assumptions."""
+    return _marked_with(Basis(assumptions=kept))
+
+
+def proved_by(*proofs: str) -> Callable[[F], F]:
+    """Mark a condition that other proofs have as an invariant."""
+    return _marked_with(Basis(proofs=proofs))
+
+
+def _marked_with(basis: Basis) -> Callable[[F], F]:
+    def mark(function: F) -> F:
+        function.basis = basis  # type: ignore[attr-defined]
+        return function
+
+    return mark
+
+
+def basis_of(function: Callable[..., object]) -> Basis | None:
+    """What stands behind a condition; None for any other function."""
+    return getattr(function, "basis", None)
+
+
+@dataclass(frozen=True, slots=True)
+class Condition:
+    """A condition under which some clauses are proved."""
+
+    clauses: tuple[str, ...]
+    basis: Basis = Basis()
+    """The assumptions that runs count for it, or the proofs of it. Without any, it limits the proof alone."""
+    fixed: tuple[str, ...] = ()
+    """The bounds that a theorem may fix because of it."""
+
+
+BOUNDS_WITHOUT_EFFECT: Final[Mapping[str, tuple[str, ...]]] = {
+    "partition_owners": ("renumbered",),  # it only merges the states of a search
+    "replication_settings": ("min_insync_replicas",),  # only the first value: an action changes it to any other
+}
+"""The bounds that a proof may fix without a condition."""
+OF_REPLICATION: Final = (
+    "REP-1", "REP-2.forward", "REP-2.safe", "REP-3", "REP-4", "REP-5.fenced", "REP-6.commit", "REP-6.loss", "REP-7",
+    "LOG-1.final", "LOG-2.total", "LOG-3.epoch", "LOG-3.agree",
+)  # fmt: skip
+OF_THE_LOG: Final = "LOG-2.sent", "LOG-7.bound", "LOG-7.forward", "OFF-4.skip", "OFF-4.repeat"
+OF_COMMITS: Final = "OFF-1.last", "OFF-1.fenced", "OFF-1.kept", "OFF-2.all", "OFF-2.once", "OFF-2.next", "OFF-3"
+WITHOUT_RACKS: Final = "ASSIGN-1.simple", "ASSIGN-2.simple", "ASSIGN-3.simple", "ASSIGN-3.stale", "ASSIGN-5.simple"
+WITH_RACKS: Final = (
+    "ASSIGN-1.racks", "ASSIGN-1.stale", "ASSIGN-2.racks", "ASSIGN-2.stale", "ASSIGN-5.racks", "ASSIGN-5.stale",
+)  # fmt: skip
+OF_RANGE: Final = "ASSIGN-1.simple", "ASSIGN-2.simple", "ASSIGN-4.sorted"
+OF_UNIFORM: Final = "ASSIGN-1.simple", "ASSIGN-2.simple", "ASSIGN-3.uniform"
+
+CONDITIONS: Final[Mapping[str, Condition]] = {
+    # The log and replication.
+    "elections are clean": Condition((*OF_REPLICATION, *OF_THE_LOG)),
+    "a fetch response has at most one record": Condition(OF_REPLICATION, fixed=("fetch_size",)),
+    "no retention or compaction runs": Condition(OF_REPLICATION),
+    "for the survival of records (REP-2.safe, REP-6.loss, LOG-1.final), fewer restarts than min.insync.replicas lose "
+    "any, and no reassignment or creation leaves fewer eligible replicas than that": Condition(
+        ("REP-2.safe", "REP-6.loss", "LOG-1.final")
+    ),
+    "a replica that has restarted uncleanly is not elected, even while the ELR is off": Condition(("REP-1",)),
+    "the set of voters does not change": Condition(("QUO-1", "QUO-2.same", "QUO-2.leader")),
+    # The main spec of offsets.
+    "for OFF-1.last, OFF-2.once and OFF-2.next, no replaced coordinator answers": Condition(
+        ("OFF-1.last", "OFF-2.once", "OFF-2.next"), Basis((assumptions.CURRENT_COORDINATOR_ANSWERS,))
+    ),
+    "for OFF-2.all and OFF-2.once, only members change the offset and no position is reset": Condition(
+        ("OFF-2.all", "OFF-2.once"), Basis((assumptions.ONLY_MEMBERS_COMMIT, assumptions.NO_POSITION_RESET))
+    ),
+    "for OFF-2.once, the commits of a member keep their order": Condition(
+        ("OFF-2.once",), Basis((assumptions.COMMITS_KEEP_THEIR_ORDER,))
+    ),
+    "for OFF-2.once, commits come in turn, as classic_group_offsets and partition_owners prove": Condition(
+        ("OFF-2.once",), Basis(proofs=("classic_group_offsets", "partition_owners"))
+    ),
+    # The small specs of offsets.
+    "the group has the classic protocol and one partition": Condition(OF_COMMITS),
+    "a write to its log is durable at once": Condition(OF_COMMITS),
+    "all replicas of the coordinator's log are in sync": Condition(("OFF-1.last",)),
+    # Transactions.
+    "transactions have version 2 (KIP-890)": Condition(
+        ("TXN-2.log", "TXN-3.all", "TXN-3.none", "TXN-5.known", "TXN-5.apart"), fixed=("version",)
+    ),
+    # Assignors.
+    "for `assign_range`, no member has a rack": Condition(OF_RANGE),
+    "for `assign_server_range`, the topics of each subscription exist": Condition(OF_RANGE),
+    "all members subscribe to the same topics": Condition((*WITHOUT_RACKS, *WITH_RACKS, *OF_UNIFORM)),
+    "no member has a rack": Condition(WITHOUT_RACKS),
+    "no two claims of a partition are from the same generation": Condition(WITHOUT_RACKS),
+    "no member lists a partition twice among its claims": Condition((*WITHOUT_RACKS, *WITH_RACKS, "ASSIGN-5.mixed")),
+    "subscriptions differ, and none is empty": Condition(("ASSIGN-5.mixed",)),
+    "the general algorithm returns a list of any partitions for each member": Condition(("ASSIGN-5.mixed",)),
+    "the topics of each subscription exist": Condition(OF_UNIFORM),
+    "no partition is claimed twice, and the claimed partitions exist": Condition(OF_UNIFORM),
+}
+"""By the words with which proofs print them."""
