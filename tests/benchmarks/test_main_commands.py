@@ -17,6 +17,7 @@ from tests.benchmarks.releases import RELEASE_0_7, clone
 
 INSTALL = "pip install ."
 COMMANDS = {
+    "core": (INSTALL, "logproof verify core --quick"),
     "quick": (INSTALL, "logproof verify --quick"),
     "verify": (INSTALL, "logproof verify"),
     "tests": ("pip install -e .[test]", "pytest"),
@@ -46,6 +47,6 @@ def seconds_of_release(tmp_path_factory):
 @pytest.mark.parametrize("name", COMMANDS)
 def test_beside_the_release(benchmark, tmp_path, seconds_of_release, name):
     seconds = benchmark.pedantic(seconds_of, (name, "HEAD", tmp_path / "now"))
-    release_seconds = seconds_of_release(name)
+    release_seconds = seconds_of_release("quick" if name == "core" else name)  # the release has no core
     benchmark.extra_info |= {"now": seconds, RELEASE_0_7: release_seconds}
     print(f"\n{name}: {seconds:.0f} s, {RELEASE_0_7}: {release_seconds:.0f} s, ratio {seconds / release_seconds:.2f}")

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from concurrent.futures import Executor, Future
 from threading import Lock
 from typing import NamedTuple
@@ -12,6 +12,7 @@ from logproof.checkers.evidence.results.kept_results import UsedCode, used_code
 from logproof.checkers.host.cache_key import CacheKey
 from logproof.checkers.host.cache_key.code import installed_versions
 from logproof.checkers.host.cache_key.used_modules import RECORD
+from logproof.checkers.host.cache_key.watched_reads import READS
 from logproof.checkers.host.clock import now
 
 GroupOutcome = tuple[list[tuple[CheckOutcome, float]], CacheKey, UsedCode]
@@ -51,18 +52,35 @@ def submit_in_parts(executor: Executor, check: GuaranteeCheck, processes: int) -
 
 def run_part(run: Callable[[], object], roots: tuple[str, ...]) -> Part:
     RECORD.has_run_checks = True
+    READS.include_children()
     started = now()
     result = run()
-    return Part(result, now() - started, installed_versions(), used_code(roots))
+    with READS.paused():
+        return Part(result, now() - started, installed_versions(), used_code(roots))
 
 
 def join(division: Division, parts: Sequence[Part]) -> GroupOutcome:
     """The outcome of the check. Raises RuntimeError if the processes have different libraries."""
     if any(part.installed != parts[0].installed for part in parts):
         raise RuntimeError("the processes that have shared this check have different libraries")
-    used = UsedCode(
-        model_files=tuple(sorted({file for part in parts for file in part.used.model_files})),
-        outside_versions={name: version for part in parts for name, version in part.used.outside_versions.items()},
-    )
+    used = join_used_code([part.used for part in parts])
     outcome = division.join([part.result for part in parts])
     return [(outcome, sum(part.seconds for part in parts))], parts[0].installed, used
+
+
+def join_used_code(parts: Sequence[UsedCode]) -> UsedCode:
+    """All that any part has run or read."""
+    return UsedCode(
+        model_files=tuple(sorted({file for part in parts for file in part.model_files})),
+        outside_versions=join_versions(part.outside_versions for part in parts),
+        inputs=join_versions(part.inputs for part in parts),
+    )
+
+
+def join_versions(tables: Iterable[Mapping[str, str]]) -> dict[str, str]:
+    """What two parts have seen in different versions has none, so that the result is not used again."""
+    joined: dict[str, str] = {}
+    for table in tables:
+        for name, version in table.items():
+            joined[name] = version if joined.get(name, version) == version else ""
+    return joined

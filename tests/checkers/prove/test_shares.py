@@ -3,9 +3,12 @@
 from dataclasses import replace
 
 import pytest
+from msgspec.structs import astuple
 
 from logproof.checkers.evidence import proofs as proof_checks
 from logproof.checkers.evidence.results import runner
+from logproof.checkers.evidence.results.divided import join_used_code
+from logproof.checkers.evidence.results.kept_results import UsedCode
 from logproof.checkers.prove.catalogue import proofs
 from logproof.checkers.prove.proof import (
     NegativeControl,
@@ -62,3 +65,11 @@ def test_verify_spreads_a_long_proof_over_spare_workers(monkeypatch):
     monkeypatch.setattr(runner, "task_of", lambda *_, **__: pytest.fail("the proof was not divided"))
     (result,) = runner.run_checks([replace(check, is_long=True)], runner.Resources(workers=2))
     assert result.outcome == check.run()
+
+
+def test_a_divided_check_depends_on_all_that_any_part_has_used():
+    first = UsedCode(("model/a.py",), {"x": "1"}, {"file:a": "1", "file:both": "1"})
+    second = UsedCode(("model/b.py",), {"y": "2"}, {"file:both": "2"})
+    joined = UsedCode(("model/a.py", "model/b.py"), {"x": "1", "y": "2"}, {"file:a": "1", "file:both": ""})
+    assert join_used_code([first, second]) == joined
+    assert all(astuple(first))  # a further field of UsedCode must be joined too
