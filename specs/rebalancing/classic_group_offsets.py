@@ -38,6 +38,7 @@ from logproof.specs.rebalancing.classic import (
     with_offsets,
 )
 from logproof.specs.rebalancing.committed_offsets import READING
+from logproof.specs.rebalancing.views import also_offsets, classic_view
 
 EXPECTATIONS = {
     "partitions_kept_while_joining": (Expect("eager_members_revoke_all", 13, {"reading": 0}),),
@@ -140,4 +141,5 @@ SPEC = Spec(
     variants=tuple(redeclare(flag, EXPECTATIONS) for flag in (*protocol.SPEC.ablations, *group_offsets.SPEC.ablations)),
     defaults={"partitions": 1, "instances": 0, "max_disturbances": 0, "max_writes": 1, "max_faults": 0},
     columns="consumers",
+    view=also_offsets(classic_view),
 )

@@ -38,6 +38,7 @@ from logproof.specs.rebalancing.consumer import (
     state,
     with_offsets,
 )
+from logproof.specs.rebalancing.views import also_offsets, consumer_view
 
 EXPECTATIONS = {
     "untaken_partitions_not_named": (Expect("one_owner", 17, {"reading": 0}),),
@@ -140,4 +141,5 @@ SPEC = Spec(
     variants=tuple(redeclare(flag, EXPECTATIONS) for flag in (*protocol.SPEC.ablations, *group_offsets.SPEC.ablations)),
     defaults={"commits": 0, "instances": 0, "max_disturbances": 0, "max_writes": 1, "max_faults": 0},
     columns="members",
+    view=also_offsets(consumer_view),
 )

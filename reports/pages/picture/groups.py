@@ -23,6 +23,8 @@ class GroupFrames:
         every = sorted(named, key=lambda name: (len(name), name))
         chosen = sorted(every, key=lambda partition: partition not in shared_partitions(last))[:COLUMNS_MAX]
         self._columns = {partition: column for column, partition in enumerate(one for one in every if one in chosen)}
+        self._contested = shared_partitions(last) if last.generation_word else []
+        """The partitions that have two owners in the end. For a while, an expelled member may rightly be one."""
         self._lowered: dict[str, tuple[str, int]] = {}
         """For each partition whose committed offset is below an earlier one: since which step, and that offset."""
         active = {one.name for _, _, view in steps for one in view.members if one.generation is not None or one.owned}
@@ -70,7 +72,7 @@ class GroupFrames:
         return Box(COORDINATOR, status_in(view, view.generation, "has no group"), tuple(cells), is_leader=True)
 
     def _member_box(self, view: GroupView, member: MemberShare) -> Box:
-        shared = shared_partitions(view)
+        shared = set(shared_partitions(view)).intersection(self._contested)
         cells = (
             self._cell(partition, member.positions.get(partition), is_wrong=partition in shared)
             for partition in self._columns
@@ -86,7 +88,7 @@ class GroupFrames:
             if partition in view.committed:
                 lowered = f"from {offset} to {view.committed[partition]}"
                 return f"The committed offset of {partition} goes back {lowered} in step {number}."
-        for partition in shared_partitions(view):
+        for partition in self._contested:
             owners = [describe_owner(one, view.generation_word) for one in view.members if partition in one.owned]
             return sentence(listed(owners), [f"each believe that they own {partition}"])
         return ""

@@ -114,7 +114,7 @@ def lay_out_frames(frames: Sequence[Frame], summary: str, legend: Sequence[Legen
             before = lasting  # an empty start shows nothing
             continue
         if not frame.sentences:
-            lines.append((frame.number, "No log or owner changes." if rows else "The start."))
+            lines.append((frame.number, "The last step changes nothing that is drawn here." if rows else "The start."))
         boxes = tuple(replace(box, is_changed=not rows or box not in before) for box in frame.boxes)
         is_wrong = any(box.is_wrong and box.is_changed for box in boxes)
         rows.append(PictureRow(tuple(lines[-SENTENCES_MAX:]), frame.action, boxes, is_wrong))

@@ -22,6 +22,7 @@ from __future__ import annotations
 from logproof.specs.catalogue.action_clauses import upholds
 from logproof.specs.language import Bool, Spec, action
 from logproof.specs.offsets.group import coordinator, inductive_invariant, members, properties, removal, state
+from logproof.specs.offsets.group.view import offsets_view
 
 
 @upholds("OFF-1")
@@ -98,4 +99,5 @@ SPEC = Spec(
         (removal.operator_create_topic, state.MAX_FAULTS),
         (removal.coordinator_answer_for_new_topic, state.MAX_FAULTS),
     ),
+    view=offsets_view,
 )
