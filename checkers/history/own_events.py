@@ -1,6 +1,6 @@
 """Sets apart the user's own events whose names have a meaning for logs.
 
-An observer may record anything, such as `processed` with a count, or `pause` with the name of a broker. Such an event
+An observer may record anything, such as `processed` with a count, or `seek` with the name of a file. Such an event
 has the meaning of its name only if it also has the form that goes with it. A client's operation of another form is
 not set apart: it may have changed what the client does next, so the check ends there (`checkers.history.coverage`).
 """

@@ -10,7 +10,7 @@ from __future__ import annotations
 from argparse import Namespace
 from collections import Counter
 from collections.abc import Mapping
-from dataclasses import fields
+from dataclasses import fields, replace
 from typing import Final, cast
 
 from logproof.checkers.history.completeness import PAUSES, SENDS, declaration
@@ -68,7 +68,10 @@ def record_simulation(arguments: Namespace, given: dict[str, str], recipe: Recip
             scenario, arguments.seed, lambda run: recording.count_operations(run) >= arguments.operations
         )
         configuration = configuration_of(recorded)
-    write_atomically(arguments.out, recorded.recorder.as_lines())
+    entries = list(recorded.recorder.entries)
+    for place, now_ms, event in entries[:1]:
+        entries[0] = place, now_ms, replace(event, fields={**event.fields, **declaration(SENDS, PAUSES)})
+    write_atomically(arguments.out, Recorder(entries).as_lines())
     print_text(arguments, "the simulated reference cluster, with", *configuration)
     return figures_of(recorded, now() - started)
 

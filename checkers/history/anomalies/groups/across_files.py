@@ -10,7 +10,6 @@ from logproof.checkers.history.anomalies.groups.findings import GROUP_RULES, Gro
 from logproof.checkers.history.anomalies.groups.model import Case, model_of
 from logproof.checkers.history.anomalies.groups.overlaps import overlapping_owners_across_files
 from logproof.checkers.history.anomalies.groups.owners import two_owners_across_files
-from logproof.checkers.history.completeness import REBALANCES
 from logproof.checkers.history.history import History
 from logproof.checkers.history.settings import Settings
 
@@ -19,8 +18,8 @@ RULES_OF_TOOLS = ("unassigned_poll", "unassigned_commit", "needless_repeat")
 
 
 def analyse_member(history: History, settings: Settings) -> Analysis:
-    """The analysis of a verifiable consumer. It prints each rebalance, but the offsets of its group may be reset."""
-    return analyse(history, replace(settings, partial=True, complete=settings.complete | {REBALANCES}))
+    """The analysis of a verifiable consumer. It is always partial, since other members share its partitions."""
+    return analyse(history, replace(settings, partial=True))
 
 
 def check_across_files(histories: Sequence[Analysis], members: Sequence[Analysis]) -> GroupFindings:

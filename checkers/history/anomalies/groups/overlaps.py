@@ -13,7 +13,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
-from itertools import combinations, groupby
+from itertools import groupby
 
 from logproof.checkers.history.anomalies.groups.model import UNLESS_NAMED, Case, GroupModel, grouped
 from logproof.checkers.history.anomalies.groups.steps import Consumer, Delivery, OffsetOperation
@@ -52,17 +52,19 @@ class Work:
     def has_generation(self) -> bool:
         return self.tenure.member is not None and self.tenure.begin.generation is not None
 
+    @property
+    def first_offset(self) -> int:
+        return int(self.deliveries[0].offsets[0])
+
     def commit_after(self, other: Work) -> OffsetOperation | None:
         """The first commit that began after the other member was assigned the partition."""
         return next((commit for commit in self.commits if commit.begin > other.tenure.begin.event), None)
 
     def begins_below(self, other: Work) -> bool:
         """Whether it began to read below the last offset that the other member committed, and did not seek."""
-        if not self.deliveries or not other.commits:
-            return False
         first = self.deliveries[0]
         seeks = self.model.seeks_between(first.consumer, first.key, NONE, first.end)
-        return not seeks and bool(first.offsets[0] < other.commits[-1].offset)
+        return not seeks and self.first_offset < other.commits[-1].offset
 
 
 def work_of(model: GroupModel) -> list[Work]:
@@ -156,21 +158,30 @@ def overlapping_owners_across_files(models: Sequence[GroupModel]) -> Iterator[Ca
     if not any(map(lacks_generations, models)):
         return
     works = [work for model in models for work in work_of(model) if work.deliveries]
-    undecided = 0
+    is_undecided = False
     for (group, _), rivals in grouped(works, lambda work: work.partition).items():
-        for one, other in combinations(rivals, 2):
-            if one.model is other.model or (one.has_generation and other.has_generation):
-                continue
-            if group is None or not one.commits or not other.commits:
-                undecided += 1
-            elif one.begins_below(other) and other.begins_below(one):
-                places = [
-                    f"{work.model.history.source}, index {work.model.analysis.index(work.commits[-1].event)}"
-                    for work in (one, other)
-                ]
-                has_all_seeks = all(SEEKS in work.model.settings.complete for work in (one, other))
-                evidence = describe_owners(one, other) | {"operations": places}
-                yield Case(evidence, "" if has_all_seeks else UNRECORDED_RESET)
-    if undecided:
+        if len({work.model for work in rivals}) == 1 or all(work.has_generation for work in rivals):
+            continue
+        is_undecided |= group is None or not all(work.commits for work in rivals)
+        for one, other in crossing_pairs(rivals) if group is not None else ():
+            places = [
+                f"{work.model.history.source}, index {work.model.analysis.index(work.commits[-1].event)}"
+                for work in (one, other)
+            ]
+            has_all_seeks = all(SEEKS in work.model.settings.complete for work in (one, other))
+            yield Case(describe_owners(one, other) | {"operations": places}, "" if has_all_seeks else UNRECORDED_RESET)
+    if is_undecided:
         why = "members in different files have read one partition, and tell neither generations nor a group and commits"
         yield NotExamined("two_owners", why, UNLESS_NAMED)
+
+
+def crossing_pairs(rivals: Sequence[Work]) -> Iterator[tuple[Work, Work]]:
+    """Yield the pairs from two files in which each began below the other's commit, unless generations decide them."""
+    reaching: list[Work] = []
+    for work in sorted((work for work in rivals if work.commits), key=lambda work: work.first_offset):
+        reaching = [other for other in reaching if other.commits[-1].offset > work.first_offset]
+        for other in reaching:
+            is_open = other.model is not work.model and not (other.has_generation and work.has_generation)
+            if is_open and other.begins_below(work) and work.begins_below(other):
+                yield other, work
+        reaching.append(work)
