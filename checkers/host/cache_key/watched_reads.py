@@ -199,7 +199,8 @@ class Reads:
             if not isinstance(subject, int) and not os.fsdecode(subject).startswith(self._own_paths):
                 self._own_paths += (os.fsdecode(subject),) if event == "open" else (os.fsdecode(subject) + os.sep,)
         elif event == "open":
-            self._note_path("file", subject, is_opened=True)
+            if not arguments[2] & os.O_WRONLY:
+                self._note_path("file", subject, is_opened=True)
         elif event in ("os.listdir", "os.scandir"):
             self._note_path("listing", "." if subject is None else subject, is_opened=False)
         elif event == "os.putenv":
