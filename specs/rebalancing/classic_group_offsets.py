@@ -134,6 +134,8 @@ SPEC = Spec(
         (joining.coordinator_handle_late_join, state.MAX_DISTURBANCES),
         (coordinator.coordinator_expel, state.MAX_DISTURBANCES),
         (coordinator.coordinator_fail_over, state.MAX_DISTURBANCES),
+        (consumers.consumer_repeat_join, state.MEMBERS - 1),
+        (joining.coordinator_handle_late_join, state.MEMBERS - 1),
         (with_offsets.member_send_commit, READING),
         (with_offsets.coordinator_write_commit, READING),
         *committed_offsets.VACUOUS_IF_ZERO,

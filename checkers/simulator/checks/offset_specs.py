@@ -148,7 +148,8 @@ class OffsetSpecs(Check):
     def finish(self, *, is_drained: bool) -> Iterator[Violation]:
         del is_drained
         for checker in self.spec_checkers:
-            note_broken_assumptions(checker)
+            if checker.ids["member"]:  # OFF-2 is about members that commit for themselves
+                note_broken_assumptions(checker)
         yield from ()
 
     # -- topics

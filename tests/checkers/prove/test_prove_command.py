@@ -39,6 +39,13 @@ def test_the_exit_code_is_that_of_the_worst(verdict: VerdictName, control_fails:
     assert code == EXIT_CODES[prove.report_of([(sound, sound.run(deep=False)), (sound, proved)], deep=False).verdict]
 
 
+def test_the_first_word_fits_the_exit_code_if_a_control_does_not_fail() -> None:
+    proof = proof_of("holds", control_fails=False)
+    result = proof.run(deep=False)
+    assert prove.format_proof(proof, result, deep=False).startswith("violated ")
+    assert prove.as_json(proof, result, deep=False)["verdict"] == "violated"
+
+
 def test_json_has_what_was_proved_and_its_negative_control() -> None:
     proof = proof_of("holds", control_fails=True)
     shown = json.loads(json.dumps(prove.as_json(proof, proof.run(deep=False), deep=False)))

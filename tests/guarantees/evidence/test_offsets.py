@@ -79,6 +79,7 @@ def test_polls_return_no_record_twice(claim):
 @clause("OFF-5")
 def test_an_offset_is_deleted_with_its_topic(claim):
     claim.is_explored("group_offsets", "deleted_topics_have_no_offsets")
+    claim.is_explored("group_offsets", "new_topics_have_no_offsets")
     claim.is_proved("group_offsets")
     claim.is_kept_in("aimed-faults", "coordinator_clean_deleted_topic")
     claim.is_broken_by("deleted_topic_keeps_offsets")

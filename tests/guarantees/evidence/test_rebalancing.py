@@ -14,6 +14,7 @@ def test_a_partition_has_one_owner_in_a_generation(claim):
 
 @clause("GRP-1.fenced")
 def test_a_fenced_member_does_not_change_the_group(claim):
+    claim.is_explored("classic_group_offsets", "fenced_requests_change_nothing")
     claim.is_explored("consumer_group_offsets", "fenced_heartbeats_change_nothing")
     claim.is_proved("partition_owners")
     claim.is_kept_in("groups", "coordinator_handle_join")
@@ -56,6 +57,7 @@ def test_an_instance_id_belongs_to_one_member(claim):
 @clause("GRP-4")
 def test_a_new_coordinator_has_all_that_was_acknowledged(claim):
     claim.is_explored("classic_group_offsets", "members_are_in_the_log")
+    claim.is_explored("consumer_group_offsets", "group_is_in_the_log")
     claim.is_kept_in("groups", "coordinator_fail_over")
     claim.is_broken_by("answered_before_commit")
 

@@ -10,7 +10,7 @@ import pytest
 from logproof.checkers.evidence.model_checking import ExpectedViolation, expected_violations, search_violation
 from logproof.checkers.explore.explore import run_search
 from logproof.checkers.explore.options import SearchOptions
-from logproof.checkers.results.verdict import Violated
+from logproof.checkers.results.verdict import Holds, Violated
 from logproof.specs.language import SpecError
 from logproof.specs.language.instance import at
 from logproof.specs.rebalancing.consumer.protocol import SPEC
@@ -54,6 +54,14 @@ def test_a_search_by_the_order_of_epochs_misses_nothing() -> None:
     classes = classes_of(numbered)
     assert len(classes) == 13_809
     assert classes == classes_of(ordered)
+
+
+@pytest.mark.slow
+def test_another_number_for_an_epoch_is_no_change_by_a_fenced_heartbeat() -> None:
+    """After two disturbances, the step of a fenced heartbeat frees a number, and the member's epoch gets it."""
+    options = SearchOptions(properties=("fenced_heartbeats_change_nothing",), workers=1)
+    _, exploration = run_search(at(SPEC, instances=0, renumbered=1, max_disturbances=2), options)
+    assert exploration.verdict == Holds()
 
 
 def test_bounds_with_too_few_numbers_are_refused() -> None:

@@ -1,0 +1,44 @@
+"""The files about the main specs of offsets and of groups that release 0.8 has written still open."""
+
+import json
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+
+from logproof.checkers.counterexample.file_format import load
+from logproof.checkers.counterexample.replay import Replayed, Stale, replay
+from logproof.cli.main import main
+from logproof.specs.catalogue import find_spec
+from logproof.specs.language.instance import at
+
+FOLDER = Path(__file__).with_name("release_0_8")
+
+
+@pytest.mark.parametrize("path", sorted(FOLDER.glob("*.json")), ids=lambda path: path.stem)
+def test_a_counterexample_still_shows_its_violation(path):
+    counterexample = load(path)
+    result = replay(counterexample)
+    assert isinstance(result, Replayed)
+    assert (result.violated.broken, result.violated.trace.depth) == (counterexample.broken, counterexample.depth)
+
+
+def test_its_steps_are_still_checked():
+    counterexample = load(FOLDER / "offsets-fail-over.json")
+    assert isinstance(replay(replace(counterexample, variant="fixed")), Stale)
+
+
+def test_the_old_names_of_bounds_still_set_them():
+    bounds = at(find_spec("group_offsets"), max_interruptions=3, max_note=2).bounds
+    assert (bounds["max_faults"], bounds["max_metadata"]) == (3, 2)
+
+
+def test_a_trace_may_have_the_old_names_of_a_parameter_and_of_a_bound(tmp_path, capsys):
+    steps = [
+        {"action": "client_send_commit", "parameters": {"offset": 1, "note": 1}},
+        {"action": "coordinator_write_commit", "parameters": {"commit": 0, "offset": 1, "note": 0}},
+    ]
+    trace = tmp_path / "trace.jsonl"
+    trace.write_text("".join(f"{json.dumps(step)}\n" for step in steps))
+    assert main(["check", str(trace), "--spec", "group_offsets", "--set", "max_note=1"]) == 1
+    assert "coordinator_write_commit" in capsys.readouterr().out
