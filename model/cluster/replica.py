@@ -358,7 +358,8 @@ class Replica:
                 self.start_at(batch.header.base_offset)
             is_misplaced = batch.header.base_offset < log.end_offset  # only with `stale_fetch_response`
             log.append(batch.at(log.end_offset, batch.header.leader_epoch) if is_misplaced else batch)
-        self.high_watermark = min(response.high_watermark, log.end_offset)
+        # A new leader's high watermark may be below what this replica has removed already.
+        self.high_watermark = max(min(response.high_watermark, log.end_offset), log.start_offset)
         self.skips_lookup = self.switches.last_epoch_lost_after_empty_response and not response.batches
         self.delete_before(min(response.log_start_offset, self.high_watermark))
 
