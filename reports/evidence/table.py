@@ -62,9 +62,9 @@ def letters_of_clause(clause: Clause, coverage: Coverage, results: Sequence[Resu
 
 
 def verdict_word(coverage: Coverage, results: Sequence[Result]) -> str:
-    """The verdict, with a star if it is a pass that rests on assumptions."""
+    """The verdict, with a star if it is a pass that rests on assumptions about the world."""
     status = status_of(coverage, results)
-    return VERDICTS[status] + ("*" if coverage.excused and status in ("holds", IN_PART) else "")
+    return VERDICTS[status] + ("*" if coverage.assumed and status in ("holds", IN_PART) else "")
 
 
 def columns_of(covered: Sequence[Coverage], results: Sequence[Result]) -> dict[str, list[str]]:
@@ -125,4 +125,5 @@ def describe_assumption(count: Excused, coverage: Coverage) -> str:
     assuming = clauses_assuming(count.assumption)
     clauses = ", ".join(clause.id for clause in coverage.guarantee.clauses if clause.id in assuming)
     runs = f"{count.excused_runs:,} of {quantity(count.runs, 'run')}"
-    return f"Assumed for {clauses}: {assumption.sentence} This has excused {runs} (limit: {assumption.share_max:.0%})."
+    role = "A limit of the check of" if assumption.limits_the_check else "Assumed for"
+    return f"{role} {clauses}: {assumption.sentence} This has excused {runs} (limit: {assumption.share_max:.0%})."

@@ -19,6 +19,8 @@ class Assumption:
     sentence: str
     share_max: float
     """The largest share that it may excuse, of the runs in which it could apply."""
+    limits_the_check: bool = False
+    """Whether the clauses hold without it, and only fewer checks see the run. Then it gives no guarantee a star."""
 
 
 REPLICAS_SURVIVE: Final = Assumption(
@@ -41,6 +43,7 @@ RUNS_FIT_THE_SPECS: Final = Assumption(
     "runs_fit_the_specs",
     "The run stays within the bounds of its specs. Otherwise only the other checks see its later steps.",
     share_max=0.1,
+    limits_the_check=True,
 )
 CLEAN_ELECTIONS: Final = Assumption(
     "clean_elections",

@@ -114,7 +114,7 @@ def summary_lines(reports, missing=()):
         holding = sum(verdicts.get(name) == "holds" for name in names)
         line = f"{AREAS[area]:<38}{holding:>2} of {len(names):>2} hold, {len(tests[area]):>3} tests"
         if assuming := sum(
-            verdicts.get(name) == "holds" and bool(coverages[name].excused) for name in names if coverages
+            verdicts.get(name) == "holds" and bool(coverages[name].assumed) for name in names if coverages
         ):
             line += f"; {assuming} under assumptions"
         for verdict in "FAILED", "unknown", IN_PART, PARTLY, "not tried":

@@ -49,6 +49,16 @@ class Coverage:
         return [clause.id for clause in unexamined if clause.id not in self.left_out_clauses]
 
     @property
+    def assumed(self) -> list[Excused]:
+        """The assumptions about the world, such as clean elections. A clause may be false without one of them."""
+        return [count for count in self.excused if not ASSUMPTIONS[count.assumption].limits_the_check]
+
+    @property
+    def limits(self) -> list[Excused]:
+        """The assumptions that limit only what is checked."""
+        return [count for count in self.excused if ASSUMPTIONS[count.assumption].limits_the_check]
+
+    @property
     def overused(self) -> list[Excused]:
         """The assumptions that have excused more than their share of the runs, or all of a few runs."""
         return [
