@@ -22,7 +22,13 @@ TWO_COMMITS: Final = {"max_commits": 2, "max_writes": 2}
 MAIN_SPEC_BOUNDS: Final[tuple[tuple[str, Effort, Mapping[str, int]], ...]] = (
     ("partition_log", "default", {"log_size": 3, "consumers": 1}),
     ("partition_log", "default", {"producers": 2, "max_records": 3, "consumers": 1}),
+    ("whole_replication", "quick", ONE_FAULT | {"gaps": 1, "max_leader_epoch": 1}),
     ("whole_replication", "default", {"max_partition_epoch": 3}),
+    (
+        "whole_replication",
+        "default",
+        ONE_FAULT | {"replicas": 3, "min_insync_replicas": 2, "max_lossy_restarts": 1, "max_leader_epoch": 0},
+    ),
     (
         "whole_replication",
         "default",
@@ -30,6 +36,12 @@ MAIN_SPEC_BOUNDS: Final[tuple[tuple[str, Effort, Mapping[str, int]], ...]] = (
     ),
     ("whole_replication", "deep", {"replicas": 3, "min_insync_replicas": 2}),
     ("whole_replication", "deep", {"min_insync_replicas": 2, "max_partition_epoch": 4, "max_reassignments": 0}),
+    (
+        "whole_replication",
+        "deep",
+        {"gaps": 1, "max_partition_epoch": 3, "max_lossy_restarts": 0, "max_reassignments": 0},
+    ),
+    ("replication_with_clients", "deep", {"max_fences": 1, "max_lossy_restarts": 1}),
     ("group_offsets", "quick", {"members": 1, "max_writes": 2, "max_time": 1, "max_faults": 0}),
     ("group_offsets", "quick", {"members": 1, "max_faults": 2}),
     ("group_offsets", "quick", {"max_commits": 2, "max_faults": 0}),

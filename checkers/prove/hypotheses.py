@@ -9,7 +9,6 @@ Left out: a condition in the code of a property that nobody has marked. It looks
 
 from __future__ import annotations
 
-import inspect
 import re
 from collections.abc import Iterator, Mapping
 from types import CodeType, FunctionType, ModuleType
@@ -107,12 +106,15 @@ def functions_called_by(function: Function) -> list[Function]:
 
 
 def functions_named_in(function: Function) -> list[Function]:
-    """Those of its module, and those of the modules that it names, as in `properties.is_at_most_once`."""
-    function = inspect.unwrap(function)
+    """Those of its module, and those of the modules that it names, as in `properties.is_at_most_once`.
+
+    A wrapper may add a condition, so both the wrapper and the function that it wraps are read.
+    """
     if not isinstance(function, FunctionType):
         return []
     names = list(dict.fromkeys(names_in(function.__code__)))
     values = [function.__globals__.get(name) for name in names]
+    values.append(getattr(function, "__wrapped__", None))
     modules = [value for value in values if isinstance(value, ModuleType)]
     values += [vars(module).get(name) for module in modules for name in names]
     return list(dict.fromkeys(value for value in values if isinstance(value, FunctionType)))

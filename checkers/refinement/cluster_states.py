@@ -19,21 +19,26 @@ from typing import Final
 import numpy as np
 
 from logproof.checkers.refinement.oracle import Array, Oracle
-from logproof.checkers.refinement.partition_gaps import crossed_parts, respond_across_gap
+from logproof.checkers.refinement.partition_gaps import (
+    forget_lost_records,
+    removal_steps,
+    response_in_gap,
+    step_after_response,
+)
 from logproof.checkers.refinement.partition_mapping import (
+    BLANK_METADATA,
     BROKER_EPOCH_AT,
     ECHOED_FIELDS,
     ENTRY_COLUMNS,
     FETCH_COLUMNS,
-    FETCH_END_OFFSET_AT,
     FOLLOWER_COLUMNS,
     FOLLOWERS_AT,
     HIGH_WATERMARK_AT,
-    NO_FETCH,
+    METADATA_COLUMNS,
     Part,
     PartitionMapping,
 )
-from logproof.checkers.refinement.partition_resumption import resume
+from logproof.checkers.refinement.partition_resumption import resume, with_history
 from logproof.checkers.refinement.partition_spec import (
     oracle_for,
     room_max,
@@ -50,11 +55,19 @@ from logproof.model.cluster.partition import Partition
 from logproof.model.cluster.partition_observer import PartitionObserver
 from logproof.model.log.records.encoded_batch import EncodedBatch
 from logproof.model.metadata import Metadata
+from logproof.model.protocol import NO_EPOCH
 from logproof.specs.language import NONE
 from logproof.specs.replication.kraft import state
 
 FULL: Final = "a partition has more batches or epochs than the spec"
 OTHER_MIN_ISR: Final = "the min.insync.replicas of a partition has changed"
+RESUMED: Final = "the journal of a partition begins in the middle of its life"
+FOR_ONE_MIN_ISR: Final = (
+    "no_acknowledged_record_lost",
+    "replication_quorum_covers_election_quorum",
+    "isr_and_elr_are_valid",
+)
+"""The properties that speak of one value of min.insync.replicas."""
 
 
 class PartitionStates(PartitionObserver, Journal):
@@ -77,6 +90,8 @@ class PartitionStates(PartitionObserver, Journal):
         """From which position on steps are taken with which min.insync.replicas. Empty while all nodes know one."""
         oracle = oracle_for(partition.settings, len(self.brokers), self.min_isr)
         Journal.__init__(self, oracle, () if events is None else events)
+        self.waived = FOR_ONE_MIN_ISR if is_disputed else ()
+        self.has_had_unclean_election = False
         self.partition = partition
         self.replicas = partition.replicas
         self.numbers = oracle.numbers
@@ -86,9 +101,17 @@ class PartitionStates(PartitionObserver, Journal):
         if offset is None:
             self.create()
         else:
-            resume(self.mapping, offset)
-            self.initial = self.mapping.read_anew(self.initial)
+            self.resume(offset)
         partition.observer = self
+
+    def resume(self, offset: int) -> None:
+        """Begin with the partition as it is. If its last journal has stopped, an election may have been unclean."""
+        earlier = self.partition.observer
+        self.has_had_unclean_election = not isinstance(earlier, PartitionStates) or earlier.has_had_unclean_election
+        self.outside_proof = RESUMED
+        resume(self.mapping, offset)
+        row = self.mapping.read_anew(self.initial)
+        self.initial = with_history(row, self.mapping, self.oracle, is_clean=not self.has_had_unclean_election)
 
     def use_oracle(self) -> None:
         """Take the numbers of actions and columns from the oracle, which has been widened."""
@@ -145,6 +168,7 @@ class PartitionStates(PartitionObserver, Journal):
             _, current = self.min_isr_changes[-1]
         if min_isr != current:
             self.min_isr_changes.append((len(self.journal), min_isr))
+            self.waived = FOR_ONE_MIN_ISR
 
     def sections(self, start: int, end: int) -> Iterator[tuple[Oracle, int, int]]:
         """A part of the journal, cut where min.insync.replicas changes."""
@@ -186,7 +210,7 @@ class PartitionStates(PartitionObserver, Journal):
 
     def advance_high_watermark(self, leader: int) -> None:
         mapping = self.mapping
-        count = mapping.whole[leader].passed(self.replicas[leader].high_watermark)
+        count = bisect_right(mapping.batch_ends[leader], self.replicas[leader].high_watermark)
         # The spec advances by one batch in a step. Only a log with a gap may skip some, so only there are they
         # filled in. Elsewhere a jump is written as it is, and the spec refuses it.
         following = mapping.high_watermarks[leader] + 1
@@ -217,21 +241,31 @@ class PartitionStates(PartitionObserver, Journal):
             )
         )
 
-    def serve_fetch(self, leader: int, follower: int, action: str = "leader_handle_fetch") -> None:
+    def serve_fetch(self, leader: int, follower: int) -> None:
+        response = self.partition.fetches[follower]
+        if self.has_had_unclean_election and isinstance(response, FetchResponse | ParkedFetch):
+            request = response.request
+            if request.last_epoch == NO_EPOCH and (step := forget_lost_records(self.mapping, leader, request)):
+                self.write(step.action, leader, step.arguments, *step.parts)
+        self.respond(leader, follower, "leader_handle_fetch")
+
+    def complete_parked_fetch(self, leader: int, follower: int) -> None:
+        self.respond(leader, follower, "leader_answer_parked_fetch")
+
+    def respond(self, leader: int, follower: int, action: str) -> None:
+        """Append the step of a leader that has responded to a fetch. `action` is for a full response without a gap."""
         mapping = self.mapping
         response = self.partition.fetches[follower]
         ends = mapping.batch_ends[leader]
         assert isinstance(response, ParkedFetch | AnyFetchResponse)
         echoed = mapping.fetch_fields[follower][ECHOED_FIELDS]
-        gap_end = mapping.whole[leader].gap_end
         entries = list[int]()
-        reached = response.end_offset if isinstance(response, DivergingResponse) else response.request.offset
         arguments: tuple[int, ...] = ()
-        if follower in mapping.crossings or (gap_end and reached <= gap_end):  # in the follower's gap or the leader's
-            action, arguments, stage, epoch, end_offset = respond_across_gap(mapping, leader, follower, response)
-            fields = stage, *echoed, epoch, end_offset, 0
+        if (in_gap := response_in_gap(mapping, leader, follower, response)) is not None:
+            action, arguments, stage, end_offset = in_gap
+            fields = stage, *echoed, NONE, end_offset, 0
         elif isinstance(response, FetchResponse):
-            high_watermark = mapping.whole[leader].passed(response.high_watermark)
+            high_watermark = bisect_right(ends, response.high_watermark)
             fields = state.RESPONSE, *echoed, NONE, high_watermark, len(response.batches)
             entries = mapping.entries(response.batches)
             available = len(ends) - bisect_right(ends, response.request.offset)
@@ -242,8 +276,7 @@ class PartitionStates(PartitionObserver, Journal):
             epoch = mapping.leader_epochs[response.epoch]
             fields = state.DIVERGING, *echoed, epoch, bisect_right(ends, response.end_offset), 0
         else:
-            stage = state.PARKED if isinstance(response, ParkedFetch) else state.NOTHING
-            fields = stage, *echoed, NONE, 0, 0
+            fields = state.PARKED, *echoed, NONE, 0, 0
         mapping.fetch_fields[follower] = fields
 
         # The step writes the fetch, what the leader knows of the follower, and the entries of the response.
@@ -258,46 +291,29 @@ class PartitionStates(PartitionObserver, Journal):
         step += column + FETCH_COLUMNS, len(entries), *entries
         self.add(step)
 
-    def complete_parked_fetch(self, leader: int, follower: int) -> None:
-        self.serve_fetch(leader, follower, "leader_answer_parked_fetch")
-
     def take_response(self, follower: int, response: AnyFetchResponse) -> None:
         mapping = self.mapping
-        whole = mapping.whole[follower]
-        column = mapping.fetches[follower]
         action = "follower_take_response"
-        log = whole.log
-        ends = whole.ends
-        reported_end = mapping.fetch_fields[follower][FETCH_END_OFFSET_AT]
-        mapping.fetch_fields[follower] = NO_FETCH
         arguments: tuple[int, ...] = ()
         parts: tuple[Part, ...]
-        if (crossing := mapping.crossings.get(follower)) is not None:  # its log becomes a prefix of the leader's
-            action = "follower_cross_gap"
-            parts = crossed_parts(mapping, follower, crossing)
-        elif isinstance(response, FetchResponse):  # it appends
+        if (in_gap := step_after_response(mapping, follower)) is not None:
+            action, arguments, parts = in_gap
+        elif isinstance(response, FetchResponse):
             parts = (mapping.appended_part(follower, response),)
-        else:  # the logs diverge, so it truncates
-            is_in_gap = follower in mapping.crossings or whole.is_in_former_gap(log.end_offset)
-            parts = (mapping.cut_part(follower),)
-            if is_in_gap:
-                action = "follower_truncate_into_gap"
-                arguments = (len(ends),)
-        end = bisect_right(ends, log.end_offset)
-        high_watermark = self.replicas[follower].high_watermark
-        if mapping.is_resumed and action != "follower_take_response":  # the log may now end within its first batch
-            passed = reported_end if crossing is not None else mapping.high_watermarks[follower]
-            whole.unpassed_offset = 0 if passed else min(high_watermark, *ends[:1], log.end_offset)
-        parts = (
-            (column, FETCH_COLUMNS, *NO_FETCH),
-            (column + FETCH_COLUMNS, -mapping.fetch_entries),
-            (mapping.heads[follower], 2, end, whole.passed(high_watermark)),
-            *parts,
-        )
+        else:
+            parts = mapping.cut_parts(follower)
+        parts = *mapping.fetch_parts(follower), mapping.end_part(follower), *parts
         step = [self.numbers[action], mapping.index[follower], *arguments, len(parts)]
         for part in parts:
             step += part
         self.add(step)
+        if self.replicas[follower].log.intact_offset:  # it may have adopted the leader's log start offset
+            self.remove_records(follower)
+
+    def remove_records(self, number: int) -> None:
+        if not self.stopped:
+            for step in removal_steps(self.mapping, number):
+                self.write(step.action, number, step.arguments, *step.parts)
 
     def lose_fetch(self, follower: int) -> None:
         self.write("fetch_is_lost", follower, (), *self.mapping.fetch_parts(follower))
@@ -332,6 +348,7 @@ class PartitionStates(PartitionObserver, Journal):
         self.write("controller_elect_leader", leader, (), *self.mapping.controller_parts())
 
     def elect_uncleanly(self, leader: int) -> None:
+        self.has_had_unclean_election = True
         self.is_excused = True
         self.write("controller_elect_uncleanly", leader, (), *self.mapping.controller_parts())
 
@@ -344,13 +361,15 @@ class PartitionStates(PartitionObserver, Journal):
 
     def restart(self, number: int) -> None:
         self.write("broker_restart", number, (), *self.mapping.started_parts(number))
+        self.remove_records(number)
 
     def restart_uncleanly(self, number: int) -> None:
         parts = self.mapping.started_parts(number)
         self.write_decision("broker_restart_uncleanly", number, (len(self.mapping.batch_ends[number]),), *parts)
+        self.remove_records(number)
 
     def add_replica(self, number: int) -> None:
-        """The spec goes on with one more replica. In its first state, that is beyond all partition epochs."""
+        """The spec goes on with one more replica, which has been unassigned from the start, and has read nothing."""
         mapping = self.mapping
         index = len(mapping.index)
         replica = self.replicas[number]
@@ -362,11 +381,24 @@ class PartitionStates(PartitionObserver, Journal):
         self.brokers.append(number)
         mapping.add_replica(number)
         self.use_oracle()
-        self.initial[self.oracle.places["replicas", index, "partition_epoch"]] = mapping.room
+        self.keep_metadata()
         arguments = mapping.session(number, replica.broker_epoch), number in mapping.committed.fenced
-        self.write(
-            "controller_add_replica", number, arguments, mapping.broker_part(number), *mapping.controller_parts()
-        )
+        parts = mapping.broker_part(number), *mapping.controller_parts(), mapping.blank_metadata_part()
+        self.write("controller_add_replica", number, arguments, *parts)
+
+    def keep_metadata(self) -> None:
+        """Take back the writes that have cleared the metadata log. The spec keeps what a new replica has not read."""
+        mapping = self.mapping
+        epochs = mapping.partition_epochs.until(self.partition.state.partition_epoch)
+        for position in self.write_positions():
+            column, count = self.journal[position : position + 2]
+            first_rank = (column - mapping.metadata) // METADATA_COLUMNS
+            record_count = count // METADATA_COLUMNS
+            values = slice(position + 2, position + 2 + count)
+            if 0 <= first_rank < len(epochs) and tuple(self.journal[values]) == BLANK_METADATA * record_count != ():
+                records = map(mapping.metadata_part, epochs[first_rank : first_rank + record_count])
+                self.journal[values] = [value for _column, _count, *record in records for value in record]
+        mapping.metadata_start = 0
 
     def reassign(self) -> None:
         if (arguments := self.note_new_replicas()) is not None:
@@ -390,7 +422,8 @@ class PartitionStates(PartitionObserver, Journal):
         return removed, NONE if new.leader is None else self.mapping.index[new.leader]
 
     def delete_replica(self, number: int) -> None:
-        self.write("broker_delete_replica", number, (), self.mapping.cut_part(number), self.mapping.broker_part(number))
+        parts = *self.mapping.cut_parts(number), self.mapping.broker_part(number)
+        self.write("broker_delete_replica", number, (), *parts)
 
     def readd(self, number: int) -> None:
         self.write("controller_readd_replica", number, (), *self.mapping.started_parts(number))

@@ -114,8 +114,8 @@ class Oracle:
 
     def _compile(self) -> CompiledModule:
         instance = self.instance
-        functions = (*instance.actions, *self.properties)
-        code = code_digest(instance, (cast("Any", function.source) for function in functions))
+        predicates = (cast("Any", promise.source) for promise in self.properties)
+        code = code_digest(instance, (*(action.source for action in instance.actions), *predicates))
         ablations = ablation_names(instance.spec), sorted(instance.active_ablations)
         form = f"{instance.bounds} {ablations} {instance.storage_bits}"
         state = digest_of(describe_shape(instance.struct))
@@ -307,16 +307,6 @@ class TraceCheck:
         if reason >= FALSE_PROPERTY:
             return WrongStep(position, FALSE_PROPERTY, promises[reason - FALSE_PROPERTY])
         return WrongStep(position, int(reason))
-
-    def widen(self, wider: Oracle, rest: Array) -> None:
-        """Go on at larger bounds, from the state that the spec has reached by itself. See `Oracle.row_in`."""
-        expected = Memory(wider)
-        reported = Memory(wider)
-        expected.columns[:] = self.oracle.row_in(wider, self.expected.columns, rest)
-        reported.columns[:] = self.oracle.row_in(wider, self.reported.columns, rest)
-        self.oracle = wider
-        self.expected = expected
-        self.reported = reported
 
     def allowed(self, steps: Array) -> Array:
         """Which steps the spec allows now. Each row has the number of an action, and its arguments."""

@@ -10,13 +10,14 @@ The numbers that are added to a column follow the order of the fields in `specs.
     fetches[b]  0 stage, 1 leader_epoch, 2 broker_epoch, 3 offset, 4 epoch, 5 end_offset, 6 entry_count,
                 and from 7 on, two for each entry
     logs[b]     two for each batch: its id and its leader epoch
+    gaps[b]     0 log_start_offset, 1 intact_offset
 
 The two sides differ in three ways:
 
 1. The spec counts batches where the cluster counts records, so an offset maps to the number of batches that end at or
    before it: `bisect_right(ends, offset)`. The spec also numbers the replicas from 0 (`index`).
 2. The spec's logs keep what retention and compaction remove. The part of a log that the replica no longer holds
-   exactly is its gap (`WholeLog`). A fetch that touches a gap has actions of its own (see `whole_protocol`).
+   exactly is its gap (`WholeLog`). A fetch that touches a gap has actions of its own (`partition_gaps`).
 3. The spec is bounded by `room`. A journal that outgrows it moves to a larger instance. A long-lived partition gets a
    new journal (`resume`), in which all that is committed is one batch, in a gap, and epochs are renumbered (`Ranks`).
 
@@ -60,7 +61,8 @@ FOLLOWERS_AT: Final = 5
 
 FETCH_COLUMNS: Final = len(NO_FETCH)
 """The fields of a fetch before its entries."""
-FETCH_END_OFFSET_AT: Final = 5
+FETCH_OFFSET_AT: Final = 3
+FETCH_EPOCH_AT: Final = 4
 ECHOED_FIELDS: Final = slice(1, 4)
 """The fields of a fetch that its response keeps: `leader_epoch`, `broker_epoch` and `offset`."""
 ISR_REQUEST_COLUMNS: Final = 5
@@ -105,9 +107,8 @@ class Crossing(NamedTuple):
     prefix: WholeLog
     batches: Sequence[EncodedBatch]
     """The requested batches that the leader had."""
-    log_start_offset: int
-    begins_anew: bool = False
-    """Whether the follower's log is empty afterwards, and starts exactly at its new end."""
+    known_offset: int
+    """Below this offset, what the follower holds is not compared. If it starts over, this is where."""
 
 
 class PartitionMapping:
@@ -129,16 +130,12 @@ class PartitionMapping:
         """The number of each batch, by its leader epoch and its offset."""
         self.whole = {broker: WholeLog(replica.log) for broker, replica in self.replicas.items()}
         self.batch_ends = {broker: log.ends for broker, log in self.whole.items()}
-        self.crossings: dict[int, Crossing | None] = {}
-        """The followers whose fetches touch a gap, with what they will have after the response."""
+        self.crossings: dict[int, Crossing] = {}
+        """What each follower will have after its last response that has crossed a gap."""
         self.fetch_fields: dict[int, Part] = dict.fromkeys(self.replicas, NO_FETCH)
         """The fetch of each follower or its response, as the spec has it."""
         self.high_watermarks = dict.fromkeys(self.replicas, 0)
-        """The high watermarks of leaders, in batches.
-
-        In a journal that was resumed, also those that followers have fetched with.
-        """
-        self.is_resumed = False
+        """The high watermarks of leaders, in batches."""
 
     def add_replica(self, number: int) -> None:
         """Give a new replica the next index. `find_columns` must follow, with a spec that has room for it."""
@@ -157,6 +154,7 @@ class PartitionMapping:
         place = oracle.places
         self.logs = {broker: place["replicas", replica, "entries", 0, "id"] for broker, replica in self.index.items()}
         self.heads = {broker: place["replicas", replica, "log_end_offset"] for broker, replica in self.index.items()}
+        self.gaps = {broker: place["replicas", replica, "log_start_offset"] for broker, replica in self.index.items()}
         self.fetches = {broker: place["fetches", replica, "stage"] for broker, replica in self.index.items()}
         self.requests = {broker: place["requests", replica, "stage"] for broker, replica in self.index.items()}
         self.metadata = place["metadata", 0, "leader"]
@@ -196,7 +194,7 @@ class PartitionMapping:
             self.heads[number],
             FOLLOWERS_AT + len(follower_fields),
             bisect_right(ends, replica.log.end_offset),
-            self.whole[number].passed(replica.high_watermark),
+            bisect_right(ends, replica.high_watermark),
             self.session(number, replica.broker_epoch),
             self.partition_epochs[replica.state.partition_epoch],
             bisect_right(ends, replica.epoch_start_offset),
@@ -213,11 +211,28 @@ class PartitionMapping:
             fields += ids.get((epoch, batch.header.base_offset), 0), ranks[epoch]
         return fields
 
-    def cut_part(self, number: int) -> Part:
-        """The room after the end of a log, which may have become shorter."""
+    def cut_parts(self, number: int) -> tuple[Part, Part]:
+        """The room after the end of a log, which may have become shorter, and the gap that is left."""
         whole = self.whole[number]
         whole.truncate(whole.log.end_offset)
-        return self.logs[number] + len(whole.entries), len(whole.entries) - ENTRY_COLUMNS * self.room
+        room_part = self.logs[number] + len(whole.entries), len(whole.entries) - ENTRY_COLUMNS * self.room
+        return room_part, self.gap_part(number)
+
+    def gap_part(self, number: int) -> Part:
+        """Where a log starts, and where its gap ends."""
+        whole = self.whole[number]
+        return self.gaps[number], 2, whole.removed_batches, whole.gap_batches
+
+    def end_part(self, number: int) -> Part:
+        """The end of a log, and its high watermark."""
+        replica = self.replicas[number]
+        ends = self.batch_ends[number]
+        return (
+            self.heads[number],
+            2,
+            bisect_right(ends, replica.log.end_offset),
+            bisect_right(ends, replica.high_watermark),
+        )
 
     def fetch_parts(self, number: int) -> tuple[Part, Part]:
         """The fetch in flight, which is a request or none."""
@@ -278,14 +293,10 @@ class PartitionMapping:
     def note_request(self, request: FetchRequest) -> Part:
         """A fetch as the spec has it. At the end of a gap, the follower may not know the epoch of the last batch."""
         whole = self.whole[request.follower]
+        count = whole.batches_before(request.offset)
         epoch = self.leader_epochs[request.last_epoch]
-        self.crossings.pop(request.follower, None)
-        if 0 < request.offset <= whole.gap_end:
-            self.crossings[request.follower] = None
-            epoch = whole.entries[-1]
-        if self.is_resumed:
-            self.high_watermarks[request.follower] = whole.passed(self.replicas[request.follower].high_watermark)
-        count = bisect_right(whole.ends, request.offset)
+        if count <= whole.gap_batches and whole.has_had_gap:
+            epoch = whole.epoch_before(count)
         session = self.session(request.follower, request.broker_epoch)
         return state.REQUEST, self.leader_epochs[request.leader_epoch], session, count, epoch, 0, 0
 
@@ -318,7 +329,7 @@ class PartitionMapping:
         """All that may change when a replica starts over."""
         return (
             *self.controller_parts(),
-            self.cut_part(number),
+            *self.cut_parts(number),
             self.broker_part(number),
             *self.fetch_parts(number),
             self.request_part(number),
@@ -345,9 +356,11 @@ class PartitionMapping:
             held = self.held_entries(number)
             row[first : first + ENTRY_COLUMNS * self.room] = 0
             fetched = []
-            if isinstance(fetch, FetchResponse) and number not in self.crossings:
+            if isinstance(fetch, FetchResponse) and self.fetch_fields[number][0] == state.RESPONSE:
                 fetched = self.entries(fetch.batches)
-            parts += (first, len(held), *held), self.broker_part(number)
+            whole = self.whole[number]
+            parts += (first, len(held), *held), self.broker_part(number), self.gap_part(number)
+            parts.append((self.gaps[number], 1, whole.batches_before(whole.log.start_offset)))
             fetch_fields = NO_FETCH if fetch is None else self.fetch_fields[number]
             parts += self.request_part(number), (self.fetches[number], FETCH_COLUMNS, *fetch_fields)
             parts.append((self.fetches[number] + FETCH_COLUMNS, len(fetched), *fetched))

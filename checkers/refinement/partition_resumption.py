@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+from logproof.checkers.refinement.oracle import Array, Oracle
 from logproof.checkers.refinement.partition_mapping import (
     ECHOED_FIELDS,
+    ENTRY_COLUMNS,
     PartitionMapping,
     Ranks,
 )
@@ -37,14 +39,16 @@ def settled_offset(partition: Partition) -> int | None:
 
 
 def resume(mapping: PartitionMapping, offset: int) -> None:
-    """Begin with the partition as it is. In each log, batch 0 stands for all that begin before an offset."""
-    mapping.is_resumed = True
+    """Begin with the partition as it is. In each log, batch 0 stands for all that begin before an offset.
+
+    A replica whose log ends before that offset has no batch.
+    """
     mapping.ids[NONE, NONE] = 0
     rank_epochs(mapping, offset)
     for number, whole in mapping.whole.items():
         later = [batch for batch in whole.log.read(offset, mapping.room) if batch.header.base_offset >= offset]
         whole.known_offset = later[0].header.base_offset if later else whole.log.end_offset
-        if whole.known_offset:
+        if whole.known_offset >= offset > 0:
             whole.ends.append(whole.known_offset)
             whole.entries += 0, 0  # its id and its epoch
         for batch in later:
@@ -52,12 +56,36 @@ def resume(mapping: PartitionMapping, offset: int) -> None:
             whole.ends.append(header.next_offset)
             mapping.ids.setdefault((header.leader_epoch, header.base_offset), len(mapping.ids))
         whole.entries += mapping.entries(later)
-        mapping.high_watermarks[number] = whole.passed(mapping.replicas[number].high_watermark)
+        whole.removed_batches = whole.batches_before(whole.log.start_offset)
+        whole.gap_batches = whole.batches_before(whole.gap_end)
+        mapping.high_watermarks[number] = whole.batches_before(mapping.replicas[number].high_watermark)
         if isinstance(fetch := mapping.partition.fetches[number], ParkedFetch):
             mapping.fetch_fields[number] = state.PARKED, *mapping.note_request(fetch.request)[ECHOED_FIELDS], NONE, 0, 0
         elif isinstance(fetch, FetchRequest):
             mapping.fetch_fields[number] = mapping.note_request(fetch)
     mapping.blank_metadata_part()
+
+
+def with_history(row: Array, mapping: PartitionMapping, oracle: Oracle, *, is_clean: bool) -> Array:
+    """The first state of a resumed journal, with the fields that only the spec has.
+
+    With clean elections, all that is below any high watermark is acknowledged. Otherwise only that is taken for
+    acknowledged which each electable replica has below its own. Nobody knows how many restarts have lost records.
+    """
+    newest = mapping.partition.state
+    high_watermarks = mapping.high_watermarks
+    witness: int | None
+    if is_clean:
+        witness = max(high_watermarks, key=high_watermarks.__getitem__)
+    else:
+        witness = min(newest.isr | newest.elr, key=high_watermarks.__getitem__, default=None)
+        row[oracle.places["unclean_epoch",]] = mapping.leader_epochs[newest.leader_epoch]
+    if witness is not None:
+        first = oracle.places["acknowledged", 0]
+        records = mapping.whole[witness].entries[: ENTRY_COLUMNS * high_watermarks[witness] : ENTRY_COLUMNS]
+        row[first : first + len(records)] = records
+    row[oracle.places["has_had_too_few_replicas",]] = True
+    return row
 
 
 def rank_epochs(mapping: PartitionMapping, offset: int) -> None:

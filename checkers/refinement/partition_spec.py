@@ -8,7 +8,7 @@ from typing import Final
 from logproof.checkers.refinement.oracle import Oracle
 from logproof.model.cluster.settings import Settings
 from logproof.specs.language.schema import MAX_VALUES
-from logproof.specs.replication.kraft import whole_protocol
+from logproof.specs.replication.kraft import whole_protocol, whole_state
 
 RECORDS: Final = 512
 """For how many batches and changes of a partition the spec has room at first."""
@@ -46,7 +46,7 @@ def oracle_for(settings: Settings, replicas: int, min_insync_replicas: int, room
 @lru_cache(maxsize=16)
 def oracle_with(**bounds: int) -> Oracle:
     """The spec that checks clusters with these bounds."""
-    oracle = Oracle(whole_protocol.SPEC, bounds, whole_protocol.HISTORY)
+    oracle = Oracle(whole_protocol.SPEC, bounds, whole_state.HISTORY, checks_properties=True)
     oracle.expected = frozenset(action.__name__ for action in whole_protocol.PROTOCOL)
     return oracle
 

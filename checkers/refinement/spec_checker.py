@@ -75,16 +75,20 @@ class Journal(ABC):
     def widen(self, wider: Oracle) -> None:
         """Go on with the same spec at larger bounds. No write may span two fields that move apart."""
         columns = self.oracle.columns_in(wider)
+        for position in self.write_positions():
+            self.journal[position] = columns[self.journal[position]]
+        self.initial = self.oracle.row_in(wider, self.initial, wider.initial)
+        self.oracle = wider
+
+    def write_positions(self) -> Iterator[int]:
+        """Where each write of the journal begins: its column is there, and its length and its values follow."""
         journal = self.journal
         for start in (0, *self.step_ends)[:-1]:
             # The writes follow the action, its arguments and the number of writes.
-            position = start + 2 + len(wider.instance.actions[journal[start]].parameters)
+            position = start + 2 + len(self.oracle.instance.actions[journal[start]].parameters)
             for _ in range(journal[position - 1]):
-                journal[position] = columns[journal[position]]
-                value_count = max(journal[position + 1], 0)
-                position += 2 + value_count  # past the column, the length and the values
-        self.initial = self.oracle.row_in(wider, self.initial, wider.initial)
-        self.oracle = wider
+                yield position
+                position += 2 + max(journal[position + 1], 0)
 
     def sections(self, start: int, end: int) -> Iterator[tuple[Oracle, int, int]]:
         """A part of the journal, cut where a constant of the spec changes. Each oracle has the state of `oracle`."""
@@ -105,24 +109,27 @@ class SpecChecker:
         """Explanations call the system by this name. Its whole state is read once in this many checks."""
         self.system = system
         self.states = states
-        self.oracle = states.oracle
         self.place = place
         self.ids: Mapping[str, Collection[object]] = {}
         """What the system calls the ids of each kind, which the spec counts from 0."""
+        self.readings_once_in = readings_once_in
+        self.check_count = 0
+        self.begin()
+
+    def begin(self) -> None:
+        """Check the journal from its first step on. A journal that moves to larger bounds is checked again."""
+        self.oracle = self.states.oracle
         self.trace_check = TraceCheck(self.oracle)
         self.checked = 0
         """Up to which position the journal has been checked."""
-        self.trace_check.expected.columns[:] = states.initial
-        self.trace_check.reported.columns[:] = states.initial
-        self.readings_once_in = readings_once_in
-        self.check_count = 0
+        self.trace_check.expected.columns[:] = self.states.initial
+        self.trace_check.reported.columns[:] = self.states.initial
 
     def find_wrong_step(self, *, is_last: bool = True) -> WrongStep | None:
         """The first step since the last check that the spec does not allow."""
         journal = self.states.journal
         if self.oracle is not self.states.oracle:
-            self.oracle = self.states.oracle
-            self.trace_check.widen(self.oracle, self.states.initial)
+            self.begin()
         wrong_step = self.check_until(len(journal))
         self.checked = len(journal)
         self.check_count += 1

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from bisect import bisect_left, bisect_right
+from bisect import bisect_right
 
 from logproof.model.cluster.log import Log
+from logproof.specs.language import NONE
 
 
 class WholeLog:
@@ -14,21 +15,27 @@ class WholeLog:
         """The log is empty."""
         self.log = log
         self.ends: list[int] = []
-        """The offset after each batch. After an unclean election, a log may start within a batch, which ends there."""
+        """The offset after each batch. An empty log may end within the next batch, where its leader's log starts."""
         self.entries: list[int] = []
         """Two items for each batch, one after the other: its number and its leader epoch."""
+        self.removed_batches = 0
+        """The spec's `log_start_offset`."""
+        self.gap_batches = 0
+        """The spec's `intact_offset`. Only a truncation lowers it."""
         self.known_offset = 0
-        """What the replica holds below this offset may be left from a log that diverged. No leader has it any more."""
+        """What the replica holds below this offset is older than the journal, or than its last start-over."""
         self.widest_gap_end = 0
         """The largest `gap_end` so far."""
         self.has_missed_batches = False
         """Whether the replica may never have seen some of these batches, or may have forgotten what they said."""
-        self.unpassed_offset = 0
-        """A high watermark up to here has not passed the first batch, though that may have been cut to end there."""
 
-    def passed(self, high_watermark: int) -> int:
-        """How many batches are below a high watermark."""
-        return bisect_right(self.ends, high_watermark) if high_watermark > self.unpassed_offset else 0
+    def batches_before(self, offset: int) -> int:
+        """An offset as the spec has it: how many batches end at or before it."""
+        return bisect_right(self.ends, offset)
+
+    def epoch_before(self, batches: int) -> int:
+        """The leader epoch of the last batch among the first so many, or NONE for no batch."""
+        return self.entries[2 * batches - 1] if batches else NONE
 
     @property
     def gap_end(self) -> int:
@@ -37,20 +44,29 @@ class WholeLog:
         self.widest_gap_end = max(self.widest_gap_end, end)
         return end
 
+    @property
+    def has_had_gap(self) -> bool:
+        return self.is_in_former_gap(0)
+
     def is_in_former_gap(self, offset: int) -> bool:
         """Whether the log has or had a gap at or after an offset. It does not know exactly where epochs end there."""
         end = max(self.gap_end, self.widest_gap_end)
         return end > 0 and offset <= end
 
+    def epoch_ends_in_gap(self, epoch: int) -> bool:
+        """Whether the log has a gap, and all batches after it have a later leader epoch than the given one."""
+        epochs_after_gap = self.entries[2 * self.gap_batches + 1 :: 2]
+        return self.has_had_gap and (not epochs_after_gap or epochs_after_gap[0] > epoch)
+
     def truncate(self, end_offset: int) -> None:
         """End at an offset."""
-        count = bisect_left(self.ends, end_offset) + 1 if end_offset else 0
-        if count <= len(self.ends):
-            del self.ends[count:]
-            del self.entries[2 * count :]
-            if count and self.is_in_former_gap(end_offset):
-                self.ends[-1] = end_offset
-                self.has_missed_batches = True
+        count = self.batches_before(end_offset)
+        del self.ends[count:]
+        del self.entries[2 * count :]
+        self.removed_batches = min(self.removed_batches, count)
+        self.gap_batches = min(self.gap_batches, count)
+        if end_offset and self.is_in_former_gap(end_offset):
+            self.has_missed_batches = True
         self.known_offset = min(self.known_offset, end_offset)
 
     def prefix(self, end_offset: int) -> WholeLog:
@@ -58,7 +74,6 @@ class WholeLog:
         copy = WholeLog(self.log)
         copy.ends = self.ends.copy()
         copy.entries = self.entries.copy()
-        copy.widest_gap_end = end_offset
         copy.truncate(end_offset)
         return copy
 
@@ -69,3 +84,10 @@ class WholeLog:
         self.ends[:] = other.ends
         self.entries[:] = other.entries
         self.known_offset = min(max(self.known_offset, known_offset), self.log.end_offset)
+
+    def start_over(self, other: WholeLog, start_offset: int) -> None:
+        """Copy the batches of a leader before an offset, of which the replica holds none."""
+        self.become(other, start_offset, fetched=0)
+        self.has_missed_batches |= start_offset > 0
+        self.removed_batches = len(self.ends)
+        self.gap_batches = len(self.ends)

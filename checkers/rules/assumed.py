@@ -40,9 +40,8 @@ ASSUMED_ELSEWHERE: Final[Mapping[Assumption, tuple[str, ...]]] = {
         "ASSIGN-3.stale",
         "ASSIGN-4.others",
     ),
-    assumptions.REPLICAS_SURVIVE: ("LOG-1.final", "REP-2.safe"),
 }
-"""The clauses for which the rules of assignors, or the proofs of replication, make an assumption."""
+"""The clauses for which the rules of assignors make an assumption."""
 
 
 def declared_rules() -> list[Property]:

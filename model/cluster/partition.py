@@ -190,7 +190,16 @@ class Partition:
             for broker, replica in self.replicas.items()
             if broker in self.state.replicas or broker in replica.state.replicas
         )
-        return self.replicas[number].clean(now, min(replica.log.cleaned_offset for replica in assigned))
+        has_cleaned = self.replicas[number].clean(now, min(replica.log.cleaned_offset for replica in assigned))
+        if has_cleaned:
+            self.observer.remove_records(number)
+        return has_cleaned
+
+    def delete_records(self, leader: int, offset: int) -> None:
+        """Let a leader's log start at an offset up to its high watermark, and tell the followers that wait."""
+        self.replicas[leader].delete_before(offset)
+        self.observer.remove_records(leader)
+        self.complete_parked(leader)
 
     # -- fetches
 

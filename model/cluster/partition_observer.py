@@ -32,6 +32,9 @@ class PartitionObserver:
     def lose_fetch(self, follower: int) -> None:
         """A fetch request or its response is lost."""
 
+    def remove_records(self, number: int) -> None:
+        """Retention, compaction or DeleteRecords may have removed records from a replica's log."""
+
     def read_metadata(self, number: int) -> None:
         """A broker has read records of the metadata log."""
 

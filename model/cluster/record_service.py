@@ -247,8 +247,7 @@ class RecordService:
             return FoundOffset(Error.POLICY_VIOLATION)
         if not 0 <= offset <= replica.high_watermark:
             return FoundOffset(Error.OFFSET_OUT_OF_RANGE)
-        replica.delete_before(offset)
-        self.broker.context.partitions[part.partition].complete_parked(replica.number)
+        self.broker.context.partitions[part.partition].delete_records(replica.number, offset)
         replica.wake()
         return FoundOffset(Error.NONE if replica.log.failure is None else Error.KAFKA_STORAGE_ERROR, offset)
 

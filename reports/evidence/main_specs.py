@@ -1,18 +1,21 @@
-"""What `logproof verify ID` says of the main specs of a guarantee: how many runs their proofs cover."""
+"""What `logproof verify ID` says of the main specs: how many runs their proofs cover, and what is only a guard."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
+from logproof.checkers.evidence.model_checking import evidence_of
 from logproof.checkers.evidence.results.clause_specs import specs_of
 from logproof.checkers.evidence.results.coverage import Coverage
 from logproof.checkers.evidence.results.main_spec_runs import MainSpecRuns, count_main_spec_runs
 from logproof.checkers.evidence.results.runner import Result
 from logproof.checkers.results.quantity import quantity
+from logproof.specs.log import partition_log
+from logproof.specs.replication.kraft import with_clients
 
 
-def describe_runs_within_proofs(coverage: Coverage, results: Sequence[Result]) -> Iterator[str]:
-    """A line for each main spec that the reference has followed for a clause of the guarantee."""
+def describe_main_specs(coverage: Coverage, results: Sequence[Result]) -> Iterator[str]:
+    """A line for each main spec that the reference has followed for the guarantee, and one for mere guards."""
     clauses = coverage.guarantee.clauses
     followed = {name for clause in clauses for name in specs_of(clause.id, coverage, results).followed}
     if not followed:
@@ -20,6 +23,17 @@ def describe_runs_within_proofs(coverage: Coverage, results: Sequence[Result]) -
     for name, counts in count_main_spec_runs(results).items():
         if name in followed and counts.runs:
             yield f"within the proof of {name}: {describe_share(counts)}"
+    if guards := [clause.id for clause in clauses if clause.id in clauses_that_are_only_guards()]:
+        yield (
+            f"only a guard: {partition_log.SPEC.name} demands {' and '.join(guards)} of each step, and has no "
+            "protocol. So its proof repeats that guard, and only runs and smaller specs show that a protocol keeps it."
+        )
+
+
+def clauses_that_are_only_guards() -> set[str]:
+    """The clauses of the main spec of the log that its refinement by replication does not name."""
+    refined = {piece.clause for piece in evidence_of(with_clients.SPEC)}
+    return {piece.clause for piece in evidence_of(partition_log.SPEC)} - refined
 
 
 def describe_share(counts: MainSpecRuns) -> str:

@@ -15,7 +15,7 @@ from logproof.checkers.results.quantity import quantity
 from logproof.checkers.rules.assumed import assumptions_of, clauses_assuming
 from logproof.reports.evidence.causes import cause_of
 from logproof.reports.evidence.known_breaks import describe_findings, findings_of
-from logproof.reports.evidence.main_specs import describe_runs_within_proofs
+from logproof.reports.evidence.main_specs import describe_main_specs
 from logproof.reports.evidence.table import (
     HEADINGS,
     by_area,
@@ -118,7 +118,7 @@ def list_statements(guarantees: Sequence[Guarantee]) -> Iterator[str]:
         yield f"{area}: {AREAS[area]}"
         for guarantee in members:
             yield from indented(f"{guarantee.id} {guarantee.statement}", indent=2, width=text_width())
-            if names := [assumption.name for assumption in assumptions_of(guarantee.id)]:
+            if names := [one.name for one in assumptions_of(guarantee.id) if not one.limits_the_check]:
                 yield from indented(f"Assumptions: {', '.join(names)}", indent=6, width=text_width())
     clauses = {clause.id for guarantee in guarantees for clause in guarantee.clauses}
     for assumption in ASSUMPTIONS.values():
@@ -130,14 +130,12 @@ def paragraphs(coverage: Coverage, results: Sequence[Result], *, is_verbose: boo
     """What there is to say on a guarantee, each with its indent."""
     yield f"{coverage.guarantee.id} {verdict_word(coverage, results)}: {coverage.guarantee.title}", 2
     yield from ((line, 4) for line in clause_lines(coverage))
-    if is_verbose:
-        yield from ((f"* {describe_assumption(count, coverage)}", 4) for count in coverage.excused)
-    elif coverage.excused:
-        yield f"* assumes {', '.join(map(describe_briefly, coverage.excused))}", 4
+    yield from ((line, 4) for line in assumption_lines(coverage, is_verbose=is_verbose))
     if findings := findings_of(coverage):
         yield describe_findings(findings), 4
     lines = evidence_lines(coverage, results) if is_verbose else kind_lines(coverage, results)
-    yield from ((line, 4) for line in (*lines, *describe_runs_within_proofs(coverage, results)))
+    yield from ((line, 4) for line in lines)
+    yield from ((line, 4) for line in describe_main_specs(coverage, results))
     if breaking := sum(result.outcome.breaks == coverage.guarantee.id for result in results):
         yield f"violated in the runs of {quantity(breaking, 'check')}", 4
     missing = tuple(kind for kind in coverage.missing if kind not in coverage.untried)
@@ -146,6 +144,18 @@ def paragraphs(coverage: Coverage, results: Sequence[Result], *, is_verbose: boo
             yield f"{reason}: {', '.join(HEADINGS[kind] for kind in kinds)}", 4
     if not is_verbose:
         yield "--verbose states the assumptions, and lists each piece of evidence.", 4
+
+
+def assumption_lines(coverage: Coverage, *, is_verbose: bool) -> Iterator[str]:
+    """The assumptions behind the star, and then the limits of the check."""
+    if is_verbose:
+        yield from (f"* {describe_assumption(count, coverage)}" for count in coverage.assumed)
+        yield from (describe_assumption(count, coverage) for count in coverage.limits)
+        return
+    if coverage.assumed:
+        yield f"* assumes {', '.join(map(describe_briefly, coverage.assumed))}"
+    if coverage.limits:
+        yield f"the check is limited by {', '.join(map(describe_briefly, coverage.limits))}"
 
 
 def describe_briefly(count: Excused) -> str:

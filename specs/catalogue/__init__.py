@@ -17,6 +17,7 @@ MODULES = {
     "replication_history": "replication.history_variables",
     "replication_messages": "replication.kraft.protocol",
     "whole_replication": "replication.kraft.whole_protocol",
+    "replication_with_clients": "replication.kraft.with_clients",
     "unclean_election": "replication.kraft.unclean_election",
     "administration": "replication.kraft.administration",
     "replication_progress": "replication.kraft.progress",
@@ -75,14 +76,17 @@ MODULES = {
 }
 """The module of each spec below `logproof.specs`. The spec is its `SPEC`."""
 NAMES = tuple(MODULES)
+FOR_STORED_FILES = {"whole_replication_with_unsafe_gaps": "replication.kraft.unsafe_gaps"}
+"""The specs that only the counterexamples of earlier releases need. No list shows them."""
 
 
 def find_spec(name: str) -> Spec:
     """The spec with a name. Raises SpecError if there is none."""
-    if name not in NAMES:
+    module = MODULES.get(name) or FOR_STORED_FILES.get(name)
+    if module is None:
         choices = f"choose from {', '.join(NAMES)}, or name your own: path/to/file.py:NAME"
         raise SpecError(f"unknown spec {name!r}; {hint_for(name, NAMES, choices)}")
-    return cast("Spec", import_module(f"logproof.specs.{MODULES[name]}").SPEC)
+    return cast("Spec", import_module(f"logproof.specs.{module}").SPEC)
 
 
 def all_specs() -> Iterator[Spec]:

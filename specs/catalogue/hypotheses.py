@@ -72,11 +72,13 @@ BOUNDS_WITHOUT_EFFECT: Final[Mapping[str, tuple[str, ...]]] = {
     "replication_settings": ("min_insync_replicas",),  # only the first value: an action changes it to any other
 }
 """The bounds that a proof may fix without a condition."""
-OF_REPLICATION: Final = (
-    "REP-1", "REP-2.forward", "REP-2.safe", "REP-3", "REP-4", "REP-5.fenced", "REP-6.commit", "REP-6.loss", "REP-7",
-    "LOG-1.final", "LOG-2.total", "LOG-3.epoch", "LOG-3.agree",
+OF_ACKNOWLEDGED_RECORDS: Final = (
+    "REP-1", "REP-2.safe", "REP-3", "REP-6.commit", "REP-6.loss", "LOG-1.final", "LOG-2.total", "LOG-3.agree",
+    "LOG-7.bound",
 )  # fmt: skip
-OF_THE_LOG: Final = "LOG-2.sent", "LOG-7.bound", "LOG-7.forward", "OFF-4.skip", "OFF-4.repeat"
+OF_THE_LOG: Final = (
+    "LOG-1.final", "LOG-2.total", "LOG-2.sent", "LOG-7.bound", "LOG-7.forward", "OFF-4.skip", "OFF-4.repeat",
+)  # fmt: skip
 OF_COMMITS: Final = "OFF-1.last", "OFF-1.fenced", "OFF-1.kept", "OFF-2.all", "OFF-2.once", "OFF-2.next", "OFF-3"
 WITHOUT_RACKS: Final = "ASSIGN-1.simple", "ASSIGN-2.simple", "ASSIGN-3.simple", "ASSIGN-3.stale", "ASSIGN-5.simple"
 WITH_RACKS: Final = (
@@ -87,13 +89,15 @@ OF_UNIFORM: Final = "ASSIGN-1.simple", "ASSIGN-2.simple", "ASSIGN-3.uniform"
 
 CONDITIONS: Final[Mapping[str, Condition]] = {
     # The log and replication.
-    "elections are clean": Condition((*OF_REPLICATION, *OF_THE_LOG)),
-    "a fetch response has at most one record": Condition(OF_REPLICATION, fixed=("fetch_size",)),
-    "no retention or compaction runs": Condition(OF_REPLICATION),
+    "elections are clean": Condition((*OF_THE_LOG, "REP-1"), Basis((assumptions.CLEAN_ELECTIONS,))),
+    f"for acknowledged records ({', '.join(OF_ACKNOWLEDGED_RECORDS)}), elections are clean": Condition(
+        OF_ACKNOWLEDGED_RECORDS, Basis((assumptions.CLEAN_ELECTIONS,))
+    ),
     "for the survival of records (REP-2.safe, REP-6.loss, LOG-1.final), fewer restarts than min.insync.replicas lose "
     "any, and no reassignment or creation leaves fewer eligible replicas than that": Condition(
-        ("REP-2.safe", "REP-6.loss", "LOG-1.final")
+        ("REP-2.safe", "REP-6.loss", "LOG-1.final"), Basis((assumptions.REPLICAS_SURVIVE,))
     ),
+    "no retention or compaction runs": Condition(("REP-1",)),
     "a replica that has restarted uncleanly is not elected, even while the ELR is off": Condition(("REP-1",)),
     "the set of voters does not change": Condition(("QUO-1", "QUO-2.same", "QUO-2.leader")),
     # The main spec of offsets.

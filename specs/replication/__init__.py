@@ -1,8 +1,9 @@
-"""ISR replication with leader epochs (KIP-101, KIP-279, KIP-320).
+"""ISR replication with leader epochs (KIP-101, KIP-279, KIP-320, KIP-966).
 
-Read `protocol` first. It has the protocol without messages, and `ablations` lists what goes wrong without each guard.
+The main spec is `kraft.whole_protocol`, called `whole_replication`: it is explored, proved, and followed by the
+reference. That file lists all its actions and properties. Read `kraft.protocol` next, which has leaders and followers.
 
+- `protocol`: a small spec without messages, to learn the idea. `ablations` lists what goes wrong without each guard.
 - `contract`: what any implementation must do, with an ISR or with majorities. Check traces of your own code against it.
-- `kraft`: the same protocol message by message, with a KRaft controller and eligible leader replicas (KIP-966).
 - `alter_partition`: asynchronous changes of the ISR (KIP-497).
 """

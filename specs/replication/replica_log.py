@@ -31,6 +31,14 @@ def append(log: Log, record: int, epoch: int) -> None:
     log.log_end_offset = log.log_end_offset + 1
 
 
+def copy_prefix(source: Log, target: Log, end_offset: int) -> None:
+    """Replace a log by the records of another one up to an offset. Past the end of the log, all fields are 0."""
+    for offset in range(len(target.entries)):
+        target.entries[offset].id = source.entries[offset].id if offset < end_offset else 0
+        target.entries[offset].epoch = source.entries[offset].epoch if offset < end_offset else 0
+    target.log_end_offset = end_offset
+
+
 def same_entry(a: Log, b: Log, offset: int) -> bool:
     """Whether both logs have a record at an offset, and the same one."""
     if offset >= a.log_end_offset or offset >= b.log_end_offset:

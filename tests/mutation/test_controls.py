@@ -16,7 +16,7 @@ SEEDS = 200
 IN_RUNS = {
     "a follower begins behind the start of its leader's log": (
         "cluster/replica.py", "start_at(response.log_start_offset)", "start_at(response.log_start_offset + 1)",
-        "cluster", "follower_cross_gap",
+        "cluster", "follower_start_over",
     ),
     "a new partition has too small an ISR": (
         "cluster/controller.py", "frozenset(replicas) - metadata.fenced)",

@@ -15,7 +15,6 @@ from logproof.specs.language.instance import at
 
 STATES_MAX = 4_000_000
 NOT_RAISED = {
-    ("whole_replication", "gaps"): "the actions that cross a gap allow more than is safe, as the spec says",
     ("consumer_group_offsets", "renumbered"): "the spec refuses it together with reading=1",
 }
 

@@ -71,6 +71,9 @@ class BrokenTheorem:
 
     def is_shown_by(self, trace: StoredTrace) -> bool:
         """Whether plain Python can take the steps, and they break both the obligation and the property."""
+        is_consequence = self._predicates.get(trace.goal) in self._theorem.consequences
+        if is_consequence != (trace.section == SAFETY):
+            return False  # the theorem has changed, and no longer has this obligation
         is_goal_broken = False
         try:
             states = [list(self._instance.initial_states())[trace.initial]]

@@ -1,7 +1,7 @@
 """The proofs that replication by messages loses no acknowledged record, with KRaft, the ELR and lossy restarts.
 
-The invariant is that of `specs.replication.kraft.proved_protocol`. The second proof repeats it for
-`specs.replication.kraft.changing_settings`. Each ablation of these specs is a negative control.
+The first is about the main spec, with the invariant of `specs.replication.kraft.proved_protocol`. The second repeats
+its core for `specs.replication.kraft.changing_settings`. Each ablation of these specs is a negative control.
 """
 
 from __future__ import annotations
@@ -13,13 +13,19 @@ from logproof.checkers.prove.every_size.clause_controls import Control
 from logproof.checkers.prove.every_size.dropped_effects import DroppedEffect
 from logproof.checkers.prove.every_size.included import Outline, ProtocolProof
 from logproof.checkers.prove.every_size.obligations import Theorem
+from logproof.specs.catalogue.hypotheses import OF_ACKNOWLEDGED_RECORDS
 from logproof.specs.language import Variant
 from logproof.specs.language.history import with_history
 from logproof.specs.language.instance import at
-from logproof.specs.replication.kraft import changing_settings, controller, protocol, state, whole_protocol
+from logproof.specs.replication.kraft import (
+    changing_settings,
+    controller,
+    protocol,
+    state,
+    whole_protocol,
+)
 from logproof.specs.replication.kraft.ablations import TWO_RECORDS
-from logproof.specs.replication.kraft.acknowledged_records import STEP_LEMMAS, STEP_PROPERTIES
-from logproof.specs.replication.kraft.proved_protocol import CONJUNCTS, CONSEQUENCES, SPEC
+from logproof.specs.replication.kraft.proved_protocol import CONJUNCTS, CONSEQUENCES, SPEC, STEP_LEMMAS, STEP_PROPERTIES
 
 SMALL_BOUNDS = {
     "log_size": 2,
@@ -27,12 +33,13 @@ SMALL_BOUNDS = {
     "max_partition_epoch": 2,
     "acks_1": 1,
     "parked_fetches": 1,
-    "fetch_size": 1,
+    "fetch_size": 2,
 }
 NO_RESTARTS = {"max_lossy_restarts": 0, "max_clean_restarts": 0, "max_reassignments": 0}
+ONE_RESTART = NO_RESTARTS | {"max_lossy_restarts": 1, "max_partition_epoch": 3}
 RIVAL_RECORDS = NO_RESTARTS | {"min_insync_replicas": 2, "max_records": 2, "acks_1": 1}
 """Two leaders can each acknowledge a record at offset 0."""
-ASSUMPTIONS = ("a fetch response has at most one record", "elections are clean", "no retention or compaction runs")
+CLEAN_ELECTIONS = f"for acknowledged records ({', '.join(OF_ACKNOWLEDGED_RECORDS)}), elections are clean"
 SURVIVAL = (
     "for the survival of records (REP-2.safe, REP-6.loss, LOG-1.final), fewer restarts than min.insync.replicas lose "
     "any, and no reassignment or creation leaves fewer eligible replicas than that"
@@ -45,7 +52,7 @@ BUGS = (
 )
 """For the clauses that no ablation of the spec violates."""
 VARIANTS = tuple(Variant(new.__name__, str(new.__doc__), replaces=((old, new),)) for old, new in BUGS)
-WITH_BUGS = with_history(replace(SPEC, variants=VARIANTS))
+WITH_BUGS = with_history(replace(SPEC, variants=VARIANTS, defaults={}))
 
 
 def records_are_not_stored(before: state.State, s: state.State, follower: int) -> None:
@@ -78,8 +85,8 @@ NOT_STORED = partial(DroppedEffect, protocol.follower_take_response, records_are
 
 
 def messages_theorem(variant: str) -> Theorem:
-    instance = at(WITH_BUGS, variant, min_insync_replicas=2, **SMALL_BOUNDS)
-    return Theorem(instance, CONJUNCTS, CONSEQUENCES, STEP_PROPERTIES, fixed=("fetch_size",), step_lemmas=STEP_LEMMAS)
+    instance = at(WITH_BUGS, variant, min_insync_replicas=2, gaps=1, max_clean_restarts=1, **SMALL_BOUNDS)
+    return Theorem(instance, CONJUNCTS, CONSEQUENCES, STEP_PROPERTIES, step_lemmas=STEP_LEMMAS)
 
 
 def settings_theorem(variant: str) -> Theorem:
@@ -87,8 +94,8 @@ def settings_theorem(variant: str) -> Theorem:
         at(with_history(changing_settings.SPEC), variant, min_insync_replicas=1, **SMALL_BOUNDS),
         changing_settings.CONJUNCTS,
         changing_settings.CONSEQUENCES,
-        fixed=("fetch_size", "min_insync_replicas"),
-        step_lemmas=STEP_LEMMAS,
+        fixed=("min_insync_replicas",),
+        step_lemmas=changing_settings.STEP_LEMMAS,
     )
 
 
@@ -102,6 +109,8 @@ EVERY_SIZE = ProtocolProof(
         "REP-2.safe": Control("high_watermark_below_min_isr", "exposed_records_are_acknowledged", RIVAL_RECORDS),
         "REP-3": Control("high_watermark_below_min_isr", "isr_has_what_leaders_expose"),
         "REP-4": Control("diverging_fetch_counts", "follower_prefix"),
+        "REP-5.leader": Control("unfenced_fetch", "outdated_fetches_are_refused", NO_RESTARTS),
+        "REP-5.isr": Control("stale_broker_epoch_joins_isr", "outdated_isr_changes_are_refused", ONE_RESTART),
         "REP-5.fenced": Control("fenced_replica_rejoins_isr", "isr_is_unfenced"),
         "REP-6.commit": Control("high_watermark_below_min_isr", "small_isrs_commit_nothing"),
         "REP-6.loss": Control("high_watermark_below_min_isr", "no_acknowledged_record_lost"),
@@ -110,6 +119,7 @@ EVERY_SIZE = ProtocolProof(
         "LOG-2.total": Control("high_watermark_below_min_isr", "refines_log_order", RIVAL_RECORDS),
         "LOG-3.epoch": Control("elect_in_the_same_epoch", "log_matching", TWO_RECORDS),
         "LOG-3.agree": Control("high_watermark_below_min_isr", "logs_agree_below_high_watermark", RIVAL_RECORDS),
+        "LOG-7.bound": Control("retention_beyond_high_watermark", "logs_start_below_high_watermark"),
     },
     effects={
         "REP-1": NOT_STORED("leader_completeness"),
@@ -128,8 +138,10 @@ EVERY_SIZE = ProtocolProof(
         "LOG-3.epoch": NOT_STORED("log_matching"),
         "LOG-3.agree": NOT_STORED("logs_agree_below_high_watermark"),
     },
-    oracle=Outline.of(whole_protocol.SPEC),
-    deep_controls=tuple(Control(bug.name, bug.expects[0].breaks) for bug in protocol.SPEC.ablations),
+    deep_controls=(
+        *(Control(bug.name, bug.expects[0].breaks) for bug in protocol.SPEC.ablations),
+        Control("any_truncation_in_gap", "leader_completeness", NO_RESTARTS | {"gaps": 1, "max_fences": 0}),
+    ),
 )
 CHANGING_SETTINGS = ProtocolProof(
     "replication_settings",
@@ -143,10 +155,11 @@ CHANGING_SETTINGS = ProtocolProof(
 PROOFS = (
     replace(
         EVERY_SIZE.as_proof(
-            "With messages, a KRaft controller, the ELR, reassignments and lossy restarts: each replica that can be "
-            "elected has every acknowledged record, fewer lossy restarts than min.insync.replicas lose none, logs "
-            "match, diverging logs are truncated, and the acknowledged records form the log of `log_order`.",
-            (*ASSUMPTIONS, SURVIVAL),
+            "With messages, a KRaft controller, the ELR, reassignments, retention, compaction and lossy restarts: logs "
+            "match, diverging logs are truncated, and outdated requests are refused. Each replica that can be elected "
+            "has every acknowledged record, fewer lossy restarts than min.insync.replicas lose none, only such records "
+            "are removed, and they form the log of `log_order`.",
+            (CLEAN_ELECTIONS, SURVIVAL),
         ),
         is_slow=True,
     ),
@@ -154,7 +167,11 @@ PROOFS = (
         CHANGING_SETTINGS.as_proof(
             "Each replica that can be elected has every acknowledged record, also while min.insync.replicas changes "
             "with a new partition epoch, and while the ELR is switched off, which empties it, and on.",
-            (*ASSUMPTIONS, "a replica that has restarted uncleanly is not elected, even while the ELR is off"),
+            (
+                "elections are clean",
+                "no retention or compaction runs",
+                "a replica that has restarted uncleanly is not elected, even while the ELR is off",
+            ),
         ),
         deep_only=True,
     ),

@@ -67,6 +67,16 @@ class Logs:
             return None
         return ReplicaLog(replica, journal.mapping.whole[broker], journal.batches)
 
+    def committed_batch_at(self, log: ReplicaLog, offset: int) -> EncodedBatch | None:
+        """The batch at an offset that a log has removed. The log may have removed one that was never committed.
+
+        Of the batches that replicas have below their high watermarks there, this is the one that was appended last.
+        """
+        mapping = self.journals[log.replica.partition].mapping
+        logs = (ReplicaLog(replica, mapping.whole[broker], log.batches) for broker, replica in mapping.replicas.items())
+        batches = (other.batch_at(offset) for other in logs if offset < other.replica.high_watermark)
+        return max(filter(None, batches), key=lambda batch: batch.header.leader_epoch, default=None)
+
     def of_key(self, broker: int, topic: str, key: str) -> ReplicaLog | None:
         """The log of the partition of an internal topic that has a key, if the broker believes that it leads that."""
         log = self.at(broker, partition_of_key(self.cluster.brokers[broker].metadata, topic, key))

@@ -45,7 +45,7 @@ from logproof.specs.quorum import protocol as quorum
 from logproof.specs.rebalancing import changing_topics, classic_group_offsets, consumer_group_offsets, share_partition
 from logproof.specs.rebalancing.classic import with_offsets as classic_group
 from logproof.specs.rebalancing.consumer import with_offsets as consumer_group
-from logproof.specs.replication.kraft import whole_protocol
+from logproof.specs.replication.kraft import unsafe_gaps, whole_state
 from logproof.specs.transactions import producer
 
 
@@ -71,8 +71,8 @@ SUBJECTS: Final[Mapping[str, Subject]] = {
     subject.spec.name: subject
     for subject in (
         Subject(
-            whole_protocol.SPEC,
-            tuple(whole_protocol.HISTORY),
+            unsafe_gaps.SPEC,  # the main spec, and the actions that traces up to release 0.8 may have
+            tuple(whole_state.HISTORY),
             bounds_of(LARGEST_CLUSTER, REPLICAS_MAX, REPLICAS_MAX),
             later_bounds={"gaps": 1},
         ),

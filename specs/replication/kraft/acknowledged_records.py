@@ -6,29 +6,31 @@ this leader can never acknowledge it. Each record that is not blocked is on ever
 record is on all heirs, which include all replicas that can be elected.
 
 Source: the conjuncts are ours. docs/reference/replication-proof.md explains them.
-Left out: responses with more than one record.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import replace
 
 from logproof.specs.language import NONE, contains, count
 from logproof.specs.log import log_order
 from logproof.specs.replication.kraft import inductive_invariant as matching
-from logproof.specs.replication.kraft import properties, protocol, state
-from logproof.specs.replication.kraft.history_variables import CHANGES, EPOCHS, HISTORY, State, epoch_of, is_heir
-from logproof.specs.replication.kraft.inductive_invariant import end_with_response, epoch_at, id_at, is_current
+from logproof.specs.replication.kraft import properties, state
+from logproof.specs.replication.kraft.history_variables import CHANGES, EPOCHS, State, epoch_of, is_heir
+from logproof.specs.replication.kraft.inductive_invariant import is_current
 from logproof.specs.replication.kraft.state import (
     ACCEPTED,
     DIVERGING,
+    DIVERGING_IN_GAP,
     LOG_SIZE,
     MAX_RECORDS,
     MIN_INSYNC_REPLICAS,
     NOTHING,
+    OUT_OF_RANGE,
     REPLICAS,
     REQUEST,
+    RESPONSE,
+    RESPONSE_WITH_GAP,
     current,
     holds,
     leads,
@@ -49,13 +51,17 @@ def waits_for(s: State, leader: int, change: int, r: int) -> bool:
 
 
 def keeps(s: State, r: int, offset: int, record: int) -> bool:
-    """A replica has a record, and no response on its way will truncate it."""
+    """A replica has a record, and no response on its way will remove it."""
+    return holds(s.replicas[r], offset, record) and (not is_current(s, r) or response_spares(s, r, offset, record))
+
+
+def response_spares(s: State, r: int, offset: int, record: int) -> bool:
     fetch = s.fetches[r]
-    return holds(s.replicas[r], offset, record) and (
-        fetch.stage != DIVERGING
-        or not is_current(s, r)
-        or (s.replicas[r].entries[offset].epoch <= fetch.epoch and offset < fetch.end_offset)
-    )
+    if fetch.stage == DIVERGING:
+        return s.replicas[r].entries[offset].epoch <= fetch.epoch and offset < fetch.end_offset
+    if fetch.stage in (OUT_OF_RANGE, DIVERGING_IN_GAP):
+        return offset < fetch.end_offset and holds(s.epoch_logs[fetch.leader_epoch], offset, record)
+    return True
 
 
 def has_begun(s: State, epoch: int) -> bool:
@@ -121,64 +127,10 @@ def sessions_rise(s: State) -> bool:
     )
 
 
-def ids_tell_epochs(s: State) -> bool:
-    """Each copy of a record has the epoch in which the record was appended."""
-    return all(
-        0 <= id_at(s, r, offset) < s.next_record_id and s.written_in[id_at(s, r, offset)] == epoch_at(s, r, offset)
-        for r in range(REPLICAS)
-        for offset in range(LOG_SIZE)
-        if offset < end_with_response(s, r)
-    )
-
-
-def fetches_name_begun_epochs(s: State) -> bool:
-    """The last epoch in a fetch is that of a real record, so its leader has begun to lead."""
-    return all(
-        (fetch.epoch == NONE) == (fetch.offset == 0) and (fetch.epoch == NONE or has_begun(s, fetch.epoch))
-        for fetch in s.fetches
-        if fetch.stage == REQUEST
-    )
-
-
-def leaders_have_what_fetches_name(s: State) -> bool:
-    """The leader of the last epoch in a fetch has the whole log with which that fetch was sent."""
-    return all(
-        fetch.offset <= s.replicas[leader].log_end_offset
-        and all(
-            s.replicas[leader].entries[offset].id == s.fetched_with[r][offset]
-            for offset in range(LOG_SIZE)
-            if offset < fetch.offset
-        )
-        for r, fetch in enumerate(s.fetches)
-        for leader in range(REPLICAS)
-        if fetch.stage == REQUEST and leads(s, leader) and epoch_of(s, leader) == fetch.epoch
-    )
-
-
-def fetches_identify_prefixes(s: State) -> bool:
-    """A log that passes the leader's check of a fetch begins with the log with which the fetch was sent."""
-    return all(
-        id_at(s, other, offset) == s.fetched_with[r][offset]
-        for r, fetch in enumerate(s.fetches)
-        for other in range(REPLICAS)
-        for last in range(LOG_SIZE)
-        for offset in range(LOG_SIZE)
-        if fetch.stage == REQUEST
-        and offset < fetch.offset <= last + 1
-        and last < end_with_response(s, other)
-        and epoch_at(s, other, last) == fetch.epoch
-    )
-
-
 def trusted_fetches_are_current(s: State) -> bool:
     """A fetch describes its sender's log, unless the sender has restarted and is no heir."""
     return all(
         fetch.offset == s.replicas[r].log_end_offset
-        and all(
-            s.fetched_with[r][offset] == s.replicas[r].entries[offset].id
-            for offset in range(LOG_SIZE)
-            if offset < fetch.offset
-        )
         for r, fetch in enumerate(s.fetches)
         if fetch.stage == REQUEST
         and fetch.leader_epoch == epoch_of(s, r)
@@ -279,7 +231,7 @@ def leaders_wait_for_blockers(s: State) -> bool:
 def blockers_have_not_said_it(s: State) -> bool:
     """A late fetch of a blocker does not claim the record that it blocks."""
     return all(
-        s.fetched_with[r][offset] != record
+        s.epoch_logs[s.fetches[r].epoch].entries[offset].id != record
         for epoch in range(EPOCHS)
         for offset in range(LOG_SIZE)
         for record in range(MAX_RECORDS)
@@ -392,58 +344,46 @@ def high_watermarks_cover_what_is_acknowledged(s: State) -> bool:
 
 
 def responses_expose_what_is_acknowledged(s: State) -> bool:
-    """The high watermark in a response covers only acknowledged records of the follower."""
+    """The high watermark or the log start offset in a response covers only acknowledged records of its leader."""
     return all(
-        id_at(s, r, offset) == s.acknowledged[offset]
-        for r, fetch in enumerate(s.fetches)
+        holds(s.epoch_logs[fetch.leader_epoch], offset, s.acknowledged[offset])
+        for fetch in s.fetches
         for offset in range(LOG_SIZE)
-        if fetch.stage == state.RESPONSE
-        and is_current(s, r)
-        and offset < fetch.end_offset
-        and offset < end_with_response(s, r)
+        if fetch.stage in (RESPONSE, RESPONSE_WITH_GAP, OUT_OF_RANGE) and offset < fetch.end_offset
     )
-
-
-def enough_can_be_elected(s: State) -> bool:
-    """Only an unclean restart takes the ISR and the ELR together below min.insync.replicas, and only by one."""
-    return (
-        REPLICAS < MIN_INSYNC_REPLICAS
-        or count(current(s).isr | s.controller.elr) + s.lossy_restarts >= MIN_INSYNC_REPLICAS
-    )
-
-
-def too_few_acknowledge_nothing(s: State) -> bool:
-    """A partition with fewer replicas than min.insync.replicas acknowledges nothing."""
-    return REPLICAS >= MIN_INSYNC_REPLICAS or all(record == NONE for record in s.acknowledged)
 
 
 # ----------------------------------------------------------------------------------------------------------- the lemmas
 
 
-def isr_has_what_leaders_expose(s: state.State) -> bool:
-    """REP-3: if a broker believes that it leads, the controller's ISR has every record below its high watermark."""
+def ids_tell_epochs(s: State) -> bool:
+    """Each copy of a record has the epoch in which the record was appended."""
     return all(
-        holds(s.replicas[r], offset, log.entries[offset].id)
-        for leader, log in enumerate(s.replicas)
-        for r in range(REPLICAS)
-        for offset in range(LOG_SIZE)
-        if leads(s, leader) and contains(current(s).isr, r) and offset < log.high_watermark
+        entry.id < s.next_record_id and s.written_in[entry.id] == entry.epoch
+        for log in s.replicas
+        for offset, entry in enumerate(log.entries)
+        if offset < log.log_end_offset
     )
 
 
-def small_isrs_commit_nothing(before: State, after: State) -> bool:
-    """REP-6.commit: a leader whose ISR is too small commits nothing, and appends only records with acks=1."""
+def ids_tell_offsets(s: State) -> bool:
+    """Each copy of a record is at the offset at which the record was appended."""
     return all(
-        after.replicas[r].high_watermark <= log.high_watermark
-        and (state.ACKS_1 == 1 or after.replicas[r].log_end_offset <= log.log_end_offset)
-        for r, log in enumerate(before.replicas)
-        if leads(before, r) and count(view(before, r).isr) < MIN_INSYNC_REPLICAS
+        s.written_at[log.entries[offset].id] == offset for log in s.replicas for offset in range(log.log_end_offset)
     )
 
 
-def views_are_ordered(s: State) -> bool:
-    """No broker knows a later leader epoch than the controller."""
-    return all(epoch_of(s, r) <= current(s).leader_epoch for r in range(REPLICAS))
+def diverging_responses_spare_common_records(before: State, after: State) -> bool:
+    """A leader tells no follower to truncate a record that the leader has."""
+    return all(
+        response_spares(after, r, offset, before.replicas[r].entries[offset].id)
+        for r, fetch in enumerate(before.fetches)
+        for leader in range(REPLICAS)
+        for offset in range(before.replicas[r].log_end_offset)
+        if fetch.stage == REQUEST and is_current(before, r) and after.fetches[r].stage == DIVERGING
+        if leads(before, leader) and epoch_of(before, leader) == fetch.leader_epoch
+        if holds(before.replicas[leader], offset, before.replicas[r].entries[offset].id)
+    )
 
 
 def leaders_are_noted(s: State) -> bool:
@@ -464,13 +404,13 @@ def trusted_followers_are_long_enough(s: State) -> bool:
 # -------------------------------------------------------------------------------------------------- the append-only log
 
 
-def ids_tell_offsets(s: State) -> bool:
-    """Each copy of a record is at the offset at which the record was appended."""
+def epoch_logs_have_written_records(s: State) -> bool:
+    """Each record of an epoch log has the epoch and the offset with which it was appended."""
     return all(
-        s.written_at[id_at(s, r, offset)] == offset
-        for r in range(REPLICAS)
-        for offset in range(LOG_SIZE)
-        if offset < end_with_response(s, r)
+        entry.id < s.next_record_id and s.written_in[entry.id] == entry.epoch and s.written_at[entry.id] == offset
+        for log in s.epoch_logs
+        for offset, entry in enumerate(log.entries)
+        if offset < log.log_end_offset
     )
 
 
@@ -506,18 +446,18 @@ def refines_log_order(before: State, after: State) -> bool:
     return log == next_log
 
 
-CONJUNCTS: tuple[Callable[..., bool], ...] = (
+OF_ANY_ELECTIONS: tuple[Callable[..., bool], ...] = (
     *matching.CONJUNCTS,
-    elections_are_noted,
-    large_isrs_have_no_elr,
+    properties.logs_start_below_high_watermark,
     requests_are_of_the_past,
     sessions_rise,
-    ids_tell_epochs,
-    fetches_name_begun_epochs,
-    leaders_have_what_fetches_name,
-    fetches_identify_prefixes,
-    trusted_fetches_are_current,
+    epoch_logs_have_written_records,
     known_followers_have_followed,
+)
+OF_CLEAN_ELECTIONS: tuple[Callable[..., bool], ...] = (
+    elections_are_noted,
+    large_isrs_have_no_elr,
+    trusted_fetches_are_current,
     trusted_followers_keep_their_prefix,
     newcomers_have_caught_up,
     leaders_wait_for_heirs,
@@ -532,30 +472,13 @@ CONJUNCTS: tuple[Callable[..., bool], ...] = (
     leaders_expose_what_they_acknowledged,
     heirs_keep_what_is_acknowledged,
     earlier_rivals_are_blocked,
-    enough_can_be_elected,
-    too_few_acknowledge_nothing,
     high_watermarks_cover_what_is_acknowledged,
     responses_expose_what_is_acknowledged,
-    ids_tell_offsets,
     acknowledged_records_were_written_there,
     acknowledged_records_have_no_gaps,
 )
-"""The inductive invariant, together with the declared ranges of the fields."""
-CONSEQUENCES = (
-    *matching.CONSEQUENCES,
-    views_are_ordered,
-    leaders_are_noted,
-    trusted_followers_are_long_enough,
-    properties.leader_completeness,
-    isr_has_what_leaders_expose,
-    properties.no_acknowledged_record_lost,
-    properties.exposed_records_are_acknowledged,
-    properties.logs_agree_below_high_watermark,
-    properties.follower_prefix,
-    properties.replication_quorum_covers_election_quorum,
-)
+"""These two are the inductive invariant, together with the declared ranges of the fields."""
+LEMMAS_OF_ANY_ELECTIONS = (*matching.CONSEQUENCES, ids_tell_epochs, ids_tell_offsets)
+LEMMAS_OF_CLEAN_ELECTIONS = (leaders_are_noted, trusted_followers_are_long_enough)
 """They follow from the conjuncts."""
-STEP_LEMMAS = (*matching.STEP_LEMMAS, properties.acknowledged_records_are_final)
-STEP_PROPERTIES = (*matching.STEP_PROPERTIES, small_isrs_commit_nothing, refines_log_order)
-
-SPEC = replace(protocol.SPEC, history_variables=HISTORY)
+STEP_LEMMAS = (*matching.STEP_LEMMAS, diverging_responses_spare_common_records)

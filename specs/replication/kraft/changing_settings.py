@@ -172,10 +172,10 @@ REPLACED: dict[Callable[..., bool], Callable[..., bool]] = {
 class StateWithHistory(State):
     """The history variables are those of the proof for fixed settings."""
 
+    epoch_logs = history_variables.State.epoch_logs
     elected = history_variables.State.elected
     without_elr = history_variables.State.without_elr
     blocker = history_variables.State.blocker
-    fetched_with = history_variables.State.fetched_with
     written_in = history_variables.State.written_in
     written_at = history_variables.State.written_at
     acknowledged_in = history_variables.State.acknowledged_in
@@ -205,18 +205,30 @@ FOR_FIXED_SETTINGS = (
     properties.no_acknowledged_record_lost,
     properties.replication_quorum_covers_election_quorum,
     acknowledged_records.large_isrs_have_no_elr,
-    acknowledged_records.enough_can_be_elected,
-    acknowledged_records.too_few_acknowledge_nothing,
 )
 """The predicates that speak of one value of min.insync.replicas."""
+SHARED_CONJUNCTS = (*acknowledged_records.OF_ANY_ELECTIONS, *acknowledged_records.OF_CLEAN_ELECTIONS)
 CONJUNCTS: tuple[Callable[..., bool], ...] = (
     leaders_learn_the_setting,
     large_isrs_have_no_elr,
     isr_and_elr_are_valid,
-    *(conjunct for conjunct in acknowledged_records.CONJUNCTS if conjunct not in FOR_FIXED_SETTINGS),
+    *(conjunct for conjunct in SHARED_CONJUNCTS if conjunct not in FOR_FIXED_SETTINGS),
 )
-CONSEQUENCES = tuple(one for one in acknowledged_records.CONSEQUENCES if one not in FOR_FIXED_SETTINGS)
-UPDATES = {REPLACED.get(step, step): update for step, update in history_variables.HISTORY.updates.items()}
+CONSEQUENCES = (
+    *acknowledged_records.LEMMAS_OF_ANY_ELECTIONS,
+    *acknowledged_records.LEMMAS_OF_CLEAN_ELECTIONS,
+    properties.leader_completeness,
+    properties.isr_has_what_leaders_expose,
+    properties.exposed_records_are_acknowledged,
+    properties.logs_agree_below_high_watermark,
+    properties.follower_prefix,
+)
+STEP_LEMMAS = (*acknowledged_records.STEP_LEMMAS, properties.acknowledged_records_are_final)
+UPDATES: dict[Callable[..., bool], Callable[..., None]] = {
+    **{REPLACED.get(step, step): update for step, update in history_variables.UPDATES.items()},
+    leader_advance_high_watermark: history_variables.note_acknowledgement,
+    change_min_isr: history_variables.note_elr,
+}
 
 SPEC = replace(
     protocol.SPEC,
@@ -226,5 +238,5 @@ SPEC = replace(
     actions=(*(REPLACED.get(step, step) for step in protocol.SPEC.actions), change_min_isr, disable_elr, enable_elr),
     invariants=tuple(invariant for invariant in protocol.SPEC.invariants if invariant not in FOR_FIXED_SETTINGS),
     vacuous_if_zero=tuple((REPLACED.get(step, step), bound) for step, bound in protocol.SPEC.vacuous_if_zero),
-    history_variables=HistoryVariables(StateWithHistory, {**UPDATES, change_min_isr: history_variables.note_elr}),
+    history_variables=HistoryVariables(StateWithHistory, UPDATES),
 )

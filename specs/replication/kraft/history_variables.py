@@ -1,4 +1,7 @@
-"""The history variables with which `acknowledged_records` explains why no acknowledged record is lost.
+"""The history variables with which `inductive_invariant` and `acknowledged_records` explain the protocol.
+
+The *epoch log* of a leader epoch is the log of its leader, for as long as that broker has led in the epoch. It only
+grows.
 
 A replica is an *heir* of a leader epoch if it can be elected, or was elected in a later epoch and has lost nothing
 since. An heir that leaves the epoch without some record *blocks* that record for the leader of the epoch.
@@ -8,33 +11,41 @@ Source: the variables are ours.
 
 from __future__ import annotations
 
-from logproof.specs.language import NONE, Array, Bool, HistoryVariables, Maybe
-from logproof.specs.replication.kraft import controller, properties, protocol, state
-from logproof.specs.replication.kraft.state import EPOCH, LOG_SIZE, MAX_RECORDS, OFFSET, RECORD, REPLICA, current, holds
+from collections.abc import Callable, Mapping
+
+from logproof.specs.language import NONE, Array, Bool, Maybe, Record
+from logproof.specs.replication.kraft import controller, properties, protocol, state, whole_state
+from logproof.specs.replication.kraft.state import EPOCH, LOG_SIZE, MAX_RECORDS, OFFSET, REPLICA, current, holds
+from logproof.specs.replication.replica_log import append, copy_prefix
 
 EPOCHS = state.MAX_LEADER_EPOCH + 1
 CHANGES = state.MAX_PARTITION_EPOCH + 1
 
 
-class State(state.State):
+class EpochLog(Record):
+    """The log of the leader of an epoch. It is empty until that broker has read that it leads."""
+
+    entries = Array(state.Entry, LOG_SIZE)
+    log_end_offset = OFFSET
+
+
+class State(whole_state.State):
     """The partition with its history."""
 
+    epoch_logs = Array(EpochLog, EPOCHS)
     elected = Array(Maybe(EPOCH), REPLICA)
     """The last epoch in which each replica was elected. It is NONE after the replica has lost records."""
     without_elr = Array(Bool(), CHANGES)
     """Whether the ELR was empty when a record of the metadata log was written."""
     blocker = Array(Array(Array(Maybe(REPLICA), MAX_RECORDS), LOG_SIZE), EPOCHS)
     """By epoch, offset and record: an heir that has left the epoch without having that record at that offset."""
-    fetched_with = Array(Array(RECORD, LOG_SIZE), REPLICA)
-    """The log of each follower when it sent its last fetch."""
     written_in = Array(EPOCH, MAX_RECORDS)
     written_at = Array(OFFSET, MAX_RECORDS)
     """The epoch and the offset at which a leader has appended each record."""
     acknowledged_in = Array(EPOCH, LOG_SIZE)
     """The epoch of the leader whose high watermark has passed each offset last."""
     has_kept_diverging_log = Bool()
-    has_had_too_few_replicas = Bool()
-    """Only `proved_protocol` uses these two."""
+    """Only `proved_protocol` uses this."""
 
 
 def epoch_of(s: State, replica: int) -> int:
@@ -81,7 +92,17 @@ def note_blocked_records(before: State, s: State, replica: int, *_: int) -> None
                     s.blocker[epoch][offset][record] = replica
 
 
+def note_new_epoch(before: State, s: State, replica: int, _partition_epoch: int) -> None:
+    """A broker has read metadata. If it has begun to lead in an epoch, its log is the log of that epoch."""
+    note_blocked_records(before, s, replica)
+    record = before.metadata[s.replicas[replica].partition_epoch]
+    if record.leader == replica and record.leader_epoch != epoch_of(before, replica):
+        log = before.replicas[replica]
+        copy_prefix(log, s.epoch_logs[record.leader_epoch], log.log_end_offset)
+
+
 def note_append(before: State, s: State, leader: int) -> None:
+    append(s.epoch_logs[epoch_of(before, leader)], before.next_record_id, epoch_of(before, leader))
     s.written_in[before.next_record_id] = epoch_of(before, leader)
     s.written_at[before.next_record_id] = before.replicas[leader].log_end_offset
 
@@ -90,25 +111,16 @@ def note_acknowledgement(before: State, s: State, leader: int) -> None:
     s.acknowledged_in[before.replicas[leader].high_watermark] = epoch_of(before, leader)
 
 
-def note_fetch(before: State, s: State, follower: int) -> None:
-    for offset in range(LOG_SIZE):
-        s.fetched_with[follower][offset] = before.replicas[follower].entries[offset].id
-
-
-HISTORY = HistoryVariables(
-    State,
-    {
-        controller.controller_elect_leader: note_election,
-        controller.controller_fence: note_election,
-        controller.controller_unfence: note_election,
-        controller.controller_readd_replica: note_deleted_log,
-        controller.controller_alter_partition: note_elr,
-        protocol.broker_read_metadata: note_blocked_records,
-        controller.broker_restart: note_blocked_records,
-        controller.broker_restart_uncleanly: note_lost_records,
-        protocol.leader_append: note_append,
-        protocol.leader_append_with_acks_1: note_append,
-        protocol.leader_advance_high_watermark: note_acknowledgement,
-        protocol.follower_fetch: note_fetch,
-    },
-)
+UPDATES: Mapping[Callable[..., bool], Callable[..., None]] = {
+    controller.controller_elect_leader: note_election,
+    controller.controller_fence: note_election,
+    controller.controller_unfence: note_election,
+    controller.controller_readd_replica: note_deleted_log,
+    controller.controller_alter_partition: note_elr,
+    protocol.broker_read_metadata: note_new_epoch,
+    controller.broker_restart: note_blocked_records,
+    controller.broker_restart_uncleanly: note_lost_records,
+    protocol.leader_append: note_append,
+    protocol.leader_append_with_acks_1: note_append,
+}
+"""The updates after the actions of `protocol`. Each spec adds `note_acknowledgement` for its own action."""

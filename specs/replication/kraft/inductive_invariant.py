@@ -1,17 +1,18 @@
 """Why logs match when replication goes message by message: the conjuncts of an inductive invariant.
 
-A record in a fetch response counts as part of the log that it is on its way to, as long as the follower would still
-take that response. With this, the argument is that of `specs.replication.inductive_invariant`: an epoch has one leader,
-which has all records of that epoch, so the epoch of a record identifies the log up to it.
+An epoch has one leader, whose log only grows while it leads: the epoch log of `history_variables`. Wherever a record of
+some epoch is, the log up to that record is a prefix of this epoch log. And a response carries a part of the epoch log
+of its leader. So the epoch of a record identifies the log up to it.
 
 Source: the conjuncts are ours.
-Left out: responses with more than one record; acknowledged records (see `acknowledged_records`).
+Left out: acknowledged records (see `acknowledged_records`).
 """
 
 from __future__ import annotations
 
 from logproof.specs.language import NONE, contains
 from logproof.specs.replication.kraft import properties, protocol
+from logproof.specs.replication.kraft.history_variables import EPOCHS, State, epoch_of
 from logproof.specs.replication.kraft.state import (
     LOG_SIZE,
     MAX_CLEAN_RESTARTS,
@@ -21,12 +22,13 @@ from logproof.specs.replication.kraft.state import (
     REPLICAS,
     REQUEST,
     RESPONSE,
-    State,
+    RESPONSE_WITH_GAP,
+    current,
     follows,
     leads,
     view,
 )
-from logproof.specs.replication.replica_log import last_epoch, same_entry
+from logproof.specs.replication.replica_log import Log, last_epoch, same_entry
 
 # ----------------------------------------------------------------------------------------------------- the metadata log
 
@@ -92,98 +94,143 @@ def fetches_describe_their_logs(s: State) -> bool:
     )
 
 
-def parked_fetches_have_leaders(s: State) -> bool:
-    """The leader that holds a fetch back has read of that fetch's epoch."""
+def fetches_name_epoch_logs(s: State) -> bool:
+    """A fetch was sent with a prefix of the log of the epoch that it names."""
     return all(
-        view(s, view(s, r).leader).leader_epoch >= s.fetches[r].leader_epoch
-        for r in range(REPLICAS)
-        if s.fetches[r].stage == PARKED and is_current(s, r) and follows(s, r)
+        (fetch.epoch == NONE) == (fetch.offset == 0)
+        and (fetch.epoch == NONE or fetch.offset <= s.epoch_logs[fetch.epoch].log_end_offset)
+        for fetch in s.fetches
+        if fetch.stage == REQUEST
     )
 
 
-def parked_fetches_are_of_prefixes(s: State) -> bool:
-    """The leader has compared the logs before it held the fetch back, and need not do so again."""
+def counted_followers_have_a_prefix(s: State) -> bool:
+    """The leader has compared the logs when it counted the fetch, and need not do so again."""
     return all(
-        s.replicas[r].log_end_offset <= s.replicas[leader].log_end_offset
-        and all(agree_at(s, r, leader, offset) for offset in range(s.replicas[r].log_end_offset))
-        for r in range(REPLICAS)
-        for leader in range(REPLICAS)
-        if s.fetches[r].stage == PARKED and is_current(s, r) and protocol.leads_in(s, leader, s.fetches[r].leader_epoch)
+        is_prefix(s.replicas[r], s.epoch_logs[fetch.leader_epoch])
+        for r, fetch in enumerate(s.fetches)
+        if fetch.stage in (RESPONSE, PARKED, RESPONSE_WITH_GAP) and is_current(s, r)
     )
 
 
-# ------------------------------------------------------------------- the logs, each with the record on its way to it
+def responses_are_of_the_epoch_log(s: State) -> bool:
+    """The records of a response are those of its leader."""
+    return all(
+        offset < s.epoch_logs[fetch.leader_epoch].log_end_offset
+        and fetch.entries[offset - fetch.offset].id == s.epoch_logs[fetch.leader_epoch].entries[offset].id
+        and fetch.entries[offset - fetch.offset].epoch == s.epoch_logs[fetch.leader_epoch].entries[offset].epoch
+        for fetch in s.fetches
+        for offset in range(fetch.offset, fetch.offset + fetch.entry_count)
+    )
 
 
-def end_with_response(s: State, r: int) -> int:
-    return s.replicas[r].log_end_offset + (s.fetches[r].entry_count if is_current(s, r) else 0)
+# ------------------------------------------------------------------------------------------------------------- the logs
 
 
-def epoch_at(s: State, r: int, offset: int) -> int:
-    log = s.replicas[r]
-    return log.entries[offset].epoch if offset < log.log_end_offset else s.fetches[r].entries[0].epoch
+def is_prefix(log: Log, other: Log) -> bool:
+    return log.log_end_offset <= other.log_end_offset and all(
+        same_entry(log, other, offset) for offset in range(log.log_end_offset)
+    )
 
 
-def id_at(s: State, r: int, offset: int) -> int:
-    log = s.replicas[r]
-    return log.entries[offset].id if offset < log.log_end_offset else s.fetches[r].entries[0].id
+def is_made_of_epoch_logs(s: State, log: Log) -> bool:
+    """Whether a log, up to each of its records, is a prefix of the log of that record's epoch."""
+    return all(
+        last < s.epoch_logs[log.entries[last].epoch].log_end_offset
+        and same_entry(log, s.epoch_logs[log.entries[last].epoch], offset)
+        for last in range(LOG_SIZE)
+        for offset in range(LOG_SIZE)
+        if offset <= last < log.log_end_offset
+    )
 
 
-def agree_at(s: State, a: int, b: int, offset: int) -> bool:
-    return epoch_at(s, a, offset) == epoch_at(s, b, offset) and id_at(s, a, offset) == id_at(s, b, offset)
+def epoch_logs_are_sorted(s: State) -> bool:
+    """Epochs never fall along an epoch log, and none is above its own."""
+    return all(
+        log.entries[early].epoch <= log.entries[late].epoch <= epoch
+        for epoch, log in enumerate(s.epoch_logs)
+        for early in range(LOG_SIZE)
+        for late in range(LOG_SIZE)
+        if early <= late < log.log_end_offset
+    )
+
+
+def epoch_logs_extend_earlier_ones(s: State) -> bool:
+    """A leader begins with a log that earlier leaders have written."""
+    return all(is_made_of_epoch_logs(s, log) for log in s.epoch_logs)
+
+
+def logs_are_made_of_epoch_logs(s: State) -> bool:
+    """A replica has only what leaders have written, with all that was before it."""
+    return all(is_made_of_epoch_logs(s, log) for log in s.replicas)
+
+
+def records_are_of_known_epochs(s: State) -> bool:
+    """No record has a later epoch than the one that its broker knows."""
+    return all(
+        log.entries[offset].epoch <= epoch_of(s, r)
+        for r, log in enumerate(s.replicas)
+        for offset in range(log.log_end_offset)
+    )
+
+
+def leaders_have_their_epoch_log(s: State) -> bool:
+    """So a leader appends beyond all records of its epoch."""
+    return all(
+        is_prefix(log, s.epoch_logs[epoch_of(s, r)])
+        and log.log_end_offset == s.epoch_logs[epoch_of(s, r)].log_end_offset
+        for r, log in enumerate(s.replicas)
+        if leads(s, r)
+    )
+
+
+def later_epochs_have_no_records(s: State) -> bool:
+    """The log of an epoch is empty until the controller has begun that epoch."""
+    return all(s.epoch_logs[epoch].log_end_offset == 0 for epoch in range(EPOCHS) if epoch > current(s).leader_epoch)
+
+
+def unread_epochs_have_no_records(s: State) -> bool:
+    """It stays empty until a broker has read that it leads in the epoch."""
+    return all(
+        s.epoch_logs[record.leader_epoch].log_end_offset == 0
+        for partition_epoch, record in enumerate(s.metadata)
+        if record.leader != NONE
+        and s.replicas[record.leader].partition_epoch < partition_epoch <= s.controller.partition_epoch
+        and view(s, record.leader).leader_epoch < record.leader_epoch
+    )
+
+
+# ----------------------------------------------------------------------------------------------------------- the lemmas
+
+
+def views_are_ordered(s: State) -> bool:
+    """No broker knows a later leader epoch than the controller."""
+    return all(epoch_of(s, r) <= current(s).leader_epoch for r in range(REPLICAS))
 
 
 def logs_are_sorted(s: State) -> bool:
     """Epochs never fall along a log, and none is above the one that its broker knows."""
     return all(
-        epoch_at(s, r, early) <= epoch_at(s, r, late) <= view(s, r).leader_epoch
-        for r in range(REPLICAS)
+        log.entries[early].epoch <= log.entries[late].epoch <= epoch_of(s, r)
+        for r, log in enumerate(s.replicas)
         for early in range(LOG_SIZE)
         for late in range(LOG_SIZE)
-        if early <= late < end_with_response(s, r)
+        if early <= late < log.log_end_offset
     )
 
 
 def epochs_identify_prefixes(s: State) -> bool:
     """If two logs have records of one epoch, they are equal up to the first of the two."""
     return all(
-        agree_at(s, a, b, offset)
-        for a in range(REPLICAS)
-        for b in range(REPLICAS)
+        same_entry(a, b, offset)
+        for a in s.replicas
+        for b in s.replicas
         for first in range(LOG_SIZE)
         for last in range(LOG_SIZE)
         for offset in range(LOG_SIZE)
-        if offset <= first <= last < end_with_response(s, b)
-        and first < end_with_response(s, a)
-        and epoch_at(s, a, first) == epoch_at(s, b, last)
-    )
-
-
-def leaders_hold_their_records(s: State) -> bool:
-    """A leader has every record of its epoch, so it appends beyond all of them."""
-    return all(
-        offset < s.replicas[leader].log_end_offset
-        and s.replicas[leader].entries[offset].epoch == epoch_at(s, r, offset)
-        for leader in range(REPLICAS)
-        for r in range(REPLICAS)
-        for offset in range(LOG_SIZE)
-        if leads(s, leader)
-        and offset < end_with_response(s, r)
-        and epoch_at(s, r, offset) == view(s, leader).leader_epoch
-    )
-
-
-def unread_epochs_have_no_records(s: State) -> bool:
-    """Until a broker has read that it leads in an epoch, no log has a record of that epoch."""
-    return all(
-        epoch_at(s, r, offset) != record.leader_epoch
-        for partition_epoch, record in enumerate(s.metadata)
-        for r in range(REPLICAS)
-        for offset in range(LOG_SIZE)
-        if record.leader != NONE
-        and s.replicas[record.leader].partition_epoch < partition_epoch <= s.controller.partition_epoch
-        and view(s, record.leader).leader_epoch < record.leader_epoch
-        and offset < end_with_response(s, r)
+        if offset <= first <= last < b.log_end_offset
+        and first < a.log_end_offset
+        and a.entries[first].epoch == b.entries[last].epoch
     )
 
 
@@ -199,25 +246,17 @@ def last_epoch_identifies_the_log(s: State) -> bool:
     )
 
 
-def responses_complete_a_prefix(before: State, after: State) -> bool:
-    """With a new response, the log of a follower is the beginning of some other log: that of the leader."""
+def followers_get_a_prefix(before: State, after: State) -> bool:
+    """A follower that takes records has a prefix of its leader's log afterwards."""
     return all(
-        any(
-            end_with_response(after, r) <= log.log_end_offset
-            and all(
-                epoch_at(after, r, offset) == log.entries[offset].epoch
-                and id_at(after, r, offset) == log.entries[offset].id
-                for offset in range(LOG_SIZE)
-                if offset < end_with_response(after, r)
-            )
-            for log in before.replicas
-        )
-        for r in range(REPLICAS)
-        if before.fetches[r].stage != RESPONSE and after.fetches[r].stage == RESPONSE and is_current(after, r)
+        is_prefix(after.replicas[r], before.epoch_logs[fetch.leader_epoch])
+        for r, fetch in enumerate(before.fetches)
+        if fetch.stage == RESPONSE and after.fetches[r].stage == NOTHING
+        if after.replicas[r].log_end_offset > before.replicas[r].log_end_offset
     )
 
 
-STEP_LEMMAS = (responses_complete_a_prefix,)
+STEP_LEMMAS = (followers_get_a_prefix,)
 """They are proved first, and the other obligations of a step may assume them."""
 CONJUNCTS = (
     brokers_read_the_past,
@@ -228,15 +267,22 @@ CONJUNCTS = (
     properties.isr_is_unfenced,
     properties.isr_and_elr_are_valid,
     fetches_describe_their_logs,
-    parked_fetches_have_leaders,
-    parked_fetches_are_of_prefixes,
-    logs_are_sorted,
-    epochs_identify_prefixes,
-    leaders_hold_their_records,
+    fetches_name_epoch_logs,
+    counted_followers_have_a_prefix,
+    responses_are_of_the_epoch_log,
+    epoch_logs_are_sorted,
+    epoch_logs_extend_earlier_ones,
+    logs_are_made_of_epoch_logs,
+    records_are_of_known_epochs,
+    leaders_have_their_epoch_log,
+    later_epochs_have_no_records,
     unread_epochs_have_no_records,
 )
 """The inductive invariant, together with the declared ranges of the fields."""
 CONSEQUENCES = (
+    views_are_ordered,
+    logs_are_sorted,
+    epochs_identify_prefixes,
     last_epoch_identifies_the_log,
     properties.one_leader_per_epoch,
     properties.leader_is_in_isr,
@@ -244,4 +290,3 @@ CONSEQUENCES = (
     properties.epochs_never_decrease,
 )
 """They follow from the conjuncts."""
-STEP_PROPERTIES = (properties.high_watermark_never_regresses,)

@@ -27,10 +27,10 @@ def leader_completeness(s: State) -> bool:
     """REP-1: every replica that can be elected cleanly has every acknowledged record."""
     return all(
         state.holds(s.replicas[r], offset, s.acknowledged[offset])
-        for r in range(REPLICAS)
-        if is_electable(s, r)
         for offset in range(LOG_SIZE)
         if s.acknowledged[offset] != NONE
+        for r in range(REPLICAS)
+        if is_electable(s, r)
     )
 
 
@@ -49,8 +49,19 @@ def exposed_records_are_acknowledged(s: State) -> bool:
         state.holds(s.replicas[leader], offset, s.acknowledged[offset])
         for leader in range(REPLICAS)
         if state.leads(s, leader)
-        for offset in range(LOG_SIZE)
-        if offset < s.replicas[leader].high_watermark
+        for offset in range(s.replicas[leader].high_watermark)
+    )
+
+
+def isr_has_what_leaders_expose(s: State) -> bool:
+    """REP-3: if a broker believes that it leads, the controller's ISR has every record below its high watermark."""
+    return all(
+        state.holds(s.replicas[r], offset, s.replicas[leader].entries[offset].id)
+        for leader in range(REPLICAS)
+        if state.leads(s, leader)
+        for r in range(REPLICAS)
+        if contains(state.current(s).isr, r)
+        for offset in range(s.replicas[leader].high_watermark)
     )
 
 
@@ -61,24 +72,28 @@ def logs_agree_below_high_watermark(s: State) -> bool:
         for a in range(REPLICAS)
         for b in range(REPLICAS)
         if a != b
-        for offset in range(LOG_SIZE)
-        if offset < s.replicas[a].high_watermark and offset < s.replicas[b].high_watermark
+        for offset in range(min(s.replicas[a].high_watermark, s.replicas[b].high_watermark))
     )
 
 
+def logs_start_below_high_watermark(s: State) -> bool:
+    """LOG-7.bound: the log start offset of a replica is at most its high watermark."""
+    return all(log.log_start_offset <= log.high_watermark for log in s.replicas)
+
+
 def log_matching(s: State) -> bool:
-    """LOG-3.epoch: if two replicas have records of the same epoch at an offset, their logs are equal up to there."""
+    """LOG-3.epoch: if two replicas have records of the same epoch at an offset, their logs are equal up to there.
+
+    It is enough that they have the same record there and just before, since the rule then applies to that offset.
+    """
     return all(
-        same_entry(s.replicas[a], s.replicas[b], earlier)
+        same_entry(s.replicas[a], s.replicas[b], offset)
+        and same_entry(s.replicas[a], s.replicas[b], max(offset - 1, 0))
         for a in range(REPLICAS)
         for b in range(REPLICAS)
         if a != b
-        for offset in range(LOG_SIZE)
-        if offset < s.replicas[a].log_end_offset
-        and offset < s.replicas[b].log_end_offset
-        and s.replicas[a].entries[offset].epoch == s.replicas[b].entries[offset].epoch
-        for earlier in range(LOG_SIZE)
-        if earlier <= offset
+        for offset in range(min(s.replicas[a].log_end_offset, s.replicas[b].log_end_offset))
+        if s.replicas[a].entries[offset].epoch == s.replicas[b].entries[offset].epoch
     )
 
 
@@ -87,8 +102,7 @@ def epochs_never_decrease(s: State) -> bool:
     return all(
         s.replicas[r].entries[offset - 1].epoch <= s.replicas[r].entries[offset].epoch
         for r in range(REPLICAS)
-        for offset in range(LOG_SIZE)
-        if offset > 0 and offset < s.replicas[r].log_end_offset
+        for offset in range(1, s.replicas[r].log_end_offset)
     )
 
 
@@ -101,8 +115,7 @@ def follower_prefix(s: State) -> bool:
         for follower in range(REPLICAS)
         if state.view(s, follower).leader_epoch == state.view(s, leader).leader_epoch
         and s.replicas[leader].followers[follower].broker_epoch == s.replicas[follower].broker_epoch
-        for offset in range(LOG_SIZE)
-        if offset < s.replicas[leader].followers[follower].log_end_offset
+        for offset in range(s.replicas[leader].followers[follower].log_end_offset)
     )
 
 
@@ -157,6 +170,16 @@ def high_watermark_never_regresses(before: State, after: State) -> bool:
         if state.leads(before, r)
         and state.leads(after, r)
         and state.view(before, r).leader_epoch == state.view(after, r).leader_epoch
+    )
+
+
+def small_isrs_commit_nothing(before: State, after: State) -> bool:
+    """REP-6.commit: a leader whose ISR is too small commits nothing, and appends only records with acks=1."""
+    return all(
+        after.replicas[r].high_watermark <= log.high_watermark
+        and (state.ACKS_1 == 1 or after.replicas[r].log_end_offset <= log.log_end_offset)
+        for r, log in enumerate(before.replicas)
+        if state.leads(before, r) and count(state.view(before, r).isr) < MIN_INSYNC_REPLICAS
     )
 
 

@@ -13,7 +13,7 @@ fewer than min.insync.replicas restarts lose records, no acknowledged record is 
 Source: KIP-966, KIP-903, KIP-841, KIP-595, KIP-497, KIP-279; kafka.cluster.Partition, kafka.server.ReplicaManager,
 kafka.server.AbstractFetcherThread and org.apache.kafka.image.loader.MetadataLoader of Apache Kafka; Vanlightly's
 published spec of KIP-966 in TLA+.
-Left out: acks other than all; log start offsets; and what `specs.replication.kraft.state` and
+Left out: acks other than all; retention and compaction (see `gaps`); and what `specs.replication.kraft.state` and
 `specs.replication.kraft.controller` leave out.
 """
 
@@ -175,22 +175,38 @@ def leader_handle_fetch(s: State, leader: int, follower: int) -> bool:
     if not leads_in(s, leader, fetch.leader_epoch):
         return False  # REP-5.leader: the broker does not lead in the epoch of the fetch
     log = s.replicas[leader]
-    end = log.log_end_offset if fetch.epoch == NONE else first_offset_above_epoch(log, fetch.epoch)
-    if end < fetch.offset or epoch_before(log, end) < fetch.epoch:
+    if diverges(fetch, log):
+        end = end_of_fetched_epoch(fetch, log)
         fetch.stage = state.DIVERGING
         fetch.epoch = epoch_before(log, end)
         fetch.end_offset = end
         if ablations.DIVERGING_FETCH_COUNTS:
             log.followers[follower].log_end_offset = fetch.offset
         return True
-    log.followers[follower].log_end_offset = fetch.offset
-    log.followers[follower].broker_epoch = fetch.broker_epoch
-    fetch.epoch = NONE
+    count_fetch(fetch, log.followers[follower])
     if state.PARKED_FETCHES == 1 and fetch.offset == log.log_end_offset:
         fetch.stage = state.PARKED
     else:
         respond(fetch, log)
     return True
+
+
+def end_of_fetched_epoch(fetch: state.Fetch, log: state.Replica) -> int:
+    """Where the epoch of the follower's last record ends in the leader's log."""
+    return log.log_end_offset if fetch.epoch == NONE else first_offset_above_epoch(log, fetch.epoch)
+
+
+def diverges(fetch: state.Fetch, log: state.Replica) -> bool:
+    """Whether the leader's log lacks the follower's last record."""
+    end = end_of_fetched_epoch(fetch, log)
+    return end < fetch.offset or epoch_before(log, end) < fetch.epoch
+
+
+def count_fetch(fetch: state.Fetch, known: state.Follower) -> None:
+    """Note that a follower has all records before the offset of its fetch."""
+    known.log_end_offset = fetch.offset
+    known.broker_epoch = fetch.broker_epoch
+    fetch.epoch = NONE
 
 
 def leads_in(s: State, leader: int, leader_epoch: int) -> bool:
@@ -203,11 +219,10 @@ def respond(fetch: state.Fetch, log: state.Replica) -> None:
     """Respond to a fetch with the leader's high watermark and as many records as fit."""
     fetch.stage = state.RESPONSE
     fetch.end_offset = log.high_watermark
-    for k in range(state.FETCH_SIZE):
-        if fetch.offset + k < log.log_end_offset:
-            fetch.entries[k].id = log.entries[fetch.offset + k].id
-            fetch.entries[k].epoch = log.entries[fetch.offset + k].epoch
-            fetch.entry_count = k + 1
+    fetch.entry_count = max(min(state.FETCH_SIZE, log.log_end_offset - fetch.offset), 0)
+    for k in range(fetch.entry_count):
+        fetch.entries[k].id = log.entries[fetch.offset + k].id
+        fetch.entries[k].epoch = log.entries[fetch.offset + k].epoch
 
 
 @upholds("REP-4", "REP-5.leader")
@@ -223,6 +238,27 @@ def leader_answer_parked_fetch(s: State, leader: int, follower: int) -> bool:
     if not leads_in(s, leader, fetch.leader_epoch):
         return False  # REP-5.leader: the broker does not lead in the epoch of the fetch
     respond(fetch, s.replicas[leader])
+    return True
+
+
+@upholds("REP-4")
+@action(leader=REPLICA, follower=REPLICA, sent=state.OFFSET)
+def leader_answer_with_fewer_records(s: State, leader: int, follower: int, sent: int) -> bool:
+    """A leader responds to a fetch, at once or after holding it back, with only the first of the records that fit.
+
+    It sends at least one record, so that the follower makes progress. Only `whole_protocol` has this action.
+    """
+    fetch = s.fetches[follower]
+    if fetch.stage == state.PARKED:
+        has_responded = leader_answer_parked_fetch(s, leader, follower)
+    else:
+        has_responded = leader_handle_fetch(s, leader, follower)
+    if not has_responded or fetch.stage != state.RESPONSE or not 0 < sent < fetch.entry_count:
+        return False
+    for k in range(sent, fetch.entry_count):
+        fetch.entries[k].id = 0
+        fetch.entries[k].epoch = 0
+    fetch.entry_count = sent
     return True
 
 
@@ -268,6 +304,17 @@ def is_answer_now(s: State, follower: int) -> bool:
     )
 
 
+def adopted_high_watermark(fetch: state.Fetch, log: state.Replica) -> int:
+    """The leader's high watermark, or the nearest offset of the follower's log. That of a new leader may be low."""
+    return max(min(fetch.end_offset, log.log_end_offset), log.log_start_offset)
+
+
+def truncation_offset(fetch: state.Fetch, log: state.Replica) -> int:
+    """Where a follower cuts its log after a response which says that the logs diverge."""
+    end = first_offset_above_epoch(log, fetch.epoch)
+    return min(end, fetch.end_offset) if epoch_before(log, end) == fetch.epoch else end
+
+
 @upholds("REP-4", "LOG-3.epoch", "LOG-3.agree", high_watermark="REP-2")
 @action(follower=REPLICA)
 def follower_take_response(s: State, follower: int) -> bool:
@@ -285,13 +332,14 @@ def follower_take_response(s: State, follower: int) -> bool:
         return False
     log = s.replicas[follower]
     if fetch.stage == state.DIVERGING:
-        end = first_offset_above_epoch(log, fetch.epoch)
-        state.truncate(log, min(end, fetch.end_offset) if epoch_before(log, end) == fetch.epoch else end)
+        state.truncate(log, truncation_offset(fetch, log))
     else:
-        for k in range(state.FETCH_SIZE):
-            if k < fetch.entry_count and log.log_end_offset < LOG_SIZE:
-                append(log, fetch.entries[k].id, fetch.entries[k].epoch)
-        log.high_watermark = min(fetch.end_offset, log.log_end_offset)
+        first = log.log_end_offset
+        log.log_end_offset = min(first + fetch.entry_count, LOG_SIZE)
+        for offset in range(first, log.log_end_offset):
+            log.entries[offset].id = fetch.entries[offset - first].id
+            log.entries[offset].epoch = fetch.entries[offset - first].epoch
+        log.high_watermark = adopted_high_watermark(fetch, log)
     state.drop_fetch(fetch)
     return True
 

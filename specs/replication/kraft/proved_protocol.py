@@ -1,26 +1,49 @@
-"""The part of `whole_protocol` for which `acknowledged_records` is proved, and what the proof says in addition.
+"""The main spec of replication with its inductive invariant. The theorem has all its actions and all its properties.
 
-It has the actions of `protocol`, reassignments, and the creation of a partition while brokers are fenced. These can
-leave a partition with fewer eligible replicas than min.insync.replicas, and REP-6.loss is proved only until they do.
+`acknowledged_records` has most of the invariant. This module adds what gaps, reassignments and unclean elections need.
+What is said of acknowledged records is proved until the first unclean election, and all else is proved without that
+condition.
 
 A follower's log equals its leader's up to the offset of a fetch that the leader has counted. That would also be true
 if followers never truncated, and the leader counted nothing. So REP-4 is completed here: each response that tells a
 follower of diverging logs makes its log shorter, and after finitely many of them, the logs do not diverge.
 
 Source: the conjuncts are ours.
-Left out: the other actions of `whole_protocol`. `logproof prove replication_messages` names them.
+Left out: which acknowledged records are safe after an unclean election (REP-9). That is only explored.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import replace
+from functools import wraps
 
-from logproof.specs.language import HistoryVariables, count
-from logproof.specs.replication.kraft import acknowledged_records, properties, protocol, whole_protocol
-from logproof.specs.replication.kraft.history_variables import HISTORY, State, note_election, note_lost_records
-from logproof.specs.replication.kraft.inductive_invariant import is_current
-from logproof.specs.replication.kraft.state import DIVERGING, MIN_INSYNC_REPLICAS, REPLICAS, current
+from logproof.specs.language import NONE, HistoryVariables, count
+from logproof.specs.replication.kraft import (
+    acknowledged_records,
+    gaps,
+    history_variables,
+    properties,
+    protocol,
+    reassignment,
+    unclean_election,
+    whole_properties,
+    whole_protocol,
+)
+from logproof.specs.replication.kraft.history_variables import State, epoch_of, note_election, note_lost_records
+from logproof.specs.replication.kraft.inductive_invariant import is_current, is_prefix
+from logproof.specs.replication.kraft.state import (
+    DIVERGING,
+    MIN_INSYNC_REPLICAS,
+    OUT_OF_RANGE,
+    REPLICAS,
+    REQUEST,
+    RESPONSE_WITH_GAP,
+    current,
+    holds,
+    leads,
+)
+from logproof.specs.replication.kraft.whole_state import are_elections_clean, may_drop_records
 from logproof.specs.replication.replica_log import last_epoch
 
 # ----------------------------------------------------------------------------------------------------------- truncation
@@ -50,28 +73,47 @@ def diverging_followers_truncate(s: State) -> bool:
     return not s.has_kept_diverging_log
 
 
+def fetches_of_this_session_are_current(s: State) -> bool:
+    """The part of `trusted_fetches_are_current` that needs no heirs."""
+    return all(
+        fetch.offset == s.replicas[r].log_end_offset
+        for r, fetch in enumerate(s.fetches)
+        if fetch.stage == REQUEST
+        and fetch.leader_epoch == epoch_of(s, r)
+        and fetch.broker_epoch == s.replicas[r].broker_epoch
+    )
+
+
+def followers_keep_what_is_counted(s: State) -> bool:
+    """The part of `trusted_followers_keep_their_prefix` that needs no heirs."""
+    return all(
+        acknowledged_records.keeps(s, r, offset, log.entries[offset].id)
+        for leader, log in enumerate(s.replicas)
+        for r in range(REPLICAS)
+        for offset in range(log.followers[r].log_end_offset)
+        if leads(s, leader) and epoch_of(s, r) == epoch_of(s, leader)
+        if log.followers[r].broker_epoch == s.replicas[r].broker_epoch
+    )
+
+
 # -------------------------------------------------------------------------------------------------------- reassignments
 
 
-def note_fewer_replicas(before: State, s: State, *_: int) -> None:
-    note_election(before, s)
-    if count(current(s).isr | s.controller.elr) < MIN_INSYNC_REPLICAS:
-        s.has_had_too_few_replicas = True
-
-
-def note_restart_with_fewer_replicas(before: State, s: State, replica: int, kept: int, *_: int) -> None:
+def note_restart_and_election(before: State, s: State, replica: int, kept: int, *_: int) -> None:
     note_lost_records(before, s, replica, kept)
-    note_fewer_replicas(before, s)
+    note_election(before, s)
+
+
+def note_dropped_records(before: State, s: State, replica: int, *_: int) -> None:
+    """A replica on which nobody relies has truncated its log. It is no heir any more."""
+    if may_drop_records(before, replica, s.replicas[replica].log_end_offset):
+        s.elected[replica] = NONE
 
 
 def enough_can_be_elected(s: State) -> bool:
-    """As in `acknowledged_records`, until too few replicas are left."""
-    return s.has_had_too_few_replicas or acknowledged_records.enough_can_be_elected(s)
-
-
-def no_acknowledged_record_lost(s: State) -> bool:
-    """REP-6.loss: as in `properties`, unless the partition was created or reassigned with too few eligible replicas."""
-    return s.has_had_too_few_replicas or properties.no_acknowledged_record_lost(s)
+    """Only an unclean restart takes the ISR and the ELR together below min.insync.replicas, and only by one."""
+    eligible = count(current(s).isr | s.controller.elr)
+    return s.has_had_too_few_replicas or eligible + s.lossy_restarts >= MIN_INSYNC_REPLICAS
 
 
 def new_partitions_have_no_leader(s: State) -> bool:
@@ -81,28 +123,104 @@ def new_partitions_have_no_leader(s: State) -> bool:
     )
 
 
-FURTHER_ACTIONS: dict[Callable[..., bool], Callable[..., None]] = {
-    whole_protocol.controller_reassign: note_fewer_replicas,
-    whole_protocol.controller_alter_partition_and_complete: note_fewer_replicas,
-    whole_protocol.broker_restart_uncleanly_and_complete: note_restart_with_fewer_replicas,
-    whole_protocol.controller_create_partition: note_fewer_replicas,
-}
-"""Each with the update of the history variables."""
-WEAKER: dict[Callable[..., bool], Callable[..., bool]] = {
-    acknowledged_records.enough_can_be_elected: enough_can_be_elected,
-    properties.no_acknowledged_record_lost: no_acknowledged_record_lost,
-}
+# ----------------------------------------------------------------------------------------------------------------- gaps
+
+
+def prefixes_are_of_the_epoch_log(s: State) -> bool:
+    """A response that touches a gap stands for a prefix of its leader's log, as long as the response says."""
+    return all(
+        is_prefix(s.prefixes[r], s.epoch_logs[fetch.leader_epoch])
+        and s.prefixes[r].intact_offset <= s.prefixes[r].log_end_offset
+        and (fetch.offset if fetch.stage == RESPONSE_WITH_GAP else fetch.end_offset) <= s.prefixes[r].log_end_offset
+        for r, fetch in enumerate(s.fetches)
+        if fetch.stage >= OUT_OF_RANGE
+    )
+
+
+def prefixes_lack_only_acknowledged_records(s: State) -> bool:
+    """The gap that a follower gets from its leader has only acknowledged records."""
+    return all(
+        holds(s.prefixes[r], offset, s.acknowledged[offset])
+        for r, fetch in enumerate(s.fetches)
+        if fetch.stage == RESPONSE_WITH_GAP
+        for offset in range(s.prefixes[r].intact_offset)
+    )
+
+
+def offsets_are_within_logs(s: State) -> bool:
+    """Neither the high watermark nor a gap is beyond the end of its log."""
+    return all(
+        max(log.high_watermark, log.log_start_offset, log.intact_offset) <= log.log_end_offset for log in s.replicas
+    )
+
+
+# ---------------------------------------------------------------------------------------------------------- the theorem
+
+
+def while_clean(invariant: Callable[[State], bool]) -> Callable[[State], bool]:
+    """An invariant that need hold only until the first unclean election."""
+
+    @wraps(invariant)
+    def holds_while_clean(s: State) -> bool:
+        return not are_elections_clean(s) or invariant(s)
+
+    return holds_while_clean
+
+
+def for_clean_steps(step_property: Callable[[State, State], bool]) -> Callable[[State, State], bool]:
+    """A step property that need hold only before the first unclean election."""
+
+    @wraps(step_property)
+    def holds_while_clean(before: State, after: State) -> bool:
+        return not are_elections_clean(after) or step_property(before, after)
+
+    return holds_while_clean
+
+
 CONJUNCTS = (
-    *(WEAKER.get(conjunct, conjunct) for conjunct in acknowledged_records.CONJUNCTS),
+    *acknowledged_records.OF_ANY_ELECTIONS,
     new_partitions_have_no_leader,
+    offsets_are_within_logs,
+    prefixes_are_of_the_epoch_log,
+    fetches_of_this_session_are_current,
+    followers_keep_what_is_counted,
     diverging_responses_cut_the_log,
     diverging_followers_truncate,
+    *map(while_clean, acknowledged_records.OF_CLEAN_ELECTIONS),
+    while_clean(enough_can_be_elected),
+    while_clean(prefixes_lack_only_acknowledged_records),
+    whole_properties.only_acknowledged_records_are_removed,
 )
-CONSEQUENCES = tuple(WEAKER.get(consequence, consequence) for consequence in acknowledged_records.CONSEQUENCES)
-UPDATES = {**HISTORY.updates, **FURTHER_ACTIONS, protocol.follower_take_response: note_response}
+CONSEQUENCES = (
+    *acknowledged_records.LEMMAS_OF_ANY_ELECTIONS,
+    properties.follower_prefix,
+    *map(while_clean, acknowledged_records.LEMMAS_OF_CLEAN_ELECTIONS),
+    while_clean(whole_properties.leader_completeness),
+    whole_properties.isr_has_what_leaders_expose,
+    whole_properties.no_acknowledged_record_lost,
+    whole_properties.exposed_records_are_acknowledged,
+    whole_properties.logs_agree_below_high_watermark,
+    while_clean(properties.replication_quorum_covers_election_quorum),
+)
+STEP_LEMMAS = (*acknowledged_records.STEP_LEMMAS, for_clean_steps(whole_properties.acknowledged_records_are_final))
+STEP_PROPERTIES = (
+    properties.high_watermark_never_regresses,
+    properties.small_isrs_commit_nothing,
+    properties.outdated_fetches_are_refused,
+    properties.outdated_isr_changes_are_refused,
+    for_clean_steps(acknowledged_records.refines_log_order),
+)
+UPDATES: dict[Callable[..., bool], Callable[..., None]] = {
+    **history_variables.UPDATES,
+    unclean_election.leader_advance_high_watermark: history_variables.note_acknowledgement,
+    protocol.follower_take_response: note_response,
+    reassignment.controller_create_partition: note_election,
+    reassignment.controller_add_replica: history_variables.note_blocked_records,
+    reassignment.controller_reassign: note_election,
+    reassignment.controller_alter_partition_and_complete: note_election,
+    reassignment.broker_restart_uncleanly_and_complete: note_restart_and_election,
+    reassignment.broker_delete_replica: note_dropped_records,
+    gaps.follower_truncate_in_gap: note_dropped_records,
+}
 
-SPEC = replace(
-    protocol.SPEC,
-    actions=(*protocol.SPEC.actions, *FURTHER_ACTIONS),
-    history_variables=HistoryVariables(State, UPDATES),
-)
+SPEC = replace(whole_protocol.SPEC, history_variables=HistoryVariables(State, UPDATES))

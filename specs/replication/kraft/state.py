@@ -18,6 +18,7 @@ from typing import Final
 from logproof.specs.catalogue.action_clauses import upholds
 from logproof.specs.language import NONE, Array, Id, Int, Maybe, Nested, Record, SetOf, bound, insert
 from logproof.specs.replication.kraft import ablations
+from logproof.specs.replication.replica_log import Log
 
 REPLICAS = bound("replicas", 2, low=1, high=5, doc="replicas of the partition")
 LOG_SIZE = bound("log_size", 1, low=1, high=6, doc="records that fit a log")
@@ -52,6 +53,15 @@ DIVERGING: Final = 3
 """A fetch response that tells the follower to truncate: the logs diverge at `end_offset` or before it."""
 PARKED: Final = 4
 """A fetch at the end of the leader's log, which the leader has counted and not responded to yet."""
+OUT_OF_RANGE: Final = 5
+"""A fetch response that tells the follower to start over at `end_offset`, where the leader's log starts."""
+DIVERGING_IN_GAP: Final = 6
+"""As DIVERGING, from a leader that no longer knows exactly where the logs diverge. Its log ends at `end_offset`."""
+RESPONSE_WITH_GAP: Final = 7
+"""As RESPONSE, from a part of the log that compaction has thinned out. Only `gaps` has these three stages."""
+STAGES: Final = (
+    "NOTHING", "REQUEST", "RESPONSE", "DIVERGING", "PARKED", "OUT_OF_RANGE", "DIVERGING_IN_GAP", "RESPONSE_WITH_GAP",
+)  # fmt: skip
 ACCEPTED: Final = 2
 """An accepted AlterPartition request. The leader learns of it from the response or from the metadata log."""
 REFUSED: Final = 3
@@ -79,6 +89,8 @@ class Replica(Record):
     """A broker and its replica. `partition_epoch` is the last record of the metadata log that the broker has read.
 
     `epoch_start_offset` is the log end offset at which a leader's epoch began; 0 for other replicas.
+    The replica has no record below `log_start_offset`, and may lack any below `intact_offset`. `entries` keeps them all
+    the same, so that the properties can speak of them. Only the actions of `gaps` raise these two offsets.
     """
 
     entries = Array(Entry, LOG_SIZE)
@@ -88,6 +100,8 @@ class Replica(Record):
     partition_epoch = PARTITION_EPOCH
     epoch_start_offset = OFFSET
     followers = Array(Follower, REPLICA)
+    log_start_offset = OFFSET
+    intact_offset = OFFSET
 
 
 class Fetch(Record):
@@ -98,7 +112,7 @@ class Fetch(Record):
     this epoch ends.
     """
 
-    stage = Int(NOTHING, PARKED, names=("NOTHING", "REQUEST", "RESPONSE", "DIVERGING", "PARKED"))
+    stage = Int(NOTHING, RESPONSE_WITH_GAP, names=STAGES)
     leader_epoch = EPOCH
     broker_epoch = BROKER_EPOCH
     offset = OFFSET
@@ -212,18 +226,20 @@ def maximal_isr(s: State, leader: int) -> int:
 
 
 def truncate(log: Replica, end_offset: int) -> None:
-    """Remove all records from an offset on, and lower the high watermark if necessary."""
+    """Remove all records from an offset on, and lower the other offsets of the log if necessary."""
     for offset in range(LOG_SIZE):
         if offset >= end_offset:
             log.entries[offset].id = 0
             log.entries[offset].epoch = 0
     log.log_end_offset = min(log.log_end_offset, end_offset)
     log.high_watermark = min(log.high_watermark, log.log_end_offset)
+    log.log_start_offset = min(log.log_start_offset, log.log_end_offset)
+    log.intact_offset = min(log.intact_offset, log.log_end_offset)
 
 
-def holds(log: Replica, offset: int, record: int) -> bool:
+def holds(log: Log, offset: int, record: int) -> bool:
     """Whether a log has a given record at an offset."""
-    return offset < log.log_end_offset and log.entries[offset].id == record
+    return bool(offset < log.log_end_offset and log.entries[offset].id == record)
 
 
 # --------------------------------------------------------------------------------------------------- what is forgotten

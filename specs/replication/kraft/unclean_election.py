@@ -67,8 +67,9 @@ def controller_elect_uncleanly(s: State, leader: int) -> bool:
     elr = s.controller.elr
     controller.change_partition(s, leader, leader_epoch, insert(state.current(s).isr, leader))  # the ISR was empty
     s.controller.elr = elr if ELR_KEPT_BY_UNCLEAN_ELECTION else 0
+    log = s.replicas[leader]
     for offset in range(LOG_SIZE):
-        if not state.holds(s.replicas[leader], offset, s.acknowledged[offset]):
+        if offset < log.log_start_offset or not state.holds(log, offset, s.acknowledged[offset]):
             s.acknowledged[offset] = NONE
     s.unclean_epoch = leader_epoch
     return True

@@ -22,12 +22,13 @@ def logs_view(s: State) -> LogsView:
 def replica_log(s: State, number: int, name: str) -> ReplicaLog:
     replica = s.replicas[number]
     leader_epoch = view(s, number).leader_epoch
-    entries = (replica.entries[offset] for offset in range(replica.log_end_offset))
+    entries = {offset: replica.entries[offset] for offset in range(replica.log_start_offset, replica.log_end_offset)}
     return ReplicaLog(
         name,
-        records=[LoggedRecord(offset, record_name(entry.id), entry.epoch) for offset, entry in enumerate(entries)],
+        records=[LoggedRecord(offset, record_name(entry.id), entry.epoch) for offset, entry in entries.items()],
         end_offset=replica.log_end_offset,
         high_watermark=replica.high_watermark,
         leader_epoch=None if leader_epoch == NONE else leader_epoch,
         leads=leads(s, number),
+        start_offset=replica.log_start_offset,
     )

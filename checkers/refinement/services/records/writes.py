@@ -184,10 +184,13 @@ class WriteRules:
     def check_acknowledged(self, log: ReplicaLog, data: bytes, result: Produced, *, is_replicated: bool) -> None:
         """A batch that is acknowledged must be where the response says, and with acks=all be committed."""
         replica = log.replica
-        is_removed = log.whole.has_missed_batches and 0 <= result.base_offset < replica.log.start_offset
-        if is_removed and replica.partition in self.logs.unclean:
+        is_removed = 0 <= result.base_offset < replica.log.start_offset
+        is_clean = replica.partition not in self.logs.unclean
+        if is_removed and log.whole.has_missed_batches and not is_clean:
             return  # the replica may remember a batch that it had removed before an unclean election lost it
         batch = log.batch_at(result.base_offset)
+        if is_removed and is_clean:
+            batch = self.logs.committed_batch_at(log, result.base_offset)
         if batch is None or ACKNOWLEDGED.fails_if(
             batch.header.base_offset != result.base_offset
             or not (is_stored_as(data, batch) or has_sequences_of(data, batch))

@@ -14,6 +14,8 @@ ONLY_FORBID = {
     "LOG-7.bound",
     "LOG-7.forward",
     "REP-2.forward",
+    "REP-5.isr",
+    "REP-5.leader",
     "REP-6.commit",
     "TXN-2.log",
 }
@@ -46,8 +48,8 @@ def test_a_spec_that_does_nothing_is_not_proved(proof, clause, bug):
 
 
 def test_the_verdict_names_the_actions_of_the_oracle_that_the_proof_leaves_out():
-    proof = proofs()["replication_messages"]
-    proved = {action.name for action in replication_messages.messages_theorem("fixed").instance.actions}
-    assert proved | set(proof.left_out) == {action.__name__ for action in whole_protocol.SPEC.actions}
-    assert "controller_reassign" in proved
+    assert proofs()["replication_messages"].left_out == ()
+    proof = proofs()["replication_settings"]
+    proved = {action.name for action in replication_messages.settings_theorem("fixed").instance.actions}
+    assert set(proof.left_out) == {action.__name__ for action in whole_protocol.SPEC.actions} - proved
     assert ", without the actions controller_elect_uncleanly, " in proof.scope(deep=False)

@@ -1,5 +1,6 @@
 """The included proofs for every size: stable under Z3's seed, broken by each injected bug, and not vacuous."""
 
+import inspect
 import json
 from dataclasses import replace
 
@@ -14,8 +15,9 @@ from logproof.checkers.prove.every_size.prover import Prover
 from logproof.checkers.prove.proof import carry_out
 from logproof.checkers.prove.translation.comparison import compare_on_walks
 from logproof.specs.catalogue.guarantees import CLAUSES, GUARANTEES, guarantee_id
+from logproof.specs.language.history import without_update
 from logproof.specs.language.instance import FIXED, Instance
-from logproof.specs.replication.kraft import protocol, proved_protocol
+from logproof.specs.replication.kraft import protocol, whole_protocol
 
 PROOFS = {name: proof.run for name, proof in proofs().items() if isinstance(proof.run, ProtocolProof)}
 
@@ -94,14 +96,11 @@ def test_a_proof_without_a_conjunct_is_violated_by_a_counterexample():
 def test_the_proof_of_replication_has_all_properties_and_all_bugs_of_its_spec():
     proof = PROOFS["replication_messages"]
     theorem = proof.theorem(FIXED)
-    invariants = (proved_protocol.WEAKER.get(one, one) for one in protocol.SPEC.invariants)
-    assert {*invariants, *protocol.SPEC.step_properties} < {
-        *theorem.state_predicates,
-        *theorem.step_predicates,
-    }
-    actions = [getattr(one, "__wrapped__", one) for one in theorem.instance.spec.actions]
-    assert actions == [*protocol.SPEC.actions, *proved_protocol.FURTHER_ACTIONS]
-    assert {control.variant for control in proof.deep_controls} == {bug.name for bug in protocol.SPEC.ablations}
+    proved = {inspect.unwrap(one) for one in (*theorem.state_predicates, *theorem.step_predicates)}
+    assert {*whole_protocol.INVARIANTS, *whole_protocol.STEP_PROPERTIES} < proved
+    assert tuple(map(without_update, theorem.instance.spec.actions)) == whole_protocol.SPEC.actions
+    assert theorem.fixed == ()
+    assert {control.variant for control in proof.deep_controls} >= {bug.name for bug in protocol.SPEC.ablations}
 
 
 def test_an_obligation_may_assume_only_earlier_conjuncts_after_the_step():

@@ -34,7 +34,6 @@ MISSES = {
     "abandoned_join_replaces_member": "the specs have no request that arrives after its client has given it up",
     "client_leader_epoch_ignored": "no spec has the leader epochs in the requests of clients",
     "member_ids_not_checked": "the spec of classic groups has no limit on the size of a group",
-    "removed_epoch_ends_at_log_start": "the actions that cross a gap in a log allow any truncation within the gap",
     "elr_kept_when_disabled": OF_THE_CONTROLLER_ALONE,
     "min_isr_change_keeps_partition_epoch": OF_THE_CONTROLLER_ALONE,
     "removed_replica_stays_in_elr": OF_THE_CONTROLLER_ALONE,
