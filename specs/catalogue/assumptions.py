@@ -124,24 +124,24 @@ ONLY_MEMBERS_COMMIT: Final = Assumption(
     "only_members_commit",
     "Only the group's members change its offset. A commit from outside, a deletion or an expiry can make the group "
     "skip or repeat records.",
-    share_max=1,
+    share_max=0.15,
 )
 NO_POSITION_RESET: Final = Assumption(
     "no_position_reset",
     "No member's position is reset, as it is after retention or a truncation has removed its offset from the log.",
-    share_max=1,
+    share_max=0.6,
 )
 CURRENT_COORDINATOR_ANSWERS: Final = Assumption(
     "current_coordinator_answers",
     "The current coordinator answers OffsetFetch, after its member has got the partition. A replaced coordinator that "
     "does not know it answers with an old offset, as in Apache Kafka.",
-    share_max=1,
+    share_max=0.1,
 )
 COMMITS_KEEP_THEIR_ORDER: Final = Assumption(
     "commits_keep_their_order",
     "A commit that its member has given up does not arrive after a later commit of the same member. Otherwise the "
     "offset goes back.",
-    share_max=1,
+    share_max=0.1,
 )
 
 ASSUMPTIONS: Final[Mapping[str, Assumption]] = {

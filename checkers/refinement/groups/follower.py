@@ -22,6 +22,7 @@ from logproof.checkers.refinement.groups.group_states import GroupStates
 from logproof.checkers.refinement.groups.observer_list import ObserverList
 from logproof.checkers.refinement.offsets.offset_states import OffsetStates
 from logproof.checkers.refinement.oracle import Oracle
+from logproof.checkers.results.excuses import excuses
 from logproof.model.client.applications import Consumer
 from logproof.model.client.group_member import GroupMember
 from logproof.model.cluster.cluster import Cluster
@@ -30,6 +31,7 @@ from logproof.model.deployment import Deployment
 from logproof.model.group.coordinator.coordinator import Group
 from logproof.model.group.settings import Protocol, Settings
 from logproof.model.protocol import GroupRequest, HeartbeatRequest, Request
+from logproof.specs.catalogue.assumptions import GROUP_STAYS
 from logproof.specs.language import NONE
 
 PARTITIONS: Final = 30
@@ -150,6 +152,7 @@ class GroupFollower(GroupObserver):
     def remove_group(self) -> None:
         """The generations or epochs of the group start over."""
         self.end_journal("a group was removed")
+        self.journal.is_excused = excuses(GROUP_STAYS, is_broken=True)
 
     def request_in_vain(self, request: Request) -> None:
         """The specs have no such requests. A heartbeat of the classic protocol changes nothing that they have."""

@@ -23,7 +23,8 @@ NUMBER_MAX: Final = (1 << 30) - 1
 PAST_MS: Final = 1 << 28
 """How long before the beginning of a journal the time of the spec begins."""
 FEW_COMMITS: Final = {"max_commits": 96, "max_writes": 96}
-MANY_COMMITS: Final = {"max_commits": 2560, "max_writes": 2560}
+MANY_COMMITS: Final = {"max_commits": 2340, "max_writes": 2560}
+"""An array of the spec's state has room for 16,384 values, and a commit has seven."""
 SMALL: Final = {"members": 8} | FEW_COMMITS
 LARGE: Final = {"members": 256} | MANY_COMMITS
 UNLIMITED: Final = dict.fromkeys(("max_offset", "max_time", "max_metadata", "max_faults"), NUMBER_MAX)

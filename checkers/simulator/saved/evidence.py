@@ -65,6 +65,8 @@ GROUP_BOUNDS_MAX: Final = {
     "partitions": follower.PARTITIONS, "max_disturbances": 1_000_000,
     **consumer_oracle.bounds_of_offsets(is_large=True),
 }  # fmt: skip
+ROOM_OF_RELEASE_0_8: Final = "max_commits", 2560
+"""The room that a long journal of offsets had then. A commit has another field by now, so fewer fit."""
 CLASSIC_BOUNDS_MAX: Final = GROUP_BOUNDS_MAX | {"max_generation": classic_oracle.GENERATIONS}
 CONSUMER_BOUNDS_MAX: Final = GROUP_BOUNDS_MAX | {"max_epoch": consumer_oracle.EPOCHS}
 SUBJECTS: Final[Mapping[str, Subject]] = {
@@ -211,6 +213,8 @@ def read_instance(subject: Subject, node: Node) -> Instance:
         if bound.name in given:
             bounds[bound.name] = given[bound.name].integer()
             high = subject.bounds_max.get(bound.name, bound.high)
+            if (bound.name, bounds[bound.name]) == ROOM_OF_RELEASE_0_8:
+                bounds[bound.name] = high
             if not bound.low <= bounds[bound.name] <= high:
                 given[bound.name].refuse(f"must be from {bound.low} to {high}")
     instance = Instance(subject.spec, bounds, variants(subject.spec)[FIXED])

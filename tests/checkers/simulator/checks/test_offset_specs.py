@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from logproof.checkers.refinement.offsets.offset_states import Offset, OffsetStates
+from logproof.checkers.refinement.offsets.offset_states import MANY_COMMITS, Offset, OffsetStates
 from logproof.checkers.refinement.spec_checker import SpecChecker
 from logproof.checkers.simulator.options import RunOptions
 from logproof.checkers.simulator.profiles import draw_scenario
@@ -80,6 +80,18 @@ def test_the_specs_alone_refuse_a_member_that_keeps_held_records_of_a_lost_parti
     runs = (run_groups(seed, commits_before_processing=True) for seed in range(20))
     violation = next(violation for simulation in runs for violation in simulation.violations)
     assert violation.property == "member_process"
+
+
+@pytest.mark.slow
+def test_a_run_with_many_commits_is_followed_to_its_end():
+    for seed in range(40):
+        simulation = run_groups(seed, auto_commit_interval_ms=1, processing_ms=1, commits_old_positions=True)
+        assert simulation.violations == []
+        (checker,) = (checker for checker in simulation.spec_checkers if checker.system == "group")
+        is_widened = MANY_COMMITS.items() <= checker.oracle.instance.bounds.items()
+        if is_widened and not checker.spec_run().outside_proof:
+            return
+    pytest.fail("no run has needed room for many commits")
 
 
 @pytest.mark.slow
