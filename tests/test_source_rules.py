@@ -20,7 +20,9 @@ EXAMPLES = {
     Path("logproof/testing", name) for name in ("replicated_log", "kafka_worker", "own_assignor", "own_implementation")
 }
 """Projects as a user would write them, which import what users import."""
-TESTS_OF_THE_WHOLE = set(map(Path, ("", "benchmarks", "guarantees", "guarantees/conformance", "mutation", "released")))
+TESTS_OF_THE_WHOLE = set(
+    map(Path, ("", "benchmarks", "guarantees", "guarantees/conformance", "guarantees/evidence", "mutation", "released"))
+)
 """Folders of tests that belong to no package."""
 CLOCKS_AND_CHANCE = {"time", "datetime", "random", "secrets"}
 OWNERS = {
