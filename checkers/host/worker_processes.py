@@ -26,7 +26,7 @@ from typing import Any, Final, Generic, ParamSpec, TypeVar
 
 from logproof.checkers.host.platforms import processors as processors  # noqa: PLC0414
 
-RECORDING: Final = "logproof.checkers.host.cache_key.recording"
+RECORDING: Final = "logproof.checkers.host.recording"
 PRELOADED: Final = [
     "numpy",
     "llvmlite.binding",

@@ -12,8 +12,8 @@ from logproof.checkers.evidence.results.kept_results import UsedCode, used_code
 from logproof.checkers.host.cache_key import CacheKey
 from logproof.checkers.host.cache_key.code import installed_versions
 from logproof.checkers.host.cache_key.used_modules import RECORD
-from logproof.checkers.host.cache_key.watched_reads import READS
 from logproof.checkers.host.clock import now
+from logproof.checkers.host.watched_reads import READS
 
 GroupOutcome = tuple[list[tuple[CheckOutcome, float]], CacheKey, UsedCode]
 """The outcome and the seconds of each check that has run, the versions of Python and the libraries, and the code."""

@@ -3,7 +3,7 @@
 The cache key of a check is the function that it calls with its arguments, the versions of Python and the libraries, and
 the version of the code: all of `checkers/` and `specs/`, and the modules of `model/` that its engine imports.
 The process of a check also reports the code that it has really used, wherever that is, and all else that it has read
-(`checkers.host.cache_key.watched_reads`). All of it must be unchanged.
+(`checkers.host.watched_reads`). All of it must be unchanged.
 
 Only results that are as expected are kept, and a check that fails deletes its earlier result. A result is not kept if
 a file was changed while the checks ran. `logproof verify --fresh` repeats every check.
@@ -26,8 +26,8 @@ from logproof.checkers.host.cache_key.code import installed_versions
 from logproof.checkers.host.cache_key.inputs import input_version
 from logproof.checkers.host.cache_key.source_tree import SourceTree
 from logproof.checkers.host.cache_key.used_modules import outside_code, outside_version, used_model_files
-from logproof.checkers.host.cache_key.watched_reads import READS
 from logproof.checkers.host.files.atomic_write import write_atomically
+from logproof.checkers.host.watched_reads import READS
 from logproof.checkers.results.verdict import UserError
 
 COPIES: Final = "sources.zst"

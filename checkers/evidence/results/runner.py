@@ -20,8 +20,8 @@ from logproof.checkers.evidence.results.divided import GroupOutcome, submit_in_p
 from logproof.checkers.evidence.results.kept_results import KeptResults, used_code
 from logproof.checkers.host.cache_key.code import installed_versions
 from logproof.checkers.host.cache_key.used_modules import RECORD
-from logproof.checkers.host.cache_key.watched_reads import READS
 from logproof.checkers.host.clock import now
+from logproof.checkers.host.watched_reads import READS
 from logproof.checkers.host.worker_processes import FamilyTask, open_executor, processors
 from logproof.checkers.results.verdict import UserError
 

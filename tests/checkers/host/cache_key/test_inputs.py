@@ -1,6 +1,7 @@
 """The names of a check's inputs mean the files of whichever checkout is asking."""
 
-from logproof.checkers.host.cache_key import inputs, watched_reads
+from logproof.checkers.host import watched_reads
+from logproof.checkers.host.cache_key import inputs
 
 
 def use_model_in(folder, monkeypatch):
