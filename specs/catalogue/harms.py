@@ -105,6 +105,8 @@ HARMS: Final[Mapping[str, str]] = {
     "one_member_per_instance": "Two members of the group have the same group.instance.id.",
     "members_are_in_the_log": "A member has its assignment, but the next coordinator would not know that member.",
     "members_are_consumers": "The group has a member that no consumer stands for, so its partitions would not be read.",
+    "group_is_in_the_log": "The next coordinator would have another group than the members were told.",
+    "fenced_requests_change_nothing": "A consumer that was removed or has missed a generation still changes the group.",
     "fenced_heartbeats_change_nothing": "A heartbeat was refused, and has changed the group all the same.",
     "consumers_keep_what_is_theirs": "A consumer gives up a partition that is still assigned to it.",
     "members_wait_only_for_others": "A member does not get a partition, although no other member has that partition.",
@@ -124,6 +126,7 @@ HARMS: Final[Mapping[str, str]] = {
     # Offsets
     "outdated_commits_are_refused": "A former member overwrites the offset of the present owner.",
     "acknowledged_commits_are_kept": "A commit was acknowledged and is lost, so records are processed again.",
+    "new_topics_have_no_offsets": "A new topic begins at the offset of a deleted topic, and its group skips records.",
     "deleted_topics_have_no_offsets": "A new topic of the same name would begin at an old offset, and skip records.",
     "offsets_expire_when_due": "A group loses its offset too early, and then repeats or skips records.",
     "no_record_is_processed_twice": "A record is processed twice, although members commit before they process.",

@@ -153,6 +153,16 @@ def member_send_commit(s: State, member: int, offset: int, metadata: int) -> boo
     return True
 
 
+@upholds("OFF-2")
+@action(member=MEMBER)
+def member_drop(s: State, member: int) -> bool:
+    """A member hears that it has lost the partition, or it crashes."""
+    if s.offsets.positions[member].stage == state.NO_OWNER:
+        return False
+    drop_position(s.offsets, member)
+    return True
+
+
 @upholds("OFF-2.next")
 @action(member=MEMBER)
 def member_hand_over(s: State, member: int) -> bool:
@@ -167,16 +177,6 @@ def member_hand_over(s: State, member: int) -> bool:
     if position.sent != NONE and state.committed_offset(o) == position.sent:
         o.stop = position.received
     return member_drop(s, member)
-
-
-@upholds("OFF-2")
-@action(member=MEMBER)
-def member_drop(s: State, member: int) -> bool:
-    """A member hears that it has lost the partition, or it crashes."""
-    if s.offsets.positions[member].stage == state.NO_OWNER:
-        return False
-    drop_position(s.offsets, member)
-    return True
 
 
 def drop_position(o: Offsets, member: int) -> None:
