@@ -82,12 +82,14 @@ class Ranks(dict[int, int]):
     With 0, 7 and 9 in use, these get the ranks 0, 1 and 2, epoch 10 gets 3, and NONE stays NONE.
     """
 
-    def __init__(self, used: Iterable[int] = ()) -> None:
+    def __init__(self, used: Iterable[int] = (), first_rank: int = 0) -> None:
+        super().__init__({NONE: NONE})
         self.used = sorted({NONE, 0, *used})
+        self.first_rank = first_rank
 
     def __missing__(self, epoch: int) -> int:
         # Minus 2: bisect_right is one past the epoch, and `used` begins with NONE.
-        rank = bisect_right(self.used, epoch) - 2 + max(epoch - self.used[-1], 0)
+        rank = self.first_rank + bisect_right(self.used, epoch) - 2 + max(epoch - self.used[-1], 0)
         self[epoch] = rank
         return rank
 

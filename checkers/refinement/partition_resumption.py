@@ -18,6 +18,7 @@ from logproof.model.cluster.messages import (
     ParkedFetch,
 )
 from logproof.model.cluster.partition import Partition
+from logproof.model.protocol import NO_EPOCH
 from logproof.specs.language import NONE
 from logproof.specs.replication.kraft import state
 
@@ -102,6 +103,7 @@ def rank_epochs(mapping: PartitionMapping, offset: int) -> None:
     )
     written = [batch.header.leader_epoch for replica in replicas for batch in replica.log.read(offset, mapping.room)]
     mapping.partition_epochs = Ranks(epoch for epoch, _ in known)
-    mapping.leader_epochs = Ranks(
-        (*(epoch for _, epoch in known), *(fetch.leader_epoch for fetch in fetches), *written)
-    )
+    leader_epochs = *(epoch for _, epoch in known), *(fetch.leader_epoch for fetch in fetches), *written
+    # Rank 0 is left to batch 0. A former leader that lacks this batch may append one of its own in that place.
+    has_had_leader = partition.state.leader_epoch != NO_EPOCH
+    mapping.leader_epochs = Ranks(leader_epochs, first_rank=int(has_had_leader))

@@ -34,11 +34,7 @@ from logproof.specs.language.schema import Path, Scalar, Shape, Struct, Vector, 
 CHANGES_ARE_STEPS = "changes_are_steps"
 """The property that a system reports each change of its state as a step."""
 ALLOWED = "each step is one that the spec allows, and has the spec's result"
-FOUND = {
-    NOT_ALLOWED: "the spec does not allow this step here",
-    FAULT: "the spec meets a fault",
-    FALSE_PROPERTY: "this property of the spec is false after the step",
-}
+FOUND = {NOT_ALLOWED: "the spec does not allow this step here", FAULT: "the spec meets a fault"}
 DIFFERENCES_MAX = 6
 
 
@@ -173,6 +169,8 @@ class SpecChecker:
         if wrong_step.reason == UNREPORTED_CHANGE:
             return replace(self.unreported_change(), event=event)
         found = FOUND.get(wrong_step.reason, "the result differs")
+        if wrong_step.false_property is not None:
+            found = f"{wrong_step.false_property.name} is false after this step"
         return replace(self.rule_of(wrong_step).violated(found, self.place), event=event)
 
     def rule_of(self, wrong_step: WrongStep) -> Property:
