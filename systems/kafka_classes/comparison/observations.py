@@ -28,7 +28,7 @@ class Difference(NamedTuple):
     """What the builds have shown. One of them may have shown nothing of this kind."""
 
     kind: str
-    """The kind of the observation and its first field that differs, such as JoinGroupResponse.errorCode."""
+    """The kind of the observation and a field that differs, such as JoinGroupResponse.errorCode."""
     old: Observation | None
     new: Observation | None
 
@@ -148,10 +148,19 @@ def find_differences(old_text: bytes, new_text: bytes, ignored: Collection[str] 
             differences.append(Difference(one.kind, one, None))
             continue
         only_new.remove(other)
-        path = min(differing_paths(one.fields, other.fields), key=lambda path: path[-1:] != ("errorCode",))
-        differences.append(Difference(".".join((one.kind, *path)), one, other))
+        differences += (Difference(".".join((one.kind, *path)), one, other) for path in separate_paths(one, other))
     differences += (Difference(other.kind, None, other) for other in only_new)
-    return sorted(differences, key=lambda one: not one.is_in_response) or find_other_order(old, new)
+    if all(one.is_in_response for one in differences):  # so both builds have written the same records
+        differences += find_other_order(old, new)
+    return sorted(differences, key=lambda one: not one.is_in_response)
+
+
+def separate_paths(old: Observation, new: Observation) -> list[tuple[str, ...]]:
+    """Each field that differs, so that an expected one hides no other. An error code explains the rest of its part."""
+    paths = list(dict.fromkeys(differing_paths(old.fields, new.fields)))
+    errors = [path for path in paths if path[-1:] == ("errorCode",)]
+    failed_parts = [error[:-1] for error in errors]
+    return [*errors, *(path for path in paths if not any(path[: len(part)] == part for part in failed_parts))]
 
 
 def find_other_order(old: Sequence[Observation], new: Sequence[Observation]) -> list[Difference]:

@@ -50,6 +50,26 @@ def test_a_difference_is_named_by_its_first_field(old, new, kinds):
     assert [one.kind for one in find_differences(text_of(*old), text_of(*new))] == kinds
 
 
+@pytest.mark.parametrize(
+    ("fields", "kinds"),
+    [
+        ({"interval": 2, "owned": [1]}, ["interval", "owned"]),
+        ({"errorCode": 25, "interval": 0, "owned": []}, ["errorCode"]),
+        ({"interval": 2, "parts": [{"errorCode": 3, "offset": -1}]}, ["parts.errorCode", "interval"]),
+    ],
+)
+def test_one_field_of_a_response_hides_no_other_unless_it_is_an_error(fields, kinds):
+    old = {"errorCode": 0, "interval": 1, "owned": [0], "parts": [{"errorCode": 0, "offset": 5}]}
+    differences = find_differences(text_of(["SomeResponse", old]), text_of(["SomeResponse", old | fields]))
+    assert [one.kind for one in differences] == [f"SomeResponse.{kind}" for kind in kinds]
+
+
+def test_a_different_response_does_not_hide_the_order_of_records():
+    old = text_of(["SomeResponse", {"interval": 1}], FIRST, SECOND)
+    new = text_of(["SomeResponse", {"interval": 2}], SECOND, FIRST)
+    assert [one.kind for one in find_differences(old, new)] == ["SomeResponse.interval", "PartitionRecord.order"]
+
+
 def test_a_random_id_is_renamed_only_when_it_is_first_drawn():
     old, new, other = (b'"c-%s0b420bb-3851-49d4-bacb-933dbe70399b"' % digit for digit in (b"1", b"2", b"3"))
     ids = RandomIds()
