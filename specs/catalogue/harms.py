@@ -42,6 +42,7 @@ HARMS: Final[Mapping[str, str]] = {
     "writes_are_answered": "A producer waits for ever for the response to a write, although all faults have ended.",
     "isr_grows_back": "A replica stays outside of the ISR for ever, although all faults have ended.",
     "refines_log_order": "Consumers could read a record, and then that record disappears from the log.",
+    "refines_partition_log": "A client is told of a record that is not committed, or a replica removes such a record.",
     "seen_records_are_final": "Clients have seen two different records at the same offset.",
     "leader_reads_are_linearizable":
         "A consumer reads from a leader, and does not get a record that was acknowledged before.",
@@ -57,6 +58,8 @@ HARMS: Final[Mapping[str, str]] = {
     "outdated_fetches_are_refused": "A follower copies records from a leader whose epoch it does not know.",
     "outdated_isr_changes_are_refused": "A replica joins the ISR because of what it had before a restart.",
     # Compaction and retention
+    "logs_start_below_high_watermark": "A replica removes records that it does not know to be committed.",
+    "only_acknowledged_records_are_removed": "A replica removes a record that may still be replaced by another one.",
     "log_starts_are_committed": "A replica removes records that are not committed yet.",
     "log_starts_never_go_back": "A log claims to have records that it has removed.",
     "checkpoint_is_in_the_log":

@@ -1,0 +1,49 @@
+"""Runs in which retention removes records all the time: the main spec follows them, and refuses harmful truncations."""
+
+from dataclasses import replace
+
+import pytest
+
+from logproof.checkers.environment.choices import choices_from_seed
+from logproof.checkers.simulator.options import RunOptions
+from logproof.checkers.simulator.profiles import draw_scenario, draw_scenario_of
+from logproof.checkers.simulator.scenario import SPECS
+from logproof.checkers.simulator.simulation import Simulation
+from tests.checkers.refinement.test_legal_choices import changed_model
+
+pytestmark = pytest.mark.slow
+
+LOOKUP = "        epoch, end = self.log.end_of_epoch(response.epoch)\n        self.truncate("
+TO_THE_START = "        if self.log.start_offset > 0:\n            return self.truncate(self.log.start_offset)\n"
+CLAMPED = "max(min(response.high_watermark, log.end_offset), log.start_offset)"
+
+
+def run_with_retention(seed):
+    options = RunOptions("replication")
+    system = draw_scenario(seed, options, SPECS).system
+    configs = (("message.timestamp.type", "LogAppendTime"),)
+    topics = tuple(replace(topic, retention_ms=150, configs=configs) for topic in system.cluster.topics)
+    cluster = replace(system.cluster, quorum=None, disk=None, topics=topics, log_cleanup_interval_ms=50)
+    scenario = draw_scenario_of(choices_from_seed(seed), replace(system, cluster=cluster), options, SPECS)
+    return Simulation(scenario, seed).run()
+
+
+def test_a_leader_with_an_empty_log_has_a_high_watermark_at_its_end():
+    simulation = run_with_retention(9)
+    assert simulation.violations == []
+    taken = simulation.spec_checkers[0].spec_run().actions
+    assert {"replica_advance_log_start", "leader_answer_with_log_start", "follower_start_over"} <= taken
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "seed", "clause"),
+    [
+        (LOOKUP, TO_THE_START + LOOKUP, 23, "REP-4"),
+        (CLAMPED, "min(response.high_watermark, log.end_offset)", 9, "REP-2"),
+    ],
+    ids=["a follower truncates to its log start", "a high watermark falls below the log start"],
+)
+def test_the_spec_refuses_a_harmful_follower(old, new, seed, clause):
+    with changed_model("cluster/replica.py", old, new):
+        violation = run_with_retention(seed).violation
+    assert (violation.check, violation.property, violation.clause) == ("spec", "follower_take_response", clause)
