@@ -5,9 +5,10 @@ Each check supports the same guarantees as the one at the default bounds. A deep
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
+from itertools import combinations
 from typing import Final
 
 from logproof.checkers.crash_consistency.crash_points import LARGE_SECTORS, SMALL_SECTORS, CrashBounds
@@ -16,6 +17,7 @@ from logproof.checkers.evidence.check import Effort, GuaranteeCheck
 from logproof.checkers.evidence.model_checking import evidence_of, explore_fixed, fixed_check
 from logproof.checkers.evidence.trial import TrialResult, trial_checks, tries
 from logproof.specs.catalogue import find_spec
+from logproof.specs.language.instance import at
 
 ONE_FAULT: Final = {"max_fences": 1, "max_lossy_restarts": 0, "max_reassignments": 0}
 TWO_COMMITS: Final = {"max_commits": 2, "max_writes": 2}
@@ -46,17 +48,33 @@ MAIN_SPEC_BOUNDS: Final[tuple[tuple[str, Effort, Mapping[str, int]], ...]] = (
     ("group_offsets", "quick", {"members": 1, "max_faults": 2}),
     ("group_offsets", "quick", {"max_commits": 2, "max_faults": 0}),
     ("group_offsets", "default", {"max_commits": 2, "max_offset": 2, "watched_offset": 1, "max_faults": 0}),
-    ("group_offsets", "deep", {"max_commits": 2}),
     ("classic_group_offsets", "default", TWO_COMMITS),
     ("classic_group_offsets", "default", {"reading": 0, "max_disturbances": 1, "instances": 1, "partitions": 2}),
     ("classic_group_offsets", "deep", {"max_disturbances": 1}),
-    ("classic_group_offsets", "deep", {"max_faults": 1, "max_writes": 2, "members": 1, "max_time": 1}),
+    ("classic_group_offsets", "deep", {"max_disturbances": 1, "instances": 1, "max_generation": 2}),
     ("consumer_group_offsets", "default", TWO_COMMITS),
     ("consumer_group_offsets", "default", {"reading": 0, "max_disturbances": 1, "instances": 1}),
     ("consumer_group_offsets", "deep", {"max_disturbances": 1}),
-    ("consumer_group_offsets", "deep", {"max_faults": 1, "max_writes": 2, "members": 1, "max_time": 1}),
+    ("consumer_group_offsets", "deep", {"max_disturbances": 1, "instances": 1, "max_epoch": 3}),
 )
 """A main spec is too large for bounds that show everything at once. So each of these makes one dimension large."""
+ONE_MEMBER: Final = {"members": 1}
+TIME: Final = ONE_MEMBER | {"max_time": 1, "max_writes": 2}
+OF_GROUPS: Final = TWO_COMMITS, {"max_disturbances": 1}, ONE_MEMBER | {"max_faults": 1, "max_writes": 2}, TIME
+PAIRED_BOUNDS: Final[tuple[tuple[str, Mapping[str, int], Sequence[Mapping[str, int]]], ...]] = (
+    (
+        "group_offsets",
+        {"max_faults": 0},
+        (TWO_COMMITS, {"max_faults": 1}, {"max_offset": 2, "watched_offset": 1}, TIME),
+    ),
+    ("classic_group_offsets", {"max_generation": 2}, OF_GROUPS),
+    ("consumer_group_offsets", {"max_epoch": 3}, OF_GROUPS),
+)
+"""For a main spec, the bounds to begin with, and its dimensions. A deep run searches each pair of them together.
+
+Some faults need two: a late commit does harm only after a disturbance, and together with a second commit. A dimension
+that is about the coordinator alone has one member, which keeps its pairs small.
+"""
 LARGER_BOUNDS: Final[tuple[tuple[str, Mapping[str, int]], ...]] = (
     ("replication", {"log_size": 3, "max_records": 3, "max_leader_epoch": 3}),
     ("replication_messages", {"min_insync_replicas": 2, "max_reassignments": 0}),
@@ -85,10 +103,20 @@ def checks() -> Iterator[GuaranteeCheck]:
     for name, effort, bounds in MAIN_SPEC_BOUNDS:
         check = larger_check(name, bounds)
         yield deep(check) if effort == "deep" else replace(check, effort=effort, group=check.name)
-    for name, bounds in LARGER_BOUNDS:
+    for name, bounds in (*paired_bounds(), *LARGER_BOUNDS):
         yield deep(larger_check(name, bounds))
     yield from map(deep, proofs.checks(is_deep=True))
     yield from map(deep, trial_checks("S", storage.SUBJECT, crashes_of_longer_programs_leave_a_prefix))
+
+
+def paired_bounds() -> Iterator[tuple[str, Mapping[str, int]]]:
+    """The bounds of the searches that raise two dimensions of a main spec, unless `MAIN_SPEC_BOUNDS` has them."""
+    searched = [(name, at(find_spec(name), **bounds).bounds) for name, _, bounds in MAIN_SPEC_BOUNDS]
+    for name, smallest, dimensions in PAIRED_BOUNDS:
+        for one, other in combinations(dimensions, 2):
+            bounds = {**smallest, **one, **other}
+            if (name, at(find_spec(name), **bounds).bounds) not in searched:
+                yield name, bounds
 
 
 def deep(check: GuaranteeCheck) -> GuaranteeCheck:

@@ -4,6 +4,7 @@ from dataclasses import replace
 
 import pytest
 
+from logproof.checkers.evidence import larger_bounds
 from logproof.checkers.evidence.model_checking import safety_properties
 from logproof.checkers.explore.explore import explore
 from logproof.checkers.explore.liveness.liveness import check_liveness
@@ -26,6 +27,14 @@ def verdict_of(instance):
     if verdict != Holds() or not instance.spec.liveness:
         return verdict
     return worst_verdict(tuple(check_liveness(instance, None, replace(options, properties=())).verdicts.values()))
+
+
+@pytest.mark.parametrize("name", ["classic_group_offsets", "consumer_group_offsets"])
+def test_a_deep_run_searches_a_disturbance_together_with_two_commits(name):
+    commands = [
+        check.command for check in larger_bounds.checks() if check.command.startswith(f"logproof explore {name}")
+    ]
+    assert any("max_disturbances=1" in command and "max_commits=2" in command for command in commands)
 
 
 @pytest.mark.deep

@@ -95,6 +95,19 @@ def test_a_run_with_many_commits_is_followed_to_its_end():
 
 
 @pytest.mark.slow
+def test_the_spec_of_a_group_follows_the_expiry_of_its_offset():
+    """The members poll too seldom, so the group is often empty, and need not settle."""
+    settings = {"offsets_retention_ms": 1, "offsets_retention_check_interval_ms": 5}
+    for seed in range(40):
+        simulation = run_groups(seed, **settings, max_poll_interval_ms=30, processing_ms=40)
+        assert [violation for violation in simulation.violations if violation.check != "time"] == []
+        (checker,) = (checker for checker in simulation.spec_checkers if checker.system == "group")
+        if "coordinator_expire_offset" in checker.spec_run().actions:
+            return
+    pytest.fail("no offset has expired")
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize("protocol", [Protocol.COOPERATIVE, Protocol.CONSUMER])
 def test_the_spec_of_a_group_follows_its_fenced_writes_and_its_fail_overs(protocol):
     wanted = {"member_send_commit", "coordinator_write_commit", "log_store_commit", "coordinator_fail_over"}
