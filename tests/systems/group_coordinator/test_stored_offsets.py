@@ -22,7 +22,7 @@ def verdict(*, is_right):
 
 
 @pytest.mark.parametrize(
-    "fetched", [Offset(), Offset(1), Offset(2), Offset(3), Offset(4), Offset(3, 1), Offset(3, text="x")]
+    "fetched", [Offset(), Offset(1), Offset(2), Offset(3), Offset(4), Offset(3, 1), Offset(3, metadata="x")]
 )
 def test_a_fetch_returns_the_last_accepted_commit(fetched):
     offsets = StoredOffsets(retention_ms=100)
