@@ -17,6 +17,7 @@ from logproof.checkers.history.accounting.payloads import has_all_sends
 from logproof.checkers.history.anomalies.analysis import Analysis
 from logproof.checkers.history.anomalies.groups.model import model_of
 from logproof.checkers.history.check_result import CheckResult
+from logproof.checkers.history.completeness import PROCESSING
 from logproof.checkers.history.history import Kind
 from logproof.checkers.history.subscriptions import events_of
 from logproof.checkers.results.scope import NotExamined
@@ -80,6 +81,11 @@ def has_all_producers(material: Material) -> bool:
     return bool(has_all_sends(fates.ledger, fates.messages, fates.settings).any())
 
 
+def has_processing(material: Material) -> bool:
+    is_declared = any(PROCESSING in model_of(analysis).settings.complete for analysis in material.histories)
+    return is_declared or has_event("processed", material.histories)
+
+
 def has_time_to_finish(material: Material) -> bool:
     settings = material.fates.settings
     is_healed = any(model_of(analysis).healed_at is not None for analysis in material.histories)
@@ -135,7 +141,11 @@ NEEDS: Mapping[str, tuple[Need, ...]] = {
     "unassigned_commit": (LISTENER, COMMITS),
     "needless_repeat": (LISTENER, READS),
     "commit_beyond_end": (HISTORY, event("end_offset"), HISTORY_COMMITS),
-    "commit_before_processing": (HISTORY, event("processed"), HISTORY_COMMITS),
+    "commit_before_processing": (
+        HISTORY,
+        unless(has_processing, "the history has no event processed"),
+        HISTORY_COMMITS,
+    ),
     "stalled_group": (
         HISTORY,
         SENDS,

@@ -123,9 +123,9 @@ def commit_before_processing(model: GroupModel) -> Iterator[Case | NotExamined]:
     history = model.history
     rows = observation_rows(history, PROCESSED)
     rows = rows[history.type[history.event[rows]] != EventType.FAIL]
-    if not len(rows) or not model.commits:
-        return
     is_declared = PROCESSING in model.settings.complete
+    if not (len(rows) or is_declared) or not model.commits:
+        return
     if len(malformed := malformed_processing(history)):
         why = f"the value of {quantity(len(malformed), 'event')} processed is not {{key: offset}}"
         yield NotExamined("commit_before_processing", why, "" if is_declared else UNLESS_NAMED)
@@ -141,6 +141,8 @@ def commit_before_processing(model: GroupModel) -> Iterator[Case | NotExamined]:
         is_of_observers = not is_declared and is_note(history, history.event[rows].astype(np.int64)).all()
         yield NotExamined("commit_before_processing", why, UNLESS_NAMED if is_of_observers else "")
         return
+    if is_declared:
+        groups |= groups_that_process_nothing(model, processed_at)
     for partition, commits in grouped(model.commits, lambda commit: (commit.consumer.group, commit.key)).items():
         group, _ = partition
         if group in groups:
@@ -198,6 +200,17 @@ def first_processing(model: GroupModel, rows: Ints) -> tuple[FirstEvents, set[st
         if string_field(history, event, "delivery") != AT_MOST_ONCE:
             groups.add(group)
     return processed_at, groups
+
+
+def groups_that_process_nothing(model: GroupModel, processed_at: FirstEvents) -> set[str | None]:
+    """The groups that commit and have no event `processed`, unless a commit says that they commit first."""
+    processing = {group for group, _ in processed_at}
+    at_most_once = {
+        commit.consumer.group
+        for commit in model.commits
+        if string_field(model.history, commit.event, "delivery") == AT_MOST_ONCE
+    }
+    return {commit.consumer.group for commit in model.commits} - processing - at_most_once
 
 
 def first_polls(model: GroupModel) -> FirstEvents:

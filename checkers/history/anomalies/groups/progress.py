@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from bisect import bisect_right
 from collections.abc import Collection, Iterator
+from itertools import takewhile
 from typing import NamedTuple
 
 import numpy as np
@@ -17,7 +18,7 @@ import numpy as np
 from logproof.checkers.history.accounting.ledger import LINE_BITS, LINE_MASK
 from logproof.checkers.history.anomalies.groups.model import UNLESS_NAMED, Case, GroupModel, grouped
 from logproof.checkers.history.anomalies.groups.steps import Consumer, begin_of
-from logproof.checkers.history.anomalies.groups.tenures import STOPS
+from logproof.checkers.history.anomalies.groups.tenures import STOPS, Tenure
 from logproof.checkers.history.completeness import PAUSES, REBALANCES, undeclared
 from logproof.checkers.history.grouping import Evidence, Ints
 from logproof.checkers.history.history import NIL, NONE, EventType, Kind
@@ -111,7 +112,7 @@ def judge_backlog(
     model: GroupModel, group: str, members: dict[Consumer, Polls], backlog: Backlog, *, has_final_reader: bool = False
 ) -> Iterator[Case | NotExamined]:
     """Yield what the polls of the members show about a backlog, if any of them may be the one to read it."""
-    readers = readers_of(model, list(members), backlog)
+    readers = readers_of(model, members, backlog)
     if not readers:
         return
     waits = [wait_of(model, members, reader, since, backlog) for reader, since in readers.items()]
@@ -164,32 +165,64 @@ def excuse_for(
 
 
 def wait_of(model: GroupModel, members: dict[Consumer, Polls], reader: Consumer, since: int, backlog: Backlog) -> Wait:
-    """The wait of a member that may have been the one to read a backlog since some event."""
+    """The wait of a member that may have been the one to read a backlog since some event.
+
+    A member may pause the partition or give it up as it shuts down. That excuses no long wait before.
+    """
+    last_wait = wait_within(model, members, reader, range(since, len(model.history)), backlog)
+    shutdown = shutdown_of(model, reader, members[reader], backlog.key)
+    tenure = model.tenures.last(reader, backlog.key, shutdown)
+    owned_since = max(since, NONE if tenure is None else tenure.begin.event)
+    earlier_wait = wait_within(model, members, reader, range(owned_since, shutdown), backlog)
+    return earlier_wait._replace(empty_polls=[]) if earlier_wait.is_long and not last_wait.is_long else last_wait
+
+
+def wait_within(
+    model: GroupModel, members: dict[Consumer, Polls], reader: Consumer, events: range, backlog: Backlog
+) -> Wait:
+    """The last wait of a member within some events."""
     own = members[reader]
     due_at = max(
-        since,
+        events.start,
         backlog.readable_at,
         NONE if model.healed_at is None else model.healed_at,
-        last_move(model, list(members), reader, backlog),
+        last_move(model, list(members), reader, backlog, events.stop),
         model.last_deliveries.get((reader, backlog.key), NONE),
         own.last_unknown,
-        resumed_at(model, reader, backlog.key),
+        resumed_at(model, reader, backlog.key, events.stop),
     )
-    polls = own.begins[bisect_right(own.begins, due_at) :]
+    polls = own.begins[bisect_right(own.begins, due_at) : bisect_right(own.begins, events.stop)]
     empty_polls = polls[bisect_right(polls, own.last_with_records) :]
     failures = len(empty_polls) - bisect_right(empty_polls, own.last_success)
     is_long = len(polls) >= IDLE_POLLS_MIN and (model.seconds_between(polls[0], polls[-1]) or 0) > IDLE_SECONDS_MIN
     return Wait(polls, empty_polls, failures >= IDLE_POLLS_MIN, is_long)
 
 
-def resumed_at(model: GroupModel, reader: Consumer, key: int) -> int:
-    """The event since which a consumer has not paused a partition. It is the end of the history if it still has."""
+def shutdown_of(model: GroupModel, reader: Consumer, polls: Polls, key: int) -> int:
+    """The event at which a consumer has paused a partition for good, or has given it up after its last poll."""
+    events = [len(model.history)]
+    tenure = model.tenures.last(reader, key, len(model.history))
+    if tenure is not None and tenure.end and is_revoked_after(tenure, polls):
+        events.append(tenure.end.event)
     name = str(model.analysis.key(key))
-    end = len(model.history)
-    last = next((pause for pause in reversed(model.pauses.get(reader, [])) if name in pause.names), None)
+    changes = (pause for pause in reversed(model.pauses.get(reader, [])) if name in pause.names)
+    events += (pause.end for pause in takewhile(lambda pause: pause.pauses, changes))
+    return min(events)
+
+
+def is_revoked_after(tenure: Tenure, polls: Polls) -> bool:
+    """Whether a consumer has begun no poll since it has given up a partition."""
+    return tenure.is_revoked and tenure.end is not None and tenure.end.event > polls.begins[-1]
+
+
+def resumed_at(model: GroupModel, reader: Consumer, key: int, before: int) -> int:
+    """The event since which a consumer has not paused a partition. It is `before` if it still has."""
+    name = str(model.analysis.key(key))
+    changes = (pause for pause in reversed(model.pauses.get(reader, [])) if name in pause.names and pause.end < before)
+    last = next(changes, None)
     if last is None:
         return NONE
-    return last.end if last.is_ok and not last.pauses else end
+    return last.end if last.is_ok and not last.pauses else before
 
 
 def polls_of(model: GroupModel) -> dict[Consumer, Polls]:
@@ -258,7 +291,7 @@ def stable_at(model: GroupModel, key: int, acknowledged_at: int) -> int:
     return int(ends.max(initial=acknowledged_at))
 
 
-def readers_of(model: GroupModel, members: list[Consumer], backlog: Backlog) -> dict[Consumer, int]:
+def readers_of(model: GroupModel, members: dict[Consumer, Polls], backlog: Backlog) -> dict[Consumer, int]:
     """The members that may be the one to read a backlog in the end, each with the event since which it may.
 
     These are its owners. If no listener has reported one, they have chosen the partition, or have read it.
@@ -282,15 +315,21 @@ def readers_of(model: GroupModel, members: list[Consumer], backlog: Backlog) -> 
                 others[member] = choice.begin
         elif tenure is None and (member, backlog.key) in model.last_deliveries:
             others[member] = NONE
+        elif tenure is not None and is_revoked_after(tenure, members[member]):
+            others[member] = tenure.begin.event
     return owners or others
 
 
-def last_move(model: GroupModel, members: list[Consumer], reader: Consumer, backlog: Backlog) -> int:
-    """The last event at which a member gave up the partition, or another one read it, joined or left."""
+def last_move(model: GroupModel, members: list[Consumer], reader: Consumer, backlog: Backlog, before: int) -> int:
+    """The last event at which a member gave up the partition, or another one read it, joined or left.
+
+    That the reader itself gives up the partition counts only `before` some event.
+    """
     end = len(model.history)
     events = [NONE]
     for member in members:
-        if (tenure := model.tenures.last(member, backlog.key, end)) and tenure.is_revoked and tenure.end:
+        tenure = model.tenures.last(member, backlog.key, end)
+        if tenure and tenure.is_revoked and tenure.end and (member != reader or tenure.end.event < before):
             events.append(tenure.end.event)
         if member != reader:
             events.append(model.last_deliveries.get((member, backlog.key), NONE))

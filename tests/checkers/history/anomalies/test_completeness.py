@@ -113,7 +113,7 @@ def test_a_rule_that_needs_a_kind_of_event_names_it_and_waits_for_it(name, tmp_p
     assert anomaly in check(events + declare(*kinds.split(","))).forbidden
 
 
-ALL_KINDS = declare("sends", "seeks", "pauses", "rebalances", "processing")
+ALL_KINDS = declare("sends", "seeks", "pauses", "rebalances")
 PAUSE = call("a", "pause", ["t-0"])
 RESUME = call("a", "resume", ["t-0"])
 
@@ -126,10 +126,23 @@ RESUME = call("a", "resume", ["t-0"])
         (BEHIND + PAUSE + RESUME + poll("a") * 3, "violated"),
         (BEHIND + call("a", "pause", ["t-1"]) + poll("a") * 3, "violated"),
         (STUCK + BUSY + poll("z", 0, 1, 2, group="h"), "holds"),  # a moment is no stall
+        (slowly(BEHIND + poll("a") * 3 + PAUSE + poll("a")), "violated"),  # it had stalled before
+        (slowly(BEHIND + poll("a") * 3 + revoked("a", 1) + call("a", "close", None)), "violated"),
+        (slowly(BEHIND + PAUSE + poll("a") * 3 + revoked("a", 1) + call("a", "close", None)), "holds"),
+        (BEHIND + poll("a") * 3 + PAUSE + poll("a"), "holds"),
     ],
 )
 def test_a_recorded_pause_excuses_its_partition(events, verdict):
     assert check(ALL_KINDS + events).verdict == verdict
+
+
+@pytest.mark.parametrize(
+    ("fields", "forbidden"), [({}, ("commit_before_processing",)), ({"delivery": "at-most-once"}, ())]
+)
+def test_a_group_that_declares_its_processing_and_has_none_commits_too_early(fields, forbidden):
+    commits = [event | fields for event in commit("a", 1, 3)]
+    assert check(READ + commits).forbidden == ()
+    assert check(declare("processing") + READ + commits).forbidden == forbidden
 
 
 def test_a_declaration_is_about_its_own_file(tmp_path):
