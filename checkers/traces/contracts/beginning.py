@@ -65,6 +65,10 @@ class Beginning:
         self._is_partial = is_partial
         self._ends: dict[str, int] = {}
         """An upper bound for the end of each log that has grown since the first append of the trace."""
+        self._older_snapshots: dict[str, int] = {}
+        """The end of each replica's first snapshot, if that seems to be from before the trace."""
+        self._new_leader: str | None = None
+        """The replica that has become leader last, until it changes its log."""
         for line in lines:
             if line.action == "change_voters" and line.parameters.get("voters") == []:
                 raise UserError(
@@ -91,6 +95,7 @@ class Beginning:
             elif action == "load_snapshot":
                 self._read_snapshot(replica, step.get("end_offset", 0))
             self._follow_end(replica, action, step)
+            self._follow_leader(replica, action)
             if action == "append" and not self._is_new_log:
                 self._is_new_log = self.first_epoch is not None and self._all_were_empty()
         elif action in ("acknowledge", "read") and "offset" in step:
@@ -111,6 +116,7 @@ class Beginning:
             is_older = replica not in self.logged_ends and not self._ends
         if is_older:
             self.logged_ends[replica] = max(end_offset, 0)
+            self._older_snapshots[replica] = end_offset
         else:
             self.logged_ends.setdefault(replica, 0)
 
@@ -120,6 +126,18 @@ class Beginning:
             self._ends[replica] = max(end, step.get("offset", 0)) + 1
         elif self._ends and action in ("load_snapshot", "advance_log_start"):
             self._ends[replica] = max(end, step.get("end_offset", step.get("start_offset", 0)))
+
+    def _follow_leader(self, replica: str, action: str) -> None:
+        """A leader has all committed records. So a snapshot beyond what it appends is not from before the trace."""
+        if action == "become_leader":
+            self._new_leader = replica
+        elif replica == self._new_leader and action in ("restart", "truncate", "load_snapshot"):
+            self._new_leader = None
+        elif replica == self._new_leader and action == "append":
+            self._new_leader = None  # only its first record is sure to be its own
+            for owner, end_offset in self._older_snapshots.items():
+                if end_offset >= self._ends[replica]:
+                    self.logged_ends[owner] = 0
 
     def _all_were_empty(self) -> bool:
         """A replica that shows up after the first record of a new log can have no older records."""

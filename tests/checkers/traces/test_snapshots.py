@@ -20,6 +20,8 @@ GOES_ON = "become_leader a 3; append a x 500 3; append b x 500 3; advance_high_w
         (f"{LOADED}; {GOES_ON}; load_snapshot c 501", "holds"),
         (f"{LOADED}; {GOES_ON}; load_snapshot c 502", "violated"),
         (f"load_snapshot a 500 d; load_snapshot b 500 other; {GOES_ON}", "violated"),
+        ("load_snapshot c 5 d; restart a 0; restart b 0; become_leader a 1; append a x 0 1", "violated"),
+        (f"{LOADED}; become_leader c 3; append c x 400 3", "violated"),
     ],
 )
 def test_a_trace_may_begin_with_snapshots(text, verdict, partial):
