@@ -300,7 +300,7 @@ def readers_of(model: GroupModel, members: dict[Consumer, Polls], backlog: Backl
     name = model.analysis.key(backlog.key)
     owners = {}
     others = {}
-    for member in members:
+    for member, polls in members.items():
         tenure = model.tenures.last(member, backlog.key, end)
         choice = model.last_choice(member, end)
         if choice is not None and choice.function in STOPS:
@@ -315,7 +315,7 @@ def readers_of(model: GroupModel, members: dict[Consumer, Polls], backlog: Backl
                 others[member] = choice.begin
         elif tenure is None and (member, backlog.key) in model.last_deliveries:
             others[member] = NONE
-        elif tenure is not None and is_revoked_after(tenure, members[member]):
+        elif tenure is not None and is_revoked_after(tenure, polls):
             others[member] = tenure.begin.event
     return owners or others
 
