@@ -18,6 +18,7 @@ from logproof.checkers.traces.state import NoElement, value_at
 from logproof.specs.language import NONE
 from logproof.specs.language.instance import Instance
 from logproof.specs.language.nearest_names import hint_for
+from logproof.specs.language.renamed_bounds import current_state
 from logproof.specs.language.schema import MAX_INT, Path, Scalar
 
 PATH_STEP: Final = re.compile(r"""\.?([^\W\d]\w*)|\[(?:"([^"]*)"|'([^']*)'|([^\]]+))\]""")
@@ -130,7 +131,7 @@ class Translator:
             else:
                 values[name] = self._number(layout.scalar, logged, name)
         binding = tuple(values.values())
-        state = line.state
+        state = current_state(self.spec_name, line.state)
         expected = list(self._expected((), self.machine.layout, state, "the state")) if state else []
         return LoggedStep(line, action.name, binding, None not in binding, arguments, expected)
 

@@ -42,3 +42,20 @@ def test_a_trace_may_have_the_old_names_of_a_parameter_and_of_a_bound(tmp_path, 
     trace.write_text("".join(f"{json.dumps(step)}\n" for step in steps))
     assert main(["check", str(trace), "--spec", "group_offsets", "--set", "max_note=1"]) == 1
     assert "coordinator_write_commit" in capsys.readouterr().out
+
+
+@pytest.mark.parametrize(("told", "exit_code"), [(None, 0), (1, 1)])
+def test_the_state_in_a_trace_may_have_the_old_names_of_fields(told, exit_code, tmp_path):
+    position = {"stage": "TOLD", "told": told, "note": 0, "is_overtaken": False}
+    lines = [
+        {"action": "initial", "parameters": {"commits_first": False}},
+        {"action": "member_take", "parameters": {"member": "a"}, "state": {"offsets.log[0].note": 0}},
+        {
+            "action": "coordinator_answer_fetch",
+            "parameters": {"member": "a", "version": 0, "offset": None, "note": 0},
+            "state": {"offsets": {"positions": {"a": position}, "interruptions": 0, "may_repeat": False}},
+        },
+    ]
+    trace = tmp_path / "trace.jsonl"
+    trace.write_text("".join(f"{json.dumps(line)}\n" for line in lines))
+    assert main(["check", str(trace), "--spec", "group_offsets"]) == exit_code
