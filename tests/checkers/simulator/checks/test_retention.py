@@ -35,6 +35,12 @@ def test_a_leader_with_an_empty_log_has_a_high_watermark_at_its_end():
     assert {"replica_advance_log_start", "leader_answer_with_log_start", "follower_start_over"} <= taken
 
 
+def test_an_empty_log_goes_on_after_an_unclean_election():
+    simulation = run_with_retention(1)
+    assert simulation.violations == []
+    assert "follower_forget_lost_records" in simulation.spec_checkers[0].spec_run().actions
+
+
 @pytest.mark.parametrize(
     ("old", "new", "seed", "clause"),
     [
