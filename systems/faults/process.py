@@ -20,6 +20,7 @@ from pathlib import Path
 
 from logproof.checkers.results.verdict import UserError
 from logproof.systems.faults.log_file import LogFile
+from logproof.systems.faults.process_tree import continue_descendants, descendants, stop_descendants
 
 LOOPBACK = "127.0.0.1"
 STOP_SECONDS = 10.0
@@ -69,6 +70,21 @@ class Process:
         if self.exit_code is None and self.pid:
             with suppress(ProcessLookupError):
                 os.killpg(self.pid, number)
+
+    def all_pids(self) -> list[int]:
+        """On Linux, the process and all that it has started. Orphans stay below the supervisor."""
+        return descendants(self._supervisor.pid) if self.exit_code is None else []
+
+    def pause(self) -> bool:
+        """Stop its group, and on Linux all that it has started. Returns False if some process can't be stopped."""
+        self.send_signal(signal.SIGSTOP)
+        return self.exit_code is not None or stop_descendants(self._supervisor.pid)
+
+    def resume(self) -> None:
+        """End a pause."""
+        if self.exit_code is None:
+            continue_descendants(self._supervisor.pid)
+        self.send_signal(signal.SIGCONT)
 
     def terminate(self) -> None:
         """Send SIGTERM. The process has an exit code when all that it has started has ended."""
@@ -143,18 +159,23 @@ class Service:
 
     def kill(self) -> None:
         """Kill the process at once, like a crash (SIGKILL), and wait until it has ended."""
-        self._signal(signal.SIGKILL)
         if self._child is not None:
+            self._child.send_signal(signal.SIGKILL)
             self._child.kill()
         atexit.unregister(self.kill)
 
-    def pause(self) -> None:
-        """Pause the process (SIGSTOP)."""
-        self._signal(signal.SIGSTOP)
+    def all_pids(self) -> list[int]:
+        """On Linux, the process and all that it has started."""
+        return [] if self._child is None else self._child.all_pids()
+
+    def pause(self) -> bool:
+        """Pause the process and all that it has started (SIGSTOP). Returns False if one of them can't be paused."""
+        return self._child is None or self._child.pause()
 
     def resume(self) -> None:
-        """Resume the process (SIGCONT)."""
-        self._signal(signal.SIGCONT)
+        """Resume the process and all that it has started (SIGCONT)."""
+        if self._child is not None:
+            self._child.resume()
 
     def wait(self) -> None:
         """Wait until the process ends by itself."""
@@ -169,10 +190,6 @@ class Service:
             self._child.terminate()
             self._child.wait(seconds)
         self.kill()
-
-    def _signal(self, number: signal.Signals) -> None:
-        if self._child is not None:
-            self._child.send_signal(number)
 
 
 def require_free_port(port: int, who: str, host: str = LOOPBACK) -> None:

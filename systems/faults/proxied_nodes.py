@@ -6,10 +6,8 @@ peers, and not one for each link as in `nodes`. The proxy there finds out which 
 
 from __future__ import annotations
 
-import os
 import shutil
 from collections.abc import Callable, Collection, Sequence
-from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 from threading import Lock
@@ -22,7 +20,7 @@ from logproof.systems.faults.node_traces import NodeTrace
 from logproof.systems.faults.nodes import LocalNodes
 from logproof.systems.faults.process import LOOPBACK, Service
 from logproof.systems.faults.proxy import Flow, Proxy
-from logproof.systems.faults.sockets import connections, owners_of_files
+from logproof.systems.faults.sockets import connections, name_of_listener, name_of_socket, open_files
 
 PROXY_PORTS: Final = {"peer_port": 7, "controller_port": 8}
 """The places in a node's block of the proxies in front of these ports."""
@@ -30,7 +28,7 @@ PROXY_PORTS: Final = {"peer_port": 7, "controller_port": 8}
 
 @dataclass(frozen=True, slots=True)
 class ProcessNode:
-    """The ports and files of a node. The lists of addresses are in the order of the nodes' numbers."""
+    """The ports and files of a node. The lists of addresses and ports are in the order of the nodes' numbers."""
 
     number: int
     directory: Path
@@ -40,6 +38,8 @@ class ProcessNode:
     controller_port: int
     peers: tuple[str, ...]
     controllers: tuple[str, ...]
+    ports: tuple[int, ...] = ()
+    """The `port` of each node, at which it serves clients."""
 
     @property
     def peer_address(self) -> str:
@@ -67,6 +67,8 @@ def placeholder_values(node: ProcessNode) -> dict[str, object]:
         "node": node.number,
         **{name: getattr(node, name) for name in single},
         **{name: ",".join(getattr(node, name)) for name in ("peers", "other_peers", "controllers")},
+        "ports": ",".join(map(str, node.ports)),
+        **{f"port_{number}": port for number, port in enumerate(node.ports)},
         **{f"peer_address_{number}": address for number, address in enumerate(node.peers)},
         **{f"controller_address_{number}": address for number, address in enumerate(node.controllers)},
     }
@@ -95,13 +97,16 @@ class ProxiedNodes:
         self.killed: set[int] = set()
         self.has_seen_link = False
         """Whether some node has connected to another one through a proxy."""
+        self.longest_delay = 0.0
+        """The seconds for which a proxy has kept something waiting without a cut, since this was last set to 0."""
         self.on_data: Callable[[], None] = lambda: None
         """Called in a proxy's thread, before it forwards anything."""
         self._local = LocalNodes[Service]("processes")
         self.services = self._local.services
         self._proxies: dict[int, tuple[int, Proxy]] = {}
         """By its port, each proxy with the node behind it."""
-        self._nodes_by_session: dict[int, int] = {}
+        self._openers: dict[int, int] = {}
+        """For each node, its process that has last opened a connection. It is likely to open the next one too."""
         self._starting = Lock()
 
     @property
@@ -121,6 +126,7 @@ class ProxiedNodes:
                 self.folder / f"trace-{number}.jsonl",
                 peers=tuple(f"{LOOPBACK}:{other + PROXY_PORTS['peer_port']}" for other in blocks),
                 controllers=tuple(f"{LOOPBACK}:{other + PROXY_PORTS['controller_port']}" for other in blocks),
+                ports=tuple(other + PORTS["port"] for other in blocks),
                 **ports,
             )
             node.directory.mkdir()
@@ -137,11 +143,32 @@ class ProxiedNodes:
         """Start a node that is down, on the data that it has."""
         service = self.services[number]
         self.traces[number].prepare_start()
-        with self._starting, suppress(ProcessLookupError):  # the process has ended at once
+        with self._starting:
             self.killed.discard(number)
+            self._openers.pop(number, None)
             service.start()
-            assert service.pid is not None
-            self._nodes_by_session[os.getsid(service.pid)] = number
+
+    def pause(self, number: int) -> str:
+        """Pause a node. If that is not possible, it goes on, and the reason is returned."""
+        service = self.services[number]
+        if service.pause():
+            return ""
+        service.resume()
+        return f"a process of node {number} belongs to another user"
+
+    def find_outsider(self, number: int) -> str:
+        """Why no signal reaches a node that is served by other processes than its command's; or nothing."""
+        ports = [getattr(self.nodes[number], name) for name in PORTS]
+        own = self._files_of(number)
+        if own is None:
+            return ""
+        if any(name_of_listener(port) in own for port in ports):
+            return ""
+        listeners = {one.name: one.local_port for one in connections() if one.is_listener and one.local_port in ports}
+        own |= self._files_of(number) or set()  # the node may have opened a port meanwhile
+        if not listeners or not own.isdisjoint(listeners):
+            return ""
+        return f"port {min(listeners.values())} of node {number} belongs to a process that its command has not started"
 
     def kill(self, numbers: Collection[int], *, wipes_disks: bool = False) -> None:
         """Kill nodes. All stop first, so that none of them sees the end of another."""
@@ -176,15 +203,18 @@ class ProxiedNodes:
             flows |= {Flow(receiver, is_response=True) for sender, receiver in links if sender == target}
             proxy.cut_flows(flows | {Flow(None, flow.is_response) for flow in flows})
 
-    def find_opener(self, source_port: int, proxy_port: int) -> int | None:
+    def find_opener(self, source: tuple[str, int], proxy_port: int) -> int | None:
         """The node that has opened a connection to a proxy. None if it is closed already, or is not of a node."""
-        names = [one.name for one in connections() if (one.local_port, one.remote_port) == (source_port, proxy_port)]
-        owners = self._owners_of_files()
-        opener = next((owners[name] for name in names if name in owners), None)
+        name = name_of_socket(source, proxy_port)
+        opener = None if name is None else self._owner_of(name)
         target, _ = self._proxies.get(proxy_port, (None, None))
         if opener not in (None, target):
             self.has_seen_link = True
         return opener
+
+    def note_delay(self, seconds: float) -> None:
+        """Keep the longest delay."""
+        self.longest_delay = max(self.longest_delay, seconds)
 
     def before_forwarding(self) -> None:
         """Call `on_data`."""
@@ -193,7 +223,7 @@ class ProxiedNodes:
     def find_bypass(self) -> str:
         """A connection between nodes that no proxy can cut; or nothing."""
         listeners = {getattr(node, name): (node.number, name) for node in self.nodes for name in PROXY_PORTS}
-        owners = self._owners_of_files()
+        owners = {name: number for number, pid in self._processes() for name in open_files(pid) or ()}
         for connection in connections():
             if connection.name in owners and connection.remote_port in listeners:
                 target, name = listeners[connection.remote_port]
@@ -201,6 +231,22 @@ class ProxiedNodes:
                     return f"node {owners[connection.name]} is connected straight to the {name} of node {target}"
         return ""
 
-    def _owners_of_files(self) -> dict[str, int]:
+    def _files_of(self, number: int) -> set[str] | None:
+        """All that the processes of a node have open. None if one of them may not be inspected."""
+        files = [open_files(pid) for pid in self.services[number].all_pids()]
+        return None if None in files else {name for names in files for name in names or ()}
+
+    def _owner_of(self, socket_name: str) -> int | None:
+        for number, pid in list(self._openers.items()):
+            if socket_name in (open_files(pid) or ()):
+                return number
+        for number, pid in self._processes():
+            if socket_name in (open_files(pid) or ()):
+                self._openers[number] = pid
+                return number
+        return None
+
+    def _processes(self) -> list[tuple[int, int]]:
+        """The id of each process, after the number of its node."""
         with self._starting:
-            return owners_of_files(self._nodes_by_session)
+            return [(number, pid) for number, service in list(self.services.items()) for pid in service.all_pids()]

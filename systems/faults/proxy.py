@@ -8,6 +8,7 @@ It can also hold back a single request, by its API key. That is delivered even i
 like a packet that was already under way.
 
 A proxy that knows who has opened each connection can cut the connections of some senders, also in one direction.
+It also measures the delay that it causes itself, which the nodes can't tell from a fault.
 
 Source: the request header of Kafka's protocol.
 Left out: delays, loss of single packets.
@@ -17,6 +18,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Collection, Coroutine
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from threading import Event, Thread
 from typing import Any, NamedTuple, Protocol, TypeVar
@@ -25,6 +27,8 @@ from logproof.systems.faults.process import LOOPBACK, require_free_port
 
 T = TypeVar("T")
 CHUNK_BYTES = 1 << 16
+TICK_SECONDS = 0.02
+"""How often a proxy with an observer measures how late its event loop is."""
 SIZE_BYTES = 4
 API_KEY = slice(SIZE_BYTES, SIZE_BYTES + 2)
 """A request begins with its size and its API key."""
@@ -45,10 +49,13 @@ class Flow(NamedTuple):
 
 
 class Observer(Protocol):
-    """What a proxy between nodes asks, in its own thread."""
+    """What a proxy between nodes asks, in its own threads."""
 
-    def find_opener(self, source_port: int, proxy_port: int) -> int | None:
-        """The node that has opened a connection."""
+    def find_opener(self, source: tuple[str, int], proxy_port: int) -> int | None:
+        """The node that has opened a connection from this host and port. Data flows on meanwhile."""
+
+    def note_delay(self, seconds: float) -> None:
+        """The proxy has kept a connection or data waiting for this long, without a cut."""
 
     def before_forwarding(self) -> None:
         """Called when data has arrived. A flow that is cut in this call does not get the data."""
@@ -79,6 +86,8 @@ class Proxy:
         self._is_uncut = asyncio.Event()
         self._is_uncut.set()
         self._observer = observer
+        self._finder = ThreadPoolExecutor(1, f"openers {port}")
+        """One thread, so that connections reach the target in their order."""
         self._flows: dict[asyncio.StreamWriter, Flow] = {}
         self._cut_flows: Collection[Flow] = ()
         self._have_cuts_changed = asyncio.Event()
@@ -86,6 +95,8 @@ class Proxy:
         self._thread = Thread(target=self._loop.run_forever, name=f"proxy {port}", daemon=True)
         self._thread.start()
         self._server = self._run(asyncio.start_server(self._connect, host, port))
+        if observer is not None:
+            self._call(lambda: self._tick(observer, self._loop.time()))
 
     def cut(self) -> None:
         """Hold back all data, in both directions."""
@@ -144,6 +155,7 @@ class Proxy:
         """Close all connections and stop listening. Further calls do nothing."""
         if not self._loop.is_closed():
             self._run(self._end())
+            self._finder.shutdown(cancel_futures=True)
             self._loop.call_soon_threadsafe(self._loop.stop)
             self._thread.join()
             self._loop.close()
@@ -179,12 +191,21 @@ class Proxy:
             self._have_cuts_changed.clear()
             await self._have_cuts_changed.wait()
 
-    def _find_opener(self, sender: asyncio.StreamWriter) -> int | None:
+    def _tick(self, observer: Observer, due: float) -> None:
+        observer.note_delay(self._loop.time() - due)
+        self._loop.call_later(TICK_SECONDS, self._tick, observer, self._loop.time() + TICK_SECONDS)
+
+    async def _find_opener(self, sender: asyncio.StreamWriter) -> int | None:
         source = sender.get_extra_info("peername")  # None if the connection was reset at once
-        return self._observer.find_opener(source[1], self.port) if self._observer and source else None
+        if self._observer is None or source is None:
+            return None
+        began = self._loop.time()
+        opener = await self._loop.run_in_executor(self._finder, self._observer.find_opener, source, self.port)
+        self._observer.note_delay(self._loop.time() - began)
+        return opener
 
     async def _relay(self, reader: asyncio.StreamReader, sender: asyncio.StreamWriter) -> None:
-        opener = self._find_opener(sender)
+        opener = await self._find_opener(sender)
         requests = Flow(opener, is_response=False)
         self._flows[sender] = Flow(opener, is_response=True)
         await self._wait_until_uncut(requests)

@@ -14,10 +14,10 @@ from functools import partial
 from itertools import count
 from pathlib import Path
 from threading import RLock
-from typing import Final
+from typing import Final, NamedTuple
 
 from logproof.checkers.environment.choices import COUNT_MAX, Choices, choices_from_seed
-from logproof.checkers.host.clock import now, sleep
+from logproof.checkers.host.clock import machine_clocks_ns, now, sleep
 from logproof.checkers.results.verdict import UserError
 from logproof.checkers.simulator.actions import RETRY_MS, AnyOf, At, Every, Leader, Target, When
 from logproof.checkers.simulator.faults.network import Isolate, SplitNetwork
@@ -93,6 +93,14 @@ def names_of(nodes: Sequence[int]) -> str:
     return " and ".join(f"node {node}" for node in nodes)
 
 
+class Moment(NamedTuple):
+    """What was done to the nodes, with the time of the schedule, and that of the machine."""
+
+    planned_ms: int
+    clocks_ns: tuple[int, int]
+    text: str
+
+
 @dataclass(slots=True)
 class Armed:
     """A fault that waits for its trigger."""
@@ -112,12 +120,17 @@ class Schedule:
     def __init__(self, cluster: ProxiedNodes, seed: int) -> None:
         self.choices = choices_from_seed(seed)
         self.armed: list[Armed] = []
-        self.events: list[str] = []
-        """What was done, each with its time."""
+        self.moments: list[Moment] = []
+        self.strikes = Counter[str]()
+        """How often each kind of fault has struck."""
+        self.miss = ""
+        """Why a kill or a pause could not reach its node."""
         self.logged_actions = Counter[str]()
         self.has_cut = False
         self.bypass = ""
         """A connection that a cut has missed."""
+        self._has_ended_cut = False
+        """Whether a cut has ended since the last search for a bypass."""
         self._cluster = cluster
         self._lock = RLock()
         self._ms = 0
@@ -132,6 +145,11 @@ class Schedule:
         """The nodes that believe to lead, each with its epoch and a number that grows with time."""
         self._actions_by_event = find_settings(Path.cwd() / "trace").events
         cluster.on_data = self._aim_before_forwarding
+
+    @property
+    def events(self) -> list[str]:
+        """What was done, each with its planned time."""
+        return [f"{moment.planned_ms / 1000:8.3f} s  {moment.text}" for moment in self.moments]
 
     # -- time
 
@@ -150,12 +168,19 @@ class Schedule:
                     self._ms, _, callback = heapq.heappop(self._timers)
                     callback()
                 self._ms = until_ms
+            self._look_for_bypass()
+
+    def _look_for_bypass(self) -> None:
+        """Call this without the lock: the proxies wait for the lock, and this reads all sockets of the machine."""
+        if self._has_ended_cut:
+            self._has_ended_cut = False
+            self.bypass = self.bypass or self._cluster.find_bypass()
 
     def _after(self, ms: int, callback: Callable[[], None]) -> None:
         heapq.heappush(self._timers, (self._ms + ms, next(self._numbers), callback))
 
     def _note(self, text: str) -> None:
-        self.events.append(f"{self._ms / 1000:8.3f} s  {text}")
+        self.moments.append(Moment(self._ms, machine_clocks_ns(), text))
 
     def heal(self) -> None:
         """End all faults, and let no armed one strike any more."""
@@ -164,6 +189,7 @@ class Schedule:
             self._aimed.clear()
             for number in list(self._endings):
                 self._end(number)
+        self._look_for_bypass()
 
     def disarm(self) -> None:
         """Let no step cause a fault any more. After this, the proxies' threads touch no process."""
@@ -199,7 +225,7 @@ class Schedule:
     def _strike_once(self, armed: Armed, subject: object) -> None:
         when = armed.fault.when
         is_due = not isinstance(when, When) or (when.condition(subject) and not (when.is_alone and self._endings))  # type: ignore[arg-type]
-        if not is_due or not self._strike(armed):
+        if not is_due or not (self._strike(armed) or self.miss):
             self._after(RETRY_MS, partial(self._strike_once, armed, subject))
 
     def _strike_repeatedly(self, when: Every, armed: Armed) -> None:
@@ -268,6 +294,7 @@ class Schedule:
         if begun is None:
             return False
         armed.strikes += 1
+        self.strikes[type(fault).__name__] += 1
         text, end = begun
         number = next(self._numbers)
         self._endings[number] = end
@@ -285,9 +312,9 @@ class Schedule:
         living = [node for node in nodes if self._cluster.services[node].is_running]
         match fault:
             case Kill():
-                return self._kill(living, wipes_disks=fault.loses == "disk")
+                return self._kill(self._freeze(living), wipes_disks=fault.loses == "disk")
             case Pause():
-                return self._pause([node for node in living if node not in self._pauses])
+                return self._pause(self._freeze([node for node in living if node not in self._pauses]))
             case Isolate():
                 others = [other for other in self._nodes_of(fault.from_, choices) if other not in nodes]
                 direction = f", for {fault.only} messages," if fault.only else ""
@@ -299,6 +326,19 @@ class Schedule:
                 if self._cuts or not order:
                     return None
                 return self._cut(SHAPES[shape](order), f"split the network: {shape} ({', '.join(map(str, order))})")
+
+    def _freeze(self, nodes: list[int]) -> list[int]:
+        """Stop nodes, and return those that this has reached. All get their signals first."""
+        refusals = {node: self._cluster.pause(node) for node in nodes}
+        reached = []
+        for node in nodes:
+            if miss := refusals[node] or self._cluster.find_outsider(node):
+                self._cluster.services[node].resume()
+                self.miss = self.miss or miss
+                self._note(f"missed node {node}: {miss}")
+            else:
+                reached.append(node)
+        return reached
 
     def _kill(self, nodes: list[int], *, wipes_disks: bool) -> tuple[str, Callable[[], None]] | None:
         def restart() -> None:
@@ -326,12 +366,11 @@ class Schedule:
 
         for node in nodes:
             self._pauses[node] = number
-            self._cluster.services[node].pause()
         return (f"paused {names_of(nodes)}", resume) if nodes else None
 
     def _cut(self, links: Links, text: str) -> tuple[str, Callable[[], None]] | None:
         def connect() -> None:
-            self.bypass = self.bypass or self._cluster.find_bypass()
+            self._has_ended_cut = True
             self._cuts.remove(links)
             self._cluster.cut(frozenset().union(*self._cuts))
             self._note(f"ended this: {text.removesuffix(',')}")

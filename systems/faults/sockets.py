@@ -1,36 +1,52 @@
-"""Which processes own the TCP connections of this machine. Only Linux tells that.
+"""Which processes own the TCP sockets of this machine. Only Linux tells that.
 
-Source: proc_net(5) and proc_pid_fd(5).
+Source: proc_net(5), proc_pid_fd(5) and sock_diag(7).
 """
 
 from __future__ import annotations
 
 import os
-from collections.abc import Iterator, Mapping
+import socket
+import struct
+import sys
+from collections.abc import Iterator
 from contextlib import suppress
-from pathlib import Path
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
-PROC = Path("/proc")
+from logproof.systems.faults.process import LOOPBACK
+from logproof.systems.faults.process_tree import PROC
+
+LISTENING: Final = "0A"
+NETLINK_SOCK_DIAG: Final = 4
+SOCK_DIAG_BY_FAMILY: Final = 20
+NLM_F_REQUEST: Final = 1
+ANY: Final = 0xFFFFFFFF
+"""All states, and either half of no cookie."""
+HEADER: Final = struct.Struct("=IHHII")
+"""nlmsghdr: the length, the type, flags, a sequence number and a port id."""
+INODE: Final = struct.Struct("=68xI")
+"""The last field of inet_diag_msg."""
+RESPONSE_BYTES_MAX: Final = 1 << 13
 
 
 class Connection(NamedTuple):
-    """One end of a connection. `name` is where the links in /proc/PID/fd lead."""
+    """One end of a connection, or a listener. `name` is where the links in /proc/PID/fd lead."""
 
     local_port: int
     remote_port: int
     name: str
+    is_listener: bool
 
 
 def connections() -> Iterator[Connection]:
-    """All connections that some process has open. Java has those of IPv4 in the table of IPv6."""
+    """All sockets that some process has open, which takes many milliseconds. Java's are in the table of IPv6."""
     for table in ("tcp", "tcp6"):
         with suppress(FileNotFoundError):
             _, *rows = (PROC / "net" / table).read_text(encoding="ascii").splitlines()
             for row in rows:
-                _, local, remote, _, _, _, _, _, _, inode, *_ = row.split()
+                _, local, remote, state, _, _, _, _, _, inode, *_ = row.split()
                 if inode != "0":
-                    yield Connection(port_of(local), port_of(remote), f"socket:[{inode}]")
+                    yield Connection(port_of(local), port_of(remote), f"socket:[{inode}]", state == LISTENING)
 
 
 def port_of(address: str) -> int:
@@ -38,15 +54,52 @@ def port_of(address: str) -> int:
     return int(address.rpartition(":")[2], 16)
 
 
-def owners_of_files(nodes_by_session: Mapping[int, int]) -> dict[str, int]:
-    """The node for each file or socket that a process in one of these sessions has open."""
-    owners = {}
-    for process in PROC.glob("[0-9]*"):
-        with suppress(OSError):  # it has ended
-            node = nodes_by_session.get(os.getsid(int(process.name)))
-            if node is None:
-                continue
-            for descriptor in (process / "fd").iterdir():
-                with suppress(OSError):  # it was closed
-                    owners[str(descriptor.readlink())] = node
-    return owners
+def name_of_socket(source: tuple[str, int], target_port: int) -> str | None:
+    """The name of the socket that has connected from this host and port to a local port. None if it is closed."""
+    with suppress(OSError):
+        inode = ask_for_inode(source, target_port)
+        return f"socket:[{inode}]" if inode else None
+    ports = source[1], target_port
+    return next((one.name for one in connections() if (one.local_port, one.remote_port) == ports), None)
+
+
+def name_of_listener(port: int) -> str | None:
+    """The name of the socket that listens on a local port, if the kernel tells that without reading all."""
+    with suppress(OSError):
+        return f"socket:[{ask_for_inode((LOOPBACK, port), 0)}]"
+    return None
+
+
+def ask_for_inode(source: tuple[str, int], target_port: int) -> int:
+    """Ask the kernel for one socket, without reading all. Raises OSError if it has none, or can't be asked."""
+    if sys.platform != "linux":
+        raise OSError("only Linux has sock_diag")
+    host, port = source
+    request = (  # inet_diag_req_v2. It also finds a socket of IPv6 that has a connection of IPv4.
+        struct.pack("=BBxxI", socket.AF_INET, socket.IPPROTO_TCP, ANY)
+        + struct.pack("!HH16s16s", port, target_port, socket.inet_aton(host), socket.inet_aton(LOOPBACK))
+        + struct.pack("=III", 0, ANY, ANY)
+    )
+    with socket.socket(socket.AF_NETLINK, socket.SOCK_DGRAM, NETLINK_SOCK_DIAG) as kernel:
+        kernel.settimeout(1)
+        kernel.send(HEADER.pack(HEADER.size + len(request), SOCK_DIAG_BY_FAMILY, NLM_F_REQUEST, 0, 0) + request)
+        response = kernel.recv(RESPONSE_BYTES_MAX)
+    _, kind, *_ = HEADER.unpack_from(response)
+    if kind != SOCK_DIAG_BY_FAMILY:
+        raise OSError("sock_diag has responded with an error")
+    return int(INODE.unpack_from(response, HEADER.size)[0])
+
+
+def open_files(pid: int) -> set[str] | None:
+    """The names of the files and sockets that a process has open. None if the process may not be inspected."""
+    names = set()
+    try:
+        with os.scandir(PROC / str(pid) / "fd") as descriptors:
+            for descriptor in descriptors:
+                with suppress(FileNotFoundError):  # it was closed
+                    names.add(os.readlink(descriptor.path))  # noqa: PTH115 - a Path would take longer than the call
+    except PermissionError:
+        return None
+    except OSError:  # it has ended
+        return set()
+    return names

@@ -19,6 +19,8 @@ WRITERS_PER_NODE: Final = 2
 WRITE_PAUSE_SECONDS: Final = 0.05
 READ_PAUSE_SECONDS: Final = 0.5
 RETRY_SECONDS: Final = 0.05
+HARMLESS_DELAY_SECONDS: Final = 0.02
+"""Well below the shortest usual timeouts of elections."""
 LAST_CALLS_SECONDS: Final = 2.0
 """How long the calls of the workload get to end. Responses that come later still count, until the check."""
 
@@ -123,7 +125,8 @@ class Clients:
             return False
 
         def read() -> bool:
-            self.history.log_new_reads(self._fetch(node) or ())
+            if (records := self._fetch(node)) is not None:
+                self.history.log_read(node.number, records)
             return False
 
         for _ in range(WRITERS_PER_NODE):
@@ -139,8 +142,7 @@ class Clients:
     def wait_until_serving(self) -> None:
         """Wait until a write is acknowledged, and each node returns it. Raises NoProgress."""
         self.write_once()
-        for records in self._read_up_to(self.history.end_offset):
-            self.history.log_new_reads(records)
+        self._log_reads(self._read_up_to(self.history.end_offset))
 
     def write_once(self) -> None:
         """Write through all nodes, until one acknowledges a record. Raises NoProgress."""
@@ -160,28 +162,35 @@ class Clients:
         while not is_logged:
             end_offset = self.history.end_offset
             logs = self._read_up_to(end_offset)
-            by_consumer = ((f"reader of node {number}", records) for number, records in enumerate(logs))
-            is_logged = self.history.log_final_reads(by_consumer, end_offset)
-        for records in logs:
-            self.history.log_new_reads(records)
+            is_logged = self.history.log_final_reads(logs, end_offset)
+            self._log_reads(logs)
+
+    def _log_reads(self, logs: Sequence[Records]) -> None:
+        for node, records in enumerate(logs):
+            if records:
+                self.history.log_read(node, records)
 
     def _read_up_to(self, end_offset: int) -> list[Records]:
-        """The log of each node, as soon as it is that long."""
+        """The log of each node, as soon as it is that long. Shorter reads are logged here."""
         nodes = self._cluster.nodes
         logs: list[Records] = [() for _ in nodes]
         complete: set[int] = set()
 
         def read(node: ProcessNode) -> bool:
-            logs[node.number] = self._fetch(node) or logs[node.number]
-            if any(offset + 1 >= end_offset for offset, _ in logs[node.number]):
+            records = self._fetch(node)
+            if records is None:
+                return False
+            if any(offset + 1 >= end_offset for offset, _ in records):
+                logs[node.number] = records
                 complete.add(node.number)
+            else:
+                self.history.log_read(node.number, records)
             return node.number in complete
 
         if self._call_at_all_nodes(read, lambda: len(complete) == len(nodes)):
             return logs
         behind = [node for node in nodes if node.number not in complete]
-        for records in logs:
-            self.history.log_new_reads(records)
+        self._log_reads(logs)
         raise self._no_progress(f"not all nodes have returned offset {end_offset - 1}", "read", behind)
 
     def _call_at_all_nodes(self, call: Callable[[ProcessNode], bool], is_done: Callable[[], bool]) -> bool:
@@ -206,7 +215,16 @@ class Clients:
             error = self._errors.get((function, node.number))
             outcome = f"last raised {error}" if error else "raised no exception"
             lines.append(f"node {node.number}: {function} {outcome}; {self._cluster.services[node.number].log.tail()}")
-        return NoProgress("\n".join(lines))
+        return NoProgress("\n".join([*lines, describe_delay(self._cluster.longest_delay)]))
+
+
+def describe_delay(seconds: float) -> str:
+    text = f"logproof's proxies have delayed messages between the nodes by up to {1000 * seconds:.0f} ms"
+    if seconds < HARMLESS_DELAY_SECONDS:
+        return text
+    return (
+        f"{text}. That may be the cause, if the nodes' timeouts are not much longer: raise them, or use an idle machine"
+    )
 
 
 def is_offset(value: Any) -> bool:

@@ -15,9 +15,11 @@ from logproof.checkers.results.printable import printable
 from logproof.checkers.results.verdict import UserError
 from logproof.checkers.simulator.actions import Action
 from logproof.checkers.traces.check import check_logged
+from logproof.checkers.traces.lines import Line
 from logproof.checkers.traces.reading.files import read_files
 from logproof.checkers.traces.results import TraceOptions, TraceResult
 from logproof.reports.trace_verdict import trace_lines
+from logproof.specs.contract_rules import Rule
 from logproof.specs.language import Spec
 from logproof.specs.language.instance import Instance
 from logproof.systems.faults.command import NODES_MAX
@@ -27,13 +29,14 @@ from logproof.testing import notes
 from logproof.testing.kept_files import shorten_path
 from logproof.testing.processes.clients import Clients, NoProgress, Read, Send
 from logproof.testing.processes.history import Clock
+from logproof.testing.processes.timeline import excerpt, timeline
 from logproof.testing.recorded_history import NothingExamined
 from logproof.testing.recorded_trace import options_of_command
 from logproof.testing.trace_notes import TraceNotes
 
 CLIENTS_SPEC: Final = "log_contract"
 CLIENTS_FILE: Final = "clients.jsonl"
-SHOWN_EVENTS_MAX: Final = 40
+SIGNAL_ADVICE: Final = "let the command run the node itself, as this user, and not in a container or as a service"
 PROXY_ADVICE: Final = "let each node listen on {peer_port}, advertise {peer_address}, and reach the others at {peers}"
 
 
@@ -49,6 +52,9 @@ class Processes:
         self._schedule = Schedule(self._cluster, seed)
         self._clients: Clients | None = None
         self._clock = Clock()
+        self._lines: Sequence[Line] = ()
+        """The steps of nodes and clients, once they are checked."""
+        self._violated_places: set[str] = set()
         self._is_checked = False
         self._is_closed = False
 
@@ -145,15 +151,20 @@ class Processes:
             bounds, as_names(hidden), required=as_names(require), expected_failures=as_names(expected_failures)
         )
         self._is_checked = True
+        clients.history.may_delete_records = Rule.FINAL_READ_IS_COMPLETE.label in options.expected_failures
         doubts = [*self._finish(clients), *self._doubts_about_faults()]
         try:
             files = self._trace_files(clients, instances)
-            result = check_logged(read_files(files, instances), instances, options)
+            trace = read_files(files, instances)
+            self._lines = trace.lines
+            result = check_logged(trace, instances, options)
         except UserError as error:
             raise UserError(self._as_kept([str(error), *doubts])) from None
         if result.verdict == "holds" and not doubts:
+            self._note_counts(clients, result)
             self._note_unexamined(result)
             return result
+        self._violated_places = {one.line.place for spec in result.specs for one in spec.violations}
         failed = TraceResult(tuple(one for one in result.specs if one.verdict != "holds"))
         lines = list(trace_lines(failed)) if failed.specs else []
         lines += (f"{'also' if result.verdict == 'violated' else 'unknown'}: {doubt}" for doubt in doubts)
@@ -173,6 +184,7 @@ class Processes:
     def _finish(self, clients: Clients) -> list[str]:
         """Let the nodes recover, read from them, and end them. Returns why a pass would say too little."""
         self._schedule.heal()
+        self._cluster.longest_delay = 0.0
         try:
             clients.wait_until_serving()
             clients.stop_workload()
@@ -198,6 +210,8 @@ class Processes:
             faults = "; ".join(str(armed.fault) for armed in schedule.armed)
             logged = ", ".join(action[:40] for action, _ in schedule.logged_actions.most_common(20)) or "no steps"
             yield f"no fault has struck during processes.run: {faults}. The nodes have logged {logged}"
+        if schedule.miss:
+            yield f"a kill or a pause has missed its node, since {schedule.miss}: {SIGNAL_ADVICE}"
         if schedule.bypass:
             yield f"the cuts were not complete, since {schedule.bypass}: {PROXY_ADVICE}"
         elif schedule.has_cut and not self._cluster.has_seen_link:
@@ -214,6 +228,14 @@ class Processes:
         files.append(self._cluster.folder / CLIENTS_FILE)
         clients.history.save(files[-1], self._clock)
         return files
+
+    def _note_counts(self, clients: Clients, result: TraceResult) -> None:
+        steps = next(spec.actions for spec in result.specs if spec.spec == CLIENTS_SPEC)
+        strikes = ", ".join(f"{count} {kind}" for kind, count in sorted(self._schedule.strikes.items()))
+        notes.note(
+            f"seed {self.seed}: {steps['acknowledge']} of {steps['send']} writes acknowledged, "
+            f"{clients.history.reads} reads, {len(self._lines)} steps; faults that struck: {strikes or 'none'}"
+        )
 
     def _note_unexamined(self, result: TraceResult) -> None:
         trace_notes = TraceNotes()
@@ -243,12 +265,13 @@ class Processes:
         self._clients.history.save(self._kept_folder / CLIENTS_FILE, self._clock)
         schedule = [self._retry_command, *(f"armed: {armed.fault}" for armed in self._schedule.armed), *events]
         (self._kept_folder / "schedule.txt").write_text("\n".join(schedule) + "\n", encoding="utf-8")
-        left_out = ["..."] if len(events) > SHOWN_EVENTS_MAX else []
+        rows = timeline(self._schedule.moments, self._lines, self._clock, self._violated_places)
+        rows = list(map(printable, rows))
+        (self._kept_folder / "timeline.txt").write_text("".join(f"{row}\n" for row in rows), encoding="utf-8")
         return "\n".join(
             [
-                *left_out,
-                *events[-SHOWN_EVENTS_MAX:],
-                f"The schedule and the logs are in {shorten_path(self._kept_folder)}",
+                *excerpt(rows),
+                f"The timeline, the schedule and the logs are in {shorten_path(self._kept_folder)}",
                 f"To try this schedule again: {self._retry_command}",
             ]
         )

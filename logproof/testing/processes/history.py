@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from itertools import product
 from pathlib import Path
 from threading import RLock
@@ -35,37 +35,48 @@ class ClientHistory:
     def __init__(self) -> None:
         self.end_offset = 0
         """One more than the highest offset that was acknowledged or read."""
+        self.may_delete_records = False
+        """Whether the log may delete old records, so that a read may begin at any offset."""
+        self.reads = 0
+        """How many reads were logged."""
         self._began = machine_clocks_ns()
         self._steps: list[tuple[tuple[int, int], str, dict[str, object]]] = []
-        self._read: set[tuple[int, str]] = set()
+        self._last_reads: dict[int, Records] = {}
         self._lock = RLock()
 
     def log(self, action: str, **parameters: object) -> None:
         with self._lock:
             self._steps.append((machine_clocks_ns(), action, parameters))
             offset = parameters.get("offset")
-            if isinstance(offset, int):
+            if isinstance(offset, int) and action != "seek":
                 self.end_offset = max(self.end_offset, offset + 1)
 
-    def log_new_reads(self, records: Records) -> None:
-        """Each read returns the whole log, so only what no earlier read has returned becomes a step."""
-        with self._lock:
-            for offset, record in records:
-                if (offset, record) not in self._read:
-                    self._read.add((offset, record))
-                    self.log("read", record=record, offset=offset)
+    def log_read(self, node: int, records: Records) -> None:
+        """Log a read as that of a consumer, who must get the records in their order, and skip none.
 
-    def log_final_reads(self, logs: Iterable[tuple[str, Records]], end_offset: int) -> bool:
-        """Log what each consumer has read below an offset, unless a late response has shown a record beyond that."""
+        Each read returns the whole log. So the consumer seeks past the records with which the node's last read began
+        too, and only the others become steps.
+        """
+        with self._lock:
+            self.reads += 1
+            known = count_common(self._last_reads.get(node, ()), records)
+            if known == len(records):
+                return
+            self._last_reads[node] = records
+            self.log("seek", consumer=reader_of(node), offset=records[known - 1][0] + 1 if known else 0)
+            for offset, record in records[known:]:
+                self.log("read", record=record, offset=offset, consumer=reader_of(node))
+
+    def log_final_reads(self, logs: Sequence[Records], end_offset: int) -> bool:
+        """Log what each node has returned below an offset, unless a late response has shown a record beyond that."""
         with self._lock:
             if self.end_offset > end_offset:
                 return False
-            for consumer, records in logs:
+            for node, records in enumerate(logs):
                 self.log("begin_final_read")
                 for offset, record in records:
                     if offset < end_offset:
-                        self._read.add((offset, record))
-                        self.log("read", record=record, offset=offset, consumer=consumer)
+                        self.log("read", record=record, offset=offset, consumer=reader_of(node))
                 self.log("reach_end", end_offset=end_offset)
             return True
 
@@ -91,6 +102,18 @@ class ClientHistory:
             steps = list(self._steps)
         with path.open("wb") as file:
             for times, action, parameters in steps:
+                is_anywhere = self.may_delete_records and action == "seek" and parameters["offset"] == 0
+                saved = {"consumer": parameters["consumer"]} if is_anywhere else parameters
                 time_ns = times[clock.source]
                 time = time_ns if clock.unit_ns == 1 else time_ns / clock.unit_ns
-                file.write(msgspec.json.encode({"action": action, "parameters": parameters, clock.key: time}) + b"\n")
+                file.write(msgspec.json.encode({"action": action, "parameters": saved, clock.key: time}) + b"\n")
+
+
+def reader_of(node: int) -> str:
+    return f"reader of node {node}"
+
+
+def count_common(first: Records, second: Records) -> int:
+    """The number of records with which both reads begin."""
+    differences = (index for index, (one, other) in enumerate(zip(first, second, strict=False)) if one != other)
+    return next(differences, min(len(first), len(second)))

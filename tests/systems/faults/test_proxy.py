@@ -8,10 +8,11 @@ import struct
 import warnings
 from collections.abc import Iterator
 from contextlib import closing, suppress
-from threading import Thread
+from threading import Event, Thread
 
 import pytest
 
+from logproof.checkers.host.clock import sleep
 from logproof.checkers.results.verdict import UserError
 from logproof.systems.faults.process import LOOPBACK, free_ports, require_free_port
 from logproof.systems.faults.proxy import Proxy
@@ -211,6 +212,47 @@ def test_closing_leaves_no_socket_open(broker, count, sends):
                 client.close()
         gc.collect()
     assert [] == [str(leak.message) for leak in leaks]
+
+
+class SlowObserver:
+    """Finds an opener only when it may."""
+
+    def __init__(self):
+        self.may_find = Event()
+        self.is_finding = Event()
+        self.delays = []
+        self.note_delay = self.delays.append
+        self.before_forwarding = lambda: None
+
+    def find_opener(self, _source, _proxy_port):
+        self.is_finding.set()
+        self.may_find.wait(60)
+
+
+def test_data_flows_while_an_opener_is_looked_for_and_the_wait_is_measured(broker):
+    observer = SlowObserver()
+    observer.may_find.set()
+    with closing(Proxy(free_ports(1)[0], broker.port, observer=observer)) as proxy, connect(proxy) as old:
+        old.sendall(request(FETCH))
+        assert b"\1" == old.recv(1)
+        observer.may_find.clear()
+        observer.is_finding.clear()
+        with connect(proxy) as new:
+            assert observer.is_finding.wait(60)
+            old.sendall(request(FETCH))
+            assert b"\1" == old.recv(1)
+            sleep(0.1)
+            observer.may_find.set()
+            new.sendall(request(FETCH))
+            assert b"\1" == new.recv(1)
+    assert max(observer.delays) >= 0.09
+
+
+def test_a_blocked_event_loop_is_measured(broker):
+    observer = SlowObserver()
+    with closing(Proxy(free_ports(1)[0], broker.port, observer=observer)) as proxy:
+        proxy._call(lambda: sleep(0.15))
+    assert max(observer.delays) >= 0.1
 
 
 def test_a_port_in_use_is_refused(broker):

@@ -4,6 +4,7 @@ import os
 import re
 import shlex
 import signal
+import socket
 import subprocess
 import sys
 from pathlib import Path
@@ -14,6 +15,7 @@ from logproof.checkers.host.clock import now, sleep
 from logproof.checkers.results.verdict import UserError
 from logproof.cli.main import main
 from logproof.simulator import AnyOf, At, Every, Isolate, Kill, Leader, Network, OnStep, Pause, Role
+from logproof.testing import notes
 from logproof.testing.processes.fixture import Processes
 from logproof.testing.recorded_history import NothingExamined
 from tests.command_line import heed_ctrl_c
@@ -74,9 +76,11 @@ def test_the_clients_alone_see_a_loss_when_all_nodes_are_killed(make, tmp_path):
     processes.run(0.5)
     with pytest.raises(AssertionError, match=r"violated: log_contract does not allow \S*kept/clients.jsonl") as caught:
         processes.assert_follows()
-    assert "0.200 s  killed node 0 and node 1 and node 2 for 100 ms" in processes._describe()
+    report = processes._describe()
+    assert re.search(r"(?s)acknowledge.*faults +killed node 0 and node 1 and node 2 for 100 ms.*<- not allowed", report)
+    assert "0.200 s  killed node 0" in (tmp_path / "kept" / "schedule.txt").read_text()
     kept = sorted(path.name for path in (tmp_path / "kept").iterdir())
-    assert kept == ["clients.jsonl", "node-0.log", "node-1.log", "node-2.log", "schedule.txt"]
+    assert kept == ["clients.jsonl", "node-0.log", "node-1.log", "node-2.log", "schedule.txt", "timeline.txt"]
     assert not isinstance(caught.value, NothingExamined)
 
 
@@ -142,8 +146,11 @@ def test_a_node_that_does_not_start_gives_no_verdict_with_its_last_output(make):
 
 
 def test_a_node_that_never_answers_gives_no_verdict(make):
-    with pytest.raises(NothingExamined, match=r"no write was acknowledged in 2 s\nnode 0: send last raised Conn"):
+    with pytest.raises(
+        NothingExamined, match=r"no write was acknowledged in 2 s\nnode 0: send last raised Conn"
+    ) as caught:
         make().start("sleep 600", send=send, read=read, nodes=1, patience=2)
+    assert re.search(r"proxies have delayed messages between the nodes by up to \d+ ms", str(caught.value))
 
 
 def test_a_node_that_does_not_come_back_gives_no_verdict(make):
@@ -152,6 +159,65 @@ def test_a_node_that_does_not_come_back_gives_no_verdict(make):
     processes.apply(Kill(2))
     with pytest.raises(NothingExamined, match=r"(?s)unknown: the nodes did not recover: node 2 has ended.*damaged"):
         processes.assert_follows()
+
+
+@pytest.mark.parametrize("wrapper", ["timeout 600", "setsid -w"])
+def test_faults_reach_nodes_in_groups_and_sessions_of_their_own(make, wrapper):
+    processes = make()
+    nodes = processes.start(f"{wrapper} {COMMAND} | cat", send=send, read=read, nodes=2)
+    assert processes.apply(Pause(1))
+    with socket.create_connection(("127.0.0.1", nodes[1].port)) as connection:
+        connection.sendall(b'["read"]\n')
+        connection.settimeout(0.5)
+        with pytest.raises(TimeoutError):
+            connection.recv(1)
+    assert processes.apply(Isolate(0))
+    notes.take_notes()
+    processes.assert_follows()
+    counts = r"seed 0: \d+ of \d+ writes acknowledged, \d+ reads, \d+ steps; faults that struck: 1 Isolate, 1 Pause"
+    assert re.fullmatch(counts, notes.take_notes()[0])
+
+
+@pytest.mark.parametrize("fault", [Pause(0), Kill(0)])
+def test_a_fault_does_not_count_if_another_process_serves_the_node(make, fault):
+    records = []
+
+    def append(_node, record):
+        records.append(record)
+        return records.index(record)
+
+    processes = make()
+    [one] = processes.start("sleep 600", send=append, read=lambda _: list(enumerate(records)), nodes=1)
+    with socket.create_server(("127.0.0.1", one.port)):
+        assert not processes.apply(fault)
+    with pytest.raises(NothingExamined, match=f"unknown: a kill or a pause has missed its node, since port {one.port}"):
+        processes.assert_follows()
+
+
+def test_a_node_knows_the_client_ports_of_all_nodes(make):
+    command = "echo {ports} {port_1} > {directory}/ports; " + COMMAND
+    first, second = make().start(command, send=send, read=read, nodes=2)
+    assert first.ports == second.ports == (first.port, second.port)
+    assert (first.directory / "ports").read_text() == f"{first.port},{second.port} {second.port}\n"
+
+
+def test_the_timeline_has_faults_between_the_steps_of_nodes(make, tmp_path):
+    processes = make()
+    processes.start(COMMAND + " forgets", send=send, read=read, nodes=1)
+    processes.apply(Kill(0))
+    with pytest.raises(AssertionError, match="violated"):
+        processes.assert_follows("isr_contract")
+    order = r"(?s)node 0 +become_leader.*node 0: \d+ append.*faults +killed node 0.*node 0 +restart.*<- not allowed"
+    report = processes._describe()
+    assert re.search(order, report)
+    assert re.search(order, (tmp_path / "kept" / "timeline.txt").read_text())
+
+
+def test_a_log_that_deletes_old_records_needs_only_the_expected_failure_of_the_final_read(make):
+    processes = make()
+    processes.start(COMMAND, send=send, read=lambda one: list(read(one))[-1:], nodes=1)
+    processes.run(0.2)
+    assert processes.assert_follows(expected_failures=["final_read_is_complete"]).verdict == "holds"
 
 
 def test_faults_that_never_strike_give_no_verdict(make):
