@@ -107,7 +107,7 @@ def lines_of(search: Search) -> Iterator[str]:
         yield f"  {repetition(finding)}"
         if outcome.symptom is not None:
             yield f"  what was seen: {printable(outcome.symptom.seen)}"
-        yield f"  the cause: {cause.name}"
+        yield f"  {'the cause' if cause.is_shown else 'a possible cause, which the run does not prove'}: {cause.name}"
         yield f"  the usual fix: {cause.fix}"
         if outcome.directory:
             yield f"  its logs and topics: {printable(outcome.directory)}"
@@ -138,6 +138,7 @@ def finding_as_json(task: Task, finding: FoundViolation) -> dict[str, Any]:
         **({} if finding.seed is None else {"seed": finding.seed}),
         "seen": outcome.symptom.seen if outcome.symptom else None,
         "cause": cause.name,
+        "is_cause_shown": cause.is_shown,
         "cure": cause.fix,
         "directory": outcome.directory and str(outcome.directory),
         "events": [{"seconds": round(event.seconds, 3), "text": event.text} for event in outcome.events],

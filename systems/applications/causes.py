@@ -11,10 +11,12 @@ from logproof.systems.applications.trial import TrialResult
 
 
 class Cause(NamedTuple):
-    """What the application does wrong, and the usual fix."""
+    """What the application does wrong, or may do wrong, and the usual fix."""
 
     name: str
     fix: str
+    is_shown: bool = False
+    """Whether the run shows this cause. If not, it only fits the faults and the settings."""
 
 
 CAUSES_OF_SYMPTOMS: Final[dict[SymptomKind, Cause]] = {
@@ -52,11 +54,13 @@ CAUSES_OF_SOLE_FAULTS: Final = {
     "backlog": Cause(
         "it drops messages when many of them wait",
         "when a queue is full, wait or pause the partition, and commit only what is processed",
+        is_shown=True,
     ),
     "add partition": Cause(
         "it skips the first messages of a new partition",
         "set auto.offset.reset=earliest, since a group has no committed offset for a new partition; "
         "if the input never gets more partitions, say so with --fixed-partitions",
+        is_shown=True,
     ),
 }
 """Why a message is lost if nothing else has happened."""
@@ -67,13 +71,13 @@ def cause_of(task: Task, outcome: TrialResult) -> Cause:
     assert outcome.violation is not None
     kind = outcome.violation.kind
     if outcome.symptom is not None:
-        return CAUSES_OF_SYMPTOMS[outcome.symptom.kind]
+        return CAUSES_OF_SYMPTOMS[outcome.symptom.kind]._replace(is_shown=True)
     if kind == "skipped":
         fix = "commit the offset of a partition's last processed record plus one, and leave idle partitions alone"
-        return Cause("it commits offsets beyond the records that it has read", fix)
+        return Cause("it commits offsets beyond the records that it has read", fix, is_shown=True)
     if not outcome.happened:
         advice = "if that is meant, use --expect baseline, or --expect last-per-key for counts and sums"
-        return Cause("even without a fault, its outputs don't match its inputs one to one", advice)
+        return Cause("even without a fault, its outputs don't match its inputs one to one", advice, is_shown=True)
     if kind == "reordered":
         fix = "enable idempotence, and after a failed send, send nothing later of its key before it"
         return Cause("a write is sent again after a later one", fix)
@@ -105,10 +109,10 @@ def causes_of_loss(task: Task, outcome: TrialResult) -> Iterator[Cause]:
         yield Cause("it treats a record as delivered before its write is acknowledged", fix)
     if outcome.is_dropped:
         fix = "mark a message as done only when its outputs are acknowledged"
-        yield Cause("it reads the message again after a restart, and drops it", fix)
+        yield Cause("it reads the message again after a restart, and drops it", fix, is_shown=True)
     if any(name in outcome.refused for name in outcome.violation.names):
         fix = "check the result of every send; at one that fails for good, stop, or write it to a dead-letter topic"
-        yield Cause("it ignores that the brokers have refused a write", fix)
+        yield Cause("it ignores that the brokers have refused a write", fix, is_shown=True)
     yield from causes_of_early_position(outcome)
 
 
@@ -134,7 +138,7 @@ def causes_of_early_position(outcome: TrialResult) -> Iterator[Cause]:
     if "slow leader" in actions:
         fix = "outputs finish out of order, so commit an offset only when those of all earlier ones are acknowledged"
         yield Cause("it commits before the write is acknowledged", fix)
-    fix = "commit an offset only when its outputs are acknowledged: flush without a limit, and turn auto-commit off"
+    fix = "commit an offset only when its outputs are acknowledged: wait for each send, or flush without a limit"
     yield Cause("it commits before the write is acknowledged", fix)
 
 
@@ -142,6 +146,9 @@ def causes_of_repetition(task: Task, outcome: TrialResult) -> Iterator[Cause]:
     """Why a message is repeated. The likeliest first."""
     actions = {fault.action for fault in outcome.happened}
     traits = outcome.traits
+    if "a group for each instance" in traits and not task.is_fed:
+        fix = "give all instances the same group.id"
+        yield Cause("its instances are in different groups, so each of them gets every message", fix, is_shown=True)
     if "aborted input" in actions and "read_uncommitted" in traits:
         yield Cause("it reads the records of aborted transactions", "set isolation.level=read_committed")
     if "transactions" in traits and not task.is_fed:

@@ -22,7 +22,7 @@ Action = Literal[
 Trait = Literal[
     "acks=0", "acks=1", "acks=all", "no idempotence", "transactions", "transactions of version 2",
     "write outside a transaction", "commit outside a transaction", "no generation", "read_uncommitted", "classic group",
-    "group", "reused sequence", "early automatic commits",
+    "group", "reused sequence", "early automatic commits", "a group for each instance",
 ]  # fmt: skip
 """What requests show of an application's settings."""
 WRITES: Final = ("Produce", "Produce elsewhere")

@@ -80,6 +80,7 @@ class Traffic:
         self.resumptions: list[Resumption] = []
         self.traits = set[Trait]()
         self.groups = set[str]()
+        self._groups_by_instance: dict[int, set[str]] = {}
         self.written = set[str]()
         """The topics that it has written to."""
         self.fetched = set[str]()
@@ -141,7 +142,7 @@ class Traffic:
         self.has_coordinator |= call.api == "FindCoordinator" and body.get("key_type", GROUP) == GROUP
         self.has_offsets |= call.api in (*JOINS, "OffsetFetch")
         if call.api in (*JOINS, *COMMITS) and "group_id" in body:
-            self.groups.add(body["group_id"])
+            self._note_group(instance, body["group_id"])
         if call.api in (*JOINS, "Fetch", "Heartbeat"):
             instance.polled_at = now
         if call.api in JOINS and not body.get("member_epoch"):
@@ -161,6 +162,15 @@ class Traffic:
         if self.kind_of(call) != "Produce elsewhere" or not self.task.outputs:
             self.traits |= traits
         return traits | (self.traits & {"group", "classic group"})
+
+    def _note_group(self, instance: Instance, group_id: str) -> None:
+        self.groups.add(group_id)
+        self._groups_by_instance.setdefault(instance.number, set()).add(group_id)
+        first, *others = self._groups_by_instance.values()
+        if any(first.isdisjoint(other) for other in others):
+            self.traits.add("a group for each instance")
+        else:
+            self.traits.discard("a group for each instance")
 
     def _note_positions(self, instance: Instance, fetch: Call) -> None:
         for partition in fetch.partitions(fetch.body["topics"], "partitions", "partition"):

@@ -175,3 +175,20 @@ def test_an_early_commit_is_blamed_on_the_client_only_if_that_has_the_finding(so
     loss = BrokenPromise("lost", ("1",))
     result = TrialResult(Script((kill,)), kill, loss, 6, (), (), "", asyncio.run(traits()), is_committed=True)
     assert ("early-auto-commit" in cause_of(TASK, result).fix) == is_blamed
+    assert not cause_of(TASK, result).is_shown
+    assert "auto" not in cause_of(TASK, result).fix or is_blamed
+
+
+@pytest.mark.parametrize(("groups", "is_shown"), [(["a", "b"], True), (["a", "a"], False), (["a", "b", "b"], False)])
+def test_repeats_are_blamed_on_groups_only_if_the_instances_share_none(groups, is_shown):
+    async def traits():
+        traffic = Traffic(TASK, codec=None)
+        for turn, group in enumerate(groups):
+            instance = SimpleNamespace(connected_at=0, is_ready=False, number=turn % 2)
+            traffic.observe(instance, SimpleNamespace(api="JoinGroup", body={"group_id": group}))
+        return traffic.traits
+
+    faults = (Fault("add instance", Point("OffsetCommit", 1)),)
+    repeat = BrokenPromise("repeated", ("1",))
+    cause = cause_of(TASK, TrialResult(Script((faults,)), faults, repeat, 6, (), (), "", asyncio.run(traits())))
+    assert ("different groups" in cause.name) == cause.is_shown == is_shown
