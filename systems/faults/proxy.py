@@ -27,7 +27,7 @@ from logproof.systems.faults.process import LOOPBACK, require_free_port
 
 T = TypeVar("T")
 CHUNK_BYTES = 1 << 16
-TICK_SECONDS = 0.02
+TICK_SECONDS = 0.05
 """How often a proxy with an observer measures how late its event loop is."""
 SIZE_BYTES = 4
 API_KEY = slice(SIZE_BYTES, SIZE_BYTES + 2)

@@ -251,7 +251,7 @@ def test_data_flows_while_an_opener_is_looked_for_and_the_wait_is_measured(broke
 def test_a_blocked_event_loop_is_measured(broker):
     observer = SlowObserver()
     with closing(Proxy(free_ports(1)[0], broker.port, observer=observer)) as proxy:
-        proxy._call(lambda: sleep(0.15))
+        proxy._call(lambda: sleep(0.2))
     assert max(observer.delays) >= 0.1
 
 
