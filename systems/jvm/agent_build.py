@@ -43,7 +43,8 @@ class Agent(NamedTuple):
             "-XX:+UnlockDiagnosticVMOptions",
             "-XX:-BytecodeVerificationRemote",  # rewritten methods have no frames for the verifier
             "-XX:+UnlockExperimentalVMOptions",
-            "-XX:hashCode=2",  # all identity hashes are 1, so the order of hash tables repeats
+            "-XX:hashCode=2",  # an identity hash is 1, unless HashHooks.java has drawn one from the seed
+            "-XX:-CheckIntrinsics",  # it would warn of the rewritten methods of StringBuffer
             "-XX:ActiveProcessorCount=2",
             "-XX:-OmitStackTraceInFastThrow",  # what a program sees must not depend on what has been compiled
         ]

@@ -21,6 +21,9 @@ class JavaLauncher:
         self._host = JvmHost(read_command(command, os.environ), shares_classes=shares_classes)
         self.calm_ms = FOR_EVER_MS
         """From then on, no thread is held up, and no write is partial."""
+        self.follows_old_rules = False
+        """Whether hashes and the numbers of local writes are those of release 0.8, for the runs that it has saved."""
+        self._shares_classes = shares_classes
 
     def prepare_run(self) -> None:
         self._host.renew()
@@ -38,6 +41,9 @@ class JavaLauncher:
                 "port": settings.ports,
                 "seed": [settings.seed % (1 << 63)],
                 "calm_ms": [self.calm_ms if settings.has_delays else 0],
+                # An object in a shared static field would carry the hash of one run into the next.
+                "varies_hashes": [int(not self.follows_old_rules and not self._shares_classes)],
+                "sees_all_writes": [int(not self.follows_old_rules)],
             }
         )
 

@@ -7,7 +7,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.function.UnaryOperator;
+import java.util.function.BiFunction;
 
 /**
  * The constants of a class. New ones are appended, so all indexes stay valid.
@@ -17,7 +17,7 @@ import java.util.function.UnaryOperator;
  */
 public final class ConstantPool {
     private static final int TEXT = 1, LONG = 5, DOUBLE = 6, CLASS = 7, METHOD = 10, NAME_AND_TYPE = 12, HANDLE = 15;
-    private static final int HANDLE_OF_STATIC_METHOD = 6;
+    private static final int HANDLE_OF_VIRTUAL_METHOD = 5, HANDLE_OF_STATIC_METHOD = 6, HANDLE_OF_INTERFACE_METHOD = 9;
     private static final byte[] UNUSED = {};
 
     private final List<byte[]> entries = new ArrayList<>(List.of(UNUSED));
@@ -87,14 +87,20 @@ public final class ConstantPool {
         });
     }
 
-    /** Redirects references such as `System::nanoTime`. The function returns null for one that stays. */
-    public void redirectStaticHandles(UnaryOperator<Member> replacement) {
+    /**
+     * Redirects references such as `System::nanoTime` and `Thread::isAlive` to static methods. The function gets a
+     * method and whether it is static, and returns null for one that stays.
+     */
+    public void redirectHandles(BiFunction<Member, Boolean, Member> replacement) {
         for (int index = 1; index < entries.size(); index++) {
             byte[] entry = entries.get(index);
-            if (entry != UNUSED && entry[0] == HANDLE && entry[1] == HANDLE_OF_STATIC_METHOD) {
-                Member other = replacement.apply(member(reference(index, 2)));
+            int kind = entry != UNUSED && entry[0] == HANDLE ? entry[1] : 0;
+            boolean isStatic = kind == HANDLE_OF_STATIC_METHOD;
+            if (isStatic || kind == HANDLE_OF_VIRTUAL_METHOD || kind == HANDLE_OF_INTERFACE_METHOD) {
+                Member other = replacement.apply(member(reference(index, 2)), isStatic);
                 if (other != null) {
-                    entries.set(index, new Bytes().u1(HANDLE).u1(entry[1]).u2(addMethod(other)).toByteArray());
+                    Bytes handle = new Bytes().u1(HANDLE).u1(HANDLE_OF_STATIC_METHOD).u2(addMethod(other));
+                    entries.set(index, handle.toByteArray());
                 }
             }
         }

@@ -5,6 +5,7 @@ import java.lang.annotation.RetentionPolicy;
 
 /**
  * Marks a static method that stands for members of the JDK. It has their parameters, with the receiver as the first.
+ * A hook of a body takes the receiver as an Object if its class is not public.
  *
  * <p>The classes of hooks are loaded while the JVM starts, so they must have no static initializers.
  */
@@ -15,6 +16,8 @@ public @interface Hook {
         BODY(true),
         /** It runs before the body in simulated threads. Without parameters, it does so for all overloads. */
         ENTRY(true),
+        /** The same for each overload that has no other hook, and it gets only the receiver. */
+        RECEIVER(true),
         /** It gets each value that is read from the static field, in any thread, and returns the one to use. */
         FIELD(true),
         /** It replaces the calls of the method, in any thread. This is for native methods. */

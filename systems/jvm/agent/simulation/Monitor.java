@@ -17,7 +17,7 @@ final class Monitor {
         this.object = object;
     }
 
-    /** The monitor if it is in use, and otherwise null. A list is faster than a table, since all hashes are equal. */
+    /** The monitor if it is in use, and otherwise null. A table would give the object an identity hash. */
     private static Monitor find(Task task, Object object) {
         List<Monitor> monitors = task.process.monitors;
         for (int index = monitors.size() - 1; index >= 0; index--) {
@@ -41,7 +41,7 @@ final class Monitor {
         return monitor;
     }
 
-    static void enter(Task task, Object object) {
+    static Monitor enter(Task task, Object object) {
         Monitor monitor = find(task, object);
         if (monitor == null) {
             monitor = new Monitor(object);
@@ -49,11 +49,14 @@ final class Monitor {
         }
         monitor.entries++;
         monitor.acquire(task, 1);
+        return monitor;
     }
 
     private void acquire(Task task, int times) {
         if (owner != null && owner != task) {
+            task.wantsMonitor = true;
             task.block(NEVER, () -> owner == null);
+            task.wantsMonitor = false;
         }
         owner = task;
         depth += times;

@@ -23,6 +23,14 @@ public final class MonitorHooks {
         }
     }
 
+    /** For classes of the JDK that take the real lock too. It never throws, or they would not release that. */
+    public static void unlockQuietly(Object object) {
+        Task task = Task.current();
+        if (task != null && Monitor.isHeld(task, object)) {
+            Monitor.heldBy(task, object).exit(task);
+        }
+    }
+
     public static void lockMethod(Object object) {
         Task task = Task.current();
         if (task != null) {

@@ -72,15 +72,4 @@ public final class RandomHooks {
         SimulatedProcess process = SimulatedProcess.current();
         return process == null ? real : process.own("probes", AtomicInteger::new);
     }
-
-    /** These two vary the order of Set.of and Map.of from JVM to JVM. */
-    @Hook(at = FIELD, of = "java/util/ImmutableCollections.SALT32L")
-    public static long salt(long real) {
-        return 1;
-    }
-
-    @Hook(at = FIELD, of = "java/util/ImmutableCollections.REVERSE")
-    public static boolean isReversed(boolean real) {
-        return false;
-    }
 }

@@ -27,6 +27,7 @@ public final class Task {
     boolean hasPermit;
     /** The real flag is never set, since it would close the channel to logproof. */
     boolean isInterrupted;
+    boolean wantsMonitor;
     boolean hasEnded;
     /** Starts the real thread at its first turn, and is then null. */
     private Runnable starter;

@@ -49,13 +49,24 @@ public final class ThreadHooks {
         } else if (parent.process.scheduler.taskOf(thread) != null) {
             throw new IllegalThreadStateException();
         } else {
-            parent.process.scheduler.tasks.add(new Task(parent.process, thread, ((RealThread) thread)::startReally));
+            Scheduler scheduler = parent.process.scheduler;
+            Task task = new Task(parent.process, thread, ((RealThread) thread)::startReally);
+            task.isInterrupted = scheduler.interruptedThreads.removeIf(other -> other == thread);
+            scheduler.tasks.add(task);
         }
     }
 
+    /** As in a real JVM, a thread needs its own monitor to end, and notifies all who wait on that. */
     @Hook(at = ENTRY, of = "java/lang/Thread.exit")
     public static void end() {
         Task task = Task.current();
+        try {
+            Monitor monitor = Monitor.enter(task, task.thread);
+            monitor.wakeAll();
+            monitor.exit(task);
+        } catch (Killed killed) {
+            // it ends all the same
+        }
         task.process.endTask(task);
     }
 
@@ -71,6 +82,17 @@ public final class ThreadHooks {
         return process == null ? thread.isAlive() : process.scheduler.taskOf(thread) != null;
     }
 
+    /** For a call through an interface that a subclass of Thread implements. The method is native in some JDKs. */
+    @Hook(at = BODY, of = "java/lang/Thread.isAlive", isOptional = true)
+    public static boolean isTaskAlive(Thread thread) {
+        return isAlive(thread);
+    }
+
+    @Hook(at = BODY, of = "java/lang/Thread.activeCount")
+    public static int countThreads() {
+        return SimulatedProcess.current().scheduler.tasks.size();
+    }
+
     @Hook(at = BODY, of = "java/lang/Thread.getState")
     public static Thread.State stateOf(Thread thread) {
         Scheduler scheduler = SimulatedProcess.current().scheduler;
@@ -79,6 +101,8 @@ public final class ThreadHooks {
             return scheduler.endedThreads.contains(thread) ? Thread.State.TERMINATED : Thread.State.NEW;
         } else if (task == Task.current() || task.isReady.getAsBoolean()) {
             return Thread.State.RUNNABLE;
+        } else if (task.wantsMonitor) {
+            return Thread.State.BLOCKED;
         }
         return task.deadline == NEVER ? Thread.State.WAITING : Thread.State.TIMED_WAITING;
     }
@@ -87,16 +111,20 @@ public final class ThreadHooks {
 
     @Hook(at = BODY, of = "java/lang/Thread.interrupt")
     public static void interrupt(Thread thread) {
-        Task task = SimulatedProcess.current().scheduler.taskOf(thread);
+        Scheduler scheduler = SimulatedProcess.current().scheduler;
+        Task task = scheduler.taskOf(thread);
         if (task != null) {
             task.isInterrupted = true;
+        } else if (!isInterrupted(thread)) {
+            scheduler.interruptedThreads.add(thread);
         }
     }
 
     @Hook(at = BODY, of = "java/lang/Thread.isInterrupted")
     public static boolean isInterrupted(Thread thread) {
-        Task task = SimulatedProcess.current().scheduler.taskOf(thread);
-        return task != null && task.isInterrupted;
+        Scheduler scheduler = SimulatedProcess.current().scheduler;
+        Task task = scheduler.taskOf(thread);
+        return task != null ? task.isInterrupted : scheduler.interruptedThreads.stream().anyMatch(it -> it == thread);
     }
 
     @Hook(at = BODY, of = "java/lang/Thread.interrupted")
@@ -196,8 +224,19 @@ public final class ThreadHooks {
             return;
         }
         Task other = task.process.scheduler.taskOf(thread);
-        if (other != null) {
+        if (other != null && Monitor.isHeld(task, thread)) {
+            joinInMonitor(task, other, timeoutOrNever(ms, 0));
+        } else if (other != null) {
             task.await(timeoutOrNever(ms, 0), () -> other.hasEnded);
+        }
+    }
+
+    /** `join` waits on the monitor of the thread, and so releases it. */
+    private static void joinInMonitor(Task task, Task other, long nanos) throws InterruptedException {
+        Scheduler scheduler = task.process.scheduler;
+        long start = scheduler.now;
+        while (!other.hasEnded && scheduler.now - start < nanos) {
+            Monitor.heldBy(task, other.thread).await(task, nanos == NEVER ? NEVER : nanos - (scheduler.now - start));
         }
     }
 

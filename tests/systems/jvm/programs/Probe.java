@@ -1,9 +1,12 @@
+import java.io.*;
+import java.lang.invoke.*;
 import java.net.*;
 import java.nio.channels.*;
 import java.nio.file.*;
 import java.security.SecureRandom;
 import java.util.*;
 import java.util.concurrent.*;
+import java.util.stream.IntStream;
 
 /** Does the one thing that its first argument names. A second argument is a port or a folder of the test. */
 public class Probe {
@@ -23,7 +26,8 @@ public class Probe {
         List<Integer> numbers = new ArrayList<>(List.of(1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12));
         Collections.shuffle(numbers);
         for (Object value : List.of(numbers, Math.random(), new Random().nextLong(), new SecureRandom().nextLong(),
-                new SplittableRandom().nextLong(), ThreadLocalRandom.current().nextLong(), UUID.randomUUID())) {
+                new SplittableRandom().nextLong(), ThreadLocalRandom.current().nextLong(), UUID.randomUUID(),
+                new Object(), Set.copyOf(IntStream.range(0, 100).boxed().toList()))) {
             System.out.println(value);
         }
         StringBuffer order = new StringBuffer();
@@ -32,6 +36,15 @@ public class Probe {
         threads.forEach(Thread::start);
         for (Thread thread : threads) thread.join();
         System.out.println(order);
+    }
+
+    static final Vector<Integer> LAST = new Vector<>(List.of(0));
+
+    static void countInMonitors(int number) {
+        synchronized (LAST) {
+            LAST.set(0, number);
+            LAST.elements().nextElement();
+        }
     }
 
     static void blockForReal() throws Exception {
@@ -57,6 +70,12 @@ public class Probe {
             case "server" -> new ServerSocket(0, 1, InetAddress.getLoopbackAddress());
             case "subprocess" -> new ProcessBuilder("true").start();
             case "library" -> System.loadLibrary("no-such-library");
+            case "reflection" -> Thread.class.getMethod("isAlive").invoke(new Thread());
+            case "handle" -> MethodHandles.lookup().findStatic(System.class, "nanoTime", MethodType.methodType(long.class));
+            case "mapping" -> new RandomAccessFile(File.createTempFile("any", null), "rw").getChannel()
+                .map(FileChannel.MapMode.READ_WRITE, 0, 8);
+            case "asynchronous" -> AsynchronousFileChannel.open(Files.createTempFile("any", null), StandardOpenOption.WRITE);
+            case "hot" -> IntStream.range(0, 20_000).forEach(Probe::countInMonitors);
             case "real-lock" -> blockForReal();
             default -> throw new IllegalArgumentException(arguments[0]);
         }

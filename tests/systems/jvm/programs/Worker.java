@@ -32,6 +32,7 @@ public class Worker {
                     Path mark = folder.resolve(record.partition() + "-" + record.offset());
                     if (mode.equals("marks-first")) {
                         if (Files.exists(mark)) continue;
+                        if (arguments.length > 1) folder.resolve(mark.getFileName() + arguments[1]).toFile().mkdir();
                         Files.writeString(mark, "");
                         Files.writeString(folder.resolve("journal"), "");
                     }
