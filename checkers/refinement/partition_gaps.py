@@ -13,12 +13,14 @@ from logproof.checkers.refinement.partition_mapping import (
     ECHOED_FIELDS,
     ENTRY_COLUMNS,
     FETCH_COLUMNS,
+    FETCH_END_OFFSET_AT,
     FETCH_EPOCH_AT,
     FETCH_OFFSET_AT,
     Crossing,
     Part,
     PartitionMapping,
 )
+from logproof.checkers.refinement.whole_log import WholeLog
 from logproof.model.cluster.messages import (
     AnyFetchResponse,
     DivergingResponse,
@@ -133,11 +135,16 @@ def step_after_response(mapping: PartitionMapping, follower: int) -> GapStep | N
         return GapStep("follower_start_over", (), started_over_parts(mapping, follower))
     if stage == state.RESPONSE_WITH_GAP:
         return append_from_gap(mapping, follower)
-    is_own_guess = stage == state.DIVERGING and whole.epoch_ends_in_gap(fields[FETCH_EPOCH_AT])
-    if stage == state.DIVERGING_IN_GAP or is_own_guess:
+    if stage == state.DIVERGING_IN_GAP or (stage == state.DIVERGING and diverges_in_gap(whole, fields)):
         parts = mapping.cut_parts(follower)
         return GapStep("follower_truncate_in_gap", (len(whole.ends),), parts)
     return None
+
+
+def diverges_in_gap(whole: WholeLog, response: Part) -> bool:
+    """Whether the epoch of a response ends in the follower's gap, in its own log or in the leader's."""
+    is_end_in_gap = whole.has_had_gap and response[FETCH_END_OFFSET_AT] <= whole.gap_batches
+    return is_end_in_gap or whole.epoch_ends_in_gap(response[FETCH_EPOCH_AT])
 
 
 def started_over_parts(mapping: PartitionMapping, follower: int) -> tuple[Part, ...]:

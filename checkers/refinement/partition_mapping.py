@@ -63,6 +63,7 @@ FETCH_COLUMNS: Final = len(NO_FETCH)
 """The fields of a fetch before its entries."""
 FETCH_OFFSET_AT: Final = 3
 FETCH_EPOCH_AT: Final = 4
+FETCH_END_OFFSET_AT: Final = 5
 ECHOED_FIELDS: Final = slice(1, 4)
 """The fields of a fetch that its response keeps: `leader_epoch`, `broker_epoch` and `offset`."""
 ISR_REQUEST_COLUMNS: Final = 5

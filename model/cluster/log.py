@@ -314,6 +314,8 @@ class Log:
             ]
         )
         self.set_epochs((entry.epoch, entry.start_offset) for entry in log.epochs.entries)
+        if log.log_end_offset > self.end_offset:  # a truncation has left a gap of compaction at the end
+            self.intact_offset = log.log_end_offset
         self.end_offset = log.log_end_offset
         self.flushed_offset = min(self.flushed_offset, self.end_offset)
         self.cleaned_offset = LogCleaner(files.disk, log).first_dirty_offset if log.config.compacts else 0

@@ -226,9 +226,9 @@ def follower_truncate_in_gap(s: State, follower: int, end: int) -> bool:
     empty log has nothing to cut, so the follower only forgets its last epoch.
     """
     log = s.replicas[follower]
-    is_own_guess = may_take(s, follower, state.DIVERGING) and (
-        first_offset_above_epoch(log, s.fetches[follower].epoch) <= log.intact_offset
-    )
+    fetch = s.fetches[follower]
+    ends_in_own_gap = min(first_offset_above_epoch(log, fetch.epoch), fetch.end_offset) <= log.intact_offset
+    is_own_guess = may_take(s, follower, state.DIVERGING) and ends_in_own_gap
     if not is_own_guess and not may_take(s, follower, state.DIVERGING_IN_GAP):
         return False
     if end > log.log_end_offset or (end == log.log_end_offset and not is_empty(log)):

@@ -1,4 +1,4 @@
-"""Runs in which retention removes records all the time: the main spec follows them, and refuses harmful truncations."""
+"""Runs in which retention or compaction is always at work. The main spec follows them, and refuses harmful steps."""
 
 from dataclasses import replace
 
@@ -19,11 +19,16 @@ CLAMPED = "max(min(response.high_watermark, log.end_offset), log.start_offset)"
 
 
 def run_with_retention(seed):
+    return run_with_removals(seed, retention_ms=150)
+
+
+def run_with_removals(seed, *, has_disk=False, **settings):
     options = RunOptions("replication")
     system = draw_scenario(seed, options, SPECS).system
     configs = (("message.timestamp.type", "LogAppendTime"),)
-    topics = tuple(replace(topic, retention_ms=150, configs=configs) for topic in system.cluster.topics)
-    cluster = replace(system.cluster, quorum=None, disk=None, topics=topics, log_cleanup_interval_ms=50)
+    topics = tuple(replace(topic, configs=configs, **settings) for topic in system.cluster.topics)
+    disk = system.cluster.disk if has_disk else None
+    cluster = replace(system.cluster, quorum=None, disk=disk, topics=topics, log_cleanup_interval_ms=50)
     scenario = draw_scenario_of(choices_from_seed(seed), replace(system, cluster=cluster), options, SPECS)
     return Simulation(scenario, seed).run()
 
@@ -33,6 +38,13 @@ def test_a_leader_with_an_empty_log_has_a_high_watermark_at_its_end():
     assert simulation.violations == []
     taken = simulation.spec_checkers[0].spec_run().actions
     assert {"replica_advance_log_start", "leader_answer_with_log_start", "follower_start_over"} <= taken
+
+
+@pytest.mark.parametrize(("seed", "has_disk"), [(1, False), (133, True)])
+def test_a_follower_may_truncate_into_a_gap_of_compaction(seed, has_disk):
+    simulation = run_with_removals(seed, has_disk=has_disk, is_compacted=True, retention_ms=None)
+    assert simulation.violations == []
+    assert "follower_truncate_in_gap" in simulation.spec_checkers[0].spec_run().actions
 
 
 def test_an_empty_log_goes_on_after_an_unclean_election():
