@@ -26,6 +26,7 @@ MAIN_SPEC_BOUNDS: Final[tuple[tuple[str, Effort, Mapping[str, int]], ...]] = (
     ("partition_log", "default", {"producers": 2, "max_records": 3, "consumers": 1}),
     ("whole_replication", "quick", ONE_FAULT | {"gaps": 1, "max_leader_epoch": 1}),
     ("whole_replication", "default", {"max_partition_epoch": 3}),
+    ("whole_replication", "default", ONE_FAULT | {"gaps": 1, "max_records": 2, "max_fences": 0, "max_leader_epoch": 1}),
     (
         "whole_replication",
         "default",

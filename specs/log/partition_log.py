@@ -267,6 +267,17 @@ def log_starts_never_go_back(before: State, after: State) -> bool:
     return all(after.log_starts[r] == NONE or after.log_starts[r] >= before.log_starts[r] for r in range(REPLICAS))
 
 
+def only_replaced_records_become_optional(before: State, after: State) -> bool:
+    """OFF-4.skip: a committed record that consumers must get stays so, until a later record has its key."""
+    return all(
+        before.entries[offset].key != NONE
+        and after.high_watermark > before.high_watermark
+        and after.entries[before.high_watermark].key == before.entries[offset].key
+        for offset in range(before.high_watermark)
+        if after.entries[offset].is_optional and not before.entries[offset].is_optional
+    )
+
+
 def only_committed_records_are_acknowledged(s: State) -> bool:
     """No offset from the high watermark on has a producer."""
     return all(s.entries[offset].producer == NONE for offset in range(s.high_watermark, LOG_SIZE))
@@ -308,7 +319,7 @@ SPEC = Spec(
         polls_skip_nothing,
         log_starts_are_committed,
     ),
-    step_properties=(committed_records_are_final, log_starts_never_go_back),
+    step_properties=(committed_records_are_final, only_replaced_records_become_optional, log_starts_never_go_back),
     auxiliary_invariants=(only_committed_records_are_acknowledged, any_two_records_are_in_order),
     reachable=(consumer_has_skipped_a_replaced_record,),
 )

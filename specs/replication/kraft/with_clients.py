@@ -78,9 +78,9 @@ def consumer_reset(s: State, replica: int) -> bool:
 
 
 def log_of_the_clients(s: State, log: partition_log.State) -> None:
-    """LOG-1.final, LOG-2.total, LOG-7.bound, REP-2.safe: clients see one log of the acknowledged records.
+    """LOG-1.final, LOG-2.total, LOG-7.bound, LOG-7.forward, REP-2.safe: all see one log of acknowledged records.
 
-    The log of a fenced broker has no start, since a crash may move it back.
+    A replica without any record has no log start. Nor has that of a fenced broker, since a crash may move it back.
     """
     for offset in range(LOG_SIZE):
         log.entries[offset].record = s.acknowledged[offset]
@@ -93,8 +93,13 @@ def log_of_the_clients(s: State, log: partition_log.State) -> None:
         consumer.previous_position = s.previous_position
         consumer.record = s.received_record
     for r in range(REPLICAS):
-        if s.replicas[r].log_start_offset > 0 and not contains(s.controller.fenced, r):
+        if s.replicas[r].log_end_offset > 0 and not contains(s.controller.fenced, r):
             log.log_starts[r] = s.replicas[r].log_start_offset
+
+
+def received_records_are_acknowledged(s: State) -> bool:
+    """The consumer's last record is the one that is acknowledged at its offset."""
+    return s.received_record == NONE or s.received_record == s.acknowledged[s.position - 1]
 
 
 def record_is_read_and_removed(s: State) -> bool:
@@ -135,6 +140,7 @@ SPEC = Spec(
         consumer_fetch,
         consumer_reset,
     ),
+    invariants=(received_records_are_acknowledged,),
     reachable=(record_is_read_and_removed,),
     refines=(Refinement(partition_log.SPEC, log_of_the_clients, UPPER_BOUNDS),),
     variants=tuple(redeclare(flag, EXPECTATIONS) for flag in INHERITED_ABLATIONS),
