@@ -20,7 +20,7 @@ from logproof.systems.faults.node_traces import NodeTrace
 from logproof.systems.faults.nodes import LocalNodes
 from logproof.systems.faults.process import LOOPBACK, Service
 from logproof.systems.faults.proxy import Flow, Proxy
-from logproof.systems.faults.sockets import connections, name_of_listener, name_of_socket, open_files
+from logproof.systems.faults.sockets import connections, may_inspect, name_of_listener, name_of_socket, open_files
 
 PROXY_PORTS: Final = {"peer_port": 7, "controller_port": 8}
 """The places in a node's block of the proxies in front of these ports."""
@@ -159,13 +159,13 @@ class ProxiedNodes:
     def find_outsider(self, number: int) -> str:
         """Why no signal reaches a node that is served by other processes than its command's; or nothing."""
         ports = [getattr(self.nodes[number], name) for name in PORTS]
-        own = self._files_of(number)
-        if own is None:
+        if not all(map(may_inspect, self.services[number].all_pids())):
             return ""
+        own = self._files_of(number)
         if any(name_of_listener(port) in own for port in ports):
             return ""
         listeners = {one.name: one.local_port for one in connections() if one.is_listener and one.local_port in ports}
-        own |= self._files_of(number) or set()  # the node may have opened a port meanwhile
+        own |= self._files_of(number)  # the node may have opened a port meanwhile
         if not listeners or not own.isdisjoint(listeners):
             return ""
         return f"port {min(listeners.values())} of node {number} belongs to a process that its command has not started"
@@ -223,7 +223,7 @@ class ProxiedNodes:
     def find_bypass(self) -> str:
         """A connection between nodes that no proxy can cut; or nothing."""
         listeners = {getattr(node, name): (node.number, name) for node in self.nodes for name in PROXY_PORTS}
-        owners = {name: number for number, pid in self._processes() for name in open_files(pid) or ()}
+        owners = {name: number for number, pid in self._processes() for name in open_files(pid)}
         for connection in connections():
             if connection.name in owners and connection.remote_port in listeners:
                 target, name = listeners[connection.remote_port]
@@ -231,17 +231,15 @@ class ProxiedNodes:
                     return f"node {owners[connection.name]} is connected straight to the {name} of node {target}"
         return ""
 
-    def _files_of(self, number: int) -> set[str] | None:
-        """All that the processes of a node have open. None if one of them may not be inspected."""
-        files = [open_files(pid) for pid in self.services[number].all_pids()]
-        return None if None in files else {name for names in files for name in names or ()}
+    def _files_of(self, number: int) -> set[str]:
+        return {name for pid in self.services[number].all_pids() for name in open_files(pid)}
 
     def _owner_of(self, socket_name: str) -> int | None:
         for number, pid in list(self._openers.items()):
-            if socket_name in (open_files(pid) or ()):
+            if socket_name in open_files(pid):
                 return number
         for number, pid in self._processes():
-            if socket_name in (open_files(pid) or ()):
+            if socket_name in open_files(pid):
                 self._openers[number] = pid
                 return number
         return None

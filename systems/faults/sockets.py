@@ -90,16 +90,17 @@ def ask_for_inode(source: tuple[str, int], target_port: int) -> int:
     return int(INODE.unpack_from(response, HEADER.size)[0])
 
 
-def open_files(pid: int) -> set[str] | None:
-    """The names of the files and sockets that a process has open. None if the process may not be inspected."""
+def may_inspect(pid: int) -> bool:
+    """Whether `open_files` sees the files of a process. It does not, for example, if the program has capabilities."""
+    descriptors = PROC / str(pid) / "fd"
+    return os.access(descriptors, os.R_OK) or not descriptors.exists()
+
+
+def open_files(pid: int) -> set[str]:
+    """The names of the files and sockets that a process has open."""
     names = set()
-    try:
-        with os.scandir(PROC / str(pid) / "fd") as descriptors:
-            for descriptor in descriptors:
-                with suppress(FileNotFoundError):  # it was closed
-                    names.add(os.readlink(descriptor.path))  # noqa: PTH115 - a Path would take longer than the call
-    except PermissionError:
-        return None
-    except OSError:  # it has ended
-        return set()
+    with suppress(OSError), os.scandir(PROC / str(pid) / "fd") as descriptors:  # it has ended, or is another user's
+        for descriptor in descriptors:
+            with suppress(FileNotFoundError):  # it was closed
+                names.add(os.readlink(descriptor.path))  # noqa: PTH115 - a Path would take longer than the call
     return names
