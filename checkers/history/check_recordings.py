@@ -12,7 +12,7 @@ from dataclasses import dataclass, field, replace
 
 import numpy as np
 
-from logproof.checkers.history.accounting.account import account_for, fates_of
+from logproof.checkers.history.accounting.account import Account, account_for, fates_of
 from logproof.checkers.history.accounting.evidence import describe
 from logproof.checkers.history.accounting.fates import Fates
 from logproof.checkers.history.accounting.from_history import ledger_of
@@ -309,14 +309,7 @@ def _check_ledger(order: Order, parts: Sequence[CheckResult], members: Sequence[
         shortened_logs=sum(part.shortened_logs for part in parts),
         account=replace(account, notes=(*account.notes, *notes)),
         has_one_order=False,
-        examined=(
-            Examined(len(account.sources), "file"),
-            Examined(account.acknowledged, "acknowledged message"),
-            Examined(
-                int(np.count_nonzero(ledger.deliveries.status != Status.POSITION)), "delivery", plural="deliveries"
-            ),
-            Examined(len(ledger.batches), "header", "of batches"),
-        ),
+        examined=_examined(ledger, account),
         not_examined=(*_not_examined(ledger, parts), *groups.not_examined),
         parts=tuple(analyses),
         members=tuple(members),
@@ -328,6 +321,16 @@ def _check_ledger(order: Order, parts: Sequence[CheckResult], members: Sequence[
     anomalies, reasons = join_anomalies([result, *parts])
     still_allowed = {name: why for name, why in allowed.items() if name not in anomalies} | reasons
     return with_polls_without_result(replace(result, anomalies=anomalies, allowed=still_allowed), parts)
+
+
+def _examined(ledger: Ledger, account: Account) -> tuple[Examined, ...]:
+    deliveries = int(np.count_nonzero(ledger.deliveries.status != Status.POSITION))
+    return (
+        Examined(len(account.sources), "file"),
+        Examined(account.acknowledged, "acknowledged message"),
+        Examined(deliveries, "delivery", plural="deliveries"),
+        Examined(len(ledger.batches), "header", "of batches"),
+    )
 
 
 def _not_examined(ledger: Ledger, parts: Sequence[CheckResult]) -> tuple[NotExamined, ...]:
