@@ -106,7 +106,7 @@ def functions_called_by(function: Function) -> list[Function]:
 
 
 def functions_named_in(function: Function) -> list[Function]:
-    """Those of its module, and those of the modules that it names, as in `properties.is_at_most_once`.
+    """The functions that a function names, in its own module or in another, as in `properties.is_at_most_once`.
 
     A wrapper may add a condition, so both the wrapper and the function that it wraps are read.
     """

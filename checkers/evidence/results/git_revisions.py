@@ -43,7 +43,8 @@ def model_at(revision: str) -> dict[str, bytes]:
     root = checkout_root()
     base = run_git(revision, "merge-base", "--", revision, "HEAD")
     commit = base.stdout.decode().strip() if base.returncode == 0 else revision
-    archive = run_git(revision, "archive", "--format=tar", "--", commit, "model")
+    archive_command = ["archive", "--format=tar", "--", commit, "model"]
+    archive = run_git(revision, *archive_command)
     if archive.returncode != 0:
         reason = archive.stderr.decode(errors="replace").strip().partition("\n")[0]
         raise UserError(

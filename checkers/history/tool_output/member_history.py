@@ -89,7 +89,8 @@ def _add_rows(builder: HistoryBuilder, step: Step, *, is_completion: bool) -> No
             builder.add_row(Kind.COMMIT, key, step.last_offset)
         elif step.function == "poll":
             builder.add_row(Kind.POLL)
-            for offset in sorted({step.first_offset, step.last_offset}) if is_completion else ():
-                builder.add_row(Kind.RECORD, key, offset, offset)
+            if is_completion:
+                for offset in sorted({step.first_offset, step.last_offset}):
+                    builder.add_row(Kind.RECORD, key, offset, offset)
         else:
             builder.add_row(Kind.OBSERVE, key)

@@ -137,7 +137,15 @@ class ProtocolProof:
         controls = (*self.traced_controls(deep=deep, share=share), *map(self.control, share.of(variants)))
         detail = "\n".join(str(outcome) for outcome in outcomes if outcome.hypotheses is None)
         keys = tuple(obligation.key for obligation in every)
-        return ProofResult(verdict_of(outcomes), len(outcomes), 0, now() - started, controls, detail, divided=keys)
+        return ProofResult(
+            verdict_of(outcomes),
+            obligations=len(outcomes),
+            paths=0,
+            seconds=now() - started,
+            controls=controls,
+            detail=detail,
+            divided=keys,
+        )
 
     def _prover(self, theorem: Theorem, seed: int = 0) -> Prover:
         return Prover(list(small_proofs(theorem, self.sizes)), seed, EFFORT)

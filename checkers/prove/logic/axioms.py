@@ -75,9 +75,10 @@ def axioms_for(formulas: Iterable[Term], counting: Counting = Counting.EXACT) ->
                 new += closed(rank_axioms, term.arguments[0].sort)
             if term.operator in DEFINED and TEMPLATES.up_to_renaming(term) not in defined:
                 new += closed(definition_of, term, counting)
-                rivals = () if axioms else defined.values()  # counts that occur only in axioms are not compared
-                for rival in rivals_of(term, rivals) if counting > Counting.NOTHING else ():
-                    new += closed(comparison_of, term, rival, counting)
+                if counting > Counting.NOTHING:
+                    rivals = () if axioms else defined.values()  # counts that occur only in axioms are not compared
+                    for rival in rivals_of(term, rivals):
+                        new += closed(comparison_of, term, rival, counting)
                 defined[TEMPLATES.up_to_renaming(term)] = term
         pending = new
         axioms += new

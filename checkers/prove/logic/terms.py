@@ -654,7 +654,7 @@ def _subterms_of(formula: Term) -> tuple[Term, ...]:
 
 
 def subterms_of_query(formulas: Iterable[Term]) -> Iterable[Term]:
-    """The same as `subterms`, but faster for formulas that many queries share."""
+    """The subterms of a query's formulas, each once. They are cached by formula, since many queries share them."""
     return dict.fromkeys(chain.from_iterable(map(_subterms_of, formulas)))
 
 

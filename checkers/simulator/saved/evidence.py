@@ -167,7 +167,8 @@ def check_saved_trace(node: Node) -> CheckedTrace:
         initial_fields.setdefault("log.epoch", initial_fields.get("epoch", 0))
     initial = builder.initial(initial_fields)
 
-    before = state = initial
+    before = initial
+    state = initial
     steps = list[TraceStep]()
     problem = ""
     for place in fields["steps"].items():

@@ -155,4 +155,5 @@ def build_story(failure: Failure) -> Story:
     narrator.begin_line(None, states_of(run), view_of(run, place))
     nodes = {node: run.name_of(node) for node in narrator.involved_nodes()}
     system = ", ".join(describe_system(failure.plan.system))
-    return Story(failure.explain(), system, nodes, tuple(narrator.lines), tuple(trace_last_events(failure)), first_view)
+    calls = tuple(trace_last_events(failure))
+    return Story(failure.explain(), system, nodes, tuple(narrator.lines), calls=calls, first_view=first_view)

@@ -63,8 +63,8 @@ class LogFrames:
         for replica in view.replicas:
             self._epochs.update(record.epoch for record in replica.records)
             self._removed_in |= {(replica.name, record): number for record in removed[replica.name]}
-            for record in replica.records if replica.leads else ():
-                if record.offset < replica.high_watermark:
+            for record in replica.records:
+                if replica.leads and record.offset < replica.high_watermark:
                     self._exposed.setdefault(record, Exposure(replica.name, number))
         lacking = {replica.name: self._lacking(view, replica) for replica in view.replicas}
         first = first_offset_shown(view, [record for part in (*lacking.values(), *removed.values()) for record in part])

@@ -163,7 +163,9 @@ def overlapping_owners_across_files(models: Sequence[GroupModel]) -> Iterator[Ca
         if len({work.model for work in rivals}) == 1 or all(work.has_generation for work in rivals):
             continue
         is_undecided |= group is None or not all(work.commits for work in rivals)
-        for one, other in crossing_pairs(rivals) if group is not None else ():
+        if group is None:
+            continue
+        for one, other in crossing_pairs(rivals):
             places = [
                 f"{work.model.history.source}, index {work.model.analysis.index(work.commits[-1].event)}"
                 for work in (one, other)

@@ -86,8 +86,10 @@ def stalled_group(model: GroupModel) -> Iterator[Case | NotExamined]:
             yield from judge_backlog(model, group, {member: polls[member] for member in members}, backlog)
         final_readers = final_readers_of(model, members, polls)
         others = {member: polls[member] for member in members if member not in final_readers}
+        if not final_readers or not others:
+            continue
         judged = {backlog.key for backlog in backlogs}
-        for backlog in backlogs_of(model, group, final_readers) if final_readers and others else ():
+        for backlog in backlogs_of(model, group, final_readers):
             if backlog.key not in judged:
                 yield from judge_backlog(model, group, others, backlog, has_final_reader=True)
 
@@ -277,7 +279,8 @@ def backlogs_of(model: GroupModel, group: str, left_out: Collection[Consumer]) -
             first, last = (
                 stable_at(model, key, place & LINE_MASK) if place >> LINE_BITS == file else NONE for place in places
             )
-            yield Backlog(key, int(messages.offset[due[0]]), len(due), first, last, passed[log] != NIL)
+            offset = int(messages.offset[due[0]])
+            yield Backlog(key, offset, len(due), first, last, has_position=passed[log] != NIL)
 
 
 def stable_at(model: GroupModel, key: int, acknowledged_at: int) -> int:

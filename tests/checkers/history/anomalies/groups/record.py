@@ -1,7 +1,7 @@
 """Makes the files in `recorded/` with real consumers, against an Apache Kafka that it starts on 127.0.0.1.
 
     logproof systems install kafka
-    python -m tests.checkers.history.consumers.record
+    python -m tests.checkers.history.anomalies.groups.record
 
 In each history, member a reads alone, b joins, a leaves, and b reads the rest. Listeners commit within the poll. The
 files that are there now are of Apache Kafka 4.4.0, its Java consumer, and confluent-kafka 2.16.0.
