@@ -137,7 +137,7 @@ KNOWN_BUGS = (
         "may have lost the end of its log, but it is elected, and the other replicas truncate committed "
         "records to match.",
         ("KIP-966",),
-        (("replication_messages", "last_replica_standing"),),
+        (("replication_messages", "last_replica_standing"), ("whole_replication", "last_replica_standing")),
     ),
     KnownBug(
         "R14",
@@ -148,6 +148,7 @@ KNOWN_BUGS = (
         (
             ("replication_messages", "high_watermark_below_min_isr"),
             ("whole_replication", "high_watermark_below_min_isr"),
+            ("replication_with_clients", "high_watermark_below_min_isr"),
         ),
     ),
     KnownBug(

@@ -33,7 +33,7 @@ def test_the_table_has_all_calls() -> None:
     calls = re.findall(r"`(\w+)\(([^)]*)\)`", PAGE[PAGE.index("| object |") : PAGE.index("- A call ends with")])
     for function, arguments in calls:
         invocation_of(function, arguments.split(", ") if arguments else [])
-    assert {function for function, _ in calls} == {*LOGS, *OBJECTS, "seek"} - {"txn"}
+    assert {function for function, _ in calls} == {*LOGS, *OBJECTS, "seek", "pause", "resume"} - {"txn"}
 
 
 @pytest.fixture
