@@ -7,7 +7,7 @@ import pytest
 from tests.tree import ROOT
 
 RELEASE_0_3 = "3793b38"
-RELEASE_0_7 = "057de068"
+RELEASE_0_8 = "74aa100e"
 
 
 def clone(commit, folder):
