@@ -5,7 +5,6 @@ from dataclasses import replace
 import pytest
 
 from logproof.checkers.simulator.checks.brokers_alone import NEED_CORRECT_CLIENTS
-from logproof.checkers.simulator.scenario import ALL_CHECKS, WITHOUT_SPECS
 from logproof.model import protocol
 from logproof.model.cluster import events
 from logproof.model.cluster.settings import DiskSettings, Settings
@@ -37,9 +36,9 @@ NEVER_COMMITTED = [*FENCING, produce(0, 1), OTHER_BATCH, DELETION], *RETRY_AT_TH
 COMMITTED = [produce(0, 1)], [events.Elect(0, 1)]
 
 
-def play(rounds, disk=None, topic=TOPIC, checks=ALL_CHECKS, **bugs):
+def play(rounds, disk=None, topic=TOPIC, **bugs):
     """Broker 0 leads first. The events of a round happen at once, and then the cluster goes on by itself."""
-    simulation = by_hand(Settings(brokers=2, topics=(topic,), disk=disk, switches=Switches(**bugs)), checks)
+    simulation = by_hand(Settings(brokers=2, topics=(topic,), disk=disk, switches=Switches(**bugs)))
     simulation.run_for(PAUSE_MS)
     for round_events in rounds:
         for event in round_events:
@@ -63,15 +62,11 @@ def test_a_retry_of_a_batch_that_was_never_committed_is_appended(disk):
 
 @STORAGES
 def test_with_kafkas_rule_the_retry_gets_the_offset_of_another_batch(disk):
-    simulation = play(NEVER_COMMITTED, disk, checks=WITHOUT_SPECS, removed_epoch_ends_at_log_start=True)
-    assert simulation.violation.property == "acknowledged_offsets_are_right"
-    assert last_offset(simulation) == 0
-
-
-@STORAGES
-def test_the_spec_refuses_kafkas_rule_at_the_fetch_before_the_retry(disk):
     simulation = play(NEVER_COMMITTED, disk, removed_epoch_ends_at_log_start=True)
-    assert simulation.violation.property == "leader_handle_fetch"
+    refused_step, wrong_response = simulation.violations
+    assert refused_step.property == "leader_handle_fetch"
+    assert wrong_response.property == "acknowledged_offsets_are_right"
+    assert last_offset(simulation) == 0
 
 
 @STORAGES
