@@ -45,7 +45,7 @@ PLACEHOLDERS = {
     r"--property PROPERTY": "--property follower_take_response",
     r"--html FILE": "--html page.html",
     r" \| grep .*": "",  # these tests have no shell
-    r"replay FILE": "replay run.json",
+    r"replay (FILE|logproof-failures/NAME.json)": "replay run.json",
     r"^init --assignor \.": "init --assignor example",
     r"mine.py:assign --promise": "assignor.py:assign --promise",
     r"-- ./my-consumer": "--max-seconds 2 -- python worker.py",
