@@ -70,8 +70,9 @@ def test_a_saved_run_keeps_only_the_size_that_it_needs(name, plant, needed, monk
     saved = str(tmp_path / "run.json")
     assert logproof("simulate", "fuzzer", name, "--seeds", "40", "--jobs", "1", "--save", saved)[0] == 1
     code, lines = logproof("replay", saved)
-    (beginning,) = {line[line.index("the ") :] for line in lines if " begins at " in line}
-    assert (code, beginning.partition(" begins at ")[0]) == (1, f"the {needed}")
+    counters = {line[line.index("the ") : line.index(" begins at ")] for line in lines if " begins at " in line}
+    counters.discard("the clock in ms")  # its start shifts the timers, and shrinking keeps it if the run is shorter so
+    assert (code, counters) == (1, {f"the {needed}"})
 
 
 @pytest.mark.slow
