@@ -46,6 +46,7 @@ def narrow_theorem(monkeypatch):
         ({"variants": frozenset({"some_bug"})}, "the spec has the variant some_bug"),
         ({"outside_proof": frozenset({"the spec is full"})}, "the spec is full"),
     ],
+    ids=["a further action", "an unproved action", "a bound", "a variant", "a limit"],
 )
 def test_one_instance_outside_the_proof_takes_its_run_outside(difference, reason):
     (outside,) = merge_instances([RUN, replace(RUN, **difference)])
