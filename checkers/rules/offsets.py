@@ -18,7 +18,7 @@ from logproof.specs.catalogue.assumptions import (
 
 # OFF-1: Commits are linearizable and fenced
 
-OFFSETS_FETCHED = Property(
+FETCHED_OFFSETS_ARE_COMMITTED = Property(
     "OFF-1.last", "fetched_offsets_are_committed", "OffsetFetch has the committed offsets", "service"
 )
 OFFSETS_ARE_LINEARIZABLE = Property(
@@ -29,14 +29,16 @@ OFFSETS_ARE_LINEARIZABLE = Property(
     unless=(TOPICS_STAY, GROUP_STAYS, NO_LATE_HEARTBEAT, NO_LATE_COMMIT),
     control="assignment_epoch_ignored",
 )
-WRITTEN = Property(
+REQUESTS_WRITE_WHAT_THEY_NAME = Property(
     "OFF-1.last", "requests_write_what_they_name", "a request commits or deletes just what it names and may"
 )
-SERVED = Property("OFF-1.last", "served_offsets_are_committed", "OffsetFetch would have what is committed", "service")
+SERVED_OFFSETS_ARE_COMMITTED = Property(
+    "OFF-1.last", "served_offsets_are_committed", "OffsetFetch would have what is committed", "service"
+)
 CLASSIC_COMMITS_ARE_FENCED = Property(
     "OFF-1.fenced", "classic_commits_are_fenced", "just the members of the present generation commit"
 )
-FORMER_OWNER = Property(
+FORMER_OWNERS_COMMIT_NOTHING = Property(
     "OFF-1.fenced",
     "former_owners_commit_nothing",
     "a commit is refused once another member has owned it",
@@ -46,23 +48,23 @@ FORMER_OWNER = Property(
 MEMBER_EPOCHS_FENCE_OFFSETS = Property(
     "OFF-1.fenced", "member_epochs_fence_offsets", "a member commits just what it has had since its epoch"
 )
-OFFSETS_IN_LOG = Property(
+OFFSETS_MATCH_THE_LOG = Property(
     "OFF-1.kept",
     "memory_is_the_log",
     "a coordinator has the offsets that its log has",
     "service",
     control="former_coordinator_stays",
 )
-OFFSETS_CONFIRMED = Property(
+OFFSET_RESPONSES_FOLLOW_COMMITS = Property(
     "OFF-1.kept", "responses_follow_commits", "confirmed offsets are committed in the log", "service"
 )
-COMMIT_CONFIRMED = Property(
+OFFSET_RESPONSES_AWAIT_THE_LOG = Property(
     "OFF-1", "responses_leave_at_their_commits", "a response leaves just when all before it is committed"
 )
 
 # OFF-2: At-least-once and at-most-once delivery
 
-COMPLETE_IN_GROUP = Property(
+GROUPS_SKIP_NO_RECORD = Property(
     "OFF-2.all",
     "no_record_is_skipped",
     "a reader gets each record that its topic must keep",
@@ -70,18 +72,22 @@ COMPLETE_IN_GROUP = Property(
     unless=(CLEAN_ELECTIONS, TOPICS_STAY),
     control="commit_of_prefetched_records",
 )
-POLLED = Property(
+GROUPS_POLL_EVERY_RECORD = Property(
     "OFF-2.all",
     "unseen",
     "a group polls every record",
     "clients",
     unless=(TOPICS_STAY, RESET_TO_EARLIEST, GROUP_STAYS, NO_LATE_HEARTBEAT),
 )
-AUTO_COMMITS = Property("OFF-2", "members_commit_at_their_interval", "a member commits what it has processed, in time")
+MEMBERS_COMMIT_AT_THEIR_INTERVAL = Property(
+    "OFF-2", "members_commit_at_their_interval", "a member commits what it has processed, in time"
+)
 MEMBERS_COMMIT_WHAT_THEY_PROCESS = Property(
     "OFF-2", "members_commit_what_they_process", "a member commits soon, and before a handover"
 )
-PAUSED = Property("OFF-2", "members_pause_what_they_give_up", "a poll has the records of just the partitions that stay")
+MEMBERS_PAUSE_WHAT_THEY_GIVE_UP = Property(
+    "OFF-2", "members_pause_what_they_give_up", "a poll has the records of just the partitions that stay"
+)
 
 # OFF-3: Offsets expire only when due
 
@@ -91,20 +97,24 @@ CLASSIC_GROUPS_KNOW_WHEN_EMPTIED = Property(
 CONSUMER_GROUPS_KNOW_WHEN_EMPTIED = Property(
     "OFF-3", "consumer_groups_know_when_emptied", "retention counts from when the last member has gone"
 )
-EXPIRED = Property("OFF-3", "just_old_offsets_expire", "offsets and unused groups go at the first check that they may")
+JUST_OLD_OFFSETS_EXPIRE = Property(
+    "OFF-3", "just_old_offsets_expire", "offsets and unused groups go at the first check that they may"
+)
 OFFSETS_STAY = Property("OFF-3", "offsets_stay", "only old offsets without subscribers expire", "service")
-OFFSETS = Property("OFF-3", "old_offsets_go", "the old offsets of an empty group expire", "convergence")
-RETENTION = Property("OFF-3", "retention_begins_when_empty", "offsets are kept for their time after the last member")
+OLD_OFFSETS_GO = Property("OFF-3", "old_offsets_go", "the old offsets of an empty group expire", "convergence")
+RETENTION_BEGINS_WHEN_EMPTY = Property(
+    "OFF-3", "retention_begins_when_empty", "offsets are kept for their time after the last member"
+)
 
 # OFF-4: Polls neither skip nor repeat
 
-NEXT_BATCHES = Property(
+FETCHES_RETURN_THE_NEXT_BATCHES = Property(
     "OFF-4.skip", "fetches_return_the_next_batches", "a fetch skips and changes no batch", "service"
 )
-COMPLETE_AFTER_A_LOSS = Property(
+READERS_SKIP_NO_REPLACED_RECORD = Property(
     "OFF-4.skip", "no_record_is_skipped", "a reader gets the records that have replaced lost ones", "clients"
 )
-COMPLETE = Property(
+READERS_SKIP_NO_RECORD = Property(
     "OFF-4.skip",
     "no_record_is_skipped",
     "a reader gets each record that its topic must keep",
@@ -112,16 +122,28 @@ COMPLETE = Property(
     unless=(CLEAN_ELECTIONS, TOPICS_STAY),
     control="position_not_validated",
 )
-CONSUMER_AWAITS = Property(
+POSITIONS_KNOW_THEIR_LEADER = Property(
     "OFF-4", "clients_wait_for_what_they_need", "a client has one request for each thing that it lacks"
 )
-GOES_ON = Property("OFF-4", "consumers_go_on", "a position without a request waits for metadata or for a timer")
-EPOCH_ENDS = Property("OFF-4", "epochs_end_where_told", "OffsetForLeaderEpoch follows the leader's log", "service")
-FETCH_LIMIT = Property("OFF-4", "fetches_keep_their_limit", "only a first batch may exceed the limit", "service")
-POSITIONS = Property("OFF-4", "members_begin_at_committed_offsets", "a member fetches the offsets that it lacks")
-APART = Property("OFF-4", "partitions_are_kept_apart", "a poll or a response moves only its own partitions")
-POSITION = Property("OFF-4", "positions_have_their_epoch", "a position has the epoch of a record before it")
-ROUTED = Property("OFF-4", "queries_go_to_their_replica", "a consumer asks the leader, or the follower that it names")
+CONSUMERS_GO_ON = Property("OFF-4", "consumers_go_on", "a position without a request waits for metadata or for a timer")
+EPOCHS_END_WHERE_TOLD = Property(
+    "OFF-4", "epochs_end_where_told", "OffsetForLeaderEpoch follows the leader's log", "service"
+)
+FETCHES_KEEP_THEIR_LIMIT = Property(
+    "OFF-4", "fetches_keep_their_limit", "only a first batch may exceed the limit", "service"
+)
+MEMBERS_BEGIN_AT_COMMITTED_OFFSETS = Property(
+    "OFF-4", "members_begin_at_committed_offsets", "a member fetches the offsets that it lacks"
+)
+PARTITIONS_ARE_KEPT_APART = Property(
+    "OFF-4", "partitions_are_kept_apart", "a poll or a response moves only its own partitions"
+)
+POSITIONS_HAVE_THEIR_EPOCH = Property(
+    "OFF-4", "positions_have_their_epoch", "a position has the epoch of a record before it"
+)
+QUERIES_GO_TO_THEIR_REPLICA = Property(
+    "OFF-4", "queries_go_to_their_replica", "a consumer asks the leader, or the follower that it names"
+)
 
 # OFF-5: Offsets are deleted with their topic
 

@@ -7,31 +7,49 @@ from logproof.specs.catalogue.assumptions import REPLICAS_SURVIVE
 
 # PART-1: Equal keys go to the same partition
 
-PARTITIONS = Property("PART-1", "clients_keep_the_newest_partitions", "old metadata changes no partitions")
-KEYED = Property("PART-1", "equal_keys_share_a_partition", "records with one key go to one partition", "clients")
+CLIENTS_KEEP_THE_NEWEST_PARTITIONS = Property(
+    "PART-1", "clients_keep_the_newest_partitions", "old metadata changes no partitions"
+)
+EQUAL_KEYS_SHARE_A_PARTITION = Property(
+    "PART-1", "equal_keys_share_a_partition", "records with one key go to one partition", "clients"
+)
 
 # PART-2: Records are spread evenly
 
-STICKY = Property("PART-2.sticky", "partitioners_switch_when_due", "a partitioner stays until its batch is complete")
-WEIGHTS = Property("PART-2", "short_queues_are_preferred", "a partition is as likely as its queue is short")
+PARTITIONERS_SWITCH_WHEN_DUE = Property(
+    "PART-2.sticky", "partitioners_switch_when_due", "a partitioner stays until its batch is complete"
+)
+SHORT_QUEUES_ARE_PREFERRED = Property(
+    "PART-2", "short_queues_are_preferred", "a partition is as likely as its queue is short"
+)
 
 # PART-4: Replicas are spread over brokers and racks
 
-SPREAD = Property(
+REPLICAS_ARE_APART = Property(
     "PART-4.apart", "replicas_are_apart", "replicas are on different brokers, and in as many racks as can be"
 )
-PLACED = Property("PART-4.apart", "replicas_are_placed", "a partition has its replicas on different brokers", "service")
-EVEN = Property("PART-4.even", "leaders_and_followers_take_turns", "brokers and racks get their turns evenly")
-POSSIBLE = Property("PART-4", "impossible_placements_are_refused", "a placement is refused just if there is none")
-MOVES = Property(
+REPLICAS_ARE_PLACED = Property(
+    "PART-4.apart", "replicas_are_placed", "a partition has its replicas on different brokers", "service"
+)
+LEADERS_AND_FOLLOWERS_TAKE_TURNS = Property(
+    "PART-4.even", "leaders_and_followers_take_turns", "brokers and racks get their turns evenly"
+)
+IMPOSSIBLE_PLACEMENTS_ARE_REFUSED = Property(
+    "PART-4", "impossible_placements_are_refused", "a placement is refused just if there is none"
+)
+REASSIGNMENTS_COMPLETE = Property(
     "PART-4",
     "reassignments_complete",
     "a partition gets to its new replicas",
     "convergence",
     unless=(REPLICAS_SURVIVE,),
 )
-MOVED = Property("PART-4", "replicas_move_when_in_sync", "old replicas go once the new ones are in sync", "service")
+REPLICAS_MOVE_WHEN_IN_SYNC = Property(
+    "PART-4", "replicas_move_when_in_sync", "old replicas go once the new ones are in sync", "service"
+)
 
 # ASSIGN-3: Sticky assignors move no more than needed
 
-USER_DATA = Property("ASSIGN-3", "eager_members_tell_what_they_had", "a JoinGroup has the member's last assignment")
+EAGER_MEMBERS_TELL_WHAT_THEY_HAD = Property(
+    "ASSIGN-3", "eager_members_tell_what_they_had", "a JoinGroup has the member's last assignment"
+)

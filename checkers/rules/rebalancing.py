@@ -20,7 +20,7 @@ from logproof.specs.catalogue.assumptions import (
 HEARTBEATS_GET_WHAT_IS_FREE = Property(
     "GRP-1.owner", "heartbeats_get_what_is_free", "a member gets all of its target that nobody else has"
 )
-ONE_OWNER = Property(
+OWNERS_READ_ALONE = Property(
     "GRP-1.owner",
     "owners_read_alone",
     "no member reads a partition that another has in its generation",
@@ -33,15 +33,25 @@ CLASSIC_RESPONSES_ARE_DUE = Property(
 COORDINATORS_KEEP_TO_THE_SPEC = Property(
     "GRP-1", "coordinators_keep_to_the_spec", "each step of a coordinator is one that the spec allows", "service"
 )
-NEW_IDS = Property("GRP-1", "member_ids_are_not_used_again", "a member that has left joins with another id")
-TRUTHFUL = Property("GRP-1", "members_name_what_they_have", "a request has the member's generation and partitions")
-SUBSCRIBED = Property("GRP-1", "members_own_what_they_subscribe_to", "a member gets only partitions of its own topics")
-GRANTED = Property("GRP-1", "members_read_what_they_were_given", "a member reads only what is assigned to it")
-ONE_AT_A_TIME = Property("GRP-1", "requests_do_not_overtake", "a member has one join or last commit under way")
+MEMBER_IDS_ARE_NOT_USED_AGAIN = Property(
+    "GRP-1", "member_ids_are_not_used_again", "a member that has left joins with another id"
+)
+MEMBERS_NAME_WHAT_THEY_HAVE = Property(
+    "GRP-1", "members_name_what_they_have", "a request has the member's generation and partitions"
+)
+MEMBERS_OWN_WHAT_THEY_SUBSCRIBE_TO = Property(
+    "GRP-1", "members_own_what_they_subscribe_to", "a member gets only partitions of its own topics"
+)
+MEMBERS_READ_WHAT_THEY_WERE_GIVEN = Property(
+    "GRP-1", "members_read_what_they_were_given", "a member reads only what is assigned to it"
+)
+REQUESTS_DO_NOT_OVERTAKE = Property(
+    "GRP-1", "requests_do_not_overtake", "a member has one join or last commit under way"
+)
 
 # GRP-2: Members revoke what their protocol requires
 
-EAGER = Property(
+EAGER_MEMBERS_REVOKE_ALL = Property(
     "GRP-2.eager",
     "eager_members_revoke_all",
     "an eager member joins without partitions",
@@ -57,24 +67,30 @@ MEMBERS_REVOKE_WHAT_MOVES = Property(
     unless=(TOPICS_STAY,),
     control="named_partitions_taken_for_all",
 )
-EPOCHS = Property("GRP-2", "epochs_follow_changes", "a group gets a new epoch if its members or topics change")
-CLAIMED = Property("GRP-2", "members_join_with_what_they_own", "a JoinGroup claims all that the member owns")
+EPOCHS_FOLLOW_CHANGES = Property(
+    "GRP-2", "epochs_follow_changes", "a group gets a new epoch if its members or topics change"
+)
+MEMBERS_JOIN_WITH_WHAT_THEY_OWN = Property(
+    "GRP-2", "members_join_with_what_they_own", "a JoinGroup claims all that the member owns"
+)
 
 # GRP-3: Static members keep their partitions
 
-RETURNS = Property(
+STATIC_MEMBERS_GET_BACK_IN = Property(
     "GRP-3.back",
     "static_members_get_back_in",
     "a static member that has a place in the group may take it",
     control="returning_member_needs_room",
 )
-SELF_FENCED = Property(
+STATIC_MEMBERS_KEEP_THEIR_PLACE = Property(
     "GRP-3.back",
     "static_members_keep_their_place",
     "only another process fences a static member",
     control="abandoned_join_replaces_member",
 )
-STATIC = Property("GRP-3", "static_members_stay_or_end", "a static member ends if replaced; a classic one never leaves")
+STATIC_MEMBERS_STAY_OR_END = Property(
+    "GRP-3", "static_members_stay_or_end", "a static member ends if replaced; a classic one never leaves"
+)
 
 # GRP-4: A coordinator's fail-over loses nothing
 
@@ -87,37 +103,45 @@ CONSUMER_GROUPS_ARE_LOADED = Property(
 COORDINATORS_FOLLOW_LEADERS = Property(
     "GRP-4", "coordinators_follow_leaders", "the leader of each epoch has its own coordinator"
 )
-MAX_SIZE = Property(
+GROUP_KEEPS_ITS_SIZE = Property(
     "GRP-4", "group_keeps_its_size", "no more members join than group.max.size", control="member_ids_not_checked"
 )
-ALIKE = Property("GRP-4", "group_records_are_read_alike", "two readers read the same, or both refuse")
-ROUND_TRIP = Property("GRP-4", "group_records_round_trip", "a record of a coordinator is read as it was written")
+GROUP_RECORDS_ARE_READ_ALIKE = Property(
+    "GRP-4", "group_records_are_read_alike", "two readers read the same, or both refuse"
+)
+GROUP_RECORDS_ROUND_TRIP = Property(
+    "GRP-4", "group_records_round_trip", "a record of a coordinator is read as it was written"
+)
 GROUPS_HAVE_COORDINATORS = Property(
     "GRP-4", "groups_have_coordinators", "each group gets a coordinator", "convergence", unless=(REPLICAS_SURVIVE,)
 )
 MEMBERS_ARE_LOADED = Property(
     "GRP-4", "members_are_loaded", "a coordinator has each member that its log has", "service"
 )
-GROUP_IN_LOG = Property(
+GROUPS_MATCH_THE_LOG = Property(
     "GRP-4",
     "memory_is_the_log",
     "a coordinator has the group that its log has",
     "service",
     control="replacement_not_logged",
 )
-REFUSALS = Property("GRP-4", "refusals_have_causes", "a coordinator refuses just what it must", "service")
-GROUP_CONFIRMED = Property(
+GROUP_REFUSALS_HAVE_CAUSES = Property(
+    "GRP-4", "refusals_have_causes", "a coordinator refuses just what it must", "service"
+)
+GROUP_RESPONSES_FOLLOW_COMMITS = Property(
     "GRP-4",
     "responses_follow_commits",
     "what a member is told is committed in the log",
     "service",
     control="answered_before_commit",
 )
-TIMELY = Property("GRP-4", "responses_leave_at_their_commits", "a response leaves just when all before it is committed")
+GROUP_RESPONSES_AWAIT_THE_LOG = Property(
+    "GRP-4", "responses_leave_at_their_commits", "a response leaves just when all before it is committed"
+)
 
 # GRP-5: A group settles
 
-OWNER = Property(
+PARTITIONS_HAVE_OWNERS = Property(
     "GRP-5.owned",
     "partitions_have_owners",
     "each partition gets an owner in time",
@@ -125,8 +149,10 @@ OWNER = Property(
     unless=(REPLICAS_SURVIVE,),
     control="owners_known_by_epoch",
 )
-TARGET = Property("GRP-5.owned", "targets_are_complete", "each partition that a member reads is in one target")
-PROCESSED = Property(
+TARGETS_ARE_COMPLETE = Property(
+    "GRP-5.owned", "targets_are_complete", "each partition that a member reads is in one target"
+)
+GROUPS_CATCH_UP = Property(
     "GRP-5.reads",
     "groups_catch_up",
     "a group processes every record",
@@ -134,40 +160,52 @@ PROCESSED = Property(
     unless=(REPLICAS_SURVIVE,),
     control="new_commit_with_each_poll",
 )
-CLASSIC_TIMERS_ARE_EXACT = Property(
+CLASSIC_TIMEOUTS_ARE_KEPT = Property(
     "GRP-5", "classic_timers_are_exact", "sessions and rebalances end at their timeouts"
 )
-MEMBER_AWAITS = Property(
+MEMBERS_REQUEST_WHAT_THEY_NEED = Property(
     "GRP-5", "clients_wait_for_what_they_need", "a client has one request for each thing that it lacks"
 )
-CONSUMER_TIMERS_ARE_EXACT = Property(
+CONSUMER_TIMEOUTS_ARE_KEPT = Property(
     "GRP-5", "consumer_timers_are_exact", "sessions and revocations end at their timeouts"
 )
 COORDINATORS_ARE_FOUND = Property(
     "GRP-5", "coordinators_are_found", "a broker names the coordinator, or has its topic created"
 )
-JOINS = Property("GRP-5", "empty_groups_take_any_member", "an empty group takes members of either protocol")
-POLLS = Property("GRP-5", "heartbeats_need_polls", "a member leaves when it has not polled for max.poll.interval.ms")
+EMPTY_GROUPS_TAKE_ANY_MEMBER = Property(
+    "GRP-5", "empty_groups_take_any_member", "an empty group takes members of either protocol"
+)
+HEARTBEATS_NEED_POLLS = Property(
+    "GRP-5", "heartbeats_need_polls", "a member leaves when it has not polled for max.poll.interval.ms"
+)
 LATE_MEMBERS_GO = Property("GRP-5", "late_members_go", "a member goes when its time is up", "convergence")
-MEMBER_DEADLINE = Property("GRP-5", "members_have_deadlines", "a member has the time that its timeouts give it")
-LEAVES = Property("GRP-5", "members_leave_at_once", "nobody waits for a member that has left", "convergence")
+MEMBERS_HAVE_DEADLINES = Property("GRP-5", "members_have_deadlines", "a member has the time that its timeouts give it")
+MEMBERS_LEAVE_AT_ONCE = Property(
+    "GRP-5", "members_leave_at_once", "nobody waits for a member that has left", "convergence"
+)
 MEMBERS_LOOK_FOR_COORDINATORS = Property(
     "GRP-5", "members_look_for_coordinators", "a member soon looks for one that is gone"
 )
-HEARTBEATS = Property("GRP-5", "members_send_heartbeats_or_leave", "a member leaves just if its application hangs")
-SETTLES = Property("GRP-5", "members_settle", "without errors, a member soon does what it was told")
-ASSIGNED = Property(
+MEMBERS_SEND_HEARTBEATS_OR_LEAVE = Property(
+    "GRP-5", "members_send_heartbeats_or_leave", "a member leaves just if its application hangs"
+)
+MEMBERS_SETTLE = Property("GRP-5", "members_settle", "without errors, a member soon does what it was told")
+PARTITIONS_GO_TO_MEMBERS = Property(
     "GRP-5",
     "partitions_go_to_members",
     "a generation assigns partitions only to its members",
     control="replaced_without_rebalance",
 )
-ANSWERED = Property(
+COMMITTED_REQUESTS_ARE_ANSWERED = Property(
     "GRP-5", "responses_leave_at_their_commits", "a response leaves just when all before it is committed"
 )
-COORDINATED = Property("GRP-5", "responses_leave_when_due", "a request gets one response, when it is due and no sooner")
-PROMPT = Property("GRP-5", "responses_wait_only_for_commits", "a coordinator keeps nothing to itself", "service")
-REVOCATIONS = Property("GRP-5", "revocations_end", "a member commits or gives up partitions, within its timeout")
+GROUP_REQUESTS_HAVE_A_COORDINATOR = Property(
+    "GRP-5", "responses_leave_when_due", "a request gets one response, when it is due and no sooner"
+)
+RESPONSES_WAIT_ONLY_FOR_COMMITS = Property(
+    "GRP-5", "responses_wait_only_for_commits", "a coordinator keeps nothing to itself", "service"
+)
+REVOCATIONS_END = Property("GRP-5", "revocations_end", "a member commits or gives up partitions, within its timeout")
 CLASSIC_MEMBERS_STAY_OR_GO = Property(
     "GRP-5", "classic_members_stay_or_go", "a member goes just if it leaves, is replaced or times out"
 )
@@ -177,13 +215,17 @@ CONSUMERS_STAY_OR_GO = Property(
 MEMBERS_HAVE_THEIR_TIMEOUTS = Property(
     "GRP-5", "members_have_their_timeouts", "a member has the timeouts with which it has joined", "service"
 )
-SESSION = Property("GRP-5", "members_keep_their_sessions", "a coordinator removes only a member whose time is up")
+MEMBERS_KEEP_THEIR_SESSIONS = Property(
+    "GRP-5", "members_keep_their_sessions", "a coordinator removes only a member whose time is up"
+)
 SESSIONS_BEGIN_ANEW = Property("GRP-5", "sessions_begin_anew", "a new coordinator gives each member a whole session")
 
 # GRP-6: Share groups deliver until acknowledged
 
-OFFERED = Property("GRP-6.all", "free_records_are_acquired", "a member gets the first records that are free")
-COMPLETE = Property(
+FREE_RECORDS_ARE_ACQUIRED = Property(
+    "GRP-6.all", "free_records_are_acquired", "a member gets the first records that are free"
+)
+SHARE_GROUPS_SKIP_NO_RECORD = Property(
     "GRP-6.all",
     "no_record_is_skipped",
     "some member accepts each record",
@@ -191,7 +233,7 @@ COMPLETE = Property(
     unless=(CLEAN_ELECTIONS, TOPICS_STAY),
     control="start_offset_in_memory",
 )
-DONE = Property(
+SHARE_GROUPS_FINISH = Property(
     "GRP-6.all",
     "share_groups_finish",
     "a share group acknowledges every record",
@@ -209,23 +251,31 @@ ACKNOWLEDGEMENTS_ARE_FINAL = Property(
 CONFIRMED_RECORDS_STAY_DONE = Property(
     "GRP-6.final", "confirmed_records_stay_done", "no member acquires a record that was confirmed"
 )
-COMMITTED = Property(
+ACQUIRED_RECORDS_ARE_COMMITTED = Property(
     "GRP-6",
     "acquired_records_are_committed",
     "members get only committed records",
     "clients",
     unless=(CLEAN_ELECTIONS, TOPICS_STAY),
 )
-SHARE_MEMBER_AWAITS = Property(
+SHARE_MEMBERS_REQUEST_WHAT_THEY_NEED = Property(
     "GRP-6", "clients_wait_for_what_they_need", "a client has one request for each thing that it lacks"
 )
 FORMER_LEADERS_ARE_FENCED = Property(
     "GRP-6", "former_leaders_are_fenced", "a share coordinator refuses older leader epochs", "service"
 )
-BATCHES = Property("GRP-6", "members_get_their_batches", "a member gets the batches that it has acquired", "service")
-IN_LOG = Property("GRP-6", "memory_is_the_log", "a coordinator has the states that its log has", "service")
+MEMBERS_GET_THEIR_BATCHES = Property(
+    "GRP-6", "members_get_their_batches", "a member gets the batches that it has acquired", "service"
+)
+SHARE_STATES_MATCH_THE_LOG = Property(
+    "GRP-6", "memory_is_the_log", "a coordinator has the states that its log has", "service"
+)
 ONLY_THE_LEADER_STORES_A_STATE = Property(
     "GRP-6", "only_the_leader_stores_a_state", "a coordinator serves just the newest leader"
 )
-CONFIRMED = Property("GRP-6", "responses_follow_commits", "what a leader is told is committed in the log", "service")
-SHARES = Property("GRP-6", "shares_follow_leaders", "only the leader of an epoch has its state of a share group")
+SHARE_RESPONSES_FOLLOW_COMMITS = Property(
+    "GRP-6", "responses_follow_commits", "what a leader is told is committed in the log", "service"
+)
+SHARES_FOLLOW_LEADERS = Property(
+    "GRP-6", "shares_follow_leaders", "only the leader of an epoch has its state of a share group"
+)

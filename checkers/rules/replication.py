@@ -18,7 +18,9 @@ ACKNOWLEDGED_RECORDS_ARE_COMMITTED = Property(
     unless=(CLEAN_ELECTIONS,),
     control="sequences_restart_in_same_epoch",
 )
-STOPS = Property("REP-1", "failed_disks_stop_their_brokers", "a broker whose disk has failed does nothing more")
+FAILED_DISKS_STOP_THEIR_BROKERS = Property(
+    "REP-1", "failed_disks_stop_their_brokers", "a broker whose disk has failed does nothing more"
+)
 LEADERS_HAVE_ACKNOWLEDGED_RECORDS = Property(
     "REP-1",
     "leaders_have_acknowledged_records",
@@ -32,33 +34,35 @@ DECISIONS_FOLLOW_THE_SPEC = Property(
 RESPONSES_FOLLOW_COMMITS = Property(
     "REP-1", "responses_follow_commits", "acks=all confirms only what is committed", "service"
 )
-ACKNOWLEDGED = Property(
+WRITES_ARE_ACKNOWLEDGED_WHEN_DUE = Property(
     "REP-1", "responses_leave_when_due", "a request gets one response, when it is due and no sooner"
 )
 
 # REP-2: The high watermark is safe
 
-FORWARD = Property(
+HIGH_WATERMARK_NEVER_REGRESSES = Property(
     "REP-2.forward",
     "high_watermark_never_regresses",
     "a leader's high watermark only rises",
     control="high_watermark_goes_back",
 )
-REPLICATED = Property(
+FETCHES_END_AT_THE_HIGH_WATERMARK = Property(
     "REP-2.safe",
     "fetches_return_what_is_decided",
     "a fetch ends at the high watermark",
     "service",
     control="fetch_beyond_high_watermark",
 )
-FETCHED = Property("REP-2", "fetches_follow_their_replica", "a fetch gets what its broker has, or the right refusal")
-RANGE = Property(
+FETCHES_FOLLOW_THEIR_REPLICA = Property(
+    "REP-2", "fetches_follow_their_replica", "a fetch gets what its broker has, or the right refusal"
+)
+FETCHES_TELL_THE_RANGE = Property(
     "REP-2", "fetches_tell_the_range", "a fetch response has the log start and the high watermark", "service"
 )
 
 # REP-3: The whole ISR has what a leader exposes
 
-STRONG_ISR = Property(
+ISR_HAS_WHAT_LEADERS_EXPOSE = Property(
     "REP-3",
     "isr_has_what_leaders_expose",
     "each member of the ISR has all committed records",
@@ -68,8 +72,10 @@ STRONG_ISR = Property(
 
 # REP-4: Truncation leaves a prefix of the leader's log
 
-MATCHING = Property("REP-4", "followers_drop_what_diverges", "a follower continues only a log that its leader has had")
-PREFIX = Property(
+FOLLOWERS_DROP_WHAT_DIVERGES = Property(
+    "REP-4", "followers_drop_what_diverges", "a follower continues only a log that its leader has had"
+)
+FOLLOWERS_HAVE_A_PREFIX = Property(
     "REP-4",
     "followers_have_a_prefix",
     "a follower that has truncated its log has a prefix of the leader's",
@@ -87,27 +93,29 @@ OLD_EPOCHS_KEEP_THEIR_ENDS = Property(
 
 # REP-5: Stale epochs are fenced
 
-LEADER_EPOCH = Property(
+OTHER_LEADER_EPOCHS_ARE_REFUSED = Property(
     "REP-5.leader",
     "other_leader_epochs_are_refused",
     "a client needs the broker's leader epoch",
     "service",
     control="client_leader_epoch_ignored",
 )
-FENCED = Property(
+OUTDATED_ISR_CHANGES_ARE_REFUSED = Property(
     "REP-5.isr",
     "outdated_isr_changes_are_refused",
     "an ISR change needs the present partition epoch",
     control="alter_partition_without_partition_epoch",
 )
-FENCING = Property("REP-5.isr", "outdated_isr_changes_are_refused", "a request with a stale epoch changes no ISR")
+STALE_EPOCHS_CHANGE_NO_ISR = Property(
+    "REP-5.isr", "outdated_isr_changes_are_refused", "a request with a stale epoch changes no ISR"
+)
 FENCED_BROKERS_ARE_NOT_IN_SYNC = Property(
     "REP-5.fenced",
     "fenced_brokers_are_not_in_sync",
     "no fenced broker is in an ISR",
     control="expired_sessions_forget_each_other",
 )
-STAYS_OUT = Property(
+FENCED_BROKERS_JOIN_NO_ISR = Property(
     "REP-5.fenced", "fenced_brokers_join_no_isr", "no fenced broker joins an ISR (KIP-841), or stays in one"
 )
 CLIENTS_KEEP_THE_NEWEST_LEADERS = Property("REP-5", "clients_keep_the_newest_leaders", "old metadata changes no leader")
@@ -117,7 +125,9 @@ RESTARTED_FOLLOWERS_JOIN_NO_ISR = Property(
 BROKERS_REPORT_THEIR_METADATA = Property(
     "REP-5", "brokers_report_their_metadata", "a response to Metadata has what the broker has last read"
 )
-ROLES = Property("REP-5", "roles_follow_the_metadata", "a broker has just the replicas and roles that it has read of")
+ROLES_FOLLOW_THE_METADATA = Property(
+    "REP-5", "roles_follow_the_metadata", "a broker has just the replicas and roles that it has read of"
+)
 SESSIONS_LAST = Property(
     "REP-5", "sessions_last", "a controller fences only a broker that it has not heard for a session"
 )
@@ -130,10 +140,10 @@ COORDINATORS_WRITE_ONLY_AT_MIN_ISR = Property(
 ENOUGH_REPLICAS_ACKNOWLEDGE = Property(
     "REP-6.commit", "enough_replicas_acknowledge", "acks=all needs min.insync.replicas", "service"
 )
-CRASHES = Property(
+TOO_FEW_CRASHES_LOSE_NOTHING = Property(
     "REP-6.loss", "too_few_crashes_lose_nothing", "fewer crashes than min.insync.replicas lose no acknowledged record"
 )
-KEEPS_ISR = Property(
+REASSIGNMENTS_KEEP_THE_ISR = Property(
     "REP-6", "reassignments_keep_the_isr", "a reassignment does not take the ISR below min.insync.replicas"
 )
 
@@ -148,7 +158,9 @@ ONE_LEADER_IN_EACH_EPOCH = Property(
     "no two brokers lead in the same leader epoch",
     control="former_leader_keeps_leading",
 )
-ELR = Property("REP-7", "only_small_isrs_have_an_elr", "the ELR is empty at min.insync.replicas", "service")
+ONLY_SMALL_ISRS_HAVE_AN_ELR = Property(
+    "REP-7", "only_small_isrs_have_an_elr", "the ELR is empty at min.insync.replicas", "service"
+)
 
 # REP-8: Writes are served and the ISR grows back
 
@@ -159,14 +171,14 @@ PARTITIONS_GET_A_LEADER = Property(
     unless=(REPLICAS_SURVIVE,),
     control="min_isr_change_clears_elr",
 )
-LEADER = Property(
+PARTITIONS_HAVE_LEADERS = Property(
     "REP-8.leader",
     "partitions_have_leaders",
     "each partition gets a leader in time",
     "convergence",
     unless=(REPLICAS_SURVIVE,),
 )
-CLIENTS = Property(
+SENDS_HAVE_AN_OUTCOME = Property(
     "REP-8.writes",
     "clients_finish",
     "each send has an outcome",
@@ -174,7 +186,9 @@ CLIENTS = Property(
     unless=(REPLICAS_SURVIVE,),
     control="failures_not_reported",
 )
-ACCEPTED = Property("REP-8.writes", "new_records_are_accepted", "without faults, a send is acknowledged", "convergence")
+NEW_RECORDS_ARE_ACCEPTED = Property(
+    "REP-8.writes", "new_records_are_accepted", "without faults, a send is acknowledged", "convergence"
+)
 ISR_GROWS_BACK = Property(
     "REP-8.isr",
     "isr_grows_back",
@@ -183,20 +197,30 @@ ISR_GROWS_BACK = Property(
     unless=(REPLICAS_SURVIVE,),
     control="deposed_controller_refuses",
 )
-FULL_ISR = Property(
+ISRS_GROW_BACK = Property(
     "REP-8.isr",
     "isrs_grow_back",
     "when all brokers are back, all replicas get into the ISR",
     unless=(REPLICAS_SURVIVE,),
 )
-WAKES = Property("REP-8", "all_that_waits_is_woken", "whatever waits has a timer, or a message under way")
+ALL_THAT_WAITS_IS_WOKEN = Property(
+    "REP-8", "all_that_waits_is_woken", "whatever waits has a timer, or a message under way"
+)
 BROKERS_ARE_UNFENCED_IN_TIME = Property(
     "REP-8", "brokers_are_unfenced_in_time", "a broker is unfenced once it has read its registration"
 )
-RETRIED = Property("REP-8", "deposed_controllers_say_so", "a controller that knows less refuses nothing for good")
-LAG = Property("REP-8", "followers_get_their_time", "a follower leaves the ISR if and only if it lags for long")
-SERVED = Property("REP-8", "healthy_clusters_serve", "without faults, the cluster serves its users", "convergence")
-NO_EXCEPTION = Property("REP-8", "nodes_raise_no_exception", "a node handles each event without an exception")
+DEPOSED_CONTROLLERS_SAY_SO = Property(
+    "REP-8", "deposed_controllers_say_so", "a controller that knows less refuses nothing for good"
+)
+FOLLOWERS_GET_THEIR_TIME = Property(
+    "REP-8", "followers_get_their_time", "a follower leaves the ISR if and only if it lags for long"
+)
+HEALTHY_CLUSTERS_SERVE = Property(
+    "REP-8", "healthy_clusters_serve", "without faults, the cluster serves its users", "convergence"
+)
+NODES_RAISE_NO_EXCEPTION = Property(
+    "REP-8", "nodes_raise_no_exception", "a node handles each event without an exception"
+)
 REASSIGNMENTS_END_AT_ONCE = Property("REP-8", "reassignments_end_at_once", "a reassignment completes as soon as it may")
 REASSIGNMENTS_REACH_THEIR_TARGET = Property(
     "REP-8",
@@ -205,20 +229,32 @@ REASSIGNMENTS_REACH_THEIR_TARGET = Property(
     unless=(REPLICAS_SURVIVE,),
     control="reassignment_keeps_old_lists",
 )
-REGULAR = Property("REP-8", "regular_work_goes_on", "a node has a timer for its regular work", "convergence")
-LOGS = Property(
+REGULAR_WORK_GOES_ON = Property(
+    "REP-8", "regular_work_goes_on", "a node has a timer for its regular work", "convergence"
+)
+REPLICAS_CATCH_UP = Property(
     "REP-8",
     "replicas_catch_up",
     "all replicas get the same log and high watermark",
     "convergence",
     unless=(REPLICAS_SURVIVE,),
 )
-ONE_RESPONSE = Property("REP-8", "requests_are_answered", "a running broker responds to each request once", "service")
-TIMELY = Property("REP-8", "responses_leave_when_due", "a request gets one response, when it is due and no sooner")
-FOLLOWS = Property("REP-8", "schedule_is_followed", "the cluster takes each step that the spec allows", "schedule")
-SESSIONS = Property("REP-8", "sessions_follow_heartbeats", "a broker is fenced just while it is silent or shuts down")
-SHUTDOWNS = Property("REP-8", "shutdowns_wait_for_the_others", "a broker stops once no other takes it for a leader")
-DECIDES = Property(
+REQUESTS_ARE_ANSWERED = Property(
+    "REP-8", "requests_are_answered", "a running broker responds to each request once", "service"
+)
+RESPONSES_LEAVE_WHEN_DUE = Property(
+    "REP-8", "responses_leave_when_due", "a request gets one response, when it is due and no sooner"
+)
+SCHEDULE_IS_FOLLOWED = Property(
+    "REP-8", "schedule_is_followed", "the cluster takes each step that the spec allows", "schedule"
+)
+SESSIONS_FOLLOW_HEARTBEATS = Property(
+    "REP-8", "sessions_follow_heartbeats", "a broker is fenced just while it is silent or shuts down"
+)
+SHUTDOWNS_WAIT_FOR_THE_OTHERS = Property(
+    "REP-8", "shutdowns_wait_for_the_others", "a broker stops once no other takes it for a leader"
+)
+THE_CONTROLLER_DECIDES = Property(
     "REP-8",
     "the_controller_decides",
     "the controller throws no exception at a valid request",
@@ -230,13 +266,13 @@ THE_ISR_FOLLOWS_THE_FETCHES = Property(
 
 # REP-9: What an unclean election may lose
 
-ONLY_IF_ALLOWED = Property(
+UNCLEAN_ELECTIONS_ARE_ALLOWED = Property(
     "REP-9.only",
     "unclean_elections_are_allowed",
     "only an unclean election that was allowed loses what a replica still has",
     control="last_known_leader_is_elected",
 )
-UNCLEAN_ISR = Property(
+UNCLEAN_LEADERS_HAVE_A_TRUE_ISR = Property(
     "REP-9.rest",
     "unclean_leaders_have_a_true_isr",
     "after an unclean election, the ISR has what the new leader exposes",

@@ -18,7 +18,7 @@ from logproof.specs.catalogue.assumptions import (
 
 # TXN-1: Idempotent writes are appended once, in order
 
-APPENDS = Property(
+APPENDS_ARE_THOSE_OF_A_PLAIN_LOG = Property(
     "TXN-1.once",
     "appends_are_those_of_a_plain_log",
     "retries are recognised, and wrong batches refused",
@@ -27,21 +27,31 @@ APPENDS = Property(
 JUST_THE_NEXT_BATCH_IS_TAKEN = Property(
     "TXN-1.once", "just_the_next_batch_is_taken", "a batch is a retry, the next one, or refused"
 )
-RETRIES = Property("TXN-1.once", "replicas_recognise_retries", "a replica knows the last batches of each producer")
-IN_SEQUENCE = Property(
+REPLICAS_RECOGNISE_RETRIES = Property(
+    "TXN-1.once", "replicas_recognise_retries", "a replica knows the last batches of each producer"
+)
+BATCHES_ARE_APPENDED_IN_SEQUENCE = Property(
     "TXN-1.order", "batches_are_appended_in_sequence", "a batch is the next one of its producer", "service"
 )
 ABORTS_LEAVE_NO_GAP = Property(
     "TXN-1", "aborts_leave_no_gap", "after an abort, a producer has a new epoch or the next sequence"
 )
-REOPENED = Property(
+DOUBT_ENDS_A_PRODUCER = Property(
     "TXN-1", "doubt_ends_a_producer", "an application takes a new producer just after an unknown outcome"
 )
-SNAPSHOTS = Property("TXN-1", "just_valid_snapshots_are_loaded", "a snapshot is read as it was written, or refused")
-ONLY_GAPS = Property("TXN-1", "only_gaps_are_refused", "a batch is out of sequence only after a gap", "service")
-PRODUCER_IDS = Property("TXN-1", "producer_ids_are_unique", "no producer id is given out twice", "service")
-PRODUCERS = Property("TXN-1", "producer_state_follows_the_log", "a replica restores the last batches of each producer")
-IN_FLIGHT = Property("TXN-1", "requests_in_flight_are_limited", "a producer keeps to max.in.flight.requests")
+JUST_VALID_SNAPSHOTS_ARE_LOADED = Property(
+    "TXN-1", "just_valid_snapshots_are_loaded", "a snapshot is read as it was written, or refused"
+)
+ONLY_GAPS_ARE_REFUSED = Property(
+    "TXN-1", "only_gaps_are_refused", "a batch is out of sequence only after a gap", "service"
+)
+PRODUCER_IDS_ARE_UNIQUE = Property("TXN-1", "producer_ids_are_unique", "no producer id is given out twice", "service")
+PRODUCER_STATE_FOLLOWS_THE_LOG = Property(
+    "TXN-1", "producer_state_follows_the_log", "a replica restores the last batches of each producer"
+)
+REQUESTS_IN_FLIGHT_ARE_LIMITED = Property(
+    "TXN-1", "requests_in_flight_are_limited", "a producer keeps to max.in.flight.requests"
+)
 
 # TXN-2: Producers with old epochs are fenced
 
@@ -54,28 +64,36 @@ FENCED_PRODUCERS_WRITE_NOTHING = Property(
     "no batch has an older epoch than one before it",
     unless=(CLEAN_ELECTIONS, TOPICS_STAY),
 )
-OUTDATED = Property(
+OLD_EPOCHS_CHANGE_NOTHING = Property(
     "TXN-2.end",
     "old_epochs_change_nothing",
     "a coordinator writes nothing for a producer that is fenced",
     control="any_epoch_fences",
 )
-DECIDED = Property(
+COORDINATOR_DECIDES_AS_THE_SPEC = Property(
     "TXN-2",
     "coordinator_decides_as_the_spec",
     "each decision of a coordinator is that of the spec",
     control="late_commit_is_invalid",
 )
-FENCES = Property("TXN-2", "just_current_markers_are_taken", "a marker of an old epoch or coordinator is refused")
-IN_LOG = Property("TXN-2", "memory_is_the_log", "a coordinator has the transactions that its log has", "service")
-FENCEABLE = Property(
+JUST_CURRENT_MARKERS_ARE_TAKEN = Property(
+    "TXN-2", "just_current_markers_are_taken", "a marker of an old epoch or coordinator is refused"
+)
+TRANSACTIONS_MATCH_THE_LOG = Property(
+    "TXN-2", "memory_is_the_log", "a coordinator has the transactions that its log has", "service"
+)
+PRODUCERS_CAN_BE_FENCED = Property(
     "TXN-2",
     "producers_can_be_fenced",
     "an open transaction leaves an epoch for its markers",
     control="timeout_keeps_exhausted_id",
 )
-EPOCH = Property("TXN-2", "producers_use_their_epoch", "a request has the producer's version and its last epoch")
-FENCING = Property("TXN-2", "replicas_know_producer_epochs", "a replica knows the epoch of each producer")
+PRODUCERS_USE_THEIR_EPOCH = Property(
+    "TXN-2", "producers_use_their_epoch", "a request has the producer's version and its last epoch"
+)
+REPLICAS_KNOW_PRODUCER_EPOCHS = Property(
+    "TXN-2", "replicas_know_producer_epochs", "a replica knows the epoch of each producer"
+)
 CLEANERS_KEEP_LAST_BATCHES = Property(
     "TXN-2.log",
     "cleaners_keep_last_batches",
@@ -85,23 +103,23 @@ CLEANERS_KEEP_LAST_BATCHES = Property(
 
 # TXN-3: Transactions are seen whole or not at all
 
-COMPLETE = Property(
+COMMITTED_RECORDS_ARE_READ = Property(
     "TXN-3.all",
     "committed_records_are_read",
     "read_committed gets all committed records, in order",
     unless=(CLEAN_ELECTIONS, TOPICS_STAY, NO_LATE_REQUEST_OF_VERSION_1),
 )
-READ = Property(
+OUTPUTS_ARE_READ = Property(
     "TXN-3.all",
     "outputs_are_read",
     "read_committed reaches the end of the outputs",
     "convergence",
     unless=(CLEAN_ELECTIONS, TOPICS_STAY, REPLICAS_SURVIVE),
 )
-ABORTED = Property(
+FETCHES_NAME_ABORTED_TRANSACTIONS = Property(
     "TXN-3.none", "fetches_name_aborted_transactions", "a fetch lists its aborted transactions", "service"
 )
-VISIBLE = Property(
+ONLY_COMMITTED_RECORDS_ARE_READ = Property(
     "TXN-3.none",
     "only_committed_records_are_read",
     "read_committed gets only committed records",
@@ -127,10 +145,16 @@ FETCHES_RETURN_WHAT_IS_DECIDED = Property(
 MARKERS_FOLLOW_COMMITS = Property(
     "TXN-3", "markers_follow_commits", "a marker follows the commit of its outcome", "service"
 )
-WHOLE = Property("TXN-3", "only_whole_transactions_commit", "a producer commits all that it has written, or nothing")
-READS = Property("TXN-3", "replicas_show_what_is_committed", "read_committed follows from the markers in the log")
-CONFIRMED = Property("TXN-3", "responses_follow_commits", "what a producer is told is committed in the log", "service")
-ATOMIC = Property(
+ONLY_WHOLE_TRANSACTIONS_COMMIT = Property(
+    "TXN-3", "only_whole_transactions_commit", "a producer commits all that it has written, or nothing"
+)
+REPLICAS_SHOW_WHAT_IS_COMMITTED = Property(
+    "TXN-3", "replicas_show_what_is_committed", "read_committed follows from the markers in the log"
+)
+TRANSACTION_RESPONSES_FOLLOW_COMMITS = Property(
+    "TXN-3", "responses_follow_commits", "what a producer is told is committed in the log", "service"
+)
+TRANSACTIONS_ARE_ATOMIC = Property(
     "TXN-3",
     "transactions_are_atomic",
     "all markers of a transaction agree",
@@ -139,7 +163,7 @@ ATOMIC = Property(
 
 # TXN-4: Processing is exactly once
 
-ONCE = Property(
+INPUTS_ARE_PROCESSED_ONCE = Property(
     "TXN-4.once",
     "inputs_are_processed_once",
     "each input has one committed output",
@@ -152,32 +176,36 @@ ONCE = Property(
     ),
     control="generation_not_checked",
 )
-PROCESSED = Property(
+INPUTS_ARE_PROCESSED = Property(
     "TXN-4.all",
     "inputs_are_processed",
     "each input gets an output and a committed offset",
     "convergence",
     unless=(CLEAN_ELECTIONS, TOPICS_STAY, REPLICAS_SURVIVE),
 )
-CONTIGUOUS = Property(
+NO_INPUT_IS_SKIPPED = Property(
     "TXN-4.all",
     "no_input_is_skipped",
     "committed transactions skip no input",
     unless=(CLEAN_ELECTIONS, TOPICS_STAY, NO_LATE_REQUEST_OF_VERSION_1),
     control="position_kept_after_abort",
 )
-FETCHED = Property("TXN-4", "just_stable_offsets_are_fetched", "an offset is unstable until its marker is committed")
-STAGED = Property(
+JUST_STABLE_OFFSETS_ARE_FETCHED = Property(
+    "TXN-4", "just_stable_offsets_are_fetched", "an offset is unstable until its marker is committed"
+)
+STAGING_RESPONSES_FOLLOW_COMMITS = Property(
     "TXN-4", "responses_follow_commits", "staged offsets are confirmed once they are replicated", "service"
 )
-ZOMBIES = Property("TXN-4", "staged_offsets_are_fenced", "only a current member stages offsets", "service")
+STAGED_OFFSETS_ARE_FENCED = Property(
+    "TXN-4", "staged_offsets_are_fenced", "only a current member stages offsets", "service"
+)
 
 # TXN-5: No transaction hangs or mixes with another
 
-COMPLETION = Property(
+COMPLETION_FOLLOWS_MARKERS = Property(
     "TXN-5.known", "completion_follows_markers", "a transaction is complete after its markers", "service"
 )
-IN_THE_LOG = Property(
+CONFIRMED_MARKERS_ARE_IN_THE_LOG = Property(
     "TXN-5.known",
     "confirmed_markers_are_in_the_log",
     "a marker counts as written once it is committed",
@@ -186,33 +214,39 @@ IN_THE_LOG = Property(
 MARKERS_REACH_EACH_PARTITION = Property(
     "TXN-5.known", "markers_reach_each_partition", "a marker is sent again until its partition confirms it"
 )
-KNOWN = Property(
+NOTHING_HANGS = Property(
     "TXN-5.known",
     "nothing_hangs",
     "the coordinator knows each partition of an open transaction",
     unless=(CLEAN_ELECTIONS, TOPICS_STAY, NO_LATE_REQUEST_OF_VERSION_1, REPLACED_COORDINATORS_ARE_SILENT),
     control="unverified_transaction",
 )
-REQUESTED = Property(
+COMMITS_ARE_ASKED_FOR = Property(
     "TXN-5.apart",
     "commits_are_asked_for",
     "a transaction is committed only if its producer has asked for it",
     unless=(CLEAN_ELECTIONS, TOPICS_STAY, NO_LATE_REQUEST_OF_VERSION_1),
     control="late_end",
 )
-LATE_MARKERS = Property(
+LATE_MARKERS_ARE_REFUSED = Property(
     "TXN-5.apart", "late_markers_are_refused", "a marker of version 2 ends an older epoch", "service"
 )
-VERIFIED = Property("TXN-5", "batches_are_verified", "a coordinator knows of each batch of a transaction", "service")
-ADDED = Property("TXN-5", "partitions_are_added_first", "with version 1, and only then, a producer adds its partitions")
+BATCHES_ARE_VERIFIED = Property(
+    "TXN-5", "batches_are_verified", "a coordinator knows of each batch of a transaction", "service"
+)
+PARTITIONS_ARE_ADDED_FIRST = Property(
+    "TXN-5", "partitions_are_added_first", "with version 1, and only then, a producer adds its partitions"
+)
 
 # TXN-6: Every transaction ends
 
-ENDED = Property("TXN-6.ends", "decided_transactions_end", "without faults, a decided transaction completes", "service")
+DECIDED_TRANSACTIONS_END = Property(
+    "TXN-6.ends", "decided_transactions_end", "without faults, a decided transaction completes", "service"
+)
 LATE_TRANSACTIONS_END = Property(
     "TXN-6.ends", "late_transactions_end", "a transaction ends when its time is up", "convergence"
 )
-ENDS = Property(
+TRANSACTIONS_END = Property(
     "TXN-6.ends",
     "transactions_end",
     "each transaction ends",
@@ -220,17 +254,19 @@ ENDS = Property(
     unless=(CLEAN_ELECTIONS, TOPICS_STAY, REPLICAS_SURVIVE),
     control="repeated_marker_refused",
 )
-CURRENT = Property(
+CURRENT_PRODUCERS_GO_ON = Property(
     "TXN-6.served",
     "current_producers_go_on",
     "a producer with the current epoch is not fenced",
     control="epoch_checked_while_ending",
 )
-UNDER_WAY = Property("TXN-6", "awaited_markers_are_under_way", "a coordinator waits only for a request that is open")
-PRODUCER_ID_AWAITED = Property(
+AWAITED_MARKERS_ARE_UNDER_WAY = Property(
+    "TXN-6", "awaited_markers_are_under_way", "a coordinator waits only for a request that is open"
+)
+PRODUCERS_REQUEST_AN_ID = Property(
     "TXN-6", "clients_wait_for_what_they_need", "a client has one request for each thing that it lacks"
 )
-LOADED = Property(
+COORDINATOR_FOLLOWS_ITS_LOG = Property(
     "TXN-6",
     "coordinator_follows_its_log",
     "a coordinator decides on what its log has",
@@ -239,7 +275,9 @@ LOADED = Property(
 COORDINATORS_FOLLOW_LEADERS = Property(
     "TXN-6", "coordinators_follow_leaders", "the leader of each epoch has its own coordinator"
 )
-RESPONSES = Property("TXN-6", "decisions_are_told_when_committed", "a request gets its response as soon as it can")
+DECISIONS_ARE_TOLD_WHEN_COMMITTED = Property(
+    "TXN-6", "decisions_are_told_when_committed", "a request gets its response as soon as it can"
+)
 PRODUCERS_ARE_TOLD_THE_OUTCOME = Property(
     "TXN-6",
     "producers_are_told_the_outcome",
@@ -247,11 +285,19 @@ PRODUCERS_ARE_TOLD_THE_OUTCOME = Property(
     unless=(CLEAN_ELECTIONS, TOPICS_STAY),
     control="marker_of_same_epoch",
 )
-GOES_ON = Property("TXN-6", "producers_go_on", "a producer soon sends its next request")
-REACTS = Property("TXN-6", "producers_react_to_errors", "a producer repeats, aborts or ends, as each error asks")
+PRODUCERS_GO_ON = Property("TXN-6", "producers_go_on", "a producer soon sends its next request")
+PRODUCERS_REACT_TO_ERRORS = Property(
+    "TXN-6", "producers_react_to_errors", "a producer repeats, aborts or ends, as each error asks"
+)
 PRODUCERS_REPORT_WHAT_THEY_KNOW = Property(
     "TXN-6", "producers_report_what_they_know", "the outcome follows from the responses to EndTxn"
 )
-TIMERS = Property("TXN-6", "transaction_timers_are_exact", "transactions time out, and ids expire, at their times")
-TIMEOUT = Property("TXN-6", "transactions_get_their_time", "a transaction or its id ends only after its timeout")
-DEADLINE = Property("TXN-6", "transactions_keep_their_deadline", "the timeout of a transaction counts from its start")
+TRANSACTION_TIMEOUTS_ARE_KEPT = Property(
+    "TXN-6", "transaction_timers_are_exact", "transactions time out, and ids expire, at their times"
+)
+TRANSACTIONS_GET_THEIR_TIME = Property(
+    "TXN-6", "transactions_get_their_time", "a transaction or its id ends only after its timeout"
+)
+TRANSACTIONS_KEEP_THEIR_DEADLINE = Property(
+    "TXN-6", "transactions_keep_their_deadline", "the timeout of a transaction counts from its start"
+)

@@ -9,7 +9,7 @@ from types import FrameType
 from typing import Final
 
 from logproof.checkers.results.violation import Violation
-from logproof.checkers.rules.replication import NO_EXCEPTION
+from logproof.checkers.rules.replication import NODES_RAISE_NO_EXCEPTION
 
 MODEL: Final = "logproof.model."
 CHECKERS: Final = "logproof.checkers."
@@ -31,7 +31,7 @@ def violation_from(error: Exception) -> Violation | None:
         if module.startswith(MODEL):
             file = f"{module.removeprefix('logproof.').replace('.', '/')}.py"
             origin = f"{type(error).__name__} in {frame.f_code.co_qualname} ({file}:{line})"
-            return NO_EXCEPTION.violated(f"{origin}: {error}" if str(error) else origin)
+            return NODES_RAISE_NO_EXCEPTION.violated(f"{origin}: {error}" if str(error) else origin)
     return None
 
 
@@ -43,4 +43,4 @@ def is_of_user(frame: FrameType) -> bool:
 
 def origin_of(violation: Violation) -> str:
     """The type of a violation's exception, and where it was raised. It is empty for any other violation."""
-    return violation.found.partition(": ")[0] if violation.property == NO_EXCEPTION.name else ""
+    return violation.found.partition(": ")[0] if violation.property == NODES_RAISE_NO_EXCEPTION.name else ""

@@ -12,8 +12,8 @@ from typing import Final
 from logproof.checkers.refinement.quorum_oracle import ENTRIES, EPOCHS
 from logproof.checkers.results.excuses import Named, broken_if, collect_excuses
 from logproof.checkers.results.violation import Violation, count_examined
-from logproof.checkers.rules.quorum import A_MAJORITY_COMMITS, AGREE
-from logproof.checkers.rules.replication import SERVED
+from logproof.checkers.rules.quorum import A_MAJORITY_COMMITS, CONTROLLERS_CONVERGE
+from logproof.checkers.rules.replication import HEALTHY_CLUSTERS_SERVE
 from logproof.checkers.simulator.checks import convergence
 from logproof.checkers.simulator.checks.check import Check
 from logproof.checkers.simulator.links import both_ways, draw_order
@@ -118,7 +118,7 @@ class ClusterHealing:
         responses = run.deployment.responses
         if not any(isinstance(event, CreateTopic | GrowTopic | DeleteTopic) for event, _ in run.events):
             return None
-        SERVED.count()
+        HEALTHY_CLUSTERS_SERVE.count()
         broker = 0
         expected = TopicsResponse(Error.NONE, (Error.UNKNOWN_TOPIC_OR_PARTITION,))
         for _ in range(CONTROLLER_REQUEST_ATTEMPTS):
@@ -128,7 +128,7 @@ class ClusterHealing:
                 return None
             if responses and responses.pop().response == expected:
                 return None
-        return SERVED.violated("no request about topics gets the controller's decision")
+        return HEALTHY_CLUSTERS_SERVE.violated("no request about topics gets the controller's decision")
 
     def find_expected_stalls(self) -> dict[str, str]:
         """What has not converged and need not, with the faults that explain it."""
@@ -186,8 +186,10 @@ class QuorumHealing:
             violation = self.commit_in_majority(missing, events_max)
         else:
             checks_hold = self.advance(events_max, lambda: not self.pending() or self.lacks_a_disk())
-            is_stuck = checks_hold and AGREE.fails_if(self.pending(), broken_if(self.lacks_a_disk(), VOTERS_KEEP_DISKS))
-            violation = AGREE.violated(self.pending()) if is_stuck else None
+            is_stuck = checks_hold and CONTROLLERS_CONVERGE.fails_if(
+                self.pending(), broken_if(self.lacks_a_disk(), VOTERS_KEEP_DISKS)
+            )
+            violation = CONTROLLERS_CONVERGE.violated(self.pending()) if is_stuck else None
         return violation and replace(violation, event=start, missing=missing)
 
     def commit_in_majority(self, missing: tuple[int, ...], events_max: int) -> Violation | None:

@@ -15,7 +15,11 @@ from typing import Any, Final, NamedTuple
 from logproof.checkers.refinement.groups.single_step import Refused
 from logproof.checkers.results.violation import Property, PropertyViolated
 from logproof.checkers.rules.offsets import MEMBER_EPOCHS_FENCE_OFFSETS
-from logproof.checkers.rules.rebalancing import CONSUMER_GROUPS_ARE_LOADED, HEARTBEATS_GET_WHAT_IS_FREE, TARGET
+from logproof.checkers.rules.rebalancing import (
+    CONSUMER_GROUPS_ARE_LOADED,
+    HEARTBEATS_GET_WHAT_IS_FREE,
+    TARGETS_ARE_COMPLETE,
+)
 from logproof.model.group.coordinator.encoding.messages import decode_record
 from logproof.model.group.coordinator.encoding.names import GroupNames, id_text
 from logproof.model.group.coordinator.reconciliation import Member
@@ -129,7 +133,7 @@ class MirroredGroup:
         invented = reduce(or_, (*self.log.group.target.values(), *assigned), 0) & ~self.ever_existing
         partitions = (self.log.names.partitions[number] for number in partitions_of(invented))
         names = [f"{topic}-{index}" for topic, index in partitions]
-        TARGET.require(not names, f"a member is to get {', '.join(names)}, which has never existed")
+        TARGETS_ARE_COMPLETE.require(not names, f"a member is to get {', '.join(names)}, which has never existed")
 
     def age_topic(self, name: str) -> None:
         """Create a topic, add a partition to it, or at last delete it."""

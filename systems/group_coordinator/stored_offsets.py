@@ -16,7 +16,7 @@ from logproof.checkers.refinement.offsets.offset_states import ABSENT, Offset, O
 from logproof.checkers.refinement.spec_checker import SpecChecker
 from logproof.checkers.results.excuses import excuses
 from logproof.checkers.results.violation import Property
-from logproof.checkers.rules.offsets import OFFSETS_FETCHED, OFFSETS_STAY
+from logproof.checkers.rules.offsets import FETCHED_OFFSETS_ARE_COMMITTED, OFFSETS_STAY
 from logproof.model.group.settings import Settings
 from logproof.model.protocol import NO_EPOCH, Error
 from logproof.specs.language import NONE
@@ -160,11 +160,11 @@ class StoredOffsets:
     def check_offset(self, key: Key, error: int, value: Offset, *, requires_stable: bool) -> None:
         is_unstable = requires_stable and any(key in staged for staged in self.staged.values())
         right_error = Error.UNSTABLE_OFFSET_COMMIT if is_unstable else Error.NONE
-        OFFSETS_FETCHED.require_equal(f"the error of {key}", error, right_error)
+        FETCHED_OFFSETS_ARE_COMMITTED.require_equal(f"the error of {key}", error, right_error)
         if not is_unstable:
             journal = self.journal_of(key)
             last_version = len(journal.versions) - 1  # the driver commits each write at once
             journal.write("coordinator_answer_fetch", NONE, last_version, *journal.in_spec(value))
             right = self.committed[key].value if key in self.committed else ABSENT
             found = f"{key} has {describe(value)}, where the spec has {describe(right)}"
-            OFFSETS_FETCHED.require(self.is_allowed(key), found)
+            FETCHED_OFFSETS_ARE_COMMITTED.require(self.is_allowed(key), found)

@@ -7,8 +7,8 @@ from typing import Final
 
 from logproof.checkers.environment.choices import Choices
 from logproof.checkers.results.violation import Property
-from logproof.checkers.rules.offsets import MEMBER_EPOCHS_FENCE_OFFSETS, OFFSETS_FETCHED, OFFSETS_STAY
-from logproof.checkers.rules.rebalancing import GROUP_IN_LOG
+from logproof.checkers.rules.offsets import FETCHED_OFFSETS_ARE_COMMITTED, MEMBER_EPOCHS_FENCE_OFFSETS, OFFSETS_STAY
+from logproof.checkers.rules.rebalancing import GROUPS_MATCH_THE_LOG
 from logproof.checkers.search.shrinking import shrink_case
 from logproof.checkers.search.story import number_steps
 from logproof.checkers.search.subject import Outcome
@@ -46,7 +46,7 @@ FENCES_COMMITS: Final = Property(
 )
 SYNC_ENDS: Final = Property("GRP-5", "rebalances_end", "a group waits for a SyncGroup only for the rebalance timeout")
 OFFSET_RULES: Final = {
-    WRONG_OFFSET: OFFSETS_FETCHED,
+    WRONG_OFFSET: FETCHED_OFFSETS_ARE_COMMITTED,
     OFFSETS_OF_OTHER_EPOCH: Property("OFF-1", "offsets_follow_the_epoch", "offsets come from the group in the log"),
     LOST_OFFSET: Property("OFF-1.kept", "offsets_survive_fail_overs", "a new coordinator has the committed offsets"),
     EXPIRED_OFFSET: OFFSETS_STAY,
@@ -54,7 +54,7 @@ OFFSET_RULES: Final = {
 RULES_BY_TEXT: Final = {
     **OFFSET_RULES,
     UNSETTLED: SETTLES,
-    OTHER_GROUP: GROUP_IN_LOG,
+    OTHER_GROUP: GROUPS_MATCH_THE_LOG,
     ENDLESS_SYNC: SYNC_ENDS,
     EARLY_CLASSIC_REMOVAL: KEEPS_MEMBERS,
     EARLY_MODERN_REMOVAL: KEEPS_MEMBERS,
@@ -104,7 +104,7 @@ def count_by_property(cases: Cases) -> dict[Property, int]:
         KEEPS_MEMBERS: cases.timely_heartbeats,
         FENCES_COMMITS: cases.commits,
         FENCES_MEMBERS: cases.fenced_heartbeats,
-        GROUP_IN_LOG: cases.fail_overs,
+        GROUPS_MATCH_THE_LOG: cases.fail_overs,
         SYNC_ENDS: cases.awaited_syncs,
         **{rule: cases.fetches[problem] for problem, rule in OFFSET_RULES.items()},
     }

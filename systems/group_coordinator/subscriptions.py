@@ -16,7 +16,7 @@ from logproof.checkers.environment.choices import Choices
 from logproof.checkers.fuzzers.components.harness import Harness
 from logproof.checkers.results.excuses import excuses
 from logproof.checkers.rules.offsets import MEMBER_EPOCHS_FENCE_OFFSETS
-from logproof.checkers.rules.rebalancing import CONSUMERS_STAY_OR_GO, TARGET
+from logproof.checkers.rules.rebalancing import CONSUMERS_STAY_OR_GO, TARGETS_ARE_COMPLETE
 from logproof.model.events import NEVER
 from logproof.model.group.coordinator.reconciliation import Member
 from logproof.model.group.partitions import partitions_of, set_of
@@ -142,13 +142,15 @@ class KafkaSubscriptions:
                 member = self.logged(number)
                 sent = client.instance, member.epoch, member.assigned, client.topics, client.rebalance_seconds
                 self.exchange(HeartbeatRequest(number, *sent))
-        TARGET.require(self.has_complete_target(), "the targets are not the partitions that the members subscribe to")
+        TARGETS_ARE_COMPLETE.require(
+            self.has_complete_target(), "the targets are not the partitions that the members subscribe to"
+        )
         held_in_absence = sum(self.logged(number).assigned for number in self.clients if number not in present)
         for number in present:
             target = self.group.log.group.target.get(self.group.log.number(f"m{number}"), 0)
             partitions = list(partitions_of(self.logged(number).assigned))
             right = list(partitions_of(target & ~held_in_absence))
-            TARGET.require_equal(f"the partitions of member m{number} in the end", partitions, right)
+            TARGETS_ARE_COMPLETE.require_equal(f"the partitions of member m{number} in the end", partitions, right)
 
     # -- steps
 

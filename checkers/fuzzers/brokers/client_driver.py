@@ -12,8 +12,8 @@ from logproof.checkers.fuzzers.brokers.client_duties import ClientDuties, awaite
 from logproof.checkers.fuzzers.brokers.duties import Duties
 from logproof.checkers.fuzzers.components.faulty_parts import WAKE_FORGOTTEN
 from logproof.checkers.fuzzers.components.harness import Harness
-from logproof.checkers.rules.clients import AWAITS
-from logproof.checkers.rules.transactions import REOPENED
+from logproof.checkers.rules.clients import CLIENTS_REQUEST_WHAT_THEY_NEED
+from logproof.checkers.rules.transactions import DOUBT_ENDS_A_PRODUCER
 from logproof.model import protocol
 from logproof.model.client import events as client_events
 from logproof.model.client.applications import Delivered
@@ -139,9 +139,13 @@ class ClientsDriver:
             self.agenda.cancel_timers(event.broker)
         for effect in system.effects:
             if isinstance(effect, Message):
-                AWAITS.require(effect.receiver != protocol.NO_LEADER, "a request goes to no broker")
+                CLIENTS_REQUEST_WHAT_THEY_NEED.require(
+                    effect.receiver != protocol.NO_LEADER, "a request goes to no broker"
+                )
                 if isinstance(effect.delivery, client_events.Disconnect):
-                    AWAITS.require(isinstance(event, events.Restart), "a connection breaks without a restart")
+                    CLIENTS_REQUEST_WHAT_THEY_NEED.require(
+                        isinstance(event, events.Restart), "a connection breaks without a restart"
+                    )
             is_wake = isinstance(effect, Timer) and isinstance(effect.event, client_events.Wake)
             if not (is_wake and self.forgets_wakes):
                 self.agenda.add(effect)
@@ -151,7 +155,7 @@ class ClientsDriver:
         self.is_in_doubt |= SendOutcome.UNKNOWN in outcomes
         if outcomes:
             needs_new_producer = self.is_in_doubt and not self.sender.pending
-            REOPENED.require_equal(
+            DOUBT_ENDS_A_PRODUCER.require_equal(
                 "whether it has a new producer", self.sender.producer is not producer_before, needs_new_producer
             )
             if needs_new_producer:
@@ -176,7 +180,9 @@ class ClientsDriver:
             self.agenda.cancel_timers(client.number)
             self.perform(client_events.RestartClient(client.number))
             awaited_after = awaited(client, protocol.Request)
-            AWAITS.require(awaited_before.isdisjoint(awaited_after), "it waits for the former process")
+            CLIENTS_REQUEST_WHAT_THEY_NEED.require(
+                awaited_before.isdisjoint(awaited_after), "it waits for the former process"
+            )
         elif fault == "hang":
             self.perform(client_events.KeepBusy(client.number, duration_ms))
         elif system.consumers:

@@ -6,10 +6,14 @@ from typing import Final
 
 from logproof.checkers.fuzzers.brokers.duties import PROMPTLY_MS, Duties
 from logproof.checkers.results.conventions import SLACK
-from logproof.checkers.rules.clients import AWAITS
-from logproof.checkers.rules.offsets import CONSUMER_AWAITS
-from logproof.checkers.rules.rebalancing import MEMBER_AWAITS, SHARE_MEMBER_AWAITS, SHARES
-from logproof.checkers.rules.transactions import COORDINATORS_FOLLOW_LEADERS, PRODUCER_ID_AWAITED
+from logproof.checkers.rules.clients import CLIENTS_REQUEST_WHAT_THEY_NEED
+from logproof.checkers.rules.offsets import POSITIONS_KNOW_THEIR_LEADER
+from logproof.checkers.rules.rebalancing import (
+    MEMBERS_REQUEST_WHAT_THEY_NEED,
+    SHARE_MEMBERS_REQUEST_WHAT_THEY_NEED,
+    SHARES_FOLLOW_LEADERS,
+)
+from logproof.checkers.rules.transactions import COORDINATORS_FOLLOW_LEADERS, PRODUCERS_REQUEST_AN_ID
 from logproof.model import protocol
 from logproof.model.client import events
 from logproof.model.client.applications import Consumer, Sender
@@ -50,12 +54,16 @@ class ClientDuties:
         """Require that a client wakes up by a time. Only the timer that it started last counts."""
         if due_ms < NEVER:
             due_ms = max(due_ms, self.agenda.now)
-            AWAITS.require(client.wake_ms <= due_ms, f"it has work at {due_ms} ms, and sleeps until {client.wake_ms}")
+            CLIENTS_REQUEST_WHAT_THEY_NEED.require(
+                client.wake_ms <= due_ms, f"it has work at {due_ms} ms, and sleeps until {client.wake_ms}"
+            )
             self.require_soon(events.Wake(client.number), within_ms=due_ms - self.agenda.now)
 
     def check_metadata(self, client: NetworkClient) -> None:
         requests = len(awaited(client, protocol.MetadataRequest))
-        AWAITS.require_equal("its requests for metadata", requests, int(client.is_requesting_metadata))
+        CLIENTS_REQUEST_WHAT_THEY_NEED.require_equal(
+            "its requests for metadata", requests, int(client.is_requesting_metadata)
+        )
         if not requests:
             wait_ms = METADATA_BACKOFF_MAX_MS if client.metadata.is_needed else client.metadata_max_age_ms
             self.require_wake(client, self.agenda.now + wait_ms)
@@ -70,14 +78,16 @@ class ClientDuties:
         self.check_metadata(sender)
         self.require_wake(sender, producer.next_poll_ms(self.agenda.now))
         requests = len(awaited(sender, protocol.InitProducerIdRequest))
-        PRODUCER_ID_AWAITED.require_equal(
+        PRODUCERS_REQUEST_AN_ID.require_equal(
             "its requests for a producer id", requests, int(producer.producer_id == NO_ID)
         )
         is_lost = len(producer.requests) > len(awaited(sender, protocol.ProduceRequest))
-        AWAITS.require(not is_lost, "its producer waits for a request that is given up")
+        CLIENTS_REQUEST_WHAT_THEY_NEED.require(not is_lost, "its producer waits for a request that is given up")
         leaders = (producer.leaders.get(partition, protocol.NO_HINT) for partition in producer.accumulator.queues)
         if any(leader.broker == protocol.NO_LEADER for leader in leaders):
-            AWAITS.require(sender.metadata.is_needed, "it does not look for a leader that it needs")
+            CLIENTS_REQUEST_WHAT_THEY_NEED.require(
+                sender.metadata.is_needed, "it does not look for a leader that it needs"
+            )
 
     def check_consumer(self, consumer: Consumer) -> None:
         member = consumer.member
@@ -89,7 +99,7 @@ class ClientDuties:
         self.require_wake(consumer, consumer.fetcher.wake_ms)
         for partition, position in consumer.fetcher.positions.items():
             known_leader = consumer.metadata.leaders.get(partition, protocol.NO_HINT)
-            CONSUMER_AWAITS.require(
+            POSITIONS_KNOW_THEIR_LEADER.require(
                 position.leader.epoch >= known_leader.epoch, "a position has not heard of its leader"
             )
         if member is not None:
@@ -100,19 +110,23 @@ class ClientDuties:
         settings = member.settings
         self.require_soon(events.Poll(number))
         self.require_soon(events.SendMemberHeartbeat(number), within_ms=settings.heartbeat_interval_ms)
-        MEMBER_AWAITS.require_equal("what its member has yet to send", member.requests, [])
+        MEMBERS_REQUEST_WHAT_THEY_NEED.require_equal("what its member has yet to send", member.requests, [])
         if member.needs_coordinator and not awaited(consumer, protocol.FindCoordinatorRequest):
             self.require_wake(consumer, self.agenda.now + SLACK * settings.retry_backoff_ms)
         under_way = awaited(consumer, protocol.GroupRequest)
         for correlation_id in member.awaited:
-            MEMBER_AWAITS.require(correlation_id in under_way, "its member waits for a request that is given up")
+            MEMBERS_REQUEST_WHAT_THEY_NEED.require(
+                correlation_id in under_way, "its member waits for a request that is given up"
+            )
             if consumer.coordinator not in (protocol.NO_LEADER, consumer.exchanges[correlation_id].broker):
                 self.require_soon(events.GiveUp(number, correlation_id), within_ms=0)
 
     def check_share_member(self, member: ShareConsumer) -> None:
         self.check_metadata(member)
         requests = awaited(member, protocol.ShareRequest)
-        SHARE_MEMBER_AWAITS.require_equal("its requests about records", len(requests), int(member.is_waiting))
+        SHARE_MEMBERS_REQUEST_WHAT_THEY_NEED.require_equal(
+            "its requests about records", len(requests), int(member.is_waiting)
+        )
         if not requests and member.metadata.topics:
             self.require_wake(member, member.busy_end)
 
@@ -135,7 +149,9 @@ class ClientDuties:
         service = broker.shares
         assert service is not None
         epochs = {index: coordinator.epoch for index, coordinator in service.coordinators.items()}
-        SHARES.require_equal("the epochs of its coordinators", epochs, led_epochs(broker, protocol.SHARE_STATE_TOPIC))
+        SHARES_FOLLOW_LEADERS.require_equal(
+            "the epochs of its coordinators", epochs, led_epochs(broker, protocol.SHARE_STATE_TOPIC)
+        )
         for coordinator in service.coordinators.values():
             if any(end_offset <= coordinator.log.high_watermark for end_offset, _, _ in coordinator.waiting):
                 self.require_wake(service.client, AT_ONCE)
@@ -143,6 +159,8 @@ class ClientDuties:
                 self.require_wake(service.client, self.agenda.now + PROMPTLY_MS)
         for (_, partition), share in service.shares.items():
             leader = broker.replicas[partition].state.current_leader
-            SHARES.require_equal("the leader of a share", (broker.number, share.leader_epoch), leader)
+            SHARES_FOLLOW_LEADERS.require_equal("the leader of a share", (broker.number, share.leader_epoch), leader)
             if share.start_offset == protocol.NO_OFFSET:
-                SHARES.require(awaited(service.client, protocol.ShareGroupStateRequest), "nothing loads a share")
+                SHARES_FOLLOW_LEADERS.require(
+                    awaited(service.client, protocol.ShareGroupStateRequest), "nothing loads a share"
+                )

@@ -13,8 +13,8 @@ from logproof.checkers.fuzzers.brokers.lookups import check_lookup
 from logproof.checkers.fuzzers.brokers.pending_requests import PendingRequest
 from logproof.checkers.fuzzers.brokers.reactions import Reactions
 from logproof.checkers.fuzzers.components.harness import Harness
-from logproof.checkers.rules.replication import STOPS, TIMELY
-from logproof.checkers.rules.transactions import PRODUCER_IDS
+from logproof.checkers.rules.replication import FAILED_DISKS_STOP_THEIR_BROKERS, RESPONSES_LEAVE_WHEN_DUE
+from logproof.checkers.rules.transactions import PRODUCER_IDS_ARE_UNIQUE
 from logproof.checkers.simulator.bugs import bugs_of
 from logproof.checkers.simulator.disks import KILLED, storage_of
 from logproof.model import protocol
@@ -115,14 +115,18 @@ class BrokersDriver:
             self.agenda.add(effect)
         self.cluster.effects.clear()
         for outgoing in self.cluster.responses:
-            TIMELY.require(outgoing.request_id in self.pending, "a response leaves for which nobody waits")
+            RESPONSES_LEAVE_WHEN_DUE.require(
+                outgoing.request_id in self.pending, "a response leaves for which nobody waits"
+            )
             pending = self.pending.pop(outgoing.request_id)
             if not pending.broker.has_stopped:
                 pending.check(outgoing.response, self.agenda.now)
                 check_lookup(pending.broker, pending.request, outgoing.response)
             if isinstance(outgoing.response, protocol.InitProducerIdResponse) and not outgoing.response.error:
                 producer_id = outgoing.response.producer_id
-                PRODUCER_IDS.require(producer_id not in self.producer_ids, f"it gives out {producer_id} again")
+                PRODUCER_IDS_ARE_UNIQUE.require(
+                    producer_id not in self.producer_ids, f"it gives out {producer_id} again"
+                )
                 self.producer_ids.add(producer_id)
         self.cluster.responses.clear()
         self.pending = {
@@ -140,7 +144,9 @@ class BrokersDriver:
             self.pending[request_id] = PendingRequest(broker, request, self.agenda.now)
         self.cluster.handle(number, request_id, request, self.agenda.now)
         if has_stopped:
-            STOPS.require(not self.cluster.responses and not self.cluster.effects, "it handles a request")
+            FAILED_DISKS_STOP_THEIR_BROKERS.require(
+                not self.cluster.responses and not self.cluster.effects, "it handles a request"
+            )
         self.take_effects()
 
     # -- clients

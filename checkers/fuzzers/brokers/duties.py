@@ -9,7 +9,11 @@ from logproof.checkers.fuzzers.brokers.agenda import Agenda
 from logproof.checkers.results.conventions import SLACK
 from logproof.checkers.rules.log import FILES_FOLLOW_THEIR_REPLICAS, FILES_HAVE_THEIR_SETTINGS
 from logproof.checkers.rules.rebalancing import COORDINATORS_FOLLOW_LEADERS
-from logproof.checkers.rules.replication import ROLES, STOPS, WAKES
+from logproof.checkers.rules.replication import (
+    ALL_THAT_WAITS_IS_WOKEN,
+    FAILED_DISKS_STOP_THEIR_BROKERS,
+    ROLES_FOLLOW_THE_METADATA,
+)
 from logproof.model.cluster import events
 from logproof.model.cluster.broker import Broker
 from logproof.model.cluster.cluster import Cluster
@@ -34,8 +38,8 @@ class Duties:
 
     def require_soon(self, *candidates: Event, within_ms: int = NEVER // 2) -> None:
         """Require that one of some events is due in time. By default any time will do, except NEVER."""
-        if WAKES.fails_if(self.agenda.first_ms(*candidates) > self.agenda.now + within_ms):
-            WAKES.require(holds=False, found=f"{candidates[0]} comes too late, or never")
+        if ALL_THAT_WAITS_IS_WOKEN.fails_if(self.agenda.first_ms(*candidates) > self.agenda.now + within_ms):
+            ALL_THAT_WAITS_IS_WOKEN.require(holds=False, found=f"{candidates[0]} comes too late, or never")
 
     def check_broker(self, broker: Broker) -> None:
         number = broker.number
@@ -52,11 +56,13 @@ class Duties:
             self.require_soon(events.SendMetadata(number), *reads)
         else:
             states = {partition: replica.state for partition, replica in broker.replicas.items()}
-            ROLES.require_equal(
+            ROLES_FOLLOW_THE_METADATA.require_equal(
                 f"the replicas of broker {number}", states, dict(self.cluster.metadata.partitions_at(number))
             )
         for replica in broker.replicas.values():
-            STOPS.require_equal(f"the error of a log of broker {number}", replica.log.failure, None)
+            FAILED_DISKS_STOP_THEIR_BROKERS.require_equal(
+                f"the error of a log of broker {number}", replica.log.failure, None
+            )
             if replica.leads:
                 self.check_leader(self.cluster.partitions[replica.partition], replica)
             elif replica.follows:
@@ -73,14 +79,18 @@ class Duties:
             must_lead = leader == broker.number
             must_follow = leader not in (None, broker.number)
             roles = must_lead, must_follow
-            ROLES.require_equal("whether a replica leads and follows", (replica.leads, replica.follows), roles)
+            ROLES_FOLLOW_THE_METADATA.require_equal(
+                "whether a replica leads and follows", (replica.leads, replica.follows), roles
+            )
             if partition.id not in broker.replicas and not partition.is_deleted:
-                ROLES.require_equal("the end of a replica that was moved away", replica.log.end_offset, 0)
+                ROLES_FOLLOW_THE_METADATA.require_equal(
+                    "the end of a replica that was moved away", replica.log.end_offset, 0
+                )
 
     def check_leader(self, partition: Partition, leader: Replica) -> None:
         ids = partition.id, leader.number
         committable = [end for end in leader.log.ends if leader.high_watermark < end <= leader.next_high_watermark()]
-        WAKES.require_equal("the ends of the batches that could be committed", committable, [])
+        ALL_THAT_WAITS_IS_WOKEN.require_equal("the ends of the batches that could be committed", committable, [])
         self.require_soon(events.CheckIsr(*ids), within_ms=self.settings.replica_lag_time_max_ms)
         if leader.pending is not None and leader.state.partition_epoch == partition.state.partition_epoch:
             _, error = partition.requests[leader.number] or (None, None)
@@ -103,10 +113,12 @@ class Duties:
     def check_parked_fetch(self, partition: Partition, fetch: ParkedFetch) -> None:
         leader = partition.replicas[fetch.leader]
         left_ms = fetch.deadline_ms - self.agenda.now
-        WAKES.require(left_ms <= (self.settings.replica_fetch_wait_max_ms or 0), "a fetch is held back for too long")
+        ALL_THAT_WAITS_IS_WOKEN.require(
+            left_ms <= (self.settings.replica_fetch_wait_max_ms or 0), "a fetch is held back for too long"
+        )
         self.require_soon(events.CheckParked(partition.id, fetch.leader), within_ms=left_ms)
         waits_for = fetch.request.leader_epoch, fetch.request.offset
-        WAKES.require_equal(
+        ALL_THAT_WAITS_IS_WOKEN.require_equal(
             "what a held fetch waits for", waits_for, (leader.state.leader_epoch, leader.log.end_offset)
         )
 

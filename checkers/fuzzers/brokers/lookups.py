@@ -6,7 +6,7 @@ Source: KIP-79 and KIP-207 (ListOffsets); KIP-320 (OffsetForLeaderEpoch); AutoTo
 from __future__ import annotations
 
 from logproof.checkers.fuzzers.brokers.pending_requests import access_error
-from logproof.checkers.rules.log import OFFSETS
+from logproof.checkers.rules.log import OFFSETS_ARE_FOUND_BY_TIME
 from logproof.checkers.rules.rebalancing import COORDINATORS_ARE_FOUND
 from logproof.checkers.rules.replication import BROKERS_REPORT_THEIR_METADATA, LEADER_EPOCHS_FOLLOW_THE_BATCHES
 from logproof.model import protocol
@@ -33,10 +33,10 @@ def offset_result(leader: Replica, timestamp: int) -> tuple[Error, int]:
 
 def check_offset(broker: Broker, query: protocol.OffsetQuery, result: protocol.FoundOffset) -> None:
     if error := access_error(broker, query.partition):
-        OFFSETS.require_equal("the error", result.error, error)
+        OFFSETS_ARE_FOUND_BY_TIME.require_equal("the error", result.error, error)
     else:
         expected = offset_result(broker.replicas[query.partition], query.timestamp)
-        OFFSETS.require_equal("the error and the offset", (result.error, result.offset), expected)
+        OFFSETS_ARE_FOUND_BY_TIME.require_equal("the error and the offset", (result.error, result.offset), expected)
 
 
 def check_end_of_epoch(broker: Broker, query: protocol.EpochQuery, result: protocol.FoundOffset) -> None:

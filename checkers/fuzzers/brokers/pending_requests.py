@@ -10,9 +10,13 @@ from itertools import accumulate
 
 from logproof.checkers.refinement.services.records.writes import bytes_max
 from logproof.checkers.results.violation import Property
-from logproof.checkers.rules.log import RESPONSES_LEAVE_WHEN_DUE
-from logproof.checkers.rules.rebalancing import COORDINATED
-from logproof.checkers.rules.replication import ACKNOWLEDGED, FETCHED, TIMELY
+from logproof.checkers.rules.log import DELETIONS_ARE_CONFIRMED_WHEN_DUE
+from logproof.checkers.rules.rebalancing import GROUP_REQUESTS_HAVE_A_COORDINATOR
+from logproof.checkers.rules.replication import (
+    FETCHES_FOLLOW_THEIR_REPLICA,
+    RESPONSES_LEAVE_WHEN_DUE,
+    WRITES_ARE_ACKNOWLEDGED_WHEN_DUE,
+)
 from logproof.model import protocol
 from logproof.model.cluster.broker import FORWARDING_SESSIONS, Broker
 from logproof.model.cluster.replica import Replica
@@ -118,13 +122,17 @@ class PendingRequest:
     def check(self, response: Response | None, now: int) -> None:
         """Check the response that the last event has sent, or else that the request may still wait."""
         request = self.request
-        TIMELY.require(now <= self.deadline_ms, f"a {type(request).__name__} waits beyond its timeout")
+        RESPONSES_LEAVE_WHEN_DUE.require(
+            now <= self.deadline_ms, f"a {type(request).__name__} waits beyond its timeout"
+        )
         if isinstance(request, protocol.FetchRequest):
             self.check_fetch(request.partitions[0].fetch_offset, fetch_result(self.broker, request), response, now)
         elif isinstance(request, protocol.ProduceRequest | protocol.DeleteRecordsRequest):
             self.check_write(response, now)
         elif isinstance(request, protocol.GroupRequest) and response is None:
-            COORDINATED.require(self.broker.groups.contexts, "a request waits for a coordinator that has ended")
+            GROUP_REQUESTS_HAVE_A_COORDINATOR.require(
+                self.broker.groups.contexts, "a request waits for a coordinator that has ended"
+            )
         self.is_new = False
 
     def check_fetch(self, offset: int, expected: Fetched, response: Response | None, now: int) -> None:
@@ -138,11 +146,15 @@ class PendingRequest:
             # A replica that is moved away first learns of its next epoch.
             is_moved = (result.error, expected.error) == (Error.FENCED_LEADER_EPOCH, Error.NOT_LEADER_OR_FOLLOWER)
             if self.is_new or not is_moved:
-                FETCHED.require_equal("the result of a fetch", result, expected)
+                FETCHES_FOLLOW_THEIR_REPLICA.require_equal("the result of a fetch", result, expected)
             is_behind = offset < expected.high_watermark  # compaction may have removed all that lies between
-            TIMELY.require(has_news or is_behind or now == self.deadline_ms, "a fetch without news does not wait")
+            RESPONSES_LEAVE_WHEN_DUE.require(
+                has_news or is_behind or now == self.deadline_ms, "a fetch without news does not wait"
+            )
         else:
-            TIMELY.require(not (has_news if self.is_new else must_wake), "a fetch waits although there is news for it")
+            RESPONSES_LEAVE_WHEN_DUE.require(
+                not (has_news if self.is_new else must_wake), "a fetch waits although there is news for it"
+            )
 
     def write_result(self) -> Error | None:
         """The expected error code of a Produce or a DeleteRecords, or None while it must wait."""
@@ -159,8 +171,8 @@ class PendingRequest:
     def rule_of_response(self, error: Error) -> Property:
         """A wrong acknowledgement may lose a record, whereas a wrong error only delays it."""
         if isinstance(self.request, protocol.DeleteRecordsRequest):
-            return RESPONSES_LEAVE_WHEN_DUE
-        return TIMELY if error else ACKNOWLEDGED
+            return DELETIONS_ARE_CONFIRMED_WHEN_DUE
+        return RESPONSES_LEAVE_WHEN_DUE if error else WRITES_ARE_ACKNOWLEDGED_WHEN_DUE
 
     def check_write(self, response: Response | None, now: int) -> None:
         expected = self.write_result()
@@ -172,4 +184,4 @@ class PendingRequest:
             rule.require(error is expected or has_timed_out, f"a {kind} gets {error.name}")
         elif not (isinstance(self.request, protocol.DeleteRecordsRequest) and self.broker.metadata.fenced):
             # Nothing wakes a deletion when a replica outside of the ISR is fenced.
-            TIMELY.require(expected is None, f"a {kind} waits although its result is known")
+            RESPONSES_LEAVE_WHEN_DUE.require(expected is None, f"a {kind} waits although its result is known")

@@ -7,8 +7,8 @@ from __future__ import annotations
 
 from logproof.checkers.rules.replication import (
     REASSIGNMENTS_END_AT_ONCE,
-    SESSIONS,
-    SHUTDOWNS,
+    SESSIONS_FOLLOW_HEARTBEATS,
+    SHUTDOWNS_WAIT_FOR_THE_OTHERS,
     THE_ISR_FOLLOWS_THE_FETCHES,
     UNCLEAN_ELECTIONS_ARE_DUE,
 )
@@ -34,7 +34,9 @@ class Reactions:
         if isinstance(event, events.Heartbeat):
             self.heard_ms[event.broker] = now
             is_fenced = event.broker in self.cluster.metadata.fenced
-            SESSIONS.require_equal("whether it is fenced", is_fenced, event.broker in before.shutting_down)
+            SESSIONS_FOLLOW_HEARTBEATS.require_equal(
+                "whether it is fenced", is_fenced, event.broker in before.shutting_down
+            )
         elif isinstance(event, events.CheckSessions):
             self.check_sessions(before, now)
         elif isinstance(event, events.EndShutdown):
@@ -50,7 +52,9 @@ class Reactions:
         metadata = self.cluster.metadata
         timeout_ms = self.cluster.settings.broker_session_timeout_ms
         silent = {broker for broker, heard_ms in self.heard_ms.items() if now - heard_ms > timeout_ms}
-        SESSIONS.require_equal("the fenced brokers", sorted(metadata.fenced), sorted(before.fenced | silent))
+        SESSIONS_FOLLOW_HEARTBEATS.require_equal(
+            "the fenced brokers", sorted(metadata.fenced), sorted(before.fenced | silent)
+        )
         for number, state in metadata.partitions.items():
             if state.topic.unclean_leader_election_enable and set(state.replicas) - metadata.fenced:
                 UNCLEAN_ELECTIONS_ARE_DUE.require(state.leader is not None, f"partition {number} has no leader")
@@ -65,7 +69,7 @@ class Reactions:
         leaders = {replica.state.leader for broker in unfenced for replica in broker.replicas.values()}
         has_restarted = self.cluster.metadata.broker_epochs[number] > before.broker_epochs[number]
         may_stop = number in before.shutting_down and number not in leaders
-        SHUTDOWNS.require_equal("whether it has restarted", has_restarted, may_stop)
+        SHUTDOWNS_WAIT_FOR_THE_OTHERS.require_equal("whether it has restarted", has_restarted, may_stop)
 
     def check_shrinking(self, event: events.CheckIsr, now: int) -> None:
         leader = self.cluster.partitions[event.partition].replicas[event.leader]

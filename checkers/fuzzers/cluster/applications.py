@@ -16,7 +16,7 @@ from logproof.checkers.environment.choices import Choices
 from logproof.checkers.fuzzers.cluster.outcome import Traffic, list_omissions, outcome_of
 from logproof.checkers.results.scope import NotExamined
 from logproof.checkers.results.violation import Place, Property, Violation, count_examined
-from logproof.checkers.rules.replication import ACCEPTED
+from logproof.checkers.rules.replication import NEW_RECORDS_ARE_ACCEPTED
 from logproof.checkers.search.subject import Outcome
 from logproof.checkers.simulator import workload
 from logproof.checkers.simulator.bugs import Profile, bugs_of
@@ -169,9 +169,9 @@ def find_refused(simulation: Simulation) -> Violation | None:
                 break
             is_refused = not any(is_accepted(simulation, sender, topic, key) for key in range(TRIES))
             is_still_there = metadata.topics.get(topic) == partitions  # a deletion may have been under way
-            if is_still_there and ACCEPTED.fails_if(is_refused):
+            if is_still_there and NEW_RECORDS_ARE_ACCEPTED.fails_if(is_refused):
                 place = Place(topic, member=run.name_of(sender.number))
-                return ACCEPTED.violated(f"{TRIES} sends in a row have failed", place)
+                return NEW_RECORDS_ARE_ACCEPTED.violated(f"{TRIES} sends in a row have failed", place)
     return None
 
 

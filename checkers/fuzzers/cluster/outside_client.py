@@ -13,9 +13,9 @@ from typing import Any, Final, NamedTuple
 from logproof.checkers.fuzzers.cluster.applications import can_commit
 from logproof.checkers.fuzzers.cluster.outcome import outcome_of
 from logproof.checkers.results.violation import PropertyViolated, Violation, count_examined
-from logproof.checkers.rules.log import REFUSED
-from logproof.checkers.rules.replication import ONE_RESPONSE, SERVED
-from logproof.checkers.rules.transactions import ENDED
+from logproof.checkers.rules.log import WRONG_BATCHES_ARE_REFUSED
+from logproof.checkers.rules.replication import HEALTHY_CLUSTERS_SERVE, REQUESTS_ARE_ANSWERED
+from logproof.checkers.rules.transactions import DECIDED_TRANSACTIONS_END
 from logproof.checkers.search.subject import Outcome
 from logproof.checkers.simulator.checks.brokers_alone import NEED_CORRECT_CLIENTS
 from logproof.checkers.simulator.scheduler import PROMPT
@@ -118,9 +118,9 @@ class OutsideClient:
                 break
             self.simulation.run_for(PAUSE_MS)
         for request, count in self.count_responses():
-            if ONE_RESPONSE.fails_if(count != 1):
+            if REQUESTS_ARE_ANSWERED.fails_if(count != 1):
                 problem = f"{describe_request(self.simulation.state, request)} has {count} responses"
-                raise PropertyViolated(ONE_RESPONSE.violated(problem))
+                raise PropertyViolated(REQUESTS_ARE_ANSWERED.violated(problem))
 
     def count_responses(self) -> list[tuple[Request, int]]:
         """Each request that needs a response, and how many it has got."""
@@ -134,7 +134,7 @@ class OutsideClient:
     def wait_for_markers(self) -> None:
         """Wait until decided transactions complete. They block readers even if no producer waits for them."""
         ending = set(self.ending_transactions())
-        ENDED.count(len(ending))
+        DECIDED_TRANSACTIONS_END.count(len(ending))
         for _ in range(ATTEMPTS):
             if not ending:
                 return
@@ -142,7 +142,9 @@ class OutsideClient:
             ending.intersection_update(self.ending_transactions())
         if ending:
             transactional_id, _ = min(ending)
-            raise PropertyViolated(ENDED.violated(f"transactional id {transactional_id} still waits for its markers"))
+            raise PropertyViolated(
+                DECIDED_TRANSACTIONS_END.violated(f"transactional id {transactional_id} still waits for its markers")
+            )
 
     def ending_transactions(self) -> Iterator[tuple[str, int]]:
         """The ids whose outcome is decided, and since when. Left out are those that need a partition that is down."""
@@ -161,7 +163,9 @@ class OutsideClient:
             if expected is not None and isinstance(message.response, protocol.ProduceResponse):
                 for result in message.response.partitions:
                     if result.error not in ERRORS_OF_ANY_BATCH:
-                        REFUSED.require_equal("the error of a wrong batch", result.error.name, expected.name)
+                        WRONG_BATCHES_ARE_REFUSED.require_equal(
+                            "the error of a wrong batch", result.error.name, expected.name
+                        )
 
     def use_a_new_topic(self) -> int:
         """Create a topic, write to it and read from it. Returns its partition."""
@@ -198,7 +202,7 @@ class OutsideClient:
 
     def send_until_served(self, request: Request, is_served: Callable[[Any], object]) -> None:
         """Send a request to the brokers in turn. Raises PropertyViolated unless one serves it in time."""
-        SERVED.count()
+        HEALTHY_CLUSTERS_SERVE.count()
         first_id = len(self.sent)
         for attempt in range(ATTEMPTS):
             self.send(attempt % len(self.cluster.brokers), request)
@@ -208,4 +212,6 @@ class OutsideClient:
             )
             if any(map(is_served, responses)):
                 return
-        raise PropertyViolated(SERVED.violated(f"no broker serves {describe_request(self.simulation.state, request)}"))
+        raise PropertyViolated(
+            HEALTHY_CLUSTERS_SERVE.violated(f"no broker serves {describe_request(self.simulation.state, request)}")
+        )

@@ -10,7 +10,7 @@ from logproof.checkers.fuzzers.components.faulty_parts import (
     METADATA_FORGOTTEN,
 )
 from logproof.checkers.fuzzers.components.harness import Harness
-from logproof.checkers.rules.partitioning import PARTITIONS
+from logproof.checkers.rules.partitioning import CLIENTS_KEEP_THE_NEWEST_PARTITIONS
 from logproof.checkers.rules.replication import CLIENTS_KEEP_THE_NEWEST_LEADERS
 from logproof.model.client.metadata import ClientMetadata
 from logproof.model.protocol import Error, Leader, MetadataResponse, PartitionMetadata, TopicMetadata
@@ -59,8 +59,10 @@ class MetadataDriver:
             metadata.update(MetadataResponse(Error.NONE, brokers=(0,), topics=(versions[version],)))
             newest = max(newest, version)
             leaders = {part.partition: part.leader for part in versions[newest].partitions}
-            PARTITIONS.require_equal("the partitions", metadata.topics["t"], tuple(leaders))
-            PARTITIONS.require_equal("the newest partitions", metadata.newest["t"], tuple(leaders))
+            CLIENTS_KEEP_THE_NEWEST_PARTITIONS.require_equal("the partitions", metadata.topics["t"], tuple(leaders))
+            CLIENTS_KEEP_THE_NEWEST_PARTITIONS.require_equal(
+                "the newest partitions", metadata.newest["t"], tuple(leaders)
+            )
             for partition, leader in leaders.items():
                 CLIENTS_KEEP_THE_NEWEST_LEADERS.require_equal(
                     f"the leader of partition {partition}", metadata.leaders.get(partition), leader

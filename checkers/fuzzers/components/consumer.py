@@ -12,7 +12,12 @@ from logproof.checkers.fuzzers.components.harness import Harness, follow_spec
 from logproof.checkers.refinement.clients.consumer_states import ConsumerStates
 from logproof.checkers.refinement.spec_checker import SpecChecker
 from logproof.checkers.results.conventions import SLACK
-from logproof.checkers.rules.offsets import APART, GOES_ON, POSITION, ROUTED
+from logproof.checkers.rules.offsets import (
+    CONSUMERS_GO_ON,
+    PARTITIONS_ARE_KEPT_APART,
+    POSITIONS_HAVE_THEIR_EPOCH,
+    QUERIES_GO_TO_THEIR_REPLICA,
+)
 from logproof.checkers.simulator.bugs import bugs_of
 from logproof.model import protocol
 from logproof.model.client.fetcher import ConsumerSettings, Fetcher, FetchState, Query, ReadRequest
@@ -88,7 +93,9 @@ class ConsumerDriver:
                 follower, until_ms = self.followers.get(partition, (NO_LEADER, 0))
                 is_named = broker == follower and self.now <= until_ms
                 if not is_named:
-                    ROUTED.require_equal("the receiver", broker, self.fetcher.positions[partition].leader.broker)
+                    QUERIES_GO_TO_THEIR_REPLICA.require_equal(
+                        "the receiver", broker, self.fetcher.positions[partition].leader.broker
+                    )
         if not self.under_way:
             self.check_wakes()
 
@@ -99,7 +106,7 @@ class ConsumerDriver:
             if not position.fetched and position.state is not FetchState.STOPPED:
                 has_no_leader = position.leader.broker == NO_LEADER or position.leader.epoch < position.offset_epoch
                 will_wake = self.fetcher.metadata.is_needed if has_no_leader else has_timer
-                GOES_ON.require(will_wake, f"nothing wakes partition {partition}")
+                CONSUMERS_GO_ON.require(will_wake, f"nothing wakes partition {partition}")
 
     def assign(self) -> None:
         """The consumer gets a partition, with a committed offset or not."""
@@ -132,11 +139,15 @@ class ConsumerDriver:
         self.announce(f"the application polls, and the partitions {list(paused)} are paused")
         count = self.domains.number(self.choices.between(1, 4, "records"), "records of a poll")
         taken = self.fetcher.take_records(count, paused=set_of(paused))
-        APART.require(all(records.partition not in paused for records in taken), "it reads a paused partition")
+        PARTITIONS_ARE_KEPT_APART.require(
+            all(records.partition not in paused for records in taken), "it reads a paused partition"
+        )
         for partition, records in taken:
             reached = self.fetcher.positions[partition].reached
             is_behind_them = reached.partition == partition and reached.offset > records[-1].offset
-            POSITION.require(is_behind_them, f"after offset {records[-1].offset}, it would commit {reached}")
+            POSITIONS_HAVE_THEIR_EPOCH.require(
+                is_behind_them, f"after offset {records[-1].offset}, it would commit {reached}"
+            )
         self.poll()
 
     def respond(self) -> None:
@@ -153,7 +164,9 @@ class ConsumerDriver:
             ]
             self.announce(f"broker {broker} responds to {queries}: {', '.join(map(describe, results))}")
             self.fetcher.handle_response(broker, request, kind(Error.NONE, results), self.now)  # type: ignore[arg-type]
-            APART.require(all(position.query is query for position, query in other_queries), "it ends another query")
+            PARTITIONS_ARE_KEPT_APART.require(
+                all(position.query is query for position, query in other_queries), "it ends another query"
+            )
         self.poll()
 
     def result_of(self, query: Query) -> Fetched | FoundOffset:

@@ -10,7 +10,14 @@ from typing import Final, NamedTuple
 from logproof.checkers.fuzzers.aging import age_quorum
 from logproof.checkers.fuzzers.components.harness import Harness
 from logproof.checkers.fuzzers.components.quorum_network import QuorumNetwork
-from logproof.checkers.rules.quorum import ACTIVE, COMMITTED, CONTROLLERS_HAVE_THEIR_LOG, NEWEST, ONCE, PROMPT
+from logproof.checkers.rules.quorum import (
+    CONTROLLERS_HAVE_THEIR_LOG,
+    CONTROLLERS_RESPOND_AFTER_THE_COMMIT,
+    CONTROLLERS_RESPOND_AT_THE_COMMIT,
+    DECISIONS_COUNT_ONCE,
+    LEADERS_BECOME_ACTIVE,
+    THE_NEWEST_CONTROLLER_IS_KNOWN,
+)
 from logproof.checkers.rules.replication import BROKERS_ARE_UNFENCED_IN_TIME
 from logproof.checkers.simulator.bugs import bugs_of
 from logproof.model.cluster.controller_quorum import ControllerQuorum
@@ -90,7 +97,7 @@ class ControllersDriver:
             self.check_responses()
 
     def take_effect(self, records: Records, cause: Event) -> None:
-        ONCE.require_equal(f"the records of {cause}", records, records_of(cause))
+        DECISIONS_COUNT_ONCE.require_equal(f"the records of {cause}", records, records_of(cause))
         self.effective.append(cause)
 
     def decide(self, node: Node) -> None:
@@ -126,7 +133,7 @@ class ControllersDriver:
         )
         active = self.controllers.active(number)
         must_be_active = node.leads and node.log.epoch_before(node.applied) == node.epoch
-        ACTIVE.require_equal(f"{number} is active", active is not None, must_be_active)
+        LEADERS_BECOME_ACTIVE.require_equal(f"{number} is active", active is not None, must_be_active)
         if active is None:
             return
         written_epochs = broker_epochs_after([*applied, *self.causes_in(node, node.applied, node.log.end_offset)])
@@ -137,13 +144,15 @@ class ControllersDriver:
         if self.active_epochs.get(number) != node.epoch:
             self.active_epochs[number] = node.epoch
             for work in CheckSessions(number, node.epoch), WriteNoOp(number, node.epoch), ElectFirstLeaders(number):
-                ACTIVE.require(work in timers, f"there is no timer for {work}")
+                LEADERS_BECOME_ACTIVE.require(work in timers, f"there is no timer for {work}")
 
     def check_cluster(self) -> None:
         controllers = self.controllers
-        ONCE.require_equal("the decisions that have taken effect", self.effective, registrations_in(self.log))
+        DECISIONS_COUNT_ONCE.require_equal(
+            "the decisions that have taken effect", self.effective, registrations_in(self.log)
+        )
         newest = max(self.active_epochs, key=self.active_epochs.__getitem__, default=min(self.nodes))
-        NEWEST.require_equal("the newest controller", controllers.newest, newest)
+        THE_NEWEST_CONTROLLER_IS_KNOWN.require_equal("the newest controller", controllers.newest, newest)
         behind = {cause.broker for cause in registrations_in(self.log[self.known_to_brokers :])}
         refused = {broker for broker in BROKERS if not controllers.can_unfence(newest, broker)}
         BROKERS_ARE_UNFENCED_IN_TIME.require_equal("the brokers that stay fenced", refused, behind)
@@ -153,10 +162,14 @@ class ControllersDriver:
         for request in self.responded:
             node, epoch, end_offset = request
             is_committed = node.epoch == epoch and node.applied >= end_offset
-            COMMITTED.require(is_committed, f"{node.number} responds before offset {end_offset} of epoch {epoch}")
-            COMMITTED.require(request in self.waiting, f"{node.number} responds twice")
+            CONTROLLERS_RESPOND_AFTER_THE_COMMIT.require(
+                is_committed, f"{node.number} responds before offset {end_offset} of epoch {epoch}"
+            )
+            CONTROLLERS_RESPOND_AFTER_THE_COMMIT.require(request in self.waiting, f"{node.number} responds twice")
             self.waiting.remove(request)
         self.responded.clear()
         for node, epoch, end_offset in self.waiting:
             if node.leads and node.epoch == epoch:
-                PROMPT.require(node.applied < end_offset, f"{node.number} has not responded at offset {end_offset}")
+                CONTROLLERS_RESPOND_AT_THE_COMMIT.require(
+                    node.applied < end_offset, f"{node.number} has not responded at offset {end_offset}"
+                )

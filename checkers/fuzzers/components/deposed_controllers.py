@@ -11,7 +11,11 @@ from msgspec import structs
 
 from logproof.checkers.environment.scale import INT32
 from logproof.checkers.fuzzers.components.harness import Harness
-from logproof.checkers.rules.replication import FENCED, RESTARTED_FOLLOWERS_JOIN_NO_ISR, RETRIED
+from logproof.checkers.rules.replication import (
+    DEPOSED_CONTROLLERS_SAY_SO,
+    OUTDATED_ISR_CHANGES_ARE_REFUSED,
+    RESTARTED_FOLLOWERS_JOIN_NO_ISR,
+)
 from logproof.checkers.simulator.bugs import bugs_of
 from logproof.model.cluster.controller import Controller
 from logproof.model.cluster.messages import AlterPartitionRequest
@@ -97,11 +101,11 @@ class DeposedControllersDriver:
         decision = Controller(metadata, self.active.switches).alter_partition(PARTITION, request)
         error = decision if isinstance(decision, Error) else Error.NONE
         if at_controller is None or at_controller.partition_epoch < at_leader.partition_epoch:
-            RETRIED.require_equal("the error", error.name, Error.NOT_CONTROLLER.name)
+            DEPOSED_CONTROLLERS_SAY_SO.require_equal("the error", error.name, Error.NOT_CONTROLLER.name)
         else:
             expected = (
                 Error.NONE
                 if at_controller.partition_epoch == at_leader.partition_epoch
                 else Error.INVALID_UPDATE_VERSION
             )
-            FENCED.require_equal("the error", error.name, expected.name)
+            OUTDATED_ISR_CHANGES_ARE_REFUSED.require_equal("the error", error.name, expected.name)

@@ -14,14 +14,14 @@ from logproof.checkers.environment.scale import INT32
 from logproof.checkers.fuzzers.components.harness import Harness
 from logproof.checkers.fuzzers.components.member_duties import MemberDuties
 from logproof.checkers.rules.offsets import MEMBERS_COMMIT_WHAT_THEY_PROCESS
-from logproof.checkers.rules.partitioning import USER_DATA
+from logproof.checkers.rules.partitioning import EAGER_MEMBERS_TELL_WHAT_THEY_HAD
 from logproof.checkers.rules.rebalancing import (
-    CLAIMED,
-    GRANTED,
     MEMBERS_HAND_OVER_WHAT_MOVES,
-    SETTLES,
-    STATIC,
-    TRUTHFUL,
+    MEMBERS_JOIN_WITH_WHAT_THEY_OWN,
+    MEMBERS_NAME_WHAT_THEY_HAVE,
+    MEMBERS_READ_WHAT_THEY_WERE_GIVEN,
+    MEMBERS_SETTLE,
+    STATIC_MEMBERS_STAY_OR_END,
 )
 from logproof.checkers.simulator.bugs import bugs_of
 from logproof.checkers.simulator.requests import api_of
@@ -91,7 +91,9 @@ class MemberRules(MemberObserver):
         self.is_fenced = True
 
     def take(self, consumer: GroupMember, partitions: PartitionSet) -> None:
-        GRANTED.require_equal("the partitions that it takes without leave", listed(partitions & ~self.granted), [])
+        MEMBERS_READ_WHAT_THEY_WERE_GIVEN.require_equal(
+            "the partitions that it takes without leave", listed(partitions & ~self.granted), []
+        )
         if consumer.settings.protocol is Protocol.EAGER:
             self.last_taken = protocol.UserData(consumer.generation, partitions)
 
@@ -122,14 +124,24 @@ class MemberRules(MemberObserver):
             self.assignments = request.assignments
         if isinstance(request, protocol.HeartbeatRequest | protocol.SyncGroupRequest):
             named = request.member_id, request.generation
-            TRUTHFUL.require_equal(f"the id and generation in {api_of(request)}", named, self.id_and_generation)
+            MEMBERS_NAME_WHAT_THEY_HAVE.require_equal(
+                f"the id and generation in {api_of(request)}", named, self.id_and_generation
+            )
         elif isinstance(request, protocol.JoinGroupRequest):
-            CLAIMED.require_equal("the partitions in JoinGroup", listed(request.owned), listed(member.owned))
-            TRUTHFUL.require(request.member_id != self.unknown_id, "it joins with an id that it was told is unknown")
-            USER_DATA.require_equal("the user data in JoinGroup", request.user_data, self.last_taken)
+            MEMBERS_JOIN_WITH_WHAT_THEY_OWN.require_equal(
+                "the partitions in JoinGroup", listed(request.owned), listed(member.owned)
+            )
+            MEMBERS_NAME_WHAT_THEY_HAVE.require(
+                request.member_id != self.unknown_id, "it joins with an id that it was told is unknown"
+            )
+            EAGER_MEMBERS_TELL_WHAT_THEY_HAD.require_equal(
+                "the user data in JoinGroup", request.user_data, self.last_taken
+            )
         elif isinstance(request, ConsumerGroupHeartbeatRequest):
             self.has_left |= request.member_epoch < protocol.JOINS
-            TRUTHFUL.require_equal("what its heartbeat leaves out", listed(member.owned & ~request.owned), [])
+            MEMBERS_NAME_WHAT_THEY_HAVE.require_equal(
+                "what its heartbeat leaves out", listed(member.owned & ~request.owned), []
+            )
         elif isinstance(request, protocol.OffsetCommitRequest):
             for offset in request.offsets:
                 MEMBERS_COMMIT_WHAT_THEY_PROCESS.require_equal(
@@ -234,25 +246,29 @@ class MemberDriver:
         self.announce("the application closes its consumer")
         member.is_closing = True
         self.calm_down()
-        SETTLES.require(member.is_closed, "it does not close")
+        MEMBERS_SETTLE.require(member.is_closed, "it does not close")
         MEMBERS_COMMIT_WHAT_THEY_PROCESS.require_equal(
             "what it has not handed over when it is closed", listed(member.owned), []
         )
         if was_member:
             stays = isinstance(member, ClassicMember) and self.instance is not None
-            STATIC.require_equal("it has left its group", self.rules.has_left, not stays)
+            STATIC_MEMBERS_STAY_OR_END.require_equal("it has left its group", self.rules.has_left, not stays)
 
     def check_settled(self) -> None:
         member = self.member
-        SETTLES.require_equal("what it owns", listed(member.owned), listed(self.target))
-        SETTLES.require_equal("the partitions with a position", sorted(member.positions), listed(self.target))
-        SETTLES.require(self.stage in (None, Stage.STABLE), "it joins again and again")
-        SETTLES.require(not self.has_orphans, "it leads, and begins no rebalance for the partitions without an owner")
+        MEMBERS_SETTLE.require_equal("what it owns", listed(member.owned), listed(self.target))
+        MEMBERS_SETTLE.require_equal("the partitions with a position", sorted(member.positions), listed(self.target))
+        MEMBERS_SETTLE.require(self.stage in (None, Stage.STABLE), "it joins again and again")
+        MEMBERS_SETTLE.require(
+            not self.has_orphans, "it leads, and begins no rebalance for the partitions without an owner"
+        )
         if self.settings.auto_commit_interval_ms < CALM_POLLS:
             self.rules.check_committed(member, set_of(member.processed))
         if self.rules.assignments is not None:
             assigned = listed(sum(self.rules.assignments.values()))
-            SETTLES.require_equal("what it has assigned", assigned, listed(all_of(member.fetcher.metadata.topics)))
+            MEMBERS_SETTLE.require_equal(
+                "what it has assigned", assigned, listed(all_of(member.fetcher.metadata.topics))
+            )
 
     # -- the application
 
@@ -270,8 +286,12 @@ class MemberDriver:
             self.announce("the application polls")
             self.duties.poll(self.now)
             if self.rules.is_fenced:
-                GRANTED.require_equal("what it owns after it was fenced", listed(member.owned), [])
-            GRANTED.require_equal("what it reads of others", listed(set_of(member.positions) & ~member.owned), [])
+                MEMBERS_READ_WHAT_THEY_WERE_GIVEN.require_equal(
+                    "what it owns after it was fenced", listed(member.owned), []
+                )
+            MEMBERS_READ_WHAT_THEY_WERE_GIVEN.require_equal(
+                "what it reads of others", listed(set_of(member.positions) & ~member.owned), []
+            )
             self.send_all()
 
     def heartbeat(self) -> None:
@@ -366,11 +386,13 @@ class MemberDriver:
         refusal_before = self.refusal
         self.duties.respond(correlation_id, response, self.now)
         if isinstance(request, protocol.HeartbeatRequest) and not is_current and error is not Error.FENCED_INSTANCE_ID:
-            SETTLES.require(self.refusal == refusal_before, "it starts over because of an outdated heartbeat")
+            MEMBERS_SETTLE.require(self.refusal == refusal_before, "it starts over because of an outdated heartbeat")
         if error is Error.FENCED_INSTANCE_ID and is_current:
-            STATIC.require(member.is_closed and not member.owned, "it goes on after FENCED_INSTANCE_ID")
+            STATIC_MEMBERS_STAY_OR_END.require(
+                member.is_closed and not member.owned, "it goes on after FENCED_INSTANCE_ID"
+            )
         elif not was_ending:
-            SETTLES.require(not member.is_closed, f"it ends after {error.name}")
+            MEMBERS_SETTLE.require(not member.is_closed, f"it ends after {error.name}")
 
     def is_current(self, request: Request, error: Error) -> bool:
         """Whether a response says something about the current membership."""

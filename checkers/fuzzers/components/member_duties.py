@@ -10,13 +10,17 @@ from functools import reduce
 from operator import or_
 
 from logproof.checkers.results.conventions import SLACK, note_convention
-from logproof.checkers.rules.offsets import AUTO_COMMITS, PAUSED, POSITIONS
+from logproof.checkers.rules.offsets import (
+    MEMBERS_BEGIN_AT_COMMITTED_OFFSETS,
+    MEMBERS_COMMIT_AT_THEIR_INTERVAL,
+    MEMBERS_PAUSE_WHAT_THEY_GIVE_UP,
+)
 from logproof.checkers.rules.rebalancing import (
-    HEARTBEATS,
+    MEMBER_IDS_ARE_NOT_USED_AGAIN,
     MEMBERS_LOOK_FOR_COORDINATORS,
-    NEW_IDS,
-    ONE_AT_A_TIME,
-    REVOCATIONS,
+    MEMBERS_SEND_HEARTBEATS_OR_LEAVE,
+    REQUESTS_DO_NOT_OVERTAKE,
+    REVOCATIONS_END,
 )
 from logproof.model import protocol
 from logproof.model.client.classic_member import ClassicMember, Stage
@@ -59,13 +63,17 @@ class MemberDuties:
     def finish_step(self) -> None:
         member = self.member
         kinds = Counter(type(request) for request in (*member.awaited.values(), *member.requests))
-        ONE_AT_A_TIME.require(kinds[protocol.JoinGroupRequest] <= 1, "it repeats a JoinGroup that is under way")
+        REQUESTS_DO_NOT_OVERTAKE.require(
+            kinds[protocol.JoinGroupRequest] <= 1, "it repeats a JoinGroup that is under way"
+        )
         for kind in (protocol.HeartbeatRequest, protocol.OffsetFetchRequest):
             note_convention(f"whether it repeats a {kind.__name__}", kinds[kind] > 1, usual=False)
         for request in member.requests:
             self.check_id(request)
-        REVOCATIONS.require(not member.revoking & ~member.owned, "it gives up a partition that it does not own")
-        POSITIONS.require(member.processed.keys() <= member.positions.keys(), "it keeps the offset of a lost partition")
+        REVOCATIONS_END.require(not member.revoking & ~member.owned, "it gives up a partition that it does not own")
+        MEMBERS_BEGIN_AT_COMMITTED_OFFSETS.require(
+            member.processed.keys() <= member.positions.keys(), "it keeps the offset of a lost partition"
+        )
         if not member.revoking:
             self.revoking_since_ms = None
         elif self.revoking_since_ms is None:
@@ -77,15 +85,19 @@ class MemberDuties:
     def check_id(self, request: Request) -> None:
         if isinstance(request, protocol.JoinGroupRequest) and request.member_id == protocol.NO_MEMBER:
             new_id = request.spare  # in the model, a member without an id brings the one that it is to get
-            NEW_IDS.require(new_id not in self.used_ids, f"it asks for the id {new_id} again")
+            MEMBER_IDS_ARE_NOT_USED_AGAIN.require(new_id not in self.used_ids, f"it asks for the id {new_id} again")
         elif isinstance(request, protocol.SyncGroupRequest):
             self.used_ids.add(request.member_id)
         elif isinstance(request, ConsumerGroupHeartbeatRequest):
-            NEW_IDS.require(request.member_id not in self.used_ids, f"it goes on with the id {request.member_id}")
+            MEMBER_IDS_ARE_NOT_USED_AGAIN.require(
+                request.member_id not in self.used_ids, f"it goes on with the id {request.member_id}"
+            )
             if is_leave(request):
                 self.used_ids.add(request.member_id)
                 epoch = protocol.LEAVES if self.member.instance is None else protocol.LEAVES_FOR_A_WHILE
-                HEARTBEATS.require_equal("the epoch with which it leaves", request.member_epoch, epoch)
+                MEMBERS_SEND_HEARTBEATS_OR_LEAVE.require_equal(
+                    "the epoch with which it leaves", request.member_epoch, epoch
+                )
 
     # -- polls
 
@@ -96,13 +108,17 @@ class MemberDuties:
         buffered = set_of(partition for partition, position in member.positions.items() if position.buffer)
         polled = set_of(records.partition for records in member.poll(now))
         staying = member.owned & ~member.revoking
-        PAUSED.require_equal("the partitions with records", polled, buffered & staying & set_of(member.positions))
+        MEMBERS_PAUSE_WHAT_THEY_GIVE_UP.require_equal(
+            "the partitions with records", polled, buffered & staying & set_of(member.positions)
+        )
         self.check_commits([processed[partition] for partition in sorted(member.positions)], now)
         missing = staying & ~set_of(member.positions)
         may_fetch = now >= member.retry_ms and not self.awaits(protocol.OffsetFetchRequest)
         requested = [request.partitions for request in member.requests if type(request) is protocol.OffsetFetchRequest]
         unrequested = missing & ~reduce(or_, requested, 0)
-        POSITIONS.require(not (may_fetch and unrequested), "it does not fetch the offsets that it lacks")
+        MEMBERS_BEGIN_AT_COMMITTED_OFFSETS.require(
+            not (may_fetch and unrequested), "it does not fetch the offsets that it lacks"
+        )
         note_convention("what it fetches offsets for", requested, [missing] if missing and may_fetch else [])
 
     def check_commits(self, processed: list[PartitionOffset], now: int) -> None:
@@ -111,12 +127,12 @@ class MemberDuties:
         sent = [offset for request in commits for offset in request.offsets]
         is_awaiting = self.awaits(protocol.OffsetCommitRequest)
         if member.revoking:
-            REVOCATIONS.require(is_awaiting or sent, "it has paused partitions, and no commit is under way")
-            REVOCATIONS.require(is_awaiting or not self.is_revocation_overdue(), "it commits beyond its timeout")
+            REVOCATIONS_END.require(is_awaiting or sent, "it has paused partitions, and no commit is under way")
+            REVOCATIONS_END.require(is_awaiting or not self.is_revocation_overdue(), "it commits beyond its timeout")
             # The step that begins a revocation may commit although an older commit is under way.
             began_in_earlier_step = self.revoking_since_ms is not None
             is_repetition = sent and is_awaiting and began_in_earlier_step
-            ONE_AT_A_TIME.require(not is_repetition, "it repeats a commit that is under way")
+            REQUESTS_DO_NOT_OVERTAKE.require(not is_repetition, "it repeats a commit that is under way")
             self.commit_due_ms = None
             return
         self.check_auto_commit(processed, sent, now)
@@ -125,7 +141,9 @@ class MemberDuties:
         """A member may commit what it has processed at any time, and must once that has waited for an interval."""
         settings = self.member.settings
         allowed = processed if settings.enable_auto_commit else []
-        AUTO_COMMITS.require(set(allowed).issuperset(sent), f"it commits {sent}, and has processed {allowed}")
+        MEMBERS_COMMIT_AT_THEIR_INTERVAL.require(
+            set(allowed).issuperset(sent), f"it commits {sent}, and has processed {allowed}"
+        )
         unsent = [
             offset for offset in allowed if offset.offset != self.confirmed.get(offset.partition) and offset not in sent
         ]
@@ -135,7 +153,7 @@ class MemberDuties:
         if self.commit_due_ms is None:
             self.commit_due_ms = now + settings.auto_commit_interval_ms
         may_wait = now < self.commit_due_ms or self.awaits(protocol.OffsetCommitRequest)
-        AUTO_COMMITS.require(may_wait, f"it has not committed {unsent} for auto.commit.interval.ms")
+        MEMBERS_COMMIT_AT_THEIR_INTERVAL.require(may_wait, f"it has not committed {unsent} for auto.commit.interval.ms")
 
     # -- heartbeats
 
@@ -153,9 +171,11 @@ class MemberDuties:
         is_due = must_send and not member.is_closed
         member.heartbeat(now)
         does_leave = any(map(is_leave, member.requests))
-        HEARTBEATS.require(bool(member.requests) or not is_due, "it sends no heartbeat")
-        HEARTBEATS.require(has_hung or not does_leave, "it leaves although its application polls")
-        HEARTBEATS.require(does_leave or not (is_due and leaves), "it stays although its application hangs")
+        MEMBERS_SEND_HEARTBEATS_OR_LEAVE.require(bool(member.requests) or not is_due, "it sends no heartbeat")
+        MEMBERS_SEND_HEARTBEATS_OR_LEAVE.require(has_hung or not does_leave, "it leaves although its application polls")
+        MEMBERS_SEND_HEARTBEATS_OR_LEAVE.require(
+            does_leave or not (is_due and leaves), "it stays although its application hangs"
+        )
         note_convention("the number of its requests", len(member.requests), int(is_due))
 
     # -- responses
@@ -189,7 +209,9 @@ class MemberDuties:
             new_positions = {
                 offset.partition: offset for offset in response.offsets if offset.partition in staying and not error
             }
-            POSITIONS.require_equal("its positions", positions_of(member), new_positions | positions_before)
+            MEMBERS_BEGIN_AT_COMMITTED_OFFSETS.require_equal(
+                "its positions", positions_of(member), new_positions | positions_before
+            )
 
     def note_commit(self, request: protocol.OffsetCommitRequest, error: Error) -> None:
         for partition, offset, _ in request.offsets:

@@ -16,7 +16,13 @@ from logproof.checkers.fuzzers.components.faulty_parts import (
     RACKS_IGNORED,
 )
 from logproof.checkers.fuzzers.components.harness import Harness
-from logproof.checkers.rules.partitioning import EVEN, POSSIBLE, SPREAD, STICKY, WEIGHTS
+from logproof.checkers.rules.partitioning import (
+    IMPOSSIBLE_PLACEMENTS_ARE_REFUSED,
+    LEADERS_AND_FOLLOWERS_TAKE_TURNS,
+    PARTITIONERS_SWITCH_WHEN_DUE,
+    REPLICAS_ARE_APART,
+    SHORT_QUEUES_ARE_PREFERRED,
+)
 from logproof.model.client.partitioner import StickyBatches, StickyBytes, load_table, next_partition
 from logproof.model.cluster import replica_placement
 from logproof.model.cluster.replica_placement import InvalidReplicationFactor, Rounds, StripedPlacer, UsableBroker
@@ -58,9 +64,9 @@ class PlacementDriver:
             try:
                 place()
             except InvalidReplicationFactor as error:
-                POSSIBLE.require(not is_possible, str(error))
+                IMPOSSIBLE_PLACEMENTS_ARE_REFUSED.require(not is_possible, str(error))
             else:
-                POSSIBLE.require(is_possible, "it is not refused")
+                IMPOSSIBLE_PLACEMENTS_ARE_REFUSED.require(is_possible, "it is not refused")
         self.switch_by_batches()
         self.switch_by_bytes()
         self.weigh_queues()
@@ -68,11 +74,13 @@ class PlacementDriver:
     def check_spread(self, placed: Iterable[Sequence[int]], *, knows_racks: bool) -> None:
         rack_count = min(self.replication_factor, len(set(self.racks.values())))
         for replicas in placed:
-            SPREAD.require(
+            REPLICAS_ARE_APART.require(
                 len(set(replicas)) == len(replicas) == self.replication_factor, f"the replicas are {replicas}"
             )
             if knows_racks:
-                SPREAD.require_equal(f"the racks of {replicas}", len(set(map(self.racks.get, replicas))), rack_count)
+                REPLICAS_ARE_APART.require_equal(
+                    f"the racks of {replicas}", len(set(map(self.racks.get, replicas))), rack_count
+                )
 
     def place_striped(self) -> None:
         brokers = [UsableBroker(broker, rack, broker in self.fenced) for broker, rack in self.racks.items()]
@@ -82,13 +90,15 @@ class PlacementDriver:
             placed = [placer.place(self.replication_factor) for _ in range(max(len(unfenced), 1))]
             self.check_spread(placed, knows_racks=True)
             leaders = [replicas[0] for replicas in placed]
-            SPREAD.require(unfenced.issuperset(leaders), f"a fenced broker is among the leaders {leaders}")
+            REPLICAS_ARE_APART.require(unfenced.issuperset(leaders), f"a fenced broker is among the leaders {leaders}")
             if len(set(self.racks.values())) == 1:
-                EVEN.require(is_even(leaders, unfenced), f"the leaders are {leaders}")
+                LEADERS_AND_FOLLOWERS_TAKE_TURNS.require(is_even(leaders, unfenced), f"the leaders are {leaders}")
                 first = {broker for replicas in placed for broker in replicas[: len(unfenced)]}
-                SPREAD.require(first <= unfenced, f"a fenced broker comes before another one in {placed}")
+                REPLICAS_ARE_APART.require(first <= unfenced, f"a fenced broker comes before another one in {placed}")
             elif not self.fenced and not shuffles:  # epochs begin anew then, and a rack may count as used up
-                EVEN.require(is_even(map(self.racks.get, leaders), self.racks.values()), f"the leaders are {leaders}")
+                LEADERS_AND_FOLLOWERS_TAKE_TURNS.require(
+                    is_even(map(self.racks.get, leaders), self.racks.values()), f"the leaders are {leaders}"
+                )
 
     def rounds(self) -> Rounds:
         count = len(self.racks)
@@ -102,7 +112,7 @@ class PlacementDriver:
         rounds = self.rounds()
         placed = replica_placement.place_in_rounds(brokers, 2 * count, self.replication_factor, rounds)
         self.check_spread(placed, knows_racks=False)
-        EVEN.require_equal("the number of partitions", len(placed), 2 * count)
+        LEADERS_AND_FOLLOWERS_TAKE_TURNS.require_equal("the number of partitions", len(placed), 2 * count)
         shift = rounds.shift
         for partition, replicas in enumerate(placed, rounds.first_partition):
             if partition and partition % count == 0:
@@ -110,13 +120,17 @@ class PlacementDriver:
             leader_index = (partition + rounds.start) % count
             leader, *others = brokers[leader_index:] + brokers[:leader_index]
             followers = [others[(shift + number) % len(others)] for number in range(self.replication_factor - 1)]
-            EVEN.require_equal(f"partition {partition} of {rounds}", replicas, [leader, *followers])
+            LEADERS_AND_FOLLOWERS_TAKE_TURNS.require_equal(
+                f"partition {partition} of {rounds}", replicas, [leader, *followers]
+            )
 
     def place_over_racks(self) -> None:
         racks = dict.fromkeys(self.racks, "a") if self.ignores_racks else self.racks
         placed = replica_placement.place_over_racks(racks, len(self.racks), self.replication_factor, self.rounds())
         self.check_spread(placed, knows_racks=True)
-        EVEN.require_equal("the leaders", sorted(replicas[0] for replicas in placed), sorted(self.racks))
+        LEADERS_AND_FOLLOWERS_TAKE_TURNS.require_equal(
+            "the leaders", sorted(replicas[0] for replicas in placed), sorted(self.racks)
+        )
 
     def switch_by_batches(self) -> None:
         partitioner = StickyBatches()
@@ -131,7 +145,9 @@ class PlacementDriver:
             allowed = set(available) - {before} or set(available) or set(range(PARTITIONS))
             if before is not None and before != completed:
                 allowed = {before}
-            STICKY.require(partitioner.partition in allowed, f"it takes partition {partitioner.partition}")
+            PARTITIONERS_SWITCH_WHEN_DUE.require(
+                partitioner.partition in allowed, f"it takes partition {partitioner.partition}"
+            )
 
     def switch_by_bytes(self) -> None:
         partitioner = StickyBytes(BATCH_BYTES, partition=0)
@@ -146,7 +162,7 @@ class PlacementDriver:
             if produced >= (BATCH_BYTES if is_ready else 2 * BATCH_BYTES):
                 partition += 1
                 produced = 0
-            STICKY.require_equal("the partition", partitioner.partition, partition)
+            PARTITIONERS_SWITCH_WHEN_DUE.require_equal("the partition", partitioner.partition, partition)
 
     def weigh_queues(self) -> None:
         available = range(self.choices.between(1, 3, "partitions"))
@@ -158,4 +174,4 @@ class PlacementDriver:
         expected = Counter(weights) or Counter(available)
         random_numbers = iter(range(2 * expected.total()))
         chosen = Counter(next_partition(table, available, random_numbers.__next__) for _ in range(2 * expected.total()))
-        WEIGHTS.require_equal("the partitions for all random numbers", chosen, expected + expected)
+        SHORT_QUEUES_ARE_PREFERRED.require_equal("the partitions for all random numbers", chosen, expected + expected)

@@ -15,8 +15,12 @@ from logproof.checkers.fuzzers.components.harness import Harness, follow_spec
 from logproof.checkers.fuzzers.components.producer_duties import ProducerDuties
 from logproof.checkers.refinement.clients.producer_states import ProducerStates
 from logproof.checkers.refinement.spec_checker import SpecChecker
-from logproof.checkers.rules.clients import ORDER, OUTCOMES, TOO_LARGE
-from logproof.checkers.rules.transactions import IN_FLIGHT
+from logproof.checkers.rules.clients import (
+    BATCHES_KEEP_THEIR_ORDER,
+    RECORDS_BEYOND_THE_BUFFER_FAIL,
+    RECORDS_HAVE_THEIR_OUTCOME,
+)
+from logproof.checkers.rules.transactions import REQUESTS_IN_FLIGHT_ARE_LIMITED
 from logproof.checkers.simulator.bugs import bugs_of
 from logproof.model.client.producer import Producer, Sending
 from logproof.model.client.producer_batch import SendOutcome
@@ -108,7 +112,7 @@ class ProducerDriver:
         self.now += producer.settings.linger_ms
         for sent in *sent_at_once, *producer.poll(self.now, draw=0):
             producer.handle_response(sent.number, Produced(Error.NONE, base_offset=0), self.now, draw=0)
-        OUTCOMES.require_equal(
+        RECORDS_HAVE_THEIR_OUTCOME.require_equal(
             f"the outcomes at partition {partition}",
             [delivery.outcome for delivery in producer.deliveries],
             [SendOutcome.ACKNOWLEDGED],
@@ -129,22 +133,28 @@ class ProducerDriver:
         try:
             self.producer.send(0, self.tickets, Record(0, self.now, None, bytes(BUFFER_BYTES)))
         except ValueError:
-            TOO_LARGE.count()
+            RECORDS_BEYOND_THE_BUFFER_FAIL.count()
         else:
-            TOO_LARGE.require(holds=False, found="the producer has taken it")
+            RECORDS_BEYOND_THE_BUFFER_FAIL.require(holds=False, found="the producer has taken it")
 
     def poll(self) -> None:
         """Batches go to the leaders, first in the order of their records, and not too many at once."""
         for sent in self.duties.poll(self.now):
             tickets = tickets_of(sent)
-            ORDER.require_equal("the receiver of a batch", sent.broker, self.leaders[sent.partition].broker)
+            BATCHES_KEEP_THEIR_ORDER.require_equal(
+                "the receiver of a batch", sent.broker, self.leaders[sent.partition].broker
+            )
             is_new = tickets[0] > self.last_sent[sent.partition]
-            ORDER.require(tickets == sorted(tickets) and (is_new or self.was_sent(tickets)), f"it sends {tickets}")
+            BATCHES_KEEP_THEIR_ORDER.require(
+                tickets == sorted(tickets) and (is_new or self.was_sent(tickets)), f"it sends {tickets}"
+            )
             self.last_sent[sent.partition] = max(self.last_sent[sent.partition], tickets[-1])
             self.all_sent.append(sent)
         in_flight = Counter(request.broker for request in self.producer.requests.values())
         busiest = max(in_flight.values(), default=0)
-        IN_FLIGHT.require(busiest <= self.producer.settings.max_in_flight_requests, f"a broker has {busiest}")
+        REQUESTS_IN_FLIGHT_ARE_LIMITED.require(
+            busiest <= self.producer.settings.max_in_flight_requests, f"a broker has {busiest}"
+        )
 
     def was_sent(self, tickets: list[int]) -> bool:
         """Whether a batch with just these records was sent before."""
@@ -227,14 +237,14 @@ class ProducerDriver:
                 self.pause()
                 self.respond(Error.NONE)
         finished = sorted(ticket for delivery in self.producer.deliveries for ticket in delivery.tickets)
-        OUTCOMES.require_equal("the records with an outcome", finished, list(range(self.tickets)))
+        RECORDS_HAVE_THEIR_OUTCOME.require_equal("the records with an outcome", finished, list(range(self.tickets)))
         acknowledged = {
             ticket: offset
             for delivery in self.producer.deliveries
             if delivery.outcome is SendOutcome.ACKNOWLEDGED
             for offset, ticket in enumerate(delivery.tickets, delivery.base_offset)
         }
-        OUTCOMES.require_equal("the offsets of the acknowledged records", acknowledged, self.offsets)
+        RECORDS_HAVE_THEIR_OUTCOME.require_equal("the offsets of the acknowledged records", acknowledged, self.offsets)
 
 
 def tickets_of(sent: Sending) -> list[int]:

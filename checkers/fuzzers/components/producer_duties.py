@@ -9,7 +9,11 @@ from collections import Counter
 from typing import Final
 
 from logproof.checkers.results.conventions import note_convention
-from logproof.checkers.rules.clients import CONNECTIONS, RETRIES, TIMEOUTS
+from logproof.checkers.rules.clients import (
+    BATCHES_ARE_RETRIED_AS_CONFIGURED,
+    BROKEN_CONNECTIONS_STAY_BROKEN,
+    REQUESTS_END_AT_THEIR_TIMEOUTS,
+)
 from logproof.model.client.backoff import backoff_ms
 from logproof.model.client.producer import Producer, Sending
 from logproof.model.protocol import Error, Produced
@@ -49,13 +53,17 @@ class ProducerDuties:
         for number, (batch, broker, _) in in_flight.items():
             is_over = broker in silent_brokers or now - batch.created_ms >= self.settings.delivery_timeout_ms
             if is_over or producer.epoch == epoch_before:  # a new epoch ends the requests that are in doubt
-                TIMEOUTS.require_equal("whether a request is given up", number not in producer.requests, is_over)
+                REQUESTS_END_AT_THEIR_TIMEOUTS.require_equal(
+                    "whether a request is given up", number not in producer.requests, is_over
+                )
         self.note_sent(sent, now)
 
         # If it had something to do, it must have asked for this poll.
         has_worked = late_requests or sent or len(producer.deliveries) > outcomes_before
         if self.wake_ms is not None and has_worked:
-            TIMEOUTS.require(self.wake_ms <= now, f"it has work at {now} ms, and wanted to sleep until {self.wake_ms}")
+            REQUESTS_END_AT_THEIR_TIMEOUTS.require(
+                self.wake_ms <= now, f"it has work at {now} ms, and wanted to sleep until {self.wake_ms}"
+            )
         self.wake_ms = producer.next_poll_ms(now)
         self.check_queues(now)
         return sent
@@ -64,14 +72,16 @@ class ProducerDuties:
         """Each new request must use the current connection to its broker."""
         for sending in sent:
             self.sent_ms[sending.number] = now
-            CONNECTIONS.require_equal(
+            BROKEN_CONNECTIONS_STAY_BROKEN.require_equal(
                 "the connection of a request", sending.connection, self.connections[sending.broker]
             )
 
     def check_queues(self, now: int) -> None:
         for queue in self.producer.accumulator.queues.values():
             age_ms = now - queue[0].created_ms
-            TIMEOUTS.require(age_ms < self.settings.delivery_timeout_ms, f"a batch of {age_ms} ms still waits")
+            REQUESTS_END_AT_THEIR_TIMEOUTS.require(
+                age_ms < self.settings.delivery_timeout_ms, f"a batch of {age_ms} ms still waits"
+            )
 
     def respond(self, number: int, response: Produced, now: int) -> None:
         producer = self.producer
@@ -84,22 +94,26 @@ class ProducerDuties:
             return
         self.wake_ms = None
         is_outdated = response.error is Error.NOT_LEADER_OR_FOLLOWER
-        RETRIES.require(producer.needs_metadata or not is_outdated, "it does not look for the leader")
+        BATCHES_ARE_RETRIED_AS_CONFIGURED.require(
+            producer.needs_metadata or not is_outdated, "it does not look for the leader"
+        )
         note_convention("whether it looks for the leader", producer.needs_metadata, is_outdated)
         batch = request.batch
         is_queued = any(other is batch for other in producer.accumulator.queues.get(batch.partition, ()))
-        RETRIES.require_equal(
+        BATCHES_ARE_RETRIED_AS_CONFIGURED.require_equal(
             "whether it retries", is_queued, response.error not in NOT_RETRIED and failures < settings.retries
         )
         if is_queued:
             expected_ms = backoff_ms(
                 failures + 1, settings.retry_backoff_ms, settings.retry_backoff_max_ms, JITTER_DRAW
             )
-            RETRIES.require_equal("the backoff", batch.retry_ms - now, expected_ms)
+            BATCHES_ARE_RETRIED_AS_CONFIGURED.require_equal("the backoff", batch.retry_ms - now, expected_ms)
 
     def disconnect(self, broker: int, now: int) -> None:
         other_requests = [number for number, request in self.producer.requests.items() if request.broker != broker]
         self.producer.disconnect(broker, now, JITTER_DRAW)
         self.connections[broker] += 1
         self.wake_ms = None
-        CONNECTIONS.require_equal("the requests that are left", list(self.producer.requests), other_requests)
+        BROKEN_CONNECTIONS_STAY_BROKEN.require_equal(
+            "the requests that are left", list(self.producer.requests), other_requests
+        )

@@ -28,15 +28,15 @@ from logproof.checkers.fuzzers.components.quorum_roles import (
 )
 from logproof.checkers.results.conventions import SLACK, note_convention
 from logproof.checkers.rules.quorum import (
+    AWAITED_MESSAGES_ARE_UNDER_WAY,
     COMMITTED_ENTRIES_STAY,
-    NOTICES,
-    POSSIBLE,
+    FREE_VOTERS_VOTE,
+    NODES_DO_WHAT_THEY_CAN,
+    NOTICES_ARE_SENT,
     REPLICATED_ENTRIES_COMMIT,
-    ROLES,
-    STATES,
-    TIMERS,
-    UNDER_WAY,
-    VOTES,
+    ROLES_FOLLOW_THE_RULES,
+    STATES_STAND_FOR_THEIR_ENTRIES,
+    TIMERS_FOLLOW_THE_RULES,
 )
 from logproof.model.events import NEVER, Event, Message
 from logproof.model.quorum import events
@@ -94,7 +94,9 @@ def check_role(old: Node, node: Node, predicted: RoleAndEpoch) -> None:
     if role is Role.LEADER and not node.is_voter and node.log.voters_offset < node.high_watermark:
         role = Role.RESIGNED
         epoch = old.epoch
-    ROLES.require_equal(f"the role and epoch of {node.number}", (node.role.name, node.epoch), (role.name, epoch))
+    ROLES_FOLLOW_THE_RULES.require_equal(
+        f"the role and epoch of {node.number}", (node.role.name, node.epoch), (role.name, epoch)
+    )
 
 
 class Term:
@@ -205,7 +207,7 @@ class QuorumDriver:
         has_happened = quorum.perform(event, now)
         sent = self.send_messages()
         if is_possible is not None:
-            POSSIBLE.require_equal("the event is possible", has_happened, is_possible)
+            NODES_DO_WHAT_THEY_CAN.require_equal("the event is possible", has_happened, is_possible)
         check_role(old, node, predicted_role)
         return Step(event, now, old, node, fetches, parked, is_defeat, has_happened, sent)
 
@@ -258,7 +260,7 @@ class QuorumDriver:
         if node.leads or (node.role is Role.FOLLOWER and not step.was(events.HearResignation)):
             earliest_ms = min(usual[0], step.now + settings.fetch_timeout_ms)
         problem = f"the time of {node.number} ends at {node.timer}, not from {earliest_ms} to {latest_ms}"
-        TIMERS.require(earliest_ms <= node.timer <= latest_ms, problem)
+        TIMERS_FOLLOW_THE_RULES.require(earliest_ms <= node.timer <= latest_ms, problem)
 
     def election_timer(self, step: Step) -> range:
         timeout_ms = self.settings.election_timeout_ms
@@ -332,7 +334,7 @@ class QuorumDriver:
         elif step.is_timeout:
             notice_ms = step.now
         is_soon_enough = node.notice_ms <= max(notice_ms, step.now + self.settings.fetch_timeout_ms)
-        NOTICES.require(is_soon_enough, f"{node.number} sends its next notices only at {node.notice_ms} ms")
+        NOTICES_ARE_SENT.require(is_soon_enough, f"{node.number} sends its next notices only at {node.notice_ms} ms")
         note_convention(f"the time of the next notice of {node.number}", node.notice_ms, notice_ms)
         if step.old.leads and step.has_new_role:
             expected.update(self.last_notices(step))
@@ -340,7 +342,7 @@ class QuorumDriver:
         note_convention(f"the notices of {node.number}", sent, expected)
         needed = {without_rank(notice) for notice in expected if not self.may_wait(step, notice)}
         missing = needed.difference(map(without_rank, sent))
-        NOTICES.require_equal(f"the notices that {node.number} leaves out", sorted(map(str, missing)), [])
+        NOTICES_ARE_SENT.require_equal(f"the notices that {node.number} leaves out", sorted(map(str, missing)), [])
 
     def may_wait(self, step: Step, notice: Event) -> bool:
         """Whether a notice only reminds a voter that has fetched within the fetch timeout."""
@@ -399,7 +401,7 @@ class QuorumDriver:
         has_vote_left = is_free or request.epoch > old.epoch
         must_grant = not hears_a_leader if request.pre_vote else has_vote_left
         if request.epoch == node.epoch and is_complete and must_grant and not node.is_impostor:
-            VOTES.require(ballot.votes[node.number], f"{node.number} refuses {candidate}: {request}")
+            FREE_VOTERS_VOTE.require(ballot.votes[node.number], f"{node.number} refuses {candidate}: {request}")
 
     def note_contacts(self, step: Step) -> None:
         number = step.node.number
@@ -430,7 +432,9 @@ class QuorumDriver:
             due_ms for event, due_ms in pending.items() if isinstance(event, events.Poll) and event.node == number
         )
         needed_ms = max(min(node.timer, node.notice_ms), self.network.now)
-        TIMERS.require(min(polls_ms, default=NEVER) <= needed_ms, f"no timer of {number} ends by {needed_ms} ms")
+        TIMERS_FOLLOW_THE_RULES.require(
+            min(polls_ms, default=NEVER) <= needed_ms, f"no timer of {number} ends by {needed_ms} ms"
+        )
 
     def check_follower_fetches(self, node: Node, pending: Mapping[QuorumEvent, int]) -> None:
         """A follower's fetch is for the end of its log. It is under way, waits at the leader, or was refused."""
@@ -438,11 +442,15 @@ class QuorumDriver:
         fetch = self.quorum.fetches[number]
         actual = fetch.receiver, fetch.request.epoch, fetch.request.offset
         expected = node.leader, node.epoch, node.log.end_offset
-        UNDER_WAY.require_equal(f"the leader, epoch and offset in the fetch of {number}", actual, expected)
+        AWAITED_MESSAGES_ARE_UNDER_WAY.require_equal(
+            f"the leader, epoch and offset in the fetch of {number}", actual, expected
+        )
         leader = fetch.receiver
         is_parked = events.CompleteParked(leader, number) in pending and number in self.quorum.parked[leader]
         is_sent = any(kind(number) in pending for kind in FETCH_EVENTS)
-        UNDER_WAY.require(is_parked or is_sent or number in self.refused_followers, f"{number} does not fetch")
+        AWAITED_MESSAGES_ARE_UNDER_WAY.require(
+            is_parked or is_sent or number in self.refused_followers, f"{number} does not fetch"
+        )
 
     def check_votes_are_requested(self, node: Node, pending: Mapping[QuorumEvent, int]) -> None:
         """A nominee has a request or a response under way for each voter that can still vote in its epoch."""
@@ -450,16 +458,22 @@ class QuorumDriver:
         for voter in sorted(node.log.voters - node.granted - node.refused):
             steps = events.SendVote(number, voter), events.HandleVote(voter, number), events.TakeVote(number, voter)
             if self.nodes[voter].epoch <= node.epoch and not self.nodes[voter].has_lost_disk:
-                UNDER_WAY.require(pending.keys() & steps, f"{number} does not ask {voter} for its vote")
+                AWAITED_MESSAGES_ARE_UNDER_WAY.require(
+                    pending.keys() & steps, f"{number} does not ask {voter} for its vote"
+                )
 
     def check_leader_goes_on(self, node: Node, pending: Mapping[QuorumEvent, int]) -> None:
         """A leader is going to flush its log, and holds back only the fetches for which it has no entries."""
         number = node.number
         is_flushed = node.log.flushed == node.log.end_offset
-        UNDER_WAY.require(is_flushed or events.Flush(number) in pending, f"{number} does not flush its log")
+        AWAITED_MESSAGES_ARE_UNDER_WAY.require(
+            is_flushed or events.Flush(number) in pending, f"{number} does not flush its log"
+        )
         for follower in self.quorum.parked[number]:
             offset = self.quorum.fetches[follower].request.offset
-            UNDER_WAY.require_equal(f"the offset at which {follower} waits", offset, node.log.end_offset)
+            AWAITED_MESSAGES_ARE_UNDER_WAY.require_equal(
+                f"the offset at which {follower} waits", offset, node.log.end_offset
+            )
 
     # -- logs
 
@@ -509,6 +523,8 @@ class QuorumDriver:
         # Negative values belong to the quorum's own entries, which state machines ignore.
         values = [entry.value for offset, entry in self.committed.items() if offset < node.applied and entry.value >= 0]
         entries = (entry for offset, entry in self.committed.items() if offset < node.applied)
-        STATES.require_equal(f"the state of {node.number}", node.state, reduce(apply, entries, 0))
+        STATES_STAND_FOR_THEIR_ENTRIES.require_equal(
+            f"the state of {node.number}", node.state, reduce(apply, entries, 0)
+        )
         expected = self.values_of_states.setdefault(node.state, values)
-        STATES.require_equal(f"the values behind the state of {node.number}", values, expected)
+        STATES_STAND_FOR_THEIR_ENTRIES.require_equal(f"the values behind the state of {node.number}", values, expected)

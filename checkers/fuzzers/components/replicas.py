@@ -17,9 +17,18 @@ from logproof.checkers.fuzzers.components.harness import Harness
 from logproof.checkers.refinement.clients.consumer_states import visible_records
 from logproof.checkers.refinement.services.records.producers import SEQUENCES, Producers
 from logproof.checkers.results.excuses import broken_if
-from logproof.checkers.rules.log import COMPACTED, RETAINED, SOUND
-from logproof.checkers.rules.replication import LEADER_EPOCHS_FOLLOW_THE_BATCHES, MATCHING
-from logproof.checkers.rules.transactions import CLEANERS_KEEP_LAST_BATCHES, FENCING, READS, RETRIES
+from logproof.checkers.rules.log import (
+    COMPACTION_LEAVES_THE_LAST_VALUES,
+    FILES_TAKE_EVERY_CHANGE,
+    REPLICAS_REMOVE_WHAT_IS_DUE,
+)
+from logproof.checkers.rules.replication import FOLLOWERS_DROP_WHAT_DIVERGES, LEADER_EPOCHS_FOLLOW_THE_BATCHES
+from logproof.checkers.rules.transactions import (
+    CLEANERS_KEEP_LAST_BATCHES,
+    REPLICAS_KNOW_PRODUCER_EPOCHS,
+    REPLICAS_RECOGNISE_RETRIES,
+    REPLICAS_SHOW_WHAT_IS_COMMITTED,
+)
 from logproof.checkers.simulator.bugs import bugs_of
 from logproof.checkers.simulator.disks import KILLED, storage_of
 from logproof.model.cluster import events
@@ -236,7 +245,9 @@ class ReplicasDriver:
         )
         if not batch.header.is_control and self.received[leader.number] == self.history:
             error = leader.producers.check(batch.header, self.settings.first_sequence)
-            RETRIES.require(error is Error.NONE, f"the leader refuses the next batch with {error.name}")
+            REPLICAS_RECOGNISE_RETRIES.require(
+                error is Error.NONE, f"the leader refuses the next batch with {error.name}"
+            )
         self.partition.append(leader, batch, acks=1)
         self.history.append(leader.log.batches[-1])
         self.received[leader.number].append(self.history[-1])
@@ -274,12 +285,14 @@ class ReplicasDriver:
         self.received[number] = batches_before(log.end_offset, self.received[number])
         if isinstance(response, FetchResponse):
             is_of_leader = all(batch in self.history for batch in self.received[number][-1:])
-            MATCHING.require(is_of_leader, f"broker {number} goes on after a batch that its leader has never had")
+            FOLLOWERS_DROP_WHAT_DIVERGES.require(
+                is_of_leader, f"broker {number} goes on after a batch that its leader has never had"
+            )
             offsets = {batch.header.base_offset for batch in response.batches}
             self.received[number] += (batch for batch in self.history if batch.header.base_offset in offsets)
             new_start = min(response.log_start_offset, follower.high_watermark)
             if new_start and self.partition.state.leader_epoch == follower.state.leader_epoch:
-                RETAINED.require(
+                REPLICAS_REMOVE_WHAT_IS_DUE.require(
                     log.start_offset >= new_start, f"the log starts at {log.start_offset}, not at {new_start}"
                 )
         if (log.end_offset, follower.high_watermark) != (old_end, old_high_watermark):
@@ -374,9 +387,11 @@ class ReplicasDriver:
         """Other replicas rely on how far one has cleaned, and readers on its index of aborted transactions."""
         log = replica.log
         committed = self.cluster.partitions[PARTITION].committed_offset
-        COMPACTED.require(log.cleaned_offset <= committed, f"it claims to have cleaned up to {log.cleaned_offset}")
+        COMPACTION_LEAVES_THE_LAST_VALUES.require(
+            log.cleaned_offset <= committed, f"it claims to have cleaned up to {log.cleaned_offset}"
+        )
         markers = [entry.last_offset for entry in log.producers.aborted_transactions(log.start_offset, log.end_offset)]
-        COMPACTED.require_equal("the markers in the index", markers, sorted(set(markers)))
+        COMPACTION_LEAVES_THE_LAST_VALUES.require_equal("the markers in the index", markers, sorted(set(markers)))
 
     def is_all_cleanable(self, replica: Replica) -> bool:
         """Whether no segment has a batch that must stay as it is, and so protects the others."""
@@ -389,7 +404,7 @@ class ReplicasDriver:
         committed = batches_before(replica.high_watermark, replica.log.batches)
         if self.topic.retention_ms is not None:
             age_ms = max((self.now - batch.header.max_timestamp for batch in committed), default=0)
-            RETAINED.require(age_ms <= self.topic.retention_ms, f"a batch of {age_ms} ms is left")
+            REPLICAS_REMOVE_WHAT_IS_DUE.require(age_ms <= self.topic.retention_ms, f"a batch of {age_ms} ms is left")
         else:
             lag_ms = self.topic.min_compaction_lag_ms
 
@@ -399,12 +414,12 @@ class ReplicasDriver:
             old = list(takewhile(is_old, committed))
             end = replica.log.last_stable_offset(old[-1].header.next_offset if old else 0)
             keys = [record.key for record in contents(batches_before(end, old))]
-            COMPACTED.require_equal("the keys that are left", keys, list(dict.fromkeys(keys)))
+            COMPACTION_LEAVES_THE_LAST_VALUES.require_equal("the keys that are left", keys, list(dict.fromkeys(keys)))
 
     def compare(self, replica: Replica) -> None:
         received = self.received[replica.number]
         if replica.log.files is not None:
-            SOUND.require_equal("the error of the files", replica.log.failure, None)
+            FILES_TAKE_EVERY_CHANGE.require_equal("the error of the files", replica.log.failure, None)
         self.compare_epochs(replica.log, received)
         self.compare_producers(replica, self.producers_of(received))
         self.compare_reads(replica, self.producers_of(batches_before(replica.high_watermark, received)))
@@ -430,17 +445,21 @@ class ReplicasDriver:
         for number, latest in expected.latest.items():
             entry = actual.states.entries.get(number)
             epoch = None if entry is None else entry.epoch
-            FENCING.require_equal(f"the epoch of producer {number}", epoch, latest[-1].producer_epoch)
+            REPLICAS_KNOW_PRODUCER_EPOCHS.require_equal(
+                f"the epoch of producer {number}", epoch, latest[-1].producer_epoch
+            )
             for header in latest:
                 if not header.is_control:
                     duplicate = actual.find_duplicate(header)
                     offset = None if duplicate is None else duplicate.first_offset
-                    RETRIES.require_equal(f"the offset for a retry of producer {number}", offset, header.base_offset)
+                    REPLICAS_RECOGNISE_RETRIES.require_equal(
+                        f"the offset for a retry of producer {number}", offset, header.base_offset
+                    )
         ongoing = {number: first_offset for first_offset, number in actual.states.ongoing.items()}
-        READS.require_equal("where the open transactions begin", ongoing, expected.open)
+        REPLICAS_SHOW_WHAT_IS_COMMITTED.require_equal("where the open transactions begin", ongoing, expected.open)
         if isinstance(actual, MemoryProducers):
             last_snapshot = max(actual.snapshots)
-            RETRIES.require(
+            REPLICAS_RECOGNISE_RETRIES.require(
                 last_snapshot <= replica.log.end_offset, f"a snapshot at offset {last_snapshot} is beyond the log"
             )
 
@@ -450,15 +469,19 @@ class ReplicasDriver:
         end = replica.last_stable_offset
         first_open = min((replica.high_watermark, *committed.open.values()))
         if log.intact_offset <= first_open:
-            READS.require_equal("the last stable offset", end, max(first_open, log.start_offset))
+            REPLICAS_SHOW_WHAT_IS_COMMITTED.require_equal(
+                "the last stable offset", end, max(first_open, log.start_offset)
+            )
 
         # One long read and many short ones show the same records, and no marker.
         stable = log.read(log.start_offset, len(log.batches), end)
         visible = log.committed_only(stable)
-        READS.require(not any(batch.header.is_control for batch in visible), "a marker is shown")
+        REPLICAS_SHOW_WHAT_IS_COMMITTED.require(
+            not any(batch.header.is_control for batch in visible), "a marker is shown"
+        )
         shown = contents(visible)
         one_by_one = contents(batch for single in stable for batch in log.committed_only([single]))
-        READS.require_equal("what short reads show", one_by_one, shown)
+        REPLICAS_SHOW_WHAT_IS_COMMITTED.require_equal("what short reads show", one_by_one, shown)
         self.compare_fetch(replica, shown)
 
         # These are the records that the leader has appended and no marker has aborted, unless they were cleaned.
@@ -466,12 +489,16 @@ class ReplicasDriver:
         expected = contents(
             batch for batch in batches_before(end, self.history) if not outcomes.is_aborted(batch.header)
         )
-        READS.require_equal("what is shown, and not committed", sorted(set(shown).difference(expected)), [])
+        REPLICAS_SHOW_WHAT_IS_COMMITTED.require_equal(
+            "what is shown, and not committed", sorted(set(shown).difference(expected)), []
+        )
         if not self.topic.is_compacted:
             retained = [record for record in expected if record.offset >= log.start_offset]
-            RETAINED.require_equal("the records", shown, retained)
+            REPLICAS_REMOVE_WHAT_IS_DUE.require_equal("the records", shown, retained)
         elif replica.high_watermark >= self.partition.committed_offset and end >= self.compacted_to:
-            COMPACTED.require_equal("the last values", last_values(shown), last_values(expected))
+            COMPACTION_LEAVES_THE_LAST_VALUES.require_equal(
+                "the last values", last_values(shown), last_values(expected)
+            )
 
     def compare_fetch(self, replica: Replica, shown: list[Content]) -> None:
         """A consumer that skips the aborted transactions of a broker's response gets the same first records."""
@@ -479,8 +506,10 @@ class ReplicasDriver:
         request = FetchRequest((part,), max_wait_ms=0, is_read_committed=True)
         result = self.cluster.brokers[replica.number].records.read(part, request)
         if shown and (replica.leads or replica.follows):
-            READS.require(bool(result.records), f"a fetch returns no batch, and its error is {result.error.name}")
+            REPLICAS_SHOW_WHAT_IS_COMMITTED.require(
+                bool(result.records), f"a fetch returns no batch, and its error is {result.error.name}"
+            )
         offsets = [record.offset for record in visible_records(result, offset=0)]
-        READS.require_equal(
+        REPLICAS_SHOW_WHAT_IS_COMMITTED.require_equal(
             "the offsets that a consumer takes", offsets, [record.offset for record in shown[: len(offsets)]]
         )

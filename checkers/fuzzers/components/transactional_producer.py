@@ -10,12 +10,12 @@ from logproof.checkers.fuzzers.components.harness import Harness
 from logproof.checkers.results.conventions import note_convention
 from logproof.checkers.rules.transactions import (
     ABORTS_LEAVE_NO_GAP,
-    ADDED,
-    EPOCH,
-    GOES_ON,
+    ONLY_WHOLE_TRANSACTIONS_COMMIT,
+    PARTITIONS_ARE_ADDED_FIRST,
+    PRODUCERS_GO_ON,
+    PRODUCERS_REACT_TO_ERRORS,
     PRODUCERS_REPORT_WHAT_THEY_KNOW,
-    REACTS,
-    WHOLE,
+    PRODUCERS_USE_THEIR_EPOCH,
 )
 from logproof.checkers.simulator.bugs import bugs_of
 from logproof.checkers.simulator.requests import api_of
@@ -101,14 +101,14 @@ class TransactionalProducerDriver:
                 self.abort()
             self.work()
             idle_steps = 0 if self.client.exchanges else idle_steps + 1
-            GOES_ON.require(idle_steps <= IDLE_STEPS_MAX, f"it is idle in the phase {self.producer.phase.name}")
+            PRODUCERS_GO_ON.require(idle_steps <= IDLE_STEPS_MAX, f"it is idle in the phase {self.producer.phase.name}")
             if self.client.exchanges:
                 self.respond_to_oldest()
 
     def abort(self) -> None:
         is_possible = self.producer.phase in (Phase.WRITING, Phase.STAGING)
-        REACTS.require_equal("whether it aborts", self.producer.abort(), is_possible)
-        REACTS.require(not (is_possible and self.transaction.commits), "it goes on to commit")
+        PRODUCERS_REACT_TO_ERRORS.require_equal("whether it aborts", self.producer.abort(), is_possible)
+        PRODUCERS_REACT_TO_ERRORS.require(not (is_possible and self.transaction.commits), "it goes on to commit")
 
     def work(self) -> None:
         """A producer with work to do waits for a response, or for a timer."""
@@ -116,11 +116,13 @@ class TransactionalProducerDriver:
         # An exchange without the callback `done` is one that the producer has abandoned.
         awaited = [exchange.request for exchange in self.client.exchanges.values() if exchange.done is not None]
         if not awaited and self.producer.phase not in (Phase.READY, Phase.FENCED):
-            GOES_ON.require(wake_ms < self.now + SLEEP_LIMIT_MS, "it has neither sent a request, nor set its timer")
+            PRODUCERS_GO_ON.require(
+                wake_ms < self.now + SLEEP_LIMIT_MS, "it has neither sent a request, nor set its timer"
+            )
         coordinator_requests = [
             request for request in awaited if type(request) is not protocol.TransactionalProduceRequest
         ]
-        REACTS.require(len(coordinator_requests) <= 1, "it waits for two responses of coordinators")
+        PRODUCERS_REACT_TO_ERRORS.require(len(coordinator_requests) <= 1, "it waits for two responses of coordinators")
 
     def begin(self) -> None:
         one_of = self.choices.one_of
@@ -154,7 +156,7 @@ class TransactionalProducerDriver:
             self.announce("a batch of an aborted transaction gets its response")
             # This error would be fatal for a current batch. So the phase shows whether the producer ignores it.
             exchange.done(correlation_id, self.response_to(request, Error.INVALID_PRODUCER_ID_MAPPING), self.now)
-            REACTS.require_equal("its phase after that", self.producer.phase, phase)
+            PRODUCERS_REACT_TO_ERRORS.require_equal("its phase after that", self.producer.phase, phase)
             return
         if isinstance(request, protocol.FindCoordinatorRequest | protocol.FindTransactionCoordinatorRequest):
             self.coordinators[type(request)] = correlation_id  # it serves as the id of a new broker
@@ -181,7 +183,7 @@ class TransactionalProducerDriver:
     def check_coordinator(self, broker: int, request: Request, error: Error | None) -> None:
         is_of_group = isinstance(request, protocol.TxnOffsetCommitRequest)
         kind = protocol.FindCoordinatorRequest if is_of_group else protocol.FindTransactionCoordinatorRequest
-        GOES_ON.require_equal(f"the broker that gets {api_of(request)}", broker, self.coordinators.get(kind))
+        PRODUCERS_GO_ON.require_equal(f"the broker that gets {api_of(request)}", broker, self.coordinators.get(kind))
         if error in UNCLEAR_RESULTS:
             del self.coordinators[kind]
 
@@ -195,46 +197,54 @@ class TransactionalProducerDriver:
             expected = Phase.FENCED
         else:
             expected = Phase.ENDING if before in (Phase.WRITING, Phase.STAGING) else Phase.STARTING
-        REACTS.require_equal("its phase after that", producer.phase, expected)
+        PRODUCERS_REACT_TO_ERRORS.require_equal("its phase after that", producer.phase, expected)
         if expected is before and not is_batch:
             backoff_ms = producer.work(self.now) - self.now
             is_sent = bool(self.client.exchanges)
-            REACTS.require(is_sent or backoff_ms < SLEEP_LIMIT_MS, f"it backs off for {backoff_ms} ms")
+            PRODUCERS_REACT_TO_ERRORS.require(
+                is_sent or backoff_ms < SLEEP_LIMIT_MS, f"it backs off for {backoff_ms} ms"
+            )
             note_convention("its backoff", backoff_ms, self.settings.retry_backoff_ms)
         elif error is Error.NOT_LEADER_OR_FOLLOWER:
             self.client.metadata.is_needed = False
             self.work()
-            GOES_ON.require(self.client.metadata.is_needed, "it does not look for the new leader")
+            PRODUCERS_GO_ON.require(self.client.metadata.is_needed, "it does not look for the new leader")
 
     def check_epoch(self, request: Request) -> None:
         assert isinstance(request, protocol.VersionedRequest | protocol.TxnOffsetCommitRequest)
-        EPOCH.require_equal(f"the version of {api_of(request)}", request.version, self.version)
+        PRODUCERS_USE_THEIR_EPOCH.require_equal(f"the version of {api_of(request)}", request.version, self.version)
         if isinstance(request, protocol.TransactionalProduceRequest):
             header = read_header(request.batch)
-            EPOCH.require_equal("the sender of a batch", (header.producer_id, header.producer_epoch), self.id_and_epoch)
+            PRODUCERS_USE_THEIR_EPOCH.require_equal(
+                "the sender of a batch", (header.producer_id, header.producer_epoch), self.id_and_epoch
+            )
             if request.batch not in self.confirmed_batches:
                 sequence = self.next_sequences[header.producer_epoch, request.partition]
                 ABORTS_LEAVE_NO_GAP.require_equal("the sequence number of a batch", header.base_sequence, sequence)
             own_values = {value for _, value in self.transaction.records}
-            WHOLE.require(
+            ONLY_WHOLE_TRANSACTIONS_COMMIT.require(
                 all(record.value in own_values for record in records(request.batch)), "it sends an aborted record"
             )
         elif not isinstance(request, protocol.InitTransactionsRequest):
             assert isinstance(request, protocol.TransactionRequest | protocol.TxnOffsetCommitRequest)
-            EPOCH.require_equal(f"the sender of {api_of(request)}", request.producer, self.id_and_epoch)
+            PRODUCERS_USE_THEIR_EPOCH.require_equal(
+                f"the sender of {api_of(request)}", request.producer, self.id_and_epoch
+            )
 
     def check_order(self, request: Request) -> None:
         if isinstance(request, protocol.TransactionalProduceRequest) and self.version == 1:
-            ADDED.require(request.partition in self.confirmed, f"it writes to partition {request.partition} too early")
+            PARTITIONS_ARE_ADDED_FIRST.require(
+                request.partition in self.confirmed, f"it writes to partition {request.partition} too early"
+            )
         elif isinstance(request, protocol.TxnOffsetCommitRequest) and self.version == 1:
-            ADDED.require(GROUP in self.confirmed, "it stages offsets before their group is added")
+            PARTITIONS_ARE_ADDED_FIRST.require(GROUP in self.confirmed, "it stages offsets before their group is added")
         elif isinstance(request, protocol.AddPartitionsToTxnRequest | protocol.AddOffsetsToTxnRequest):
-            ADDED.require(self.version == 1, f"it sends {api_of(request)} with version 2")
+            PARTITIONS_ARE_ADDED_FIRST.require(self.version == 1, f"it sends {api_of(request)} with version 2")
         elif isinstance(request, protocol.EndTxnRequest):
             writes = *self.transaction.records, self.transaction.offsets
             missing = [write for write in writes if write is not None and write not in self.confirmed]
-            WHOLE.require(not (request.committed and missing), f"it commits without {missing}")
-            WHOLE.require(
+            ONLY_WHOLE_TRANSACTIONS_COMMIT.require(not (request.committed and missing), f"it commits without {missing}")
+            ONLY_WHOLE_TRANSACTIONS_COMMIT.require(
                 all(commits == request.committed for commits, _ in self.end_results), "it asks for both outcomes"
             )
 

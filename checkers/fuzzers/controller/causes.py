@@ -15,13 +15,13 @@ from logproof.checkers.fuzzers.controller.calls import Partition, State
 from logproof.checkers.fuzzers.controller.world import Decision
 from logproof.checkers.results.violation import Property, Violation
 from logproof.checkers.rules.replication import (
-    CRASHES,
-    DECIDES,
-    KEEPS_ISR,
     LEADERS_HAVE_ACKNOWLEDGED_RECORDS,
-    ONLY_IF_ALLOWED,
     PARTITIONS_GET_A_LEADER,
+    REASSIGNMENTS_KEEP_THE_ISR,
     REASSIGNMENTS_REACH_THEIR_TARGET,
+    THE_CONTROLLER_DECIDES,
+    TOO_FEW_CRASHES_LOSE_NOTHING,
+    UNCLEAN_ELECTIONS_ARE_ALLOWED,
 )
 
 
@@ -99,13 +99,15 @@ class Rule(NamedTuple):
 RULES: Final[Mapping[str, Rule]] = {
     "removed_replica_stays_in_elr": Rule(keeps_removed_replica, (LEADERS_HAVE_ACKNOWLEDGED_RECORDS,)),
     "elr_kept_when_disabled": Rule(
-        keeps_disabled_elr, (LEADERS_HAVE_ACKNOWLEDGED_RECORDS, PARTITIONS_GET_A_LEADER, CRASHES)
+        keeps_disabled_elr, (LEADERS_HAVE_ACKNOWLEDGED_RECORDS, PARTITIONS_GET_A_LEADER, TOO_FEW_CRASHES_LOSE_NOTHING)
     ),
     "min_isr_change_keeps_partition_epoch": Rule(raises_min_isr_silently, (LEADERS_HAVE_ACKNOWLEDGED_RECORDS,)),
-    "min_isr_change_clears_elr": Rule(clears_needed_elr, (PARTITIONS_GET_A_LEADER, CRASHES)),
-    "min_isr_of_first_partition": Rule(uses_min_isr_of_first_partition, (PARTITIONS_GET_A_LEADER, CRASHES)),
+    "min_isr_change_clears_elr": Rule(clears_needed_elr, (PARTITIONS_GET_A_LEADER, TOO_FEW_CRASHES_LOSE_NOTHING)),
+    "min_isr_of_first_partition": Rule(
+        uses_min_isr_of_first_partition, (PARTITIONS_GET_A_LEADER, TOO_FEW_CRASHES_LOSE_NOTHING)
+    ),
     "reassignment_keeps_old_lists": Rule(keeps_old_lists, (REASSIGNMENTS_REACH_THEIR_TARGET,)),
-    "last_known_leader_is_elected": Rule(elects_last_known_leader, (ONLY_IF_ALLOWED,)),
+    "last_known_leader_is_elected": Rule(elects_last_known_leader, (UNCLEAN_ELECTIONS_ARE_ALLOWED,)),
 }
 """The rules by the names of their injectable bugs."""
 
@@ -113,9 +115,9 @@ RULES: Final[Mapping[str, Rule]] = {
 def find_cause(violation: Violation, story: Iterable[object]) -> str | None:
     """The name of the injectable bug whose rule explains a violation, or None. The latest rule at work counts."""
     decisions = [step for step in story if isinstance(step, Decision)]
-    if violation.property == DECIDES.name:
+    if violation.property == THE_CONTROLLER_DECIDES.name:
         return find_cause_of_exception(decisions)
-    if violation.property == KEEPS_ISR.name:
+    if violation.property == REASSIGNMENTS_KEEP_THE_ISR.name:
         return "elr_kept_when_disabled" if elects_from_disabled_elr(decisions[-1]) else None
     if violation.place.partition is None:
         return None

@@ -18,8 +18,8 @@ from logproof.checkers.results.violation import Property
 from logproof.checkers.rules.replication import (
     A_NEW_LEADER_HAS_A_NEW_EPOCH,
     DECISIONS_FOLLOW_THE_SPEC,
-    FENCING,
-    STAYS_OUT,
+    FENCED_BROKERS_JOIN_NO_ISR,
+    STALE_EPOCHS_CHANGE_NO_ISR,
 )
 from logproof.specs.language import NONE, contains, insert, members_of, remove
 from logproof.specs.replication.kraft import properties, state
@@ -135,7 +135,7 @@ class Explanation:
         self.write(change.new, fenced)
         is_right = self.spec.instance.rebind(properties.isr_is_unfenced)(self.state)
         if wanted & fenced or not is_right:
-            self.rules.append(STAYS_OUT)
+            self.rules.append(FENCED_BROKERS_JOIN_NO_ISR)
         if not is_right:
             raise Refused(f"the fenced brokers {show_set(fenced & change.new.isr)} are in the ISR")
 
@@ -156,7 +156,7 @@ class Explanation:
             setattr(pending, name, value)
         is_accepted = self.spec.attempt("controller_alter_partition", change.broker) and pending.stage == state.ACCEPTED
         if not is_accepted:
-            self.rules.append(FENCING)
+            self.rules.append(STALE_EPOCHS_CHANGE_NO_ISR)
             if change.new != change.old:
                 raise Refused("the request is outdated, and the spec does not accept it")
         elif change.new == change.old or change.removed:

@@ -11,12 +11,12 @@ from logproof.checkers.fuzzers.controller.calls import Partition, Replicas
 from logproof.checkers.results.excuses import broken_if
 from logproof.checkers.results.violation import Place, Property, PropertyViolated, are_excused
 from logproof.checkers.rules.replication import (
-    CRASHES,
-    FULL_ISR,
+    ISRS_GROW_BACK,
     LEADERS_HAVE_ACKNOWLEDGED_RECORDS,
-    ONLY_IF_ALLOWED,
     PARTITIONS_GET_A_LEADER,
     REASSIGNMENTS_REACH_THEIR_TARGET,
+    TOO_FEW_CRASHES_LOSE_NOTHING,
+    UNCLEAN_ELECTIONS_ARE_ALLOWED,
 )
 from logproof.specs.catalogue import assumptions
 
@@ -56,7 +56,7 @@ class Promise:
     def note_unclean_election(self, leader_epoch: int, log: int, *, is_allowed: bool) -> None:
         """A replica from outside the ISR and the ELR takes over. If that is allowed, it may lose what its log lacks."""
         if not is_allowed:
-            self.rule = CRASHES if self.must_survive else ONLY_IF_ALLOWED
+            self.rule = TOO_FEW_CRASHES_LOSE_NOTHING if self.must_survive else UNCLEAN_ELECTIONS_ARE_ALLOWED
             return
         self.give_up_all_but(log)
         self.unclean_epoch = leader_epoch
@@ -73,7 +73,7 @@ class Promise:
         """The leader's log must have all acknowledged records."""
         lost = self.acknowledged & ~log
         if self.acknowledged and self.crashes and self.must_survive and self.rule is LEADERS_HAVE_ACKNOWLEDGED_RECORDS:
-            CRASHES.count()  # no election after these crashes has gone past the ISR and the ELR
+            TOO_FEW_CRASHES_LOSE_NOTHING.count()  # no election after these crashes has gone past the ISR and the ELR
         if self.acknowledged and self.rule.fails_if(lost):
             how = (
                 "" if self.rule is LEADERS_HAVE_ACKNOWLEDGED_RECORDS else ", which was in neither the ISR nor the ELR,"
@@ -84,15 +84,17 @@ class Promise:
     def check_convergence(self, partition: Partition) -> None:
         """All brokers are back, and have fetched. After too many crashes, only an unclean election gives a leader."""
         if self.acknowledged and self.crashes:
-            (CRASHES if self.must_survive else ONLY_IF_ALLOWED).count()  # no election has lost anything
+            (
+                TOO_FEW_CRASHES_LOSE_NOTHING if self.must_survive else UNCLEAN_ELECTIONS_ARE_ALLOWED
+            ).count()  # no election has lost anything
         found = "all brokers are back, and the partition stays at"
         broken = broken_if(partition.leader is None and not self.must_survive, assumptions.REPLICAS_SURVIVE)
-        if are_excused((PARTITIONS_GET_A_LEADER, FULL_ISR, REASSIGNMENTS_REACH_THEIR_TARGET), broken):
+        if are_excused((PARTITIONS_GET_A_LEADER, ISRS_GROW_BACK, REASSIGNMENTS_REACH_THEIR_TARGET), broken):
             return
         if PARTITIONS_GET_A_LEADER.fails_if(partition.leader is None):
             raise self.violation_of(PARTITIONS_GET_A_LEADER, f"{found}: {partition}")
-        if FULL_ISR.fails_if(partition.isr != set(partition.replicas)):
-            raise self.violation_of(FULL_ISR, f"{found}: {partition}")
+        if ISRS_GROW_BACK.fails_if(partition.isr != set(partition.replicas)):
+            raise self.violation_of(ISRS_GROW_BACK, f"{found}: {partition}")
         if REASSIGNMENTS_REACH_THEIR_TARGET.fails_if(partition.adding | partition.removing):
             raise self.violation_of(REASSIGNMENTS_REACH_THEIR_TARGET, f"{found}: {partition}")
         if self.target is not None and REASSIGNMENTS_REACH_THEIR_TARGET.fails_if(partition.replicas != self.target):

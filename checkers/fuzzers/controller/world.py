@@ -17,10 +17,10 @@ from logproof.checkers.fuzzers.controller.properties import Promise
 from logproof.checkers.results.refusals import FirstRefusal
 from logproof.checkers.results.violation import Place, PropertyViolated
 from logproof.checkers.rules.replication import (
-    DECIDES,
     DECISIONS_FOLLOW_THE_SPEC,
-    KEEPS_ISR,
     LEADERS_HAVE_ACKNOWLEDGED_RECORDS,
+    REASSIGNMENTS_KEEP_THE_ISR,
+    THE_CONTROLLER_DECIDES,
 )
 
 
@@ -77,8 +77,10 @@ class World:
         after = self.controller.perform(call)
         self.state = after
         self.announce(Decision(cause, call, before, after))
-        if DECIDES.fails_if(after.exception):
-            raise PropertyViolated(DECIDES.violated(f"{cause}, and the controller throws {after.exception}"))
+        if THE_CONTROLLER_DECIDES.fails_if(after.exception):
+            raise PropertyViolated(
+                THE_CONTROLLER_DECIDES.violated(f"{cause}, and the controller throws {after.exception}")
+            )
         self.follow_spec(Decided(call, before, after, self.brokers))
         has_changed = after.partitions != before.partitions or after.min_isr != before.min_isr
         if after.topic != before.topic or not after.partitions:
@@ -138,7 +140,9 @@ class World:
             return
         in_sync = frozenset(call.isr) if isinstance(call, calls.AlterPartition) else old.isr
         needed = min(len(in_sync - old.adding), len(new.replicas), self.state.min_isr)
-        KEEPS_ISR.require(len(new.isr) >= needed, f"the reassignment of t-{index} ends with the ISR {sorted(new.isr)}")
+        REASSIGNMENTS_KEEP_THE_ISR.require(
+            len(new.isr) >= needed, f"the reassignment of t-{index} ends with the ISR {sorted(new.isr)}"
+        )
 
     def create_topic(self, assignment: tuple[Replicas, ...], min_isr: int) -> None:
         self.call(calls.CreateTopic(assignment, min_isr), f"topic t is created with min.insync.replicas={min_isr}")

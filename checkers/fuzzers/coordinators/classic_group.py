@@ -19,7 +19,7 @@ from logproof.checkers.rules.rebalancing import (
     CLASSIC_GROUPS_ARE_LOADED,
     CLASSIC_MEMBERS_STAY_OR_GO,
     CLASSIC_RESPONSES_ARE_DUE,
-    CLASSIC_TIMERS_ARE_EXACT,
+    CLASSIC_TIMEOUTS_ARE_KEPT,
 )
 from logproof.checkers.simulator.bugs import bugs_of
 from logproof.model import protocol
@@ -106,7 +106,7 @@ class ClassicGroupDriver:
             "the state", (group.state, group.generation), (expected.state, expected.generation)
         )
         wake_ms = group.next_deadline()
-        CLASSIC_TIMERS_ARE_EXACT.require(
+        CLASSIC_TIMEOUTS_ARE_KEPT.require(
             wake_ms <= expected.next_deadline_ms(), f"it sleeps through a timeout, until {wake_ms} ms"
         )
         note_convention("the time of the next timeout", wake_ms, expected.next_deadline_ms())

@@ -22,11 +22,11 @@ from logproof.checkers.results.conventions import note_convention
 from logproof.checkers.rules.offsets import CONSUMER_GROUPS_KNOW_WHEN_EMPTIED, MEMBER_EPOCHS_FENCE_OFFSETS
 from logproof.checkers.rules.rebalancing import (
     CONSUMER_GROUPS_ARE_LOADED,
-    CONSUMER_TIMERS_ARE_EXACT,
+    CONSUMER_TIMEOUTS_ARE_KEPT,
     CONSUMERS_STAY_OR_GO,
-    EPOCHS,
+    EPOCHS_FOLLOW_CHANGES,
     HEARTBEATS_GET_WHAT_IS_FREE,
-    TARGET,
+    TARGETS_ARE_COMPLETE,
 )
 from logproof.checkers.simulator.bugs import bugs_of
 from logproof.model import protocol
@@ -126,7 +126,9 @@ class ConsumerGroupDriver:
             self.choices.pick_by_weight(weights, "step")()
             self.compare()
             has_new_epoch = self.group.epoch > epoch
-            EPOCHS.require(has_new_epoch or not self.has_changed, "the group has changed, and keeps its epoch")
+            EPOCHS_FOLLOW_CHANGES.require(
+                has_new_epoch or not self.has_changed, "the group has changed, and keeps its epoch"
+            )
             note_convention("whether an epoch has begun", has_new_epoch, self.has_changed)
 
     def next_deadline_ms(self) -> int:
@@ -142,7 +144,7 @@ class ConsumerGroupDriver:
         CONSUMER_GROUPS_ARE_LOADED.require_equal("whether the group is unknown", group.is_unknown, not stored)
         CONSUMERS_STAY_OR_GO.require_equal("the members", sorted(group.members), sorted(self.members))
         wake_ms = group.next_deadline()
-        CONSUMER_TIMERS_ARE_EXACT.require(
+        CONSUMER_TIMEOUTS_ARE_KEPT.require(
             wake_ms <= self.next_deadline_ms(), f"it sleeps through a timeout, until {wake_ms} ms"
         )
         note_convention("the time of the next timeout", wake_ms, self.next_deadline_ms())
@@ -239,11 +241,11 @@ class ConsumerGroupDriver:
         partitions_by_topic = {name: set_of(partitions) for name, partitions in self.topics.items()}
         for number, member in self.members.items():
             readable = sum(partitions_by_topic.get(name, 0) for name in member.topics or ("t",))
-            TARGET.require(
+            TARGETS_ARE_COMPLETE.require(
                 not self.group.target[number] & ~readable, f"member {number} is to get a topic that it lacks"
             )
             subscribed |= readable
-        TARGET.require_equal("the partitions of all targets", sum(self.group.target.values()), subscribed)
+        TARGETS_ARE_COMPLETE.require_equal("the partitions of all targets", sum(self.group.target.values()), subscribed)
         self.has_changed |= old_target not in (None, subscribed)
 
     def leave(self, request: Heartbeat) -> None:

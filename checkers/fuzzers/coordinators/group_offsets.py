@@ -17,8 +17,19 @@ from logproof.checkers.fuzzers.coordinators.group_log import GroupLog
 from logproof.checkers.fuzzers.coordinators.leader_log import LeaderLog
 from logproof.checkers.fuzzers.coordinators.offset_rules import Effect, check_fetch, effect_of, no_effect
 from logproof.checkers.refinement.services.groups import is_in_log
-from logproof.checkers.rules.offsets import COMMIT_CONFIRMED, DELETIONS_ARE_CHECKED_AT_ONCE, EXPIRED, OFFSETS_IN_LOG
-from logproof.checkers.rules.rebalancing import ANSWERED, GROUP_IN_LOG, REFUSALS, SESSIONS_BEGIN_ANEW, TIMELY
+from logproof.checkers.rules.offsets import (
+    DELETIONS_ARE_CHECKED_AT_ONCE,
+    JUST_OLD_OFFSETS_EXPIRE,
+    OFFSET_RESPONSES_AWAIT_THE_LOG,
+    OFFSETS_MATCH_THE_LOG,
+)
+from logproof.checkers.rules.rebalancing import (
+    COMMITTED_REQUESTS_ARE_ANSWERED,
+    GROUP_REFUSALS_HAVE_CAUSES,
+    GROUP_RESPONSES_AWAIT_THE_LOG,
+    GROUPS_MATCH_THE_LOG,
+    SESSIONS_BEGIN_ANEW,
+)
 from logproof.checkers.simulator.bugs import bugs_of
 from logproof.model import protocol
 from logproof.model.group.coordinator.consumer_group import ConsumerGroup
@@ -127,37 +138,47 @@ class GroupOffsetsDriver:
 
     def check_responses(self) -> None:
         for request_id, response in self.coordinator.take_responses():
-            TIMELY.require(request_id in self.awaited, "a request gets a second response")
+            GROUP_RESPONSES_AWAIT_THE_LOG.require(request_id in self.awaited, "a request gets a second response")
             request, due_offset, is_accepted = self.awaited.pop(request_id)
-            rule = COMMIT_CONFIRMED if isinstance(request, protocol.OffsetCommitRequest) else TIMELY
+            rule = (
+                OFFSET_RESPONSES_AWAIT_THE_LOG
+                if isinstance(request, protocol.OffsetCommitRequest)
+                else GROUP_RESPONSES_AWAIT_THE_LOG
+            )
             rule.require(due_offset <= self.log.high_watermark, f"it leaves before offset {due_offset} is committed")
             if is_accepted is not None:
-                REFUSALS.require(is_accepted != bool(response.error), f"{request} gets {response.error.name}")
+                GROUP_REFUSALS_HAVE_CAUSES.require(
+                    is_accepted != bool(response.error), f"{request} gets {response.error.name}"
+                )
             elif isinstance(request, protocol.OffsetFetchRequest):
                 check_fetch(request, response, self.group, self.stored)
         for request, due_offset, _ in self.awaited.values():
             waits_for_members = isinstance(request, protocol.JoinGroupRequest)
             is_sync = isinstance(request, protocol.SyncGroupRequest)  # its response waits for later writes, too
             last_offset = self.written_offset if is_sync else due_offset
-            ANSWERED.require(waits_for_members or last_offset > self.log.high_watermark, f"{request} has no response")
+            COMMITTED_REQUESTS_ARE_ANSWERED.require(
+                waits_for_members or last_offset > self.log.high_watermark, f"{request} has no response"
+            )
 
     def compare_memory(self) -> None:
         hosted = self.coordinator.groups.get(self.group_id)
         values = self.stored.values(self.group_id)
         if hosted is None:
-            GROUP_IN_LOG.require(
+            GROUPS_MATCH_THE_LOG.require(
                 not values and self.group_id != CONFIGURED_GROUP, "the coordinator has forgotten the group"
             )
             return
-        OFFSETS_IN_LOG.require_equal("the offsets in memory", hosted.offsets.latest, self.stored.offsets(self.group_id))
+        OFFSETS_MATCH_THE_LOG.require_equal(
+            "the offsets in memory", hosted.offsets.latest, self.stored.offsets(self.group_id)
+        )
         is_consumer_group = isinstance(hosted.group, ConsumerGroup)
         kinds = {key.kind for key in values} - {Kind.OFFSET}
         has_one_protocol = all((kind in CONSUMER_GROUP_KINDS) == is_consumer_group for kind in kinds)
-        GROUP_IN_LOG.require(has_one_protocol, "the log has records of the other protocol")
-        GROUP_IN_LOG.require(is_in_log(hosted.group, values), "the group in memory is not that of the log")
+        GROUPS_MATCH_THE_LOG.require(has_one_protocol, "the log has records of the other protocol")
+        GROUPS_MATCH_THE_LOG.require(is_in_log(hosted.group, values), "the group in memory is not that of the log")
         if self.group_id == CONFIGURED_GROUP:
-            GROUP_IN_LOG.require_equal("the settings of the group", hosted.settings, self.settings)
-        EXPIRED.require(
+            GROUPS_MATCH_THE_LOG.require_equal("the settings of the group", hosted.settings, self.settings)
+        JUST_OLD_OFFSETS_EXPIRE.require(
             hosted.expiry_check_ms <= self.now + self.settings.offsets_retention_check_interval_ms,
             "the next check for expiry is late",
         )
@@ -245,7 +266,7 @@ class GroupOffsetsDriver:
         request = self.choices.one_of(protocol.DeleteGroupRequest(), protocol.OffsetDeleteRequest(partitions))
         self.send(request)
         if isinstance(request, protocol.DeleteGroupRequest) and self.awaited[max(self.awaited)].is_accepted:
-            GROUP_IN_LOG.require_equal("what is left of the group", self.stored.values(self.group_id), {})
+            GROUPS_MATCH_THE_LOG.require_equal("what is left of the group", self.stored.values(self.group_id), {})
 
     def change_member(self) -> None:
         """A group without members takes either protocol, unless it is configured."""
@@ -302,11 +323,15 @@ class GroupOffsetsDriver:
             self.expire(effect, hosted.group)
             if had_records and not hosted.group.is_unknown:
                 must_go = is_settled and self.is_unused(hosted.group)
-                EXPIRED.require_equal("whether the group is removed", not self.stored.values(self.group_id), must_go)
-        effect.compare(self.stored, self.group_id, EXPIRED)
+                JUST_OLD_OFFSETS_EXPIRE.require_equal(
+                    "whether the group is removed", not self.stored.values(self.group_id), must_go
+                )
+        effect.compare(self.stored, self.group_id, JUST_OLD_OFFSETS_EXPIRE)
         wait_ms = self.coordinator.next_deadline() - self.now
         wait_ms_max = max(RETRY_MS, self.settings.offsets_retention_check_interval_ms)
-        EXPIRED.require(0 < wait_ms <= wait_ms_max, f"the coordinator looks at the time again after {wait_ms} ms")
+        JUST_OLD_OFFSETS_EXPIRE.require(
+            0 < wait_ms <= wait_ms_max, f"the coordinator looks at the time again after {wait_ms} ms"
+        )
 
     def expire(self, effect: Effect, group: Group) -> None:
         staged = self.stored.staged_since(self.group_id, self.log.end_offset)
@@ -364,7 +389,7 @@ class GroupOffsetsDriver:
         self.coordinator.commit(self.now)
         if was_active:
             after = [hosted.expiry_check_ms for hosted in self.coordinator.groups.values()]
-            EXPIRED.require_equal("the times of the next checks for expiry", after, before)
+            JUST_OLD_OFFSETS_EXPIRE.require_equal("the times of the next checks for expiry", after, before)
 
     def change_isr(self) -> None:
         self.announce("too few replicas are in sync")
@@ -374,7 +399,9 @@ class GroupOffsetsDriver:
         self.log.truncate(self.log.choose_replicated_end(self.choices))
         self.announce(f"another coordinator loads the log up to offset {self.log.end_offset}")
         errors = {request_id: response.error for request_id, response in self.coordinator.refuse_pending()}
-        TIMELY.require_equal("the last responses", errors, dict.fromkeys(self.awaited, Error.NOT_COORDINATOR))
+        GROUP_RESPONSES_AWAIT_THE_LOG.require_equal(
+            "the last responses", errors, dict.fromkeys(self.awaited, Error.NOT_COORDINATOR)
+        )
         self.awaited.clear()
         self.load()
 
@@ -399,7 +426,9 @@ class GroupOffsetsDriver:
         while self.log.high_watermark < self.log.end_offset:
             self.expect_loading()
             self.replicate()
-        ANSWERED.require(self.coordinator.is_active, "the coordinator is not active, although its log is committed")
+        COMMITTED_REQUESTS_ARE_ANSWERED.require(
+            self.coordinator.is_active, "the coordinator is not active, although its log is committed"
+        )
         for hosted in self.coordinator.groups.values():
             if hosted.group.members:
                 session_end_ms = self.now + self.defaults.session_timeout_ms
@@ -411,4 +440,6 @@ class GroupOffsetsDriver:
         request = protocol.OffsetFetchRequest(NO_MEMBER, NO_GENERATION, partitions=0b1, group_id=self.group_id)
         self.coordinator.handle(RequestId(client=1, correlation_id=0), request, self.now)
         errors = [response.error for _, response in self.coordinator.take_responses()]
-        TIMELY.require_equal("the errors while it loads", errors, [Error.COORDINATOR_LOAD_IN_PROGRESS])
+        GROUP_RESPONSES_AWAIT_THE_LOG.require_equal(
+            "the errors while it loads", errors, [Error.COORDINATOR_LOAD_IN_PROGRESS]
+        )

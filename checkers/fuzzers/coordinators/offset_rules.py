@@ -10,8 +10,8 @@ from dataclasses import dataclass
 from logproof.checkers.fuzzers.coordinators.group_log import GroupLog
 from logproof.checkers.refinement.services.groups import is_subscribed, may_commit, may_fetch, offsets_in, offsets_of
 from logproof.checkers.results.violation import Property
-from logproof.checkers.rules.offsets import WRITTEN
-from logproof.checkers.rules.transactions import FETCHED
+from logproof.checkers.rules.offsets import REQUESTS_WRITE_WHAT_THEY_NAME
+from logproof.checkers.rules.transactions import JUST_STABLE_OFFSETS_ARE_FETCHED
 from logproof.model import protocol
 from logproof.model.group.coordinator.coordinator import Group
 from logproof.model.group.coordinator.records import CommittedOffset
@@ -33,7 +33,7 @@ class Effect:
             self.offsets.pop(partition, None)
             self.staged.pop(partition, None)
 
-    def compare(self, stored: GroupLog, group_id: str, rule: Property = WRITTEN) -> None:
+    def compare(self, stored: GroupLog, group_id: str, rule: Property = REQUESTS_WRITE_WHAT_THEY_NAME) -> None:
         rule.require_equal(f"the offsets of group {group_id} in the log", stored.offsets(group_id), self.offsets)
         rule.require_equal(f"the staged offsets of group {group_id}", stored.yet_to_commit(group_id), self.staged)
 
@@ -78,7 +78,7 @@ def check_fetch(
 ) -> None:
     assert isinstance(response, protocol.OffsetFetchResponse)
     if not may_fetch(group, request):
-        FETCHED.require(response.error and not response.offsets, "a fenced member gets offsets")
+        JUST_STABLE_OFFSETS_ARE_FETCHED.require(response.error and not response.offsets, "a fenced member gets offsets")
         return
     high_watermark = stored.log.high_watermark
     wanted = set(partitions_of(request.partitions))
@@ -86,6 +86,6 @@ def check_fetch(
     if not request.require_stable:
         unstable.clear()
     error = Error.UNSTABLE_OFFSET_COMMIT if unstable else Error.NONE
-    FETCHED.require_equal("the error", response.error.name, error.name)
+    JUST_STABLE_OFFSETS_ARE_FETCHED.require_equal("the error", response.error.name, error.name)
     committed = offsets_in(stored.groups[high_watermark].of(request.group_id), sorted(wanted - unstable))
-    FETCHED.require_equal("the offsets", offsets_of(response), committed)
+    JUST_STABLE_OFFSETS_ARE_FETCHED.require_equal("the offsets", offsets_of(response), committed)

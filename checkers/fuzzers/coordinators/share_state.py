@@ -11,7 +11,11 @@ from typing import Final
 from logproof.checkers.environment.scale import INT32
 from logproof.checkers.fuzzers.components.harness import Harness
 from logproof.checkers.fuzzers.coordinators.leader_log import LeaderLog
-from logproof.checkers.rules.rebalancing import CONFIRMED_RECORDS_STAY_DONE, OFFERED, ONLY_THE_LEADER_STORES_A_STATE
+from logproof.checkers.rules.rebalancing import (
+    CONFIRMED_RECORDS_STAY_DONE,
+    FREE_RECORDS_ARE_ACQUIRED,
+    ONLY_THE_LEADER_STORES_A_STATE,
+)
 from logproof.checkers.simulator.bugs import bugs_of
 from logproof.model.protocol import Error, RequestId, ShareGroupStateRequest
 from logproof.model.share.coordinator import ShareCoordinator
@@ -73,7 +77,7 @@ class ShareStateDriver:
         )
         taken = self.confirmed.union(*self.held.values())
         free = (offset for offset in self.offsets if offset not in taken)
-        OFFERED.require_equal("the offsets that it gets", acquired, tuple(islice(free, count)))
+        FREE_RECORDS_ARE_ACQUIRED.require_equal("the offsets that it gets", acquired, tuple(islice(free, count)))
         self.held[lock] = acquired
 
     def acknowledge(self) -> None:
@@ -86,7 +90,9 @@ class ShareStateDriver:
             self.held[lock] = rest
         accepts = not self.choices.happens("a release", once_in=5)
         self.announce(f"member {lock.member} {'accepts' if accepts else 'releases'} {len(offsets)} of its records")
-        OFFERED.require(self.share.is_held_by(lock.member, offsets), "it has lost them before its lock has ended")
+        FREE_RECORDS_ARE_ACQUIRED.require(
+            self.share.is_held_by(lock.member, offsets), "it has lost them before its lock has ended"
+        )
         if accepts:
             self.share.hold(offsets)
             self.store(self.share.leader_epoch, offsets)

@@ -20,7 +20,13 @@ from logproof.checkers.fuzzers.coordinators.leader_log import LeaderLog
 from logproof.checkers.refinement.transaction_coordinator import objection_to
 from logproof.checkers.results.conventions import SLACK, note_convention
 from logproof.checkers.rules.replication import COORDINATORS_WRITE_ONLY_AT_MIN_ISR
-from logproof.checkers.rules.transactions import DECIDED, LOADED, MARKERS_REACH_EACH_PARTITION, RESPONSES, TIMERS
+from logproof.checkers.rules.transactions import (
+    COORDINATOR_DECIDES_AS_THE_SPEC,
+    COORDINATOR_FOLLOWS_ITS_LOG,
+    DECISIONS_ARE_TOLD_WHEN_COMMITTED,
+    MARKERS_REACH_EACH_PARTITION,
+    TRANSACTION_TIMEOUTS_ARE_KEPT,
+)
 from logproof.checkers.simulator.bugs import bugs_of
 from logproof.model import protocol
 from logproof.model.events import NEVER
@@ -150,7 +156,9 @@ class TransactionCoordinatorDriver:
         self.adopt(records.pop(NAME, DEAD))
         if records:
             others = {name: entry.current for name, entry in self.coordinator.entries.items() if name != NAME}
-            LOADED.require(others == records, f"it does not have the {len(records)} other transactional ids of its log")
+            COORDINATOR_FOLLOWS_ITS_LOG.require(
+                others == records, f"it does not have the {len(records)} other transactional ids of its log"
+            )
 
     def adopt(self, record: TransactionMetadata) -> None:
         """Make a committed record the expected state of the transactional id."""
@@ -169,17 +177,19 @@ class TransactionCoordinatorDriver:
             if not self.choices.happens("the followers lag", once_in=3):
                 self.replicate()
             self.work()
-            RESPONSES.require_equal("the responses", by_request(self.coordinator.responses), by_request(self.responses))
+            DECISIONS_ARE_TOLD_WHEN_COMMITTED.require_equal(
+                "the responses", by_request(self.coordinator.responses), by_request(self.responses)
+            )
             self.coordinator.responses.clear()
             self.responses.clear()
 
     def take_decision(self, request_id: RequestId | None, end_before: int) -> Decision:
         """Check the decision of the last step, and that just its record was written."""
-        DECIDED.require_equal("the number of decisions", len(self.decisions.changes), 1)
+        COORDINATOR_DECIDES_AS_THE_SPEC.require_equal("the number of decisions", len(self.decisions.changes), 1)
         change = self.decisions.changes.pop()
-        LOADED.require_equal("the metadata that it decides on", change.old, self.current)
+        COORDINATOR_FOLLOWS_ITS_LOG.require_equal("the metadata that it decides on", change.old, self.current)
         difference = objection_to(change, self.settings.version, self.settings.max_epoch)
-        DECIDED.require(not difference, difference)
+        COORDINATOR_DECIDES_AS_THE_SPEC.require(not difference, difference)
         error, record = change.decision
         new_batches = self.log.read(end_before, count=2)  # a second one would be one too many
         written = [stored for batch in new_batches for _, stored in decode_records(batch.data)]
@@ -216,7 +226,9 @@ class TransactionCoordinatorDriver:
         self.coordinator.commit(self.now)
         wake_ms = self.wake_ms()
         latest_ms = self.due_ms(backoffs=SLACK)
-        TIMERS.require(wake_ms <= latest_ms, f"it sleeps until {wake_ms} ms, and has work by {latest_ms} ms")
+        TRANSACTION_TIMEOUTS_ARE_KEPT.require(
+            wake_ms <= latest_ms, f"it sleeps until {wake_ms} ms, and has work by {latest_ms} ms"
+        )
         note_convention("the time of its next work", wake_ms, self.due_ms(backoffs=1))
         may_work = self.due_ms(backoffs=0) == self.now
         must_work = latest_ms == self.now
@@ -225,7 +237,7 @@ class TransactionCoordinatorDriver:
         self.take_markers(self.coordinator.work(self.now), are_due=must_work)
         if may_work and not has_unsent_markers and (must_work or self.decisions.changes):
             self.take_decision(request_id=None, end_before=end_before)
-        TIMERS.require_equal("what it decides before its time", self.decisions.changes, [])
+        TRANSACTION_TIMEOUTS_ARE_KEPT.require_equal("what it decides before its time", self.decisions.changes, [])
 
     def take_markers(self, markers: list[tuple[str, protocol.WriteTxnMarkerRequest]], *, are_due: bool) -> None:
         """Markers may go out in any order, but only for a decision that is committed."""
@@ -292,7 +304,9 @@ class TransactionCoordinatorDriver:
         elif record.state is State.PREPARE_ABORT:
             MARKERS_REACH_EACH_PARTITION.require_equal("the version of a fence", record.version or highest, highest)
         elif record.state is State.EMPTY:
-            TIMERS.require_equal("the stored timeout", record.timeout_ms or None, request.transaction_timeout_ms)
+            TRANSACTION_TIMEOUTS_ARE_KEPT.require_equal(
+                "the stored timeout", record.timeout_ms or None, request.transaction_timeout_ms
+            )
 
     def replicate(self) -> None:
         if self.log.high_watermark == self.log.end_offset:
@@ -340,6 +354,6 @@ class TransactionCoordinatorDriver:
         self.coordinator.refuse_waiting()
         waiting = [] if self.write is None or self.write.request_id is None else [self.write.request_id]
         refusals = [(request_id, TransactionResponse(Error.NOT_COORDINATOR)) for request_id in waiting]
-        RESPONSES.require_equal("the last responses", self.coordinator.responses, refusals)
+        DECISIONS_ARE_TOLD_WHEN_COMMITTED.require_equal("the last responses", self.coordinator.responses, refusals)
         self.log.truncate(end_offset)
         self.load()

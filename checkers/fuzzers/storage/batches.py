@@ -17,7 +17,7 @@ from logproof.checkers.fuzzers.components.faulty_parts import (
 )
 from logproof.checkers.fuzzers.components.harness import Harness
 from logproof.checkers.fuzzers.storage.variants import REFUSED, result_or_refusal
-from logproof.checkers.rules.log import LIMITS, ROUND_TRIP
+from logproof.checkers.rules.log import BATCHES_ROUND_TRIP, LIMITS_ARE_EXACT
 from logproof.model.log.records import batch as batches
 from logproof.model.log.records.batch import Batch, CorruptBatch, InvalidBatch, Producer, TimestampType, decode, encode
 from logproof.model.log.records.compression import Compression, CompressionError, compress, decompress
@@ -63,7 +63,7 @@ class BatchesDriver:
             self.try_many_records()
         for batch in INVALID_BATCHES:
             self.announce(f"write {batch}")
-            LIMITS.require_equal("the batch", result_or_refusal(InvalidBatch, encode, batch), REFUSED)
+            LIMITS_ARE_EXACT.require_equal("the batch", result_or_refusal(InvalidBatch, encode, batch), REFUSED)
 
     def widen(self, batch: Batch) -> Batch:
         """The batch with any gaps, timestamps, lengths of keys, numbers of headers, and epochs."""
@@ -94,7 +94,7 @@ class BatchesDriver:
         records = [Record(self.base_offset + delta, delta**3, None, None) for delta in range(self.least_records)]
         self.announce(f"write a batch of {len(records)} records")
         read = batches.records(encode(Batch(self.base_offset, records)))
-        ROUND_TRIP.require(list(read) == records, "the decoded records differ from the encoded records")
+        BATCHES_ROUND_TRIP.require(list(read) == records, "the decoded records differ from the encoded records")
 
     def try_codec(self, codec: Compression, value: bytes) -> None:
         self.announce(f"compress {len(value)} bytes with {codec.name}, and decompress them")
@@ -102,10 +102,10 @@ class BatchesDriver:
         if codec is Compression.SNAPPY and self.choices.flag("snappy without a frame"):
             data = bytes(cramjam.snappy.compress_raw(value))
         read = partial(result_or_refusal, CompressionError, self.decompress, codec)
-        ROUND_TRIP.require(read(data, len(value)) == value, "the bytes are others")
+        BATCHES_ROUND_TRIP.require(read(data, len(value)) == value, "the bytes are others")
         if codec is not Compression.NONE:
-            LIMITS.require(read(data, len(value) - 1) == REFUSED, "more bytes than the limit are accepted")
-            LIMITS.require(read(data[:-5], len(value)) != value, "a part of the data stands for all")
+            LIMITS_ARE_EXACT.require(read(data, len(value) - 1) == REFUSED, "more bytes than the limit are accepted")
+            LIMITS_ARE_EXACT.require(read(data[:-5], len(value)) != value, "a part of the data stands for all")
 
     def try_batch(self, batch: Batch, value: bytes) -> None:
         self.announce(f"write {batch}, with {len(value)} bytes in its first value")
@@ -116,8 +116,12 @@ class BatchesDriver:
         data = encode(batch)
         before = self.choices.some_bytes(9, "bytes before")
         within = before + data + b"after"
-        ROUND_TRIP.require(decode(within, len(before)) == batch, f"it is another one behind {len(before)} bytes")
-        ROUND_TRIP.require_equal("its header", batches.check_batch(within, len(before)), batches.peek_header(data))
+        BATCHES_ROUND_TRIP.require(
+            decode(within, len(before)) == batch, f"it is another one behind {len(before)} bytes"
+        )
+        BATCHES_ROUND_TRIP.require_equal(
+            "its header", batches.check_batch(within, len(before)), batches.peek_header(data)
+        )
         if batch.records:
             self.try_limits(batch, data)
             self.try_changes(batch, data)
@@ -127,7 +131,7 @@ class BatchesDriver:
         between = self.choices.between
         header = batches.check_batch(data)
         read = batches.checked_records(header, data, ITEMS_MAX)
-        ROUND_TRIP.require(read == list(batches.records(data)), "the records of a checked batch are others")
+        BATCHES_ROUND_TRIP.require(read == list(batches.records(data)), "the records of a checked batch are others")
         offset = between(0, 1 << (INT64 - 1), "offset")
         epoch = between(0, INT32_MAX, "leader epoch")
         now = between(0, 1 << CLOCK_BITS, "time in ms")
@@ -144,8 +148,10 @@ class BatchesDriver:
             )
         for changed, expected in changes.items():
             self.announce(f"change its header to {expected}")
-            ROUND_TRIP.require_equal("its header", batches.check_batch(changed)._replace(crc=header.crc), expected)
-            ROUND_TRIP.require(changed[HEADER_BYTES:] == data[HEADER_BYTES:], "its records have changed")
+            BATCHES_ROUND_TRIP.require_equal(
+                "its header", batches.check_batch(changed)._replace(crc=header.crc), expected
+            )
+            BATCHES_ROUND_TRIP.require(changed[HEADER_BYTES:] == data[HEADER_BYTES:], "its records have changed")
 
     def try_limits(self, batch: Batch, data: bytes) -> None:
         """Read the records of a batch with limits that are just enough, and with either of them one too low."""
@@ -156,4 +162,6 @@ class BatchesDriver:
             read = partial(batches.records, items_max=items_max, uncompressed_bytes_max=bytes_max)
             is_beyond = items_max < items or (bytes_max < size and batch.compression is not Compression.NONE)
             is_refused = result_or_refusal(CorruptBatch, read, data) == REFUSED
-            LIMITS.require_equal(f"a refusal at {items_max} items and {bytes_max} bytes", is_refused, is_beyond)
+            LIMITS_ARE_EXACT.require_equal(
+                f"a refusal at {items_max} items and {bytes_max} bytes", is_refused, is_beyond
+            )

@@ -15,7 +15,12 @@ from logproof.checkers.environment.disk.disk import SimulatedDisk
 from logproof.checkers.fuzzers.components.harness import Harness
 from logproof.checkers.fuzzers.storage.expected_cleaning import ExpectedCleaning, remains_of
 from logproof.checkers.fuzzers.storage.producer_states import OTHER_CONTROL_KEY
-from logproof.checkers.rules.log import EXACT, REBUILT, SIZES, TIMES
+from logproof.checkers.rules.log import (
+    CLEANED_BATCHES_HAVE_THEIR_TIMES,
+    CLEANED_BATCHES_TELL_THE_PRODUCERS,
+    CLEANED_SEGMENTS_KEEP_THEIR_LIMITS,
+    CLEANINGS_REMOVE_ALL_THAT_IS_DUE,
+)
 from logproof.checkers.simulator.bugs import log_switches
 from logproof.model.log.compaction.cleaner import LogCleaner
 from logproof.model.log.config import CleanupPolicy, LogConfig
@@ -183,18 +188,26 @@ class CleanerDriver:
         cleaner = LogCleaner(self.disk, log, map_keys_max=keys_max)
         cleaner.clean(now, elsewhere)
         _, self.first_dirty = expected.read_keys()
-        EXACT.require_equal("the first dirty offset", cleaner.first_dirty_offset, self.first_dirty)
-        EXACT.require_equal("what is left", list(map(remains_of, contents(log).batches)), list(expected.result()))
+        CLEANINGS_REMOVE_ALL_THAT_IS_DUE.require_equal(
+            "the first dirty offset", cleaner.first_dirty_offset, self.first_dirty
+        )
+        CLEANINGS_REMOVE_ALL_THAT_IS_DUE.require_equal(
+            "what is left", list(map(remains_of, contents(log).batches)), list(expected.result())
+        )
         self.check_segments(bases)
 
     def check_segments(self, bases_before: list[int]) -> None:
         """One segment may grow beyond the limit by itself."""
         for segment in self.log.segments:
             if any(segment.base_offset < base < segment.end_offset() for base in bases_before):
-                SIZES.require(segment.size_bytes <= self.config.segment_bytes, f"one has {segment.size_bytes} bytes")
+                CLEANED_SEGMENTS_KEEP_THEIR_LIMITS.require(
+                    segment.size_bytes <= self.config.segment_bytes, f"one has {segment.size_bytes} bytes"
+                )
             for stored in segment.batches():
                 if times := [record.timestamp for record in records(stored.data)]:
-                    TIMES.require_equal("the largest timestamp", stored.header.max_timestamp, max(times))
+                    CLEANED_BATCHES_HAVE_THEIR_TIMES.require_equal(
+                        "the largest timestamp", stored.header.max_timestamp, max(times)
+                    )
 
     def compare_with_rebuilt(self) -> None:
         self.announce("open a copy that has only the files with the batches")
@@ -202,6 +215,6 @@ class CleanerDriver:
         copy = PartitionLog.open(SimulatedDisk.from_image(files), DIRECTORY, self.config, now=0)
         rebuilt = comparable_part(contents(copy))
         cleaned = comparable_part(contents(self.log))
-        REBUILT.require_equal("the producers", rebuilt.producers, cleaned.producers)
-        REBUILT.require_equal("the aborted transactions", cleaned.aborted, rebuilt.aborted)
-        REBUILT.require_equal("the indexes", cleaned.indexes, rebuilt.indexes)
+        CLEANED_BATCHES_TELL_THE_PRODUCERS.require_equal("the producers", rebuilt.producers, cleaned.producers)
+        CLEANED_BATCHES_TELL_THE_PRODUCERS.require_equal("the aborted transactions", cleaned.aborted, rebuilt.aborted)
+        CLEANED_BATCHES_TELL_THE_PRODUCERS.require_equal("the indexes", cleaned.indexes, rebuilt.indexes)

@@ -19,7 +19,11 @@ from logproof.checkers.environment.disk.disk import SimulatedDisk
 from logproof.checkers.fuzzers.components.harness import Harness
 from logproof.checkers.results.conventions import note_convention
 from logproof.checkers.results.violation import PropertyViolated
-from logproof.checkers.rules.log import FILES_SPEAK_OF_WHAT_IS_THERE, GOES_ON, PREFIX
+from logproof.checkers.rules.log import (
+    CRASHED_LOGS_GO_ON,
+    EACH_CRASH_POINT_LEAVES_A_PREFIX,
+    FILES_SPEAK_OF_WHAT_IS_THERE,
+)
 from logproof.checkers.simulator.bugs import log_switches
 from logproof.model.log.disk.checkpoints import CLEANER, RECOVERY_POINT, OffsetCheckpoint
 from logproof.model.log.disk.file_names import LOG, SNAPSHOT, parse_file_name
@@ -64,7 +68,7 @@ class CrashSweepDriver:
                 self.sweep_operation()
             self.sweep_unclean_truncation()
         except (Mismatch, ValueError) as error:
-            raise PropertyViolated(PREFIX.violated(str(error))) from error
+            raise PropertyViolated(EACH_CRASH_POINT_LEAVES_A_PREFIX.violated(str(error))) from error
 
     def write(self) -> None:
         program = self.program
@@ -110,7 +114,7 @@ class CrashSweepDriver:
         crashes += [(disk, allowed) for disk, _ in crashes_in_recovery]
         for disk, allowed in crashes:
             problem = problem_of(self.recover(disk), allowed)
-            PREFIX.require(problem is None, f"after a recovery, {problem}")
+            EACH_CRASH_POINT_LEAVES_A_PREFIX.require(problem is None, f"after a recovery, {problem}")
         self.go_on_with([self.choices.pick(crashes, "disk that goes on")[0] for _ in range(DISKS_THAT_GO_ON)], old_end)
 
     def go_on_with(self, disks: list[SimulatedDisk], old_end: int) -> None:
@@ -129,8 +133,10 @@ class CrashSweepDriver:
             try:
                 left = go_on(disk, log, self.subject.writer.now, max(old_end, log.log_end_offset))
             except Mismatch as error:
-                raise PropertyViolated(GOES_ON.violated(str(error))) from error
-            GOES_ON.require_equal("the records that are left", left, records_by_state.setdefault(state, left))
+                raise PropertyViolated(CRASHED_LOGS_GO_ON.violated(str(error))) from error
+            CRASHED_LOGS_GO_ON.require_equal(
+                "the records that are left", left, records_by_state.setdefault(state, left)
+            )
 
     def sweep_unclean_truncation(self) -> None:
         """Truncate even compacted batches. The plain model can't follow that, so only the batches are compared."""
@@ -148,4 +154,6 @@ class CrashSweepDriver:
             batches = self.recover(disk).batches
             if log.log_end_offset > log.log_start_offset:
                 is_prefix = batches == before[: len(batches)] and len(batches) >= len(kept)
-                PREFIX.require(is_prefix, f"it has {len(batches)} batches, and must have the first {len(kept)}")
+                EACH_CRASH_POINT_LEAVES_A_PREFIX.require(
+                    is_prefix, f"it has {len(batches)} batches, and must have the first {len(kept)}"
+                )

@@ -16,7 +16,7 @@ from logproof.checkers.crash_consistency.batches import flip
 from logproof.checkers.environment.disk.disk import SimulatedDisk
 from logproof.checkers.fuzzers.components.harness import Harness
 from logproof.checkers.fuzzers.storage.variants import REFUSED
-from logproof.checkers.rules.log import LOSSES, SAME_READS, TAILS
+from logproof.checkers.rules.log import DAMAGED_INDEXES_CHANGE_NO_READ, LOSSES_ARE_NOTICED, ONLY_TORN_TAILS_ARE_CUT
 from logproof.checkers.simulator.bugs import log_switches
 from logproof.model.log.config import RELATIVE_OFFSET_MAX, LogConfig
 from logproof.model.log.disk.checkpoints import RECOVERY_POINT, CorruptCheckpoint
@@ -197,7 +197,7 @@ class DamagedLogDriver:
             self.announce("power fails in the recovery, and the log is opened again")
             log = PartitionLog.open(self.choices.pick(crashes, "point of the crash"), DIRECTORY, self.config, now=0)
         for what, response in responses_of(log).items():
-            SAME_READS.require_equal(what, response, expected[what])
+            DAMAGED_INDEXES_CHANGE_NO_READ.require_equal(what, response, expected[what])
 
     def fetch_across_a_wide_gap(self, epoch: int) -> None:
         """The indexes of a segment have room for 31 bits of an offset."""
@@ -206,7 +206,7 @@ class DamagedLogDriver:
         self.announce(f"append a batch at offset {offset}")
         data = encode(Batch(offset, [Record(offset, 99, None, None)], epoch))
         log.append_as_follower(data, now=0)
-        SAME_READS.require_equal(
+        DAMAGED_INDEXES_CHANGE_NO_READ.require_equal(
             f"the read at offset {offset}", list(map(bytes, log.read(offset, bytes_max=1))), [data]
         )
 
@@ -278,8 +278,10 @@ class DamagedLogDriver:
             cut: object = PartitionLog.open(disk, DIRECTORY, self.config, now=0, was_clean=was_clean).repairs.cut_bytes
         except DamagedLog:
             cut = REFUSED
-        TAILS.require_equal("the bytes that are cut", cut, len(tail.data) if is_cut else REFUSED)
-        TAILS.require(dict(disk.image)[path] == (intact if is_cut else files[path]), f"{path} has other bytes")
+        ONLY_TORN_TAILS_ARE_CUT.require_equal("the bytes that are cut", cut, len(tail.data) if is_cut else REFUSED)
+        ONLY_TORN_TAILS_ARE_CUT.require(
+            dict(disk.image)[path] == (intact if is_cut else files[path]), f"{path} has other bytes"
+        )
 
     # -- damage that must be noticed. Each method returns what it has done, or None if this log has no room for that
 
@@ -292,9 +294,9 @@ class DamagedLogDriver:
         try:
             PartitionLog.open(disk, DIRECTORY, self.config, now=0, was_clean=self.was_closed)
         except (CorruptBatch, CorruptCheckpoint):
-            LOSSES.require(dict(disk.image) == files, "it is refused, but its files have changed")
+            LOSSES_ARE_NOTICED.require(dict(disk.image) == files, "it is refused, but its files have changed")
         else:
-            LOSSES.require(holds=False, found=f"it opens, although {description}")
+            LOSSES_ARE_NOTICED.require(holds=False, found=f"it opens, although {description}")
 
     def lose_a_segment(self, files: Files) -> str:
         path = self.choices.pick(self.log.segments, "segment").log_path

@@ -16,7 +16,12 @@ from logproof.checkers.fuzzers.components.faulty_parts import (
     FSYNC_SKIPPED,
 )
 from logproof.checkers.fuzzers.components.harness import Harness
-from logproof.checkers.rules.log import DISKS_RESPOND_ALIKE, FAILS, STAGED, SYNCED
+from logproof.checkers.rules.log import (
+    DISK_ERRORS_ARE_REPORTED,
+    DISKS_RESPOND_ALIKE,
+    FLUSHES_REACH_THE_SYSTEM,
+    STAGED_CHANGES_WAIT,
+)
 from logproof.model.log.disk.disk import Disk, DiskError, DiskFull, FlushFailed, ReadFailed
 from logproof.model.log.disk.file_disk import FileDisk
 from logproof.model.log.disk.staged_disk import StagedDisk
@@ -166,7 +171,7 @@ class DisksDriver:
             for _ in range(STEPS // 2):
                 self.compare(call_on_a_file(self.choices, simulated), staged, simulated)
             self.compare(Call("flush_directory", ("d",)), staged, simulated)
-            STAGED.require_equal("the disk below", below.image, before)
+            STAGED_CHANGES_WAIT.require_equal("the disk below", below.image, before)
             self.announce("StagedDisk.commit()")
             staged.commit()
             for _ in range(3):
@@ -184,19 +189,23 @@ class DisksDriver:
             self.system.synced_inodes.clear()
             if self.compare(call, real, simulated) is None and call.method.startswith("flush"):
                 inode = (root / str(call.arguments[0])).stat().st_ino
-                SYNCED.require(self.system.synced_inodes == [inode], f"{call} has not called fsync once for that")
+                FLUSHES_REACH_THE_SYSTEM.require(
+                    self.system.synced_inodes == [inode], f"{call} has not called fsync once for that"
+                )
         (root / "link").symlink_to(root)
-        FAILS.require_equal("a symbolic link", Call("names", ("link",)).result_on(real), (OSError, errno.ELOOP))
+        DISK_ERRORS_ARE_REPORTED.require_equal(
+            "a symbolic link", Call("names", ("link",)).result_on(real), (OSError, errno.ELOOP)
+        )
         invalid_calls = [Call("remove", ("",)), *(Call("exists", (path,)) for path in INVALID_PATHS)]
         for call in invalid_calls:
-            FAILS.require_equal(str(call), call.result_on(real), (ValueError, None))
+            DISK_ERRORS_ARE_REPORTED.require_equal(str(call), call.result_on(real), (ValueError, None))
 
     def fail(self, real: FileDisk) -> None:
         real.create("g")
         call, code, kind = self.choices.pick(FAILURES, "failure")
         self.announce(f"the system responds to {call} with {errno.errorcode[code]}")
         self.system.error = code
-        FAILS.require_equal(str(call), call.result_on(real), (kind, code))
+        DISK_ERRORS_ARE_REPORTED.require_equal(str(call), call.result_on(real), (kind, code))
         self.system.error = 0
         expected = (FlushFailed, errno.EIO) if kind is FlushFailed else None
-        FAILS.require_equal("the next change", Call("remove", ("g",)).result_on(real), expected)
+        DISK_ERRORS_ARE_REPORTED.require_equal("the next change", Call("remove", ("g",)).result_on(real), expected)

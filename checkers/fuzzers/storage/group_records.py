@@ -19,7 +19,7 @@ from logproof.checkers.fuzzers.components.faulty_parts import (
 from logproof.checkers.fuzzers.components.harness import Harness
 from logproof.checkers.fuzzers.storage.group_log_writer import GroupLogWriter, simulated_names
 from logproof.checkers.fuzzers.storage.variants import REFUSED, result_or_refusal, variant_of
-from logproof.checkers.rules.rebalancing import ALIKE, ROUND_TRIP
+from logproof.checkers.rules.rebalancing import GROUP_RECORDS_ARE_READ_ALIKE, GROUP_RECORDS_ROUND_TRIP
 from logproof.model.group.coordinator import records
 from logproof.model.group.coordinator.encoding import fields, messages
 from logproof.model.group.coordinator.encoding.fields import Format, Message
@@ -159,21 +159,23 @@ class GroupRecordsDriver:
             self.try_message(self.choices.pick(DEFINITIONS, "message"))
             self.translate(self.generate_record())
         unknown = StoredRecord(UNKNOWN_KIND, {"group_id": "g", "rest": b"key"}, b"value")
-        ROUND_TRIP.require_equal("a record of an unknown type", decode_record(*encode_record(unknown)), unknown)
-        ROUND_TRIP.require_equal("its translation", self.reader.translate(unknown), None)
+        GROUP_RECORDS_ROUND_TRIP.require_equal(
+            "a record of an unknown type", decode_record(*encode_record(unknown)), unknown
+        )
+        GROUP_RECORDS_ROUND_TRIP.require_equal("its translation", self.reader.translate(unknown), None)
 
     def try_message(self, definition: Definition) -> None:
         version = self.choices.between(0, definition.version_max, "version")
         message = generate_struct(self.scale, self.domains, definition.fields, definition.form(version))
         self.announce(f"write version {version} of {definition.name}: {message}")
         data = definition.encode(message, version)
-        ROUND_TRIP.require_equal(
+        GROUP_RECORDS_ROUND_TRIP.require_equal(
             data.hex(), result_or_refusal(Malformed, read_plainly, definition, data), (version, message)
         )
         for variant in data, *(variant_of(self.domains, data) for _ in range(3)):
             self.announce(f"read {variant.hex()}")
             result = result_or_refusal(CorruptBatch, self.decode, definition, variant)
-            ALIKE.require_equal(
+            GROUP_RECORDS_ARE_READ_ALIKE.require_equal(
                 definition.name, result, result_or_refusal(Malformed, read_plainly, definition, variant)
             )
 
@@ -232,5 +234,7 @@ class GroupRecordsDriver:
         stored = self.writer.translate(record)
         assert stored is not None
         key, value = encode_record(stored)
-        ROUND_TRIP.require_equal("the record", self.reader.translate(decode_record(key, value)), record)
-        ALIKE.require_equal("a longer key", result_or_refusal(CorruptBatch, decode_record, key + b"\0", value), REFUSED)
+        GROUP_RECORDS_ROUND_TRIP.require_equal("the record", self.reader.translate(decode_record(key, value)), record)
+        GROUP_RECORDS_ARE_READ_ALIKE.require_equal(
+            "a longer key", result_or_refusal(CorruptBatch, decode_record, key + b"\0", value), REFUSED
+        )

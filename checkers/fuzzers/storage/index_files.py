@@ -20,9 +20,9 @@ from logproof.checkers.fuzzers.components.faulty_parts import (
 )
 from logproof.checkers.fuzzers.components.harness import Harness
 from logproof.checkers.fuzzers.storage.variants import REFUSED, result_or_refusal, variant_of
-from logproof.checkers.rules.log import FLUSHED_INDEXES_ARE_DURABLE, LOADED
+from logproof.checkers.rules.log import FLUSHED_INDEXES_ARE_DURABLE, JUST_VALID_INDEXES_ARE_LOADED
 from logproof.checkers.rules.replication import LEADER_EPOCHS_RISE
-from logproof.checkers.rules.transactions import SNAPSHOTS
+from logproof.checkers.rules.transactions import JUST_VALID_SNAPSHOTS_ARE_LOADED
 from logproof.model.log.disk.checkpoints import CorruptCheckpoint
 from logproof.model.log.indexes.index_file import CorruptIndex
 from logproof.model.log.indexes.offset_index import OffsetIndex
@@ -155,7 +155,7 @@ class IndexFilesDriver:
         self.disk.flush(PATH)
         load = reader_under_test(self.harness, index.load, CorruptIndex)
         is_loaded = result_or_refusal(CorruptIndex, load) != REFUSED
-        LOADED.require_equal("whether it is loaded", is_loaded, is_valid and not rest)
+        JUST_VALID_INDEXES_ARE_LOADED.require_equal("whether it is loaded", is_loaded, is_valid and not rest)
         return is_loaded
 
     def new_disk(self) -> SimulatedDisk:
@@ -251,7 +251,7 @@ class IndexFilesDriver:
         self.announce(f"read the snapshot {data.hex()}")
         again = result_or_refusal(CorruptSnapshot, lambda: encode_snapshot(decode_snapshot(data, PATH)))
         is_valid = data == written and count == len(entries)
-        SNAPSHOTS.require_equal("what is read", again, data if is_valid else REFUSED)
+        JUST_VALID_SNAPSHOTS_ARE_LOADED.require_equal("what is read", again, data if is_valid else REFUSED)
 
     def try_leader_epochs(self) -> None:
         """Apache Kafka before 2.1 has stored epochs without records, too."""

@@ -9,7 +9,7 @@ from logproof.checkers.environment.disk.disk import Crashed, SimulatedDisk
 from logproof.checkers.environment.scale import INT32
 from logproof.checkers.fuzzers.components.harness import Harness
 from logproof.checkers.results.violation import PropertyViolated
-from logproof.checkers.rules.log import CLEAN, LOGS_KEPT
+from logproof.checkers.rules.log import A_DIRECTORY_KEEPS_ITS_LOGS, CLEAN_MEANS_CLOSED
 from logproof.checkers.simulator.bugs import log_switches
 from logproof.model.log.config import LogConfig
 from logproof.model.log.disk.disk import DiskError
@@ -53,7 +53,9 @@ class DirectoryDriver:
     def append(self, partition: TopicPartition) -> None:
         self.announce(f"append to {partition.directory}")
         log = self.directory.log(partition, now=0)
-        LOGS_KEPT.require(log is self.directory.log(partition, now=0), f"{partition.directory} is open twice")
+        A_DIRECTORY_KEEPS_ITS_LOGS.require(
+            log is self.directory.log(partition, now=0), f"{partition.directory} is open twice"
+        )
         log.append_as_leader(BATCH, leader_epoch=0, now=0)
         self.written[partition] = self.written.get(partition, 0) + 1
         self.flushed.setdefault(partition, 0)
@@ -73,7 +75,7 @@ class DirectoryDriver:
             self.disk.error_at = failing_operation
         with suppress(Crashed, DiskError):
             self.directory.close()
-            CLEAN.require(
+            CLEAN_MEANS_CLOSED.require(
                 self.disk.error_at is None or self.disk.operations < failing_operation, "close has hidden an error"
             )
             return True
@@ -85,16 +87,16 @@ class DirectoryDriver:
         try:
             self.directory = LogDirectory(self.disk, self.root, self.config, now=0)
         except DamagedLog as error:
-            raise PropertyViolated(LOGS_KEPT.violated(f"a log does not open: {error}")) from error
+            raise PropertyViolated(A_DIRECTORY_KEEPS_ITS_LOGS.violated(f"a log does not open: {error}")) from error
         if is_clean is not None:
-            CLEAN.require_equal("whether the shutdown was clean", self.directory.was_clean, is_clean)
+            CLEAN_MEANS_CLOSED.require_equal("whether the shutdown was clean", self.directory.was_clean, is_clean)
         ends = {partition: log.log_end_offset for partition, log in self.directory.logs.items()}
-        LOGS_KEPT.require_equal("the partitions", sorted(ends), sorted(self.written))
+        A_DIRECTORY_KEEPS_ITS_LOGS.require_equal("the partitions", sorted(ends), sorted(self.written))
         if self.directory.was_clean:
-            CLEAN.require_equal("the ends of the logs", ends, self.written)
+            CLEAN_MEANS_CLOSED.require_equal("the ends of the logs", ends, self.written)
         for partition, end in ends.items():
             least = self.flushed[partition]
-            LOGS_KEPT.require(
+            A_DIRECTORY_KEEPS_ITS_LOGS.require(
                 least <= end <= self.written[partition], f"{partition} had flushed {least}, and ends at {end}"
             )
         self.written = ends

@@ -13,7 +13,12 @@ from typing import Any, Final
 from logproof.checkers.environment.disk.disk import SimulatedDisk
 from logproof.checkers.fuzzers.components.harness import Harness
 from logproof.checkers.fuzzers.storage.variants import REFUSED, result_or_refusal
-from logproof.checkers.rules.log import CONTINUED, DURABLE, LOGS_REFUSE_WHAT_DOES_NOT_FIT, SEGMENTS
+from logproof.checkers.rules.log import (
+    COMPLETE_SEGMENTS_ARE_DURABLE,
+    FETCHED_BATCHES_CONTINUE_THE_LOG,
+    LOGS_REFUSE_WHAT_DOES_NOT_FIT,
+    SEGMENTS_BEGIN_AND_GO_AT_THEIR_LIMITS,
+)
 from logproof.checkers.simulator.bugs import log_switches
 from logproof.model.log.config import NOT_NEGATIVE, CleanupPolicy, LogConfig
 from logproof.model.log.disk.file_names import SEGMENT_KINDS
@@ -106,7 +111,9 @@ class LogLimitsDriver:
             )
             self.choices.pick_by_weight(weights, "step")()
             bases = [segment.base_offset for segment in self.log.segments]
-            SEGMENTS.require_equal("the segments", bases, [segment.base_offset for segment in self.segments])
+            SEGMENTS_BEGIN_AND_GO_AT_THEIR_LIMITS.require_equal(
+                "the segments", bases, [segment.base_offset for segment in self.segments]
+            )
         self.try_settings()
         self.try_size()
         self.try_fetch()
@@ -127,7 +134,9 @@ class LogLimitsDriver:
         files = dict(self.disk.image)
         after_crash = dict(self.disk.crash(self.choices).image)
         for path in map(segment.path, SEGMENT_KINDS):
-            DURABLE.require(after_crash.get(path) == files.get(path), f"a power failure would change {path}")
+            COMPLETE_SEGMENTS_ARE_DURABLE.require(
+                after_crash.get(path) == files.get(path), f"a power failure would change {path}"
+            )
 
     def may_delete(self, first: ExpectedSegment) -> bool:
         config = self.config
@@ -173,8 +182,8 @@ class LogLimitsDriver:
         self.announce(f"leader epoch 2 begins, and then {second}")
         self.log.start_epoch(2)
         is_taken = result_or_refusal(StaleLeaderEpoch, self.log.start_epoch, second) != REFUSED
-        CONTINUED.require_equal("whether that epoch begins", is_taken, second >= 2)
-        CONTINUED.require_equal("the latest epoch", self.log.epochs.latest, max(second, 2))
+        FETCHED_BATCHES_CONTINUE_THE_LOG.require_equal("whether that epoch begins", is_taken, second >= 2)
+        FETCHED_BATCHES_CONTINUE_THE_LOG.require_equal("the latest epoch", self.log.epochs.latest, max(second, 2))
 
     # -- with other logs
 
@@ -218,4 +227,6 @@ class LogLimitsDriver:
         is_accepted = start < 4 + RECORDS_PER_BATCH <= second and epoch >= 1
         end = second + RECORDS_PER_BATCH if is_accepted else start
         offsets = log.log_start_offset, log.high_watermark, log.log_end_offset
-        CONTINUED.require_equal("the start, the high watermark and the end", offsets, (start, start, end))
+        FETCHED_BATCHES_CONTINUE_THE_LOG.require_equal(
+            "the start, the high watermark and the end", offsets, (start, start, end)
+        )

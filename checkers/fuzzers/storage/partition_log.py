@@ -11,17 +11,26 @@ from logproof.checkers.crash_consistency.random_programs import Focus, Operation
 from logproof.checkers.crash_consistency.truncated_copies import truncate_copy
 from logproof.checkers.fuzzers.components.harness import Harness
 from logproof.checkers.results.violation import Property, PropertyViolated
-from logproof.checkers.rules.log import CLEANINGS, DELETIONS, FAULTS, READS, RESTART, TRUNCATIONS
-from logproof.checkers.rules.transactions import APPENDS
+from logproof.checkers.rules.log import (
+    A_RESTART_WOULD_LOAD_THE_SAME,
+    CLEANINGS_REMOVE_WHAT_A_PLAIN_LOG_MAY,
+    DELETIONS_REMOVE_WHAT_A_PLAIN_LOG_MAY,
+    FAULTS_LEAVE_WHAT_A_PLAIN_LOG_HAS,
+    READS_ARE_THOSE_OF_A_PLAIN_LOG,
+    TRUNCATIONS_LEAVE_NOTHING_BEHIND,
+)
+from logproof.checkers.rules.transactions import APPENDS_ARE_THOSE_OF_A_PLAIN_LOG
 from logproof.checkers.simulator.bugs import log_switches
 
 PROPERTY_OF: Final[Mapping[str, Property]] = {
-    "read": READS,
-    "replicate": READS,
-    "compact": CLEANINGS,
-    "delete_records": DELETIONS,
-    "apply_retention": DELETIONS,
-    **dict.fromkeys(("produce", "repeat", "send_out_of_turn", "send_invalid", "expire"), APPENDS),
+    "read": READS_ARE_THOSE_OF_A_PLAIN_LOG,
+    "replicate": READS_ARE_THOSE_OF_A_PLAIN_LOG,
+    "compact": CLEANINGS_REMOVE_WHAT_A_PLAIN_LOG_MAY,
+    "delete_records": DELETIONS_REMOVE_WHAT_A_PLAIN_LOG_MAY,
+    "apply_retention": DELETIONS_REMOVE_WHAT_A_PLAIN_LOG_MAY,
+    **dict.fromkeys(
+        ("produce", "repeat", "send_out_of_turn", "send_invalid", "expire"), APPENDS_ARE_THOSE_OF_A_PLAIN_LOG
+    ),
 }
 """What a difference after an operation violates. For the others, and whenever a fault has struck, that is `FAULTS`."""
 STEPS: Final = 40
@@ -41,16 +50,16 @@ class LogDriver:
     def run(self) -> None:
         subject = self.program.subject
         if self.crowd:
-            self.check(APPENDS, partial(self.program.fill, self.crowd))
+            self.check(APPENDS_ARE_THOSE_OF_A_PLAIN_LOG, partial(self.program.fill, self.crowd))
         for operation in self.draw_operations():
             name = operation.__name__
             self.announce(f"{name.replace('_', ' ')}, in a log from {subject.expected.start} to {subject.expected.end}")
-            self.check(PROPERTY_OF.get(name, FAULTS), operation, self.program.compare)
-            self.check(RESTART, subject.compare_files)
+            self.check(PROPERTY_OF.get(name, FAULTS_LEAVE_WHAT_A_PLAIN_LOG_HAS), operation, self.program.compare)
+            self.check(A_RESTART_WOULD_LOAD_THE_SAME, subject.compare_files)
         for _ in range(TRUNCATED_COPIES):
             offset = subject.some_offset()
             self.announce(f"truncate a copy of the log to {offset}, and restart it")
-            self.check(TRUNCATIONS, partial(truncate_copy, subject, offset))
+            self.check(TRUNCATIONS_LEAVE_NOTHING_BEHIND, partial(truncate_copy, subject, offset))
 
     def draw_operations(self) -> Iterator[Operation]:
         """A large log takes long to compare. It meets each operation once, and the one that empties it last."""
@@ -70,5 +79,5 @@ class LogDriver:
             for step in steps:
                 step()
         except (Mismatch, ValueError) as error:
-            broken = rule if subject.recoveries == recoveries else FAULTS
+            broken = rule if subject.recoveries == recoveries else FAULTS_LEAVE_WHAT_A_PLAIN_LOG_HAS
             raise PropertyViolated(broken.violated(str(error))) from error

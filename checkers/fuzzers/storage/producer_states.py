@@ -14,7 +14,11 @@ from typing import Final, NamedTuple
 from logproof.checkers.environment.scale import INT16, INT32
 from logproof.checkers.fuzzers.components.harness import Harness
 from logproof.checkers.rules.replication import OLD_EPOCHS_KEEP_THEIR_ENDS
-from logproof.checkers.rules.transactions import FENCES, JUST_THE_NEXT_BATCH_IS_TAKEN, TRANSACTIONS_FOLLOW_FROM_THE_LOG
+from logproof.checkers.rules.transactions import (
+    JUST_CURRENT_MARKERS_ARE_TAKEN,
+    JUST_THE_NEXT_BATCH_IS_TAKEN,
+    TRANSACTIONS_FOLLOW_FROM_THE_LOG,
+)
 from logproof.checkers.simulator.bugs import bugs_of
 from logproof.model.cluster.log import Log
 from logproof.model.log.producers.state import BATCHES_KEPT, ProducerRefused
@@ -261,11 +265,15 @@ class ProducerStatesDriver:
         """The log must take the marker unless its producer or its coordinator is fenced."""
         epoch = marker.header.producer_epoch
         error = self.log.producers.check_marker(marker.header, end, version)
-        FENCES.require_equal("the error", error.name, state.marker_error(epoch, end.coordinator_epoch, version).name)
+        JUST_CURRENT_MARKERS_ARE_TAKEN.require_equal(
+            "the error", error.name, state.marker_error(epoch, end.coordinator_epoch, version).name
+        )
         if not self.has_snapshots:  # they don't say how an epoch has begun
             guessed_version = 2 if state.has_epoch_of_a_marker else 1
             is_taken = not state.marker_error(epoch, end.coordinator_epoch, guessed_version)
-            FENCES.require_equal("whether it is taken without a version", self.accepts(marker.header, end), is_taken)
+            JUST_CURRENT_MARKERS_ARE_TAKEN.require_equal(
+                "whether it is taken without a version", self.accepts(marker.header, end), is_taken
+            )
         if not error:
             self.append(marker, end)
 

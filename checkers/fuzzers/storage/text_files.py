@@ -14,7 +14,7 @@ from logproof.checkers.fuzzers.components.faulty_parts import (
 )
 from logproof.checkers.fuzzers.components.harness import Harness
 from logproof.checkers.fuzzers.storage.variants import REFUSED, result_or_refusal, variant_of
-from logproof.checkers.rules.log import CHECKPOINTS, NAMES
+from logproof.checkers.rules.log import CHECKPOINTS_ARE_READ_EXACTLY, FILE_NAMES_ARE_READ_EXACTLY
 from logproof.model.log.disk.checkpoints import RECOVERY_POINT, CorruptCheckpoint, OffsetCheckpoint, parse_offsets
 from logproof.model.log.disk.file_names import (
     BadFileName,
@@ -95,13 +95,15 @@ class TextFilesDriver:
             )
             self.announce(f"store the offset {expected[partition]} of {partition.directory}")
             checkpoint.put(partition, expected[partition])
-            CHECKPOINTS.require_equal("the stored offsets", checkpoint.read(), expected)
+            CHECKPOINTS_ARE_READ_EXACTLY.require_equal("the stored offsets", checkpoint.read(), expected)
             if self.choices.flag("a truncation"):
                 offset = self.choices.between(0, LONG_MAX, "offset") >> self.choices.choose(63, "bits less")
                 self.announce(f"lower it to {offset}")
                 checkpoint.lower(partition, offset)
                 expected[partition] = min(expected[partition], offset)
-                CHECKPOINTS.require_equal("the stored offset", checkpoint.get(partition), expected[partition])
+                CHECKPOINTS_ARE_READ_EXACTLY.require_equal(
+                    "the stored offset", checkpoint.get(partition), expected[partition]
+                )
 
     def number(self) -> str:
         return str(self.domains.pick(NUMBERS, "number", 0, 2 * LONG_MAX))
@@ -115,9 +117,11 @@ class TextFilesDriver:
         file = self.vary(self.number().zfill(20) + kind + self.choices.one_of("", ".cleaned", ".swap", ".deleted"))
         directory = self.vary(f"{self.choices.one_of('t', 'a-1')}-{self.number()}")
         self.announce(f"read the names {file!r} and {directory!r}")
-        NAMES.require_equal(file, result_or_refusal(BadFileName, parse_file_name, file), read_file_name(file))
+        FILE_NAMES_ARE_READ_EXACTLY.require_equal(
+            file, result_or_refusal(BadFileName, parse_file_name, file), read_file_name(file)
+        )
         partition = result_or_refusal(BadFileName, parse_topic_partition, f"data/{directory}")
-        NAMES.require_equal(directory, partition, read_directory_name(directory))
+        FILE_NAMES_ARE_READ_EXACTLY.require_equal(directory, partition, read_directory_name(directory))
 
     def try_checkpoint(self) -> None:
         count = self.domains.pick(range(3), "entries", 0, 16)
@@ -125,4 +129,4 @@ class TextFilesDriver:
         data = variant_of(self.domains, f"0\n{len(entries)}\n{''.join(entries)}".encode(), alphabet=b"01- \nx\xff")
         self.announce(f"read the checkpoint {data!r}")
         offsets = result_or_refusal(CorruptCheckpoint, self.parse_offsets, data, "a checkpoint")
-        CHECKPOINTS.require_equal(repr(data), offsets, read_checkpoint(data))
+        CHECKPOINTS_ARE_READ_EXACTLY.require_equal(repr(data), offsets, read_checkpoint(data))

@@ -7,8 +7,8 @@ from __future__ import annotations
 
 from logproof.checkers.refinement.services.groups import Groups, of_kind
 from logproof.checkers.refinement.services.logs import Fold, ReplicaLog, Report
-from logproof.checkers.rules.offsets import SERVED
-from logproof.checkers.rules.rebalancing import MEMBERS_ARE_LOADED, PROMPT
+from logproof.checkers.rules.offsets import SERVED_OFFSETS_ARE_COMMITTED
+from logproof.checkers.rules.rebalancing import MEMBERS_ARE_LOADED, RESPONSES_WAIT_ONLY_FOR_COMMITS
 from logproof.model.group.coordinator.coordinator import Coordinator
 from logproof.model.group.coordinator.records import Kind
 from logproof.model.protocol import NO_OFFSET
@@ -26,8 +26,8 @@ class GroupProgress:
     def check(self, log: ReplicaLog, coordinator: Coordinator) -> None:
         for group_id, hosted in coordinator.groups.items():
             unsent = hosted.outbox.responses or hosted.outbox.records
-            if PROMPT.fails_if(unsent):
-                self.report(PROMPT, f"group {group_id} has neither sent nor written {unsent}")
+            if RESPONSES_WAIT_ONLY_FOR_COMMITS.fails_if(unsent):
+                self.report(RESPONSES_WAIT_ONLY_FOR_COMMITS, f"group {group_id} has neither sent nor written {unsent}")
         if self.high_watermarks.get(coordinator) != coordinator.high_watermark:
             self.high_watermarks[coordinator] = coordinator.high_watermark
             self.compare_offsets(self.groups.at(log, coordinator.high_watermark), coordinator)
@@ -40,9 +40,10 @@ class GroupProgress:
             served = {
                 partition: offset for partition, offset, _ in hosted.offsets.committed.values() if offset != NO_OFFSET
             }
-            if (expected or served) and SERVED.fails_if(served != expected):
+            if (expected or served) and SERVED_OFFSETS_ARE_COMMITTED.fails_if(served != expected):
                 self.report(
-                    SERVED, f"group {group_id} would serve the offsets {served}; its log has committed {expected}"
+                    SERVED_OFFSETS_ARE_COMMITTED,
+                    f"group {group_id} would serve the offsets {served}; its log has committed {expected}",
                 )
 
     def compare_members(self, written: Groups, coordinator: Coordinator) -> None:

@@ -14,9 +14,19 @@ from typing import Any, Final, NamedTuple
 
 from logproof.checkers.refinement.groups.consumer_step import member_may_commit
 from logproof.checkers.refinement.services.logs import Call, Fold, Logs, ReplicaLog, Report
-from logproof.checkers.rules.offsets import OFFSETS_CONFIRMED, OFFSETS_FETCHED, OFFSETS_IN_LOG, OFFSETS_STAY
-from logproof.checkers.rules.rebalancing import GROUP_CONFIRMED, GROUP_IN_LOG, MEMBERS_HAVE_THEIR_TIMEOUTS, REFUSALS
-from logproof.checkers.rules.transactions import STAGED, ZOMBIES
+from logproof.checkers.rules.offsets import (
+    FETCHED_OFFSETS_ARE_COMMITTED,
+    OFFSET_RESPONSES_FOLLOW_COMMITS,
+    OFFSETS_MATCH_THE_LOG,
+    OFFSETS_STAY,
+)
+from logproof.checkers.rules.rebalancing import (
+    GROUP_REFUSALS_HAVE_CAUSES,
+    GROUP_RESPONSES_FOLLOW_COMMITS,
+    GROUPS_MATCH_THE_LOG,
+    MEMBERS_HAVE_THEIR_TIMEOUTS,
+)
+from logproof.checkers.rules.transactions import STAGED_OFFSETS_ARE_FENCED, STAGING_RESPONSES_FOLLOW_COMMITS
 from logproof.model import protocol
 from logproof.model.cluster.partition import Partition
 from logproof.model.group.coordinator.consumer_group import ConsumerGroup
@@ -358,14 +368,18 @@ class GroupRules:
             values = in_log.of(group_id)
             stored = of_kind(values, Kind.OFFSET)
             has_lost_timeouts = has_just_loaded and not has_timeouts(hosted.group, values)
-            if OFFSETS_IN_LOG.fails_if(hosted.offsets.latest != stored):
-                self.report(OFFSETS_IN_LOG, f"group {group_id} {describe_offsets(hosted.offsets.latest, stored)}")
-            elif GROUP_IN_LOG.fails_if(has_lost_timeouts or not is_in_log(hosted.group, values)):
+            if OFFSETS_MATCH_THE_LOG.fails_if(hosted.offsets.latest != stored):
+                self.report(
+                    OFFSETS_MATCH_THE_LOG, f"group {group_id} {describe_offsets(hosted.offsets.latest, stored)}"
+                )
+            elif GROUPS_MATCH_THE_LOG.fails_if(has_lost_timeouts or not is_in_log(hosted.group, values)):
                 members = hosted.group.members
-                self.report(GROUP_IN_LOG, f"group {group_id} has the members {members}, and its log has {values}")
+                self.report(
+                    GROUPS_MATCH_THE_LOG, f"group {group_id} has the members {members}, and its log has {values}"
+                )
         for group_id, values in in_log.values.items():
             if group_id not in coordinator.groups and (stored := of_kind(values, Kind.OFFSET)):
-                self.report(OFFSETS_IN_LOG, f"group {group_id} {describe_offsets({}, stored)}")
+                self.report(OFFSETS_MATCH_THE_LOG, f"group {group_id} {describe_offsets({}, stored)}")
 
     def respond(self, call: Call[GroupRequest], response: Response) -> None:
         """A response leaves. Markers in the log are the business of transactions, and no response waits for them."""
@@ -374,9 +388,11 @@ class GroupRules:
         if log is None or response.error in COORDINATOR_ERRORS:
             return
         is_accepted = not response.error
-        if call.must_be_accepted is not None and REFUSALS.fails_if(call.must_be_accepted != is_accepted):
+        if call.must_be_accepted is not None and GROUP_REFUSALS_HAVE_CAUSES.fails_if(
+            call.must_be_accepted != is_accepted
+        ):
             problem = f"a coordinator responds to a {type(request).__name__} with {response.error.name}"
-            self.report(REFUSALS, problem)
+            self.report(GROUP_REFUSALS_HAVE_CAUSES, problem)
         replica = log.replica
         end = call.end
         coordinator = call.broker, replica.partition, replica.state.leader_epoch
@@ -394,7 +410,11 @@ class GroupRules:
         is_committed = any(
             response.error or confirms(state.of(request.group_id), request, response) for state in states
         )
-        rule = OFFSETS_CONFIRMED if isinstance(response, protocol.OffsetCommitResponse) else GROUP_CONFIRMED
+        rule = (
+            OFFSET_RESPONSES_FOLLOW_COMMITS
+            if isinstance(response, protocol.OffsetCommitResponse)
+            else GROUP_RESPONSES_FOLLOW_COMMITS
+        )
         if rule.fails_if(not is_committed):
             self.report(rule, f"the log of group {request.group_id} has not committed what this says: {response}")
         self.confirmed[coordinator] = max(end, self.confirmed.get(coordinator, replica.epoch_start_offset))
@@ -415,7 +435,7 @@ class GroupRules:
         if response.error:
             partitions = [offset.partition for offset in response.offsets if offset.partition in partitions]
         reported = offsets_of(response)
-        OFFSETS_FETCHED.count()
+        FETCHED_OFFSETS_ARE_COMMITTED.count()
         for state in self.groups.committed_since(log, confirmed_end):
             is_staged = any(
                 offset.group_id == request.group_id and offset.key.item in partitions for offset in state.staged
@@ -423,7 +443,10 @@ class GroupRules:
             is_unstable = request.require_stable and is_staged
             if offsets_in(state.of(request.group_id), partitions) == reported and not is_unstable:
                 return
-        self.report(OFFSETS_FETCHED, f"group {request.group_id} has not committed these offsets: {response.offsets}")
+        self.report(
+            FETCHED_OFFSETS_ARE_COMMITTED,
+            f"group {request.group_id} has not committed these offsets: {response.offsets}",
+        )
 
     def check_staged_offsets(
         self, log: ReplicaLog, request: protocol.TxnOffsetCommitRequest, response: Response, end_before: int
@@ -438,15 +461,19 @@ class GroupRules:
             wanted <= {(producer, group, key.item, value.offset) for producer, group, key, value in entries}
             for entries in staged
         )
-        if STAGED.fails_if(not is_committed):
-            self.report(STAGED, "staged offsets are confirmed before they are committed")
+        if STAGING_RESPONSES_FOLLOW_COMMITS.fails_if(not is_committed):
+            self.report(STAGING_RESPONSES_FOLLOW_COMMITS, "staged offsets are confirmed before they are committed")
 
     def check_consumer(self, broker: int, request: protocol.TxnOffsetCommitRequest) -> None:
         """A transaction's offsets were written at once. If it names a consumer, that must be able to commit."""
         hosted = self.hosted(broker, request.group_id)
         names_consumer = max(request.member_id, request.generation) >= 0
-        if hosted is not None and names_consumer and ZOMBIES.fails_if(not may_commit(hosted.group, request)):
-            self.report(ZOMBIES, f"the offsets of a fenced member are staged: {request}")
+        if (
+            hosted is not None
+            and names_consumer
+            and STAGED_OFFSETS_ARE_FENCED.fails_if(not may_commit(hosted.group, request))
+        ):
+            self.report(STAGED_OFFSETS_ARE_FENCED, f"the offsets of a fenced member are staged: {request}")
 
     def append(self, partition: Partition, batch: EncodedBatch) -> None:
         """An offset is removed with its partition, or if it has no subscriber: on request, or when it is old."""
@@ -458,8 +485,8 @@ class GroupRules:
         removed = [key for key, value in decoded.records if key.kind is Kind.OFFSET and value is None]
         hosted = self.hosted(broker.number, decoded.group_id)
         request = self.handling and self.handling.request
-        if hosted is not None and GROUP_IN_LOG.fails_if(not has_timeouts(hosted.group, dict(decoded.records))):
-            self.report(GROUP_IN_LOG, "a group coordinator writes other timeouts than members have")
+        if hosted is not None and GROUPS_MATCH_THE_LOG.fails_if(not has_timeouts(hosted.group, dict(decoded.records))):
+            self.report(GROUPS_MATCH_THE_LOG, "a group coordinator writes other timeouts than members have")
         for key in removed:
             if broker.metadata.is_deleted(key.item):
                 continue

@@ -14,7 +14,12 @@ from msgspec import json, structs
 
 from logproof.checkers.refinement.services.logs import Call, Fold, Logs, ReplicaLog, Report
 from logproof.checkers.refinement.services.records.producers import Producers
-from logproof.checkers.rules.rebalancing import BATCHES, CONFIRMED, FORMER_LEADERS_ARE_FENCED, IN_LOG
+from logproof.checkers.rules.rebalancing import (
+    FORMER_LEADERS_ARE_FENCED,
+    MEMBERS_GET_THEIR_BATCHES,
+    SHARE_RESPONSES_FOLLOW_COMMITS,
+    SHARE_STATES_MATCH_THE_LOG,
+)
 from logproof.model import protocol
 from logproof.model.log.records.batch import records
 from logproof.model.log.records.encoded_batch import EncodedBatch
@@ -63,8 +68,10 @@ class ShareRules:
         """A coordinator has what its log says, whether that is committed or not."""
         in_log = self.states.at(log, log.replica.log.end_offset)
         in_memory = {key: Stored(*structs.astuple(state)) for key, state in coordinator.states.items()}
-        if (in_memory or in_log) and IN_LOG.fails_if(in_memory != in_log):
-            self.report(IN_LOG, f"a share coordinator has {in_memory} in memory, and {in_log} in its log")
+        if (in_memory or in_log) and SHARE_STATES_MATCH_THE_LOG.fails_if(in_memory != in_log):
+            self.report(
+                SHARE_STATES_MATCH_THE_LOG, f"a share coordinator has {in_memory} in memory, and {in_log} in its log"
+            )
 
     def store(self, call: Call[ShareGroupStateRequest]) -> None:
         """A request is stored only if its leader is not fenced."""
@@ -75,8 +82,10 @@ class ShareRules:
             old = self.states.at(log, call.end_before).get(key_of(request), Stored())
             if FORMER_LEADERS_ARE_FENCED.fails_if(request.leader_epoch < old.leader_epoch):
                 self.report(FORMER_LEADERS_ARE_FENCED, "a share coordinator serves a former leader")
-            elif IN_LOG.fails_if(self.states.at(log, call.end).get(key_of(request)) != old.after(request)):
-                self.report(IN_LOG, "a share coordinator writes a state that does not follow")
+            elif SHARE_STATES_MATCH_THE_LOG.fails_if(
+                self.states.at(log, call.end).get(key_of(request)) != old.after(request)
+            ):
+                self.report(SHARE_STATES_MATCH_THE_LOG, "a share coordinator writes a state that does not follow")
 
     def check_read_state(self, call: Call[ShareGroupStateRequest], response: protocol.ShareGroupStateResponse) -> None:
         """A response has the state that its request has written, once that is committed."""
@@ -86,8 +95,10 @@ class ShareRules:
             return
         reported = Stored(request.leader_epoch, response.start_offset, response.acknowledged)
         is_committed = call.end_before < call.end <= log.replica.high_watermark
-        if CONFIRMED.fails_if(not is_committed or self.states.at(log, call.end).get(key_of(request)) != reported):
-            self.report(CONFIRMED, "a share coordinator tells a state that is not committed")
+        if SHARE_RESPONSES_FOLLOW_COMMITS.fails_if(
+            not is_committed or self.states.at(log, call.end).get(key_of(request)) != reported
+        ):
+            self.report(SHARE_RESPONSES_FOLLOW_COMMITS, "a share coordinator tells a state that is not committed")
 
     def acquire(self, call: Call[protocol.ShareFetchRequest], response: ShareResponse) -> None:
         """A member gets the batches with its offsets, but for those that its group may not see."""
@@ -104,5 +115,5 @@ class ShareRules:
         hidden = {batch.data for batch in held if producers and producers.is_aborted(batch.header)} & with_records
         required = with_records - hidden
         allowed = {batch.data for batch in held} - hidden
-        if BATCHES.fails_if(not required <= set(response.batches) <= allowed):
-            self.report(BATCHES, "a member gets other batches than it has acquired")
+        if MEMBERS_GET_THEIR_BATCHES.fails_if(not required <= set(response.batches) <= allowed):
+            self.report(MEMBERS_GET_THEIR_BATCHES, "a member gets other batches than it has acquired")

@@ -14,10 +14,16 @@ from itertools import zip_longest
 from typing import NamedTuple
 
 from logproof.checkers.refinement.services.logs import Call, Logs, Report
-from logproof.checkers.rules.partitioning import MOVED, PLACED
-from logproof.checkers.rules.quorum import CONFIRMED, DESCRIBED, MEMORY_IS_THE_LOG, REFUSALS, REQUESTED
-from logproof.checkers.rules.replication import ELR
-from logproof.checkers.rules.transactions import PRODUCER_IDS
+from logproof.checkers.rules.partitioning import REPLICAS_ARE_PLACED, REPLICAS_MOVE_WHEN_IN_SYNC
+from logproof.checkers.rules.quorum import (
+    CONTROLLER_REFUSALS_HAVE_CAUSES,
+    MEMORY_IS_THE_LOG,
+    METADATA_IS_THE_LOG,
+    NOTHING_ELSE_CHANGES,
+    TOPIC_RESPONSES_FOLLOW_COMMITS,
+)
+from logproof.checkers.rules.replication import ONLY_SMALL_ISRS_HAVE_AN_ELR
+from logproof.checkers.rules.transactions import PRODUCER_IDS_ARE_UNIQUE
 from logproof.model import protocol
 from logproof.model.cluster.broker import Broker
 from logproof.model.cluster.controller import PARTITIONS_MAX
@@ -149,12 +155,12 @@ class TopicRules:
     def note_change(self, *forms: Change, is_requested: bool = True) -> None:
         """A committed change must have been asked for, in one of its forms."""
         self.committed_changes += forms
-        REQUESTED.count(int(is_requested))
+        NOTHING_ELSE_CHANGES.count(int(is_requested))
         if not is_requested:
             return
         claimed = self.claim(forms, frozenset())
         if claimed is None:
-            self.report(REQUESTED, f"nobody has asked for this: {forms[0]}")
+            self.report(NOTHING_ELSE_CHANGES, f"nobody has asked for this: {forms[0]}")
         elif len(set(forms)) > 1:
             self.claims.append((claimed, forms))
 
@@ -192,8 +198,8 @@ class TopicRules:
     def configure(self, topic: Topic) -> None:
         """A topic gets other settings, and keeps its size."""
         old = self.configs[topic.name]
-        if REQUESTED.fails_if(old.name not in self.topics):
-            self.report(REQUESTED, "a topic that does not exist gets a setting")
+        if NOTHING_ELSE_CHANGES.fails_if(old.name not in self.topics):
+            self.report(NOTHING_ELSE_CHANGES, "a topic that does not exist gets a setting")
         self.configs[old.name] = replace(
             topic, partitions=old.partitions, replication_factor=old.replication_factor, replicas=old.replicas
         )
@@ -212,16 +218,16 @@ class TopicRules:
 
         actual = [(record.state.topic, record.state.index) for record in new]
         expected = [(topic, len(existing) + number) for number in range(len(new))]
-        if REQUESTED.fails_if(actual != expected):
-            self.report(REQUESTED, "the partitions of a topic do not fit together")
+        if NOTHING_ELSE_CHANGES.fails_if(actual != expected):
+            self.report(NOTHING_ELSE_CHANGES, "the partitions of a topic do not fit together")
 
         size = len(self.assignments[existing[0]].replicas) if existing else topic.replication_factor
         are_placed = all(
             self.are_brokers(replicas) and (replicas == topic.replicas if is_fixed else len(replicas) == size)
             for replicas in placed
         )
-        if PLACED.fails_if(not are_placed):
-            self.report(PLACED, "a partition has other replicas than its topic asks for")
+        if REPLICAS_ARE_PLACED.fails_if(not are_placed):
+            self.report(REPLICAS_ARE_PLACED, "a partition has other replicas than its topic asks for")
 
         is_requested = bool(existing) or name not in INTERNAL_TOPICS
         self.note_change(change, change._replace(replicas=()), is_requested=is_requested)
@@ -253,8 +259,8 @@ class TopicRules:
             expected = target_set, set[int](), set[int]()
         else:
             expected = target_set | removing, adding, removing
-        if MOVED.fails_if(not self.are_brokers(new.replicas) or actual != expected):
-            self.report(MOVED, f"a partition with {old} and ISR {set(isr)} gets {new}")
+        if REPLICAS_MOVE_WHEN_IN_SYNC.fails_if(not self.are_brokers(new.replicas) or actual != expected):
+            self.report(REPLICAS_MOVE_WHEN_IN_SYNC, f"a partition with {old} and ISR {set(isr)} gets {new}")
 
         targets = (target, None) if is_back else (target,)
         forms = (Change(partition, replicas=(replicas,)) for replicas in targets)
@@ -281,8 +287,8 @@ class TopicRules:
                 any(cluster.partitions[partition].state != state for partition, state in metadata.partitions.items())
             ):
                 self.report(MEMORY_IS_THE_LOG, "a partition is another than the metadata log has")
-            elif ELR.fails_if(any(map(has_wrong_elr, metadata.partitions.values()))):
-                self.report(ELR, "a replica may be elected that may lack records")
+            elif ONLY_SMALL_ISRS_HAVE_AN_ELR.fails_if(any(map(has_wrong_elr, metadata.partitions.values()))):
+                self.report(ONLY_SMALL_ISRS_HAVE_AN_ELR, "a replica may be elected that may lack records")
 
     def partitions(self) -> Iterator[tuple[PartitionId, tuple[object, ...]]]:
         """Each partition with its topic, its assignment and its effective min.insync.replicas."""
@@ -310,10 +316,12 @@ class TopicRules:
         """A change is confirmed only after it is committed."""
         self.read_log()
         for change, error in zip(changes_of(call.request), response.errors, strict=True):
-            if not error and CONFIRMED.fails_if(not self.has_happened(change, call.end_before)):
-                self.report(CONFIRMED, "a change of a topic is confirmed, not committed")
-            elif error and REFUSALS.fails_if(not self.may_refuse(change, error, call.end_before)):
-                self.report(REFUSALS, f"a change of a topic is refused with {error.name}")
+            if not error and TOPIC_RESPONSES_FOLLOW_COMMITS.fails_if(not self.has_happened(change, call.end_before)):
+                self.report(TOPIC_RESPONSES_FOLLOW_COMMITS, "a change of a topic is confirmed, not committed")
+            elif error and CONTROLLER_REFUSALS_HAVE_CAUSES.fails_if(
+                not self.may_refuse(change, error, call.end_before)
+            ):
+                self.report(CONTROLLER_REFUSALS_HAVE_CAUSES, f"a change of a topic is refused with {error.name}")
 
     def has_happened(self, change: Change, changes_before: int) -> bool:
         """Whether a change was committed since its request, or asks for a target that the partition had then."""
@@ -393,10 +401,10 @@ class TopicRules:
             ]
             for name, numbers in metadata.topics.items()
         }
-        if DESCRIBED.fails_if(
+        if METADATA_IS_THE_LOG.fails_if(
             reported != read or set(response.brokers) != set(range(len(cluster.brokers))) - metadata.fenced
         ):
-            self.report(DESCRIBED, "a broker describes other metadata than it has read")
+            self.report(METADATA_IS_THE_LOG, "a broker describes other metadata than it has read")
         elif broker.metadata_offset == len(cluster.log) and MEMORY_IS_THE_LOG.fails_if(metadata != cluster.metadata):
             self.report(MEMORY_IS_THE_LOG, "a broker has other metadata than the log that it has read")
         elif broker.metadata_offset == len(cluster.log) and MEMORY_IS_THE_LOG.fails_if(not has_its_replicas(broker)):
@@ -404,6 +412,6 @@ class TopicRules:
 
     def give_producer_id(self, _call: Call[protocol.Request], response: protocol.InitProducerIdResponse) -> None:
         """No id is given out twice."""
-        if PRODUCER_IDS.fails_if(response.producer_id in self.producer_ids):
-            self.report(PRODUCER_IDS, "two producers have got the same id")
+        if PRODUCER_IDS_ARE_UNIQUE.fails_if(response.producer_id in self.producer_ids):
+            self.report(PRODUCER_IDS_ARE_UNIQUE, "two producers have got the same id")
         self.producer_ids.add(response.producer_id)

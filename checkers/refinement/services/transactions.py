@@ -11,7 +11,13 @@ from collections.abc import Mapping
 
 from logproof.checkers.refinement.services.logs import Call, Fold, Logs, ReplicaLog, Report
 from logproof.checkers.refinement.services.records.producers import commits
-from logproof.checkers.rules.transactions import COMPLETION, CONFIRMED, IN_LOG, MARKERS_FOLLOW_COMMITS, VERIFIED
+from logproof.checkers.rules.transactions import (
+    BATCHES_ARE_VERIFIED,
+    COMPLETION_FOLLOWS_MARKERS,
+    MARKERS_FOLLOW_COMMITS,
+    TRANSACTION_RESPONSES_FOLLOW_COMMITS,
+    TRANSACTIONS_MATCH_THE_LOG,
+)
 from logproof.model import protocol
 from logproof.model.cluster.partition import Partition
 from logproof.model.log.records.encoded_batch import EncodedBatch
@@ -86,8 +92,11 @@ class TransactionRules:
                 is_right = entry.pending.record == last
             else:
                 is_right = current == last == committed.get(name, DEAD)
-            if IN_LOG.fails_if(not is_right):
-                self.report(IN_LOG, f"transactional id {name} has {current} in memory, and {last} in its log")
+            if TRANSACTIONS_MATCH_THE_LOG.fails_if(not is_right):
+                self.report(
+                    TRANSACTIONS_MATCH_THE_LOG,
+                    f"transactional id {name} has {current} in memory, and {last} in its log",
+                )
 
     def respond(self, call: Call[TransactionRequest], response: TransactionResponse) -> None:
         """A success must be true of a committed state from the request's record on, if it has one."""
@@ -97,11 +106,11 @@ class TransactionRules:
             return
         end_offsets = (batch.header.next_offset for batch in call.written if has_record_of(request, batch))
         states = self.transactions.committed_since(log, next(end_offsets, log.replica.epoch_start_offset))
-        if CONFIRMED.fails_if(
+        if TRANSACTION_RESPONSES_FOLLOW_COMMITS.fails_if(
             not any(confirms(state.get(request.transactional_id, DEAD), request, response) for state in states)
         ):
             problem = f"a coordinator confirms a {type(request).__name__} that its log has not committed"
-            self.report(CONFIRMED, problem)
+            self.report(TRANSACTION_RESPONSES_FOLLOW_COMMITS, problem)
 
     def send_marker(self, call: Call[protocol.WriteTxnMarkerRequest]) -> None:
         """A marker arrives only after its outcome is committed."""
@@ -135,8 +144,10 @@ class TransactionRules:
             return
         producer = batch.header.producer_id, batch.header.producer_epoch
         is_added = (self.added.get(producer, 0) >> partition.id) & 1
-        if VERIFIED.fails_if(not is_added):
-            self.report(VERIFIED, f"it has a batch of the producer id and epoch {producer}, which never added it")
+        if BATCHES_ARE_VERIFIED.fails_if(not is_added):
+            self.report(
+                BATCHES_ARE_VERIFIED, f"it has a batch of the producer id and epoch {producer}, which never added it"
+            )
 
     def append(self, partition: Partition, batch: EncodedBatch) -> None:
         """A transaction is complete only when all of its partitions that exist have committed its marker.
@@ -153,5 +164,5 @@ class TransactionRules:
             if not old.is_ending:
                 continue
             unmarked = self.unmarked.get((old.producer_id, old.epoch, COMMITS[old.state]), old.partitions)
-            if COMPLETION.fails_if(any((unmarked >> number) & 1 for number in metadata.partitions)):
-                self.report(COMPLETION, "a transaction is complete before its markers are")
+            if COMPLETION_FOLLOWS_MARKERS.fails_if(any((unmarked >> number) & 1 for number in metadata.partitions)):
+                self.report(COMPLETION_FOLLOWS_MARKERS, "a transaction is complete before its markers are")

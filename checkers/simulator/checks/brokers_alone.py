@@ -10,7 +10,7 @@ from typing import Final
 
 from logproof.checkers.refinement.groups.follower import GroupFollower
 from logproof.checkers.rules import rebalancing, transactions
-from logproof.checkers.rules.log import AS_SENT
+from logproof.checkers.rules.log import BATCHES_ARE_STORED_AS_SENT
 from logproof.checkers.simulator.checks import deadlines, replicas
 from logproof.checkers.simulator.checks.check import Check
 from logproof.checkers.simulator.checks.offset_specs import OffsetSpecs
@@ -24,19 +24,19 @@ OWN_GROUP: Final = "z"
 NEED_CORRECT_CLIENTS: Final = frozenset(
     rule.name
     for rule in (
-        AS_SENT,
-        transactions.FENCEABLE,
-        transactions.KNOWN,
-        transactions.ATOMIC,
-        transactions.ONCE,
-        transactions.REQUESTED,
+        BATCHES_ARE_STORED_AS_SENT,
+        transactions.PRODUCERS_CAN_BE_FENCED,
+        transactions.NOTHING_HANGS,
+        transactions.TRANSACTIONS_ARE_ATOMIC,
+        transactions.INPUTS_ARE_PROCESSED_ONCE,
+        transactions.COMMITS_ARE_ASKED_FOR,
         transactions.PRODUCERS_ARE_TOLD_THE_OUTCOME,
-        transactions.CONTIGUOUS,
-        transactions.VISIBLE,
-        transactions.COMPLETE,
-        rebalancing.SESSION,
-        rebalancing.POLLS,
-        transactions.TIMEOUT,
+        transactions.NO_INPUT_IS_SKIPPED,
+        transactions.ONLY_COMMITTED_RECORDS_ARE_READ,
+        transactions.COMMITTED_RECORDS_ARE_READ,
+        rebalancing.MEMBERS_KEEP_THEIR_SESSIONS,
+        rebalancing.HEARTBEATS_NEED_POLLS,
+        transactions.TRANSACTIONS_GET_THEIR_TIME,
     )
 )
 """The properties that an outside client can break. Any other one counts, so a new one is never ignored by mistake."""

@@ -33,8 +33,12 @@ from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.violation import Place, Violation
 from logproof.checkers.rules.histories import OF_CLIENTS
 from logproof.checkers.rules.log import LOG_IS_LINEARIZABLE
-from logproof.checkers.rules.offsets import COMPLETE, COMPLETE_AFTER_A_LOSS, COMPLETE_IN_GROUP
-from logproof.checkers.rules.partitioning import KEYED
+from logproof.checkers.rules.offsets import (
+    GROUPS_SKIP_NO_RECORD,
+    READERS_SKIP_NO_RECORD,
+    READERS_SKIP_NO_REPLACED_RECORD,
+)
+from logproof.checkers.rules.partitioning import EQUAL_KEYS_SHARE_A_PARTITION
 from logproof.checkers.rules.replication import ACKNOWLEDGED_RECORDS_ARE_COMMITTED
 from logproof.checkers.simulator.checks.anomalies import Context, find_anomalies
 from logproof.checkers.simulator.checks.check import Check
@@ -218,8 +222,10 @@ def find_misplaced(run: Run) -> Iterator[Violation]:
         if sent.key is None or sent.topic in ledger.changed:
             continue
         home = homes.setdefault((sent.topic, sent.key), partition)
-        if KEYED.fails_if(home != partition):
-            yield KEYED.violated(f"key {sent.key} is here and in {ledger.keys[home]}", ledger.places[partition])
+        if EQUAL_KEYS_SHARE_A_PARTITION.fails_if(home != partition):
+            yield EQUAL_KEYS_SHARE_A_PARTITION.violated(
+                f"key {sent.key} is here and in {ledger.keys[home]}", ledger.places[partition]
+            )
 
 
 def find_missed(
@@ -249,12 +255,12 @@ def find_missed(
     ends = dict(sorted(offsets))  # keeps the highest offset of each partition
     partitions = [number for number, topic in ledger.topics.items() if topic.name in topics]
     for partition in partitions:
-        rule = COMPLETE if reader is not None else COMPLETE_IN_GROUP
+        rule = READERS_SKIP_NO_RECORD if reader is not None else GROUPS_SKIP_NO_RECORD
         required = ledger.required_records(partition)
         if not is_drained:
             required = [record for record in required if record.offset < ends.get(partition, 0)]
         elif partition in ledger.unclean - ledger.deleted and reader is not None:
-            rule = COMPLETE_AFTER_A_LOSS
+            rule = READERS_SKIP_NO_REPLACED_RECORD
             position = reader.fetcher.positions[partition]
             stored = read_log(run.cluster.partitions[partition])
             retained = (record for record in stored if record.offset >= ledger.expired[partition])

@@ -11,12 +11,12 @@ from __future__ import annotations
 from logproof.checkers.results.violation import Place, Property
 from logproof.checkers.rules.quorum import (
     COMMITTED_ENTRIES_ARE_DURABLE,
-    COMPLETE,
-    ONE_LEADER,
-    OVERLAP,
-    SAME_ENTRIES,
-    SNAPSHOT,
-    STAYS,
+    CONTROLLERS_APPLY_THE_SAME_ENTRIES,
+    LEADERS_HAVE_COMMITTED_ENTRIES,
+    MAJORITIES_SHARE_A_VOTER,
+    ONE_CONTROLLER_LEADS_EACH_EPOCH,
+    SNAPSHOTS_REPLACE_THEIR_PREFIX,
+    WORKING_LEADERS_STAY,
 )
 from logproof.checkers.simulator.checks.check import Check
 from logproof.checkers.simulator.checks.specs import quorum_of
@@ -92,16 +92,20 @@ class QuorumRules(QuorumObserver):
         if node.high_watermark <= node.applied:
             return
         for offset, entry in enumerate(node.log.read(node.applied, node.high_watermark - node.applied), node.applied):
-            if SAME_ENTRIES.fails_if(self.committed.get(offset, entry) != entry):
-                self.report(SAME_ENTRIES, follower, f"it applies another entry at offset {offset} than the leader has")
+            if CONTROLLERS_APPLY_THE_SAME_ENTRIES.fails_if(self.committed.get(offset, entry) != entry):
+                self.report(
+                    CONTROLLERS_APPLY_THE_SAME_ENTRIES,
+                    follower,
+                    f"it applies another entry at offset {offset} than the leader has",
+                )
 
     def take_snapshot(self, number: int) -> None:
         snapshot = self.nodes[number].log.snapshot
-        if SNAPSHOT.fails_if(snapshot.size != snapshot.offset):
+        if SNAPSHOTS_REPLACE_THEIR_PREFIX.fails_if(snapshot.size != snapshot.offset):
             problem = (
                 f"its snapshot has {snapshot.size} entries, and whoever loads it goes on at offset {snapshot.offset}"
             )
-            self.report(SNAPSHOT, number, problem)
+            self.report(SNAPSHOTS_REPLACE_THEIR_PREFIX, number, problem)
 
     # -- changes of the voters
 
@@ -115,9 +119,9 @@ class QuorumRules(QuorumObserver):
         self.note_commits(leader)
         log = leader.log
         committed = log.voters_at(max(self.committed_end, log.snapshot.offset))
-        if OVERLAP.fails_if(not majorities_overlap(log.voters, committed)):
+        if MAJORITIES_SHARE_A_VOTER.fails_if(not majorities_overlap(log.voters, committed)):
             problem = f"it counts on the voters {sorted(log.voters)}, while the others count on {sorted(committed)}"
-            self.report(OVERLAP, leader.number, problem)
+            self.report(MAJORITIES_SHARE_A_VOTER, leader.number, problem)
 
     # -- elections
 
@@ -128,7 +132,7 @@ class QuorumRules(QuorumObserver):
         self.supporters.pop(voter, None)
         for leader in nodes:
             if leader.leads and leader.epoch == epoch:
-                STAYS.count()
+                WORKING_LEADERS_STAY.count()
                 self.supporters[voter] = {node.number for node in nodes if supports(node, leader)}
         self.change_role(voter)
 
@@ -185,18 +189,26 @@ class QuorumRules(QuorumObserver):
         epoch, candidate, majority = self.challenges.pop(node.number)
         if node.epoch > epoch:
             problem = f"controller {candidate} has ended its epoch {epoch}, in which it had the support of {majority}"
-            self.report(STAYS, node.number, problem)
+            self.report(WORKING_LEADERS_STAY, node.number, problem)
 
     def check_new_leader(self, leader: Node) -> None:
         first = self.leaders.setdefault(leader.epoch, leader.number)
-        if ONE_LEADER.fails_if(first != leader.number):
-            self.report(ONE_LEADER, leader.number, f"it leads in epoch {leader.epoch}, and so has controller {first}")
+        if ONE_CONTROLLER_LEADS_EACH_EPOCH.fails_if(first != leader.number):
+            self.report(
+                ONE_CONTROLLER_LEADS_EACH_EPOCH,
+                leader.number,
+                f"it leads in epoch {leader.epoch}, and so has controller {first}",
+            )
         end = max((end for epoch, end in self.commits.items() if epoch < leader.epoch), default=0)
         log = leader.log
         last = self.committed.get(end - 1)
-        if last is not None and end > log.start_offset and COMPLETE.fails_if(log.read(end - 1, 1) != (last,)):
+        if (
+            last is not None
+            and end > log.start_offset
+            and LEADERS_HAVE_COMMITTED_ENTRIES.fails_if(log.read(end - 1, 1) != (last,))
+        ):
             problem = f"it leads in epoch {leader.epoch} without the committed entry at offset {end - 1}"
-            self.report(COMPLETE, leader.number, problem)
+            self.report(LEADERS_HAVE_COMMITTED_ENTRIES, leader.number, problem)
 
 
 class Controllers(Check):

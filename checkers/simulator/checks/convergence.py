@@ -20,11 +20,16 @@ from typing import Final
 
 from logproof.checkers.results.excuses import Named, broken_if
 from logproof.checkers.results.violation import Place, Violation, are_excused
-from logproof.checkers.rules.log import READERS
-from logproof.checkers.rules.partitioning import MOVES
-from logproof.checkers.rules.quorum import CONTROLLER
-from logproof.checkers.rules.rebalancing import GROUPS_HAVE_COORDINATORS, OWNER, PROCESSED
-from logproof.checkers.rules.replication import CLIENTS, ISR_GROWS_BACK, LEADER, LOGS
+from logproof.checkers.rules.log import CONSUMERS_REACH_THE_LOG_END
+from logproof.checkers.rules.partitioning import REASSIGNMENTS_COMPLETE
+from logproof.checkers.rules.quorum import A_CONTROLLER_IS_ACTIVE
+from logproof.checkers.rules.rebalancing import GROUPS_CATCH_UP, GROUPS_HAVE_COORDINATORS, PARTITIONS_HAVE_OWNERS
+from logproof.checkers.rules.replication import (
+    ISR_GROWS_BACK,
+    PARTITIONS_HAVE_LEADERS,
+    REPLICAS_CATCH_UP,
+    SENDS_HAVE_AN_OUTCOME,
+)
 from logproof.checkers.simulator.ledger import COORDINATOR_AND_OUTPUT_TOPICS
 from logproof.checkers.simulator.run import Run
 from logproof.model.client.applications import Consumer
@@ -55,16 +60,19 @@ def find_pending(run: Run, missing: Collection[int] = (), stalled: Collection[in
     """What brokers and controllers still have to do. `missing` nodes and `stalled` partitions are left out."""
     cluster = run.cluster
     places = run.ledger.places
-    if CONTROLLER.fails_if(cluster.controllers.active(cluster.controllers.newest) is None):
-        return CONTROLLER.violated("there is no active controller")
+    if A_CONTROLLER_IS_ACTIVE.fails_if(cluster.controllers.active(cluster.controllers.newest) is None):
+        return A_CONTROLLER_IS_ACTIVE.violated("there is no active controller")
     partitions = [
         cluster.partitions[number]
         for number in cluster.metadata.partitions
-        if not are_excused((LEADER, ISR_GROWS_BACK, MOVES, LOGS), broken_by(number in stalled))
+        if not are_excused(
+            (PARTITIONS_HAVE_LEADERS, ISR_GROWS_BACK, REASSIGNMENTS_COMPLETE, REPLICAS_CATCH_UP),
+            broken_by(number in stalled),
+        )
     ]
     for partition in partitions:
-        if LEADER.fails_if(partition.state.leader is None or partition.state.leader in missing):
-            return LEADER.violated("there is no leader", places[partition.id])
+        if PARTITIONS_HAVE_LEADERS.fails_if(partition.state.leader is None or partition.state.leader in missing):
+            return PARTITIONS_HAVE_LEADERS.violated("there is no leader", places[partition.id])
     is_blocked = bool(stalled) or any(len(partition.state.isr) < partition.state.min_isr for partition in partitions)
     is_retrying = is_blocked and run.system.cluster.transactions is not None
     endless = COORDINATOR_AND_OUTPUT_TOPICS if is_retrying else (OFFSETS_TOPIC,)
@@ -89,17 +97,19 @@ def pending_in(
     if ISR_GROWS_BACK.fails_if(len(state.isr) != len(replicas)):
         return ISR_GROWS_BACK.violated(f"the ISR stays {sorted(state.isr)}", place)
     has_moved = any(earlier.adding or earlier.removing for earlier in partition.states)
-    if has_moved and not missing and MOVES.fails_if(state.adding or state.removing):
-        return MOVES.violated(f"it stays on the brokers {list(state.replicas)}", place)
+    if has_moved and not missing and REASSIGNMENTS_COMPLETE.fails_if(state.adding or state.removing):
+        return REASSIGNMENTS_COMPLETE.violated(f"it stays on the brokers {list(state.replicas)}", place)
     if state.topic.name in endless:
         return None
     for replica in replicas:
         has_same_end = replica.log.end_offset == log.end_offset
         is_same_log = has_same_end and (state.topic.removes_records or replica.log.batches == log.batches)
-        if LOGS.fails_if(not is_same_log):
-            return LOGS.violated(f"the log of broker {replica.number} differs from the leader's", place)
+        if REPLICAS_CATCH_UP.fails_if(not is_same_log):
+            return REPLICAS_CATCH_UP.violated(f"the log of broker {replica.number} differs from the leader's", place)
         if replica.high_watermark != log.end_offset and len(state.isr) >= state.min_isr:
-            return LOGS.violated(f"broker {replica.number} stays at high watermark {replica.high_watermark}", place)
+            return REPLICAS_CATCH_UP.violated(
+                f"broker {replica.number} stays at high watermark {replica.high_watermark}", place
+            )
     return None
 
 
@@ -144,16 +154,18 @@ def clients_pending(run: Run, stalled: Collection[int] = ()) -> Violation | None
         if violation := group_pending(run, group, stalled):
             return violation
     for sender in system.senders:
-        if CLIENTS.fails_if(sender.pending, broken_by(stalled)):
-            return CLIENTS.violated(f"it waits for {sender.pending} records", Place(member=run.name_of(sender.number)))
+        if SENDS_HAVE_AN_OUTCOME.fails_if(sender.pending, broken_by(stalled)):
+            return SENDS_HAVE_AN_OUTCOME.violated(
+                f"it waits for {sender.pending} records", Place(member=run.name_of(sender.number))
+            )
     readers = [consumer for consumer in system.consumers if consumer.member is None]
     for consumer in readers:
         for number in partitions_of(all_of(subscribed(run.cluster.metadata.topics, consumer.settings.topics))):
-            if READERS.is_excused(broken_by(number in stalled)):
+            if CONSUMERS_REACH_THE_LOG_END.is_excused(broken_by(number in stalled)):
                 continue
-            if READERS.fails_if(not has_read_all(run.cluster.partitions[number], consumer)):
+            if CONSUMERS_REACH_THE_LOG_END.fails_if(not has_read_all(run.cluster.partitions[number], consumer)):
                 place = replace(run.ledger.places[number], member=run.name_of(consumer.number))
-                return READERS.violated("it does not reach the end", place)
+                return CONSUMERS_REACH_THE_LOG_END.violated("it does not reach the end", place)
     return None
 
 
@@ -189,7 +201,7 @@ def group_pending(run: Run, group: GroupSettings, stalled: Collection[int]) -> V
     name = group.group_id
     offsets_partition = cluster.offsets_partition(name)
     is_log_stalled = offsets_partition is not None and offsets_partition.id in stalled
-    if are_excused((OWNER, GROUPS_HAVE_COORDINATORS, PROCESSED), broken_by(is_log_stalled)):
+    if are_excused((PARTITIONS_HAVE_OWNERS, GROUPS_HAVE_COORDINATORS, GROUPS_CATCH_UP), broken_by(is_log_stalled)):
         return None
     owners = {
         partition: member for member in members_of(run.deployment, group) for partition in partitions_of(member.owned)
@@ -197,19 +209,19 @@ def group_pending(run: Run, group: GroupSettings, stalled: Collection[int]) -> V
     subscription = all_of(subscribed(cluster.metadata.topics, group.topics))
     wanted = list(partitions_of(subscription))
     for partition in wanted:
-        if OWNER.fails_if(partition not in owners):
-            return OWNER.violated("it has no owner", replace(run.ledger.places[partition], group=name))
+        if PARTITIONS_HAVE_OWNERS.fails_if(partition not in owners):
+            return PARTITIONS_HAVE_OWNERS.violated("it has no owner", replace(run.ledger.places[partition], group=name))
     if GROUPS_HAVE_COORDINATORS.fails_if(cluster.active_coordinator(name) is None):
         return GROUPS_HAVE_COORDINATORS.violated("it has no coordinator", Place(group=name))
-    available = [partition for partition in wanted if not PROCESSED.is_excused(broken_by(partition in stalled))]
+    available = [partition for partition in wanted if not GROUPS_CATCH_UP.is_excused(broken_by(partition in stalled))]
     for partition in available:
         reached = owners[partition].processed.get(partition)
-        if reached is None or PROCESSED.fails_if(reached.offset != end_of(cluster.partitions[partition])):
-            return PROCESSED.violated("not all are processed", replace(run.ledger.places[partition], group=name))
-        if group.enable_auto_commit and PROCESSED.fails_if(
+        if reached is None or GROUPS_CATCH_UP.fails_if(reached.offset != end_of(cluster.partitions[partition])):
+            return GROUPS_CATCH_UP.violated("not all are processed", replace(run.ledger.places[partition], group=name))
+        if group.enable_auto_commit and GROUPS_CATCH_UP.fails_if(
             owners[partition].committed.get(partition, -1) < reached.offset
         ):
-            return PROCESSED.violated("not all are committed", replace(run.ledger.places[partition], group=name))
+            return GROUPS_CATCH_UP.violated("not all are committed", replace(run.ledger.places[partition], group=name))
     return None
 
 
@@ -223,8 +235,8 @@ def time_limit_ms(system: System, pending: Violation) -> int | None:
     leader_ms = 4 * cluster.broker_session_timeout_ms + 3 * cluster.repair_ms
     if quorum is not None:
         leader_ms += ELECTIONS * (quorum.fetch_timeout_ms + quorum.election_timeout_ms + quorum.election_backoff_max_ms)
-    if pending.property != OWNER.name:
-        return leader_ms if pending.property in (CONTROLLER.name, LEADER.name) else None
+    if pending.property != PARTITIONS_HAVE_OWNERS.name:
+        return leader_ms if pending.property in (A_CONTROLLER_IS_ACTIVE.name, PARTITIONS_HAVE_LEADERS.name) else None
     rebalance_ms = max(
         group.max_poll_interval_ms + group.session_timeout_ms + group.request_timeout_ms for group in cluster.groups
     )

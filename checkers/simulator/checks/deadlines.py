@@ -11,9 +11,13 @@ from itertools import pairwise
 from typing import NamedTuple
 
 from logproof.checkers.results.violation import Place, Violation
-from logproof.checkers.rules.offsets import RETENTION
-from logproof.checkers.rules.rebalancing import MEMBER_DEADLINE, POLLS, SESSION
-from logproof.checkers.rules.transactions import DEADLINE, TIMEOUT
+from logproof.checkers.rules.offsets import RETENTION_BEGINS_WHEN_EMPTY
+from logproof.checkers.rules.rebalancing import (
+    HEARTBEATS_NEED_POLLS,
+    MEMBERS_HAVE_DEADLINES,
+    MEMBERS_KEEP_THEIR_SESSIONS,
+)
+from logproof.checkers.rules.transactions import TRANSACTIONS_GET_THEIR_TIME, TRANSACTIONS_KEEP_THEIR_DEADLINE
 from logproof.checkers.simulator.checks.check import Check
 from logproof.checkers.simulator.run import Run
 from logproof.model import protocol
@@ -134,11 +138,13 @@ class GroupDeadlines(GroupObserver):
         if (
             is_heartbeat
             and polled is consumer
-            and POLLS.fails_if(consumer.now - polled_ms > consumer.settings.max_poll_interval_ms)
+            and HEARTBEATS_NEED_POLLS.fails_if(consumer.now - polled_ms > consumer.settings.max_poll_interval_ms)
         ):
             problem = f"it sends a heartbeat {consumer.now - polled_ms} ms after its last poll"
             self.check.run.report(
-                POLLS.violated(problem, Place(group=self.group_id, member=f"consumer {consumer.client}"))
+                HEARTBEATS_NEED_POLLS.violated(
+                    problem, Place(group=self.group_id, member=f"consumer {consumer.client}")
+                )
             )
 
 
@@ -184,17 +190,23 @@ class Deadlines(Check):
             rules.hear(group, request)
         place = Place(group=request.group_id, member=f"broker {broker}")
         key = (broker, request.group_id)
-        MEMBER_DEADLINE.count(len(group.members))
+        MEMBERS_HAVE_DEADLINES.count(len(group.members))
         violations = [
-            MEMBER_DEADLINE.violated(f"member {number} has a wrong one at {now} ms: {group.members[number]}", place)
+            MEMBERS_HAVE_DEADLINES.violated(
+                f"member {number} has a wrong one at {now} ms: {group.members[number]}", place
+            )
             for number in mistimed_members(group, now)
         ]
         earlier_group, used_ms = self.last_with_members.get(key, (None, 0))
         if group.members:
             self.last_with_members[key] = group, now
-        elif earlier_group is group and group.is_empty and RETENTION.fails_if(group.empty_ms < used_ms):
+        elif (
+            earlier_group is group and group.is_empty and RETENTION_BEGINS_WHEN_EMPTY.fails_if(group.empty_ms < used_ms)
+        ):
             violations.append(
-                RETENTION.violated(f"it counts from {group.empty_ms} ms, and had members at {used_ms} ms", place)
+                RETENTION_BEGINS_WHEN_EMPTY.violated(
+                    f"it counts from {group.empty_ms} ms, and had members at {used_ms} ms", place
+                )
             )
         if not violations:
             return
@@ -213,9 +225,11 @@ class Deadlines(Check):
                 if entry.current.state is not State.ONGOING:
                     continue
                 since_ms = self.began_ms.setdefault(key, entry.since_ms)
-                if DEADLINE.fails_if(since_ms != entry.since_ms):
+                if TRANSACTIONS_KEEP_THEIR_DEADLINE.fails_if(since_ms != entry.since_ms):
                     problem = f"it began at {since_ms} ms, and its time counts from {entry.since_ms} ms"
-                    self.run.report(DEADLINE.violated(problem, Place(member=f"transactional id {name}")))
+                    self.run.report(
+                        TRANSACTIONS_KEEP_THEIR_DEADLINE.violated(problem, Place(member=f"transactional id {name}"))
+                    )
 
     def finish_request(self, broker: int, request_id: RequestId) -> None:
         """What follows is done by a timer."""
@@ -241,9 +255,9 @@ class Deadlines(Check):
                 continue
             timeout_ms = old.timeout_ms or settings.transaction_timeout_ms
             limit_ms = timeout_ms if old.state is State.ONGOING else settings.transactional_id_expiration_ms
-            if TIMEOUT.fails_if(now - since_ms < limit_ms) and not has_gone_back(self.run.events):
+            if TRANSACTIONS_GET_THEIR_TIME.fails_if(now - since_ms < limit_ms) and not has_gone_back(self.run.events):
                 problem = f"it goes from {old.state.name} to {new.state.name} after {now - since_ms} of {limit_ms} ms"
-                self.run.report(TIMEOUT.violated(problem, Place(member=f"transactional id {name}")))
+                self.run.report(TRANSACTIONS_GET_THEIR_TIME.violated(problem, Place(member=f"transactional id {name}")))
 
     def finish(self, *, is_drained: bool) -> Iterator[Violation]:
         """Check the removals of members. This waits for the end, since the time of an event is known only after it.
@@ -257,6 +271,6 @@ class Deadlines(Check):
                 heard_ms = min(time_ms for _, time_ms in events[heartbeat_event : removal_event + 1])
                 _, removed_ms = events[removal_event]
                 silent_ms = removed_ms - heard_ms
-                if SESSION.fails_if(silent_ms < timeout_ms):
+                if MEMBERS_KEEP_THEIR_SESSIONS.fails_if(silent_ms < timeout_ms):
                     problem = f"it was removed {silent_ms} ms after a heartbeat, and had {timeout_ms} ms"
-                    yield SESSION.violated(problem, Place(group=name, member=f"member {member}"))
+                    yield MEMBERS_KEEP_THEIR_SESSIONS.violated(problem, Place(group=name, member=f"member {member}"))

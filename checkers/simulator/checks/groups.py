@@ -10,8 +10,16 @@ from logproof.checkers.history.settings import Settings as HistorySettings
 from logproof.checkers.results.excuses import Named, broken_if
 from logproof.checkers.results.violation import NOWHERE, Place, Property, Violation
 from logproof.checkers.rules import histories
-from logproof.checkers.rules.offsets import FORMER_OWNER, OFFSETS_GO_WITH_THEIR_TOPIC, POLLED
-from logproof.checkers.rules.rebalancing import MAX_SIZE, SELF_FENCED, SUBSCRIBED
+from logproof.checkers.rules.offsets import (
+    FORMER_OWNERS_COMMIT_NOTHING,
+    GROUPS_POLL_EVERY_RECORD,
+    OFFSETS_GO_WITH_THEIR_TOPIC,
+)
+from logproof.checkers.rules.rebalancing import (
+    GROUP_KEEPS_ITS_SIZE,
+    MEMBERS_OWN_WHAT_THEY_SUBSCRIBE_TO,
+    STATIC_MEMBERS_KEEP_THEIR_PLACE,
+)
 from logproof.checkers.simulator.checks.anomalies import Context, find_anomalies
 from logproof.checkers.simulator.checks.check import Check, combine
 from logproof.checkers.simulator.checks.clients import find_missed
@@ -107,8 +115,12 @@ class GroupRules(GroupObserver):
         """A consumer begins to read partitions."""
         for partition in partitions_of(partitions):
             topic = self.run.ledger.topics[partition].name
-            if SUBSCRIBED.fails_if(topic not in (consumer.fetcher.settings.subscription or consumer.settings.topics)):
-                self.report(SUBSCRIBED, f"it has not subscribed to {topic}", consumer.client, partition)
+            if MEMBERS_OWN_WHAT_THEY_SUBSCRIBE_TO.fails_if(
+                topic not in (consumer.fetcher.settings.subscription or consumer.settings.topics)
+            ):
+                self.report(
+                    MEMBERS_OWN_WHAT_THEY_SUBSCRIBE_TO, f"it has not subscribed to {topic}", consumer.client, partition
+                )
             last = self.ownerships.get(partition, Ownership(generation=0, client=consumer.client, turn=0))
             if consumer.generation >= last.generation:
                 turn = last.turn if last.client == consumer.client else last.turn + 1
@@ -156,8 +168,13 @@ class GroupRules(GroupObserver):
         for partition, (turn, generation) in self.turns_of_commits.get(request_id, {}).items():
             self.committed.add(partition)
             is_current = request_id not in self.history.served_by_former_coordinator
-            if is_current and FORMER_OWNER.fails_if(self.turn_of(partition) > turn, self.broken):
-                self.report(FORMER_OWNER, "the commit of a former owner was accepted", request_id.client, partition)
+            if is_current and FORMER_OWNERS_COMMIT_NOTHING.fails_if(self.turn_of(partition) > turn, self.broken):
+                self.report(
+                    FORMER_OWNERS_COMMIT_NOTHING,
+                    "the commit of a former owner was accepted",
+                    request_id.client,
+                    partition,
+                )
             elif self.history.settings.protocol is Protocol.CONSUMER:
                 key = request_id.client, partition
                 was_revoked = self.revoked.get(key, -1) >= generation
@@ -166,8 +183,12 @@ class GroupRules(GroupObserver):
 
     def complete_join(self, group: Generations, requests: MemberRequests) -> None:
         """A group may be larger than `group.max.size` only because of static members that are away."""
-        if MAX_SIZE.fails_if(len(requests) > group.settings.group_max_size):
-            self.report(MAX_SIZE, f"{len(requests)} members have joined, and {group.settings.group_max_size} may", None)
+        if GROUP_KEEPS_ITS_SIZE.fails_if(len(requests) > group.settings.group_max_size):
+            self.report(
+                GROUP_KEEPS_ITS_SIZE,
+                f"{len(requests)} members have joined, and {group.settings.group_max_size} may",
+                None,
+            )
 
     def receive(self, consumer: GroupMember, number: int, request: Request, response: Response | None) -> None:
         """Some errors need a cause."""
@@ -175,7 +196,7 @@ class GroupRules(GroupObserver):
         client = consumer.client
         is_classic_static = consumer.instance is not None and consumer.settings.protocol is not Protocol.CONSUMER
         if response is not None and is_classic_static and not self.has_rivals:
-            SELF_FENCED.count()
+            STATIC_MEMBERS_KEEP_THEIR_PLACE.count()
         is_current = (client, number) not in self.history.served_by_former_coordinator
         is_fenced = error is Error.FENCED_INSTANCE_ID and consumer.is_closed
         may_be_fenced = self.has_rivals or consumer.is_closing
@@ -183,7 +204,7 @@ class GroupRules(GroupObserver):
             sent_ms = number // IDS_PER_MS
             self.used_ms = max(self.used_ms, sent_ms)
         elif is_fenced and not may_be_fenced and not isinstance(request, ConsumerGroupHeartbeatRequest):
-            self.report(SELF_FENCED, "it was fenced by an earlier request of its own", client)
+            self.report(STATIC_MEMBERS_KEEP_THEIR_PLACE, "it was fenced by an earlier request of its own", client)
 
     def expire(self, before_ms: int, partitions: Collection[int]) -> None:
         """Offsets may expire if nobody has used the group since `before_ms`, as the clocks show."""
@@ -309,6 +330,10 @@ class Groups(Check):
             if is_at_least_once:
                 done = {event.function for _, _, event in recorder.entries if event.type == "ok"}
                 # The history checkers notice unseen records only if there is a poll.
-                if is_drained and "send" in done and POLLED.fails_if("poll" not in done, rules.broken_in("")):
-                    yield POLLED.violated("no member has polled anything", Place(group=name))
+                if (
+                    is_drained
+                    and "send" in done
+                    and GROUPS_POLL_EVERY_RECORD.fails_if("poll" not in done, rules.broken_in(""))
+                ):
+                    yield GROUPS_POLL_EVERY_RECORD.violated("no member has polled anything", Place(group=name))
                 yield from find_missed(self.run, history.processed, history.settings, is_drained=is_drained)

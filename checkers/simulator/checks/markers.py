@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections import Counter
 from typing import NamedTuple
 
-from logproof.checkers.rules.transactions import IN_THE_LOG, UNDER_WAY
+from logproof.checkers.rules.transactions import AWAITED_MARKERS_ARE_UNDER_WAY, CONFIRMED_MARKERS_ARE_IN_THE_LOG
 from logproof.checkers.simulator.checks.check import Check
 from logproof.checkers.simulator.run import Run
 from logproof.model.cluster.partition import Partition
@@ -74,14 +74,14 @@ class Markers(Check):
         for partition in partitions_of(ending.entry.confirmed):
             key = partition, ending.entry.current.producer_id
             needs_marker = key in self.open_transactions and partition in self.run.cluster.metadata.partitions
-            if IN_THE_LOG.fails_if(needs_marker and self.markers[key] == ending.markers[key]):
+            if CONFIRMED_MARKERS_ARE_IN_THE_LOG.fails_if(needs_marker and self.markers[key] == ending.markers[key]):
                 problem = f"the coordinator takes the marker of producer {key[1]} for written, and the log lacks it"
-                self.run.report(IN_THE_LOG.violated(problem, self.run.ledger.places[partition]))
+                self.run.report(CONFIRMED_MARKERS_ARE_IN_THE_LOG.violated(problem, self.run.ledger.places[partition]))
 
     def check_requested(self, service: TransactionService, entry: Entry) -> None:
         requests = (exchange.request for exchange in service.client.exchanges.values() if exchange.done is not None)
         under_way = {request.partition for request in requests if isinstance(request, WriteTxnMarkerRequest)}
         for partition in partitions_of(entry.requested):
-            if UNDER_WAY.fails_if(partition not in under_way):
+            if AWAITED_MARKERS_ARE_UNDER_WAY.fails_if(partition not in under_way):
                 problem = "the coordinator waits for a marker whose request has ended, so it never sends it again"
-                self.run.report(UNDER_WAY.violated(problem, self.run.ledger.places[partition]))
+                self.run.report(AWAITED_MARKERS_ARE_UNDER_WAY.violated(problem, self.run.ledger.places[partition]))

@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 from logproof.checkers.results.excuses import Named
 from logproof.checkers.results.violation import Place, Property
-from logproof.checkers.rules.rebalancing import ASSIGNED, ONE_OWNER, RETURNS
+from logproof.checkers.rules.rebalancing import OWNERS_READ_ALONE, PARTITIONS_GO_TO_MEMBERS, STATIC_MEMBERS_GET_BACK_IN
 from logproof.checkers.simulator.checks.membership import group_of
 from logproof.checkers.simulator.run import Run
 from logproof.model.client.group_member import GroupMember
@@ -41,7 +41,9 @@ def expect_of_heartbeat(group: ConsumerGroup, request: ConsumerGroupHeartbeatReq
     if request.member_epoch != JOINS or place is None:
         return None
     error = Error.UNRELEASED_INSTANCE_ID if place == request.member_id else Error.GROUP_MAX_SIZE_REACHED
-    return Expectation(RETURNS, error, f"it is refused with {error.name}, so nobody reads its partitions")
+    return Expectation(
+        STATIC_MEMBERS_GET_BACK_IN, error, f"it is refused with {error.name}, so nobody reads its partitions"
+    )
 
 
 def expect_of_sync(group: ClassicGroup, request: SyncGroupRequest) -> Expectation | None:
@@ -51,7 +53,7 @@ def expect_of_sync(group: ClassicGroup, request: SyncGroupRequest) -> Expectatio
         return None
     gone = [member for member, partitions in request.assignments.items() if partitions and member not in group.members]
     harm = f"its assignment counts, and nobody will read the partitions of the former member ids {gone}"
-    return Expectation(ASSIGNED, Error.NONE if gone else None, harm)
+    return Expectation(PARTITIONS_GO_TO_MEMBERS, Error.NONE if gone else None, harm)
 
 
 class MemberRules(GroupObserver):
@@ -80,13 +82,13 @@ class MemberRules(GroupObserver):
     def poll(self, consumer: GroupMember, _records: object) -> None:
         """A member that has not heard of its removal reads on, but in an earlier generation."""
         ledger = self.run.ledger
-        if not consumer.owned or ONE_OWNER.is_excused(ledger.broken_anywhere() | self.broken):
+        if not consumer.owned or OWNERS_READ_ALONE.is_excused(ledger.broken_anywhere() | self.broken):
             return
         for partition in partitions_of(consumer.owned):
             generation, owner = self.last_owners.get(partition, (0, consumer.client))
-            if ONE_OWNER.fails_if(owner != consumer.client and generation <= consumer.generation):
+            if OWNERS_READ_ALONE.fails_if(owner != consumer.client and generation <= consumer.generation):
                 problem = f"it reads on in generation {consumer.generation}; consumer {owner} has it since {generation}"
-                self.report(ONE_OWNER, problem, consumer.client, ledger.places[partition])
+                self.report(OWNERS_READ_ALONE, problem, consumer.client, ledger.places[partition])
 
     def note_request(self, broker: int, request_id: RequestId, request: Request) -> None:
         """A coordinator is about to handle a request of this group."""

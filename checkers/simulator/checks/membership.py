@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import NamedTuple
 
 from logproof.checkers.results.violation import Place
-from logproof.checkers.rules.rebalancing import JOINS, LEAVES
+from logproof.checkers.rules.rebalancing import EMPTY_GROUPS_TAKE_ANY_MEMBER, MEMBERS_LEAVE_AT_ONCE
 from logproof.checkers.simulator.checks.check import Check
 from logproof.checkers.simulator.run import Run
 from logproof.model import protocol
@@ -64,8 +64,14 @@ class Membership(Check):
         if self.leave is not None and self.leave.request_id == request_id and response.error:
             self.leave = None
         group_id = self.first_joins.pop((broker, request_id), None)
-        if group_id is not None and JOINS.fails_if(response.error is Error.INCONSISTENT_GROUP_PROTOCOL):
-            self.run.report(JOINS.violated(f"its first member gets {response.error.name}", Place(group=group_id)))
+        if group_id is not None and EMPTY_GROUPS_TAKE_ANY_MEMBER.fails_if(
+            response.error is Error.INCONSISTENT_GROUP_PROTOCOL
+        ):
+            self.run.report(
+                EMPTY_GROUPS_TAKE_ANY_MEMBER.violated(
+                    f"its first member gets {response.error.name}", Place(group=group_id)
+                )
+            )
 
     def finish_request(self, _broker: int, _request_id: RequestId) -> None:
         if self.leave is None:
@@ -76,6 +82,6 @@ class Membership(Check):
         group = group_of(coordinator, request.group_id)
         if not isinstance(group, Generations):
             return
-        if LEAVES.fails_if(request.member_id in group.members or waits_for_nobody(group)):
+        if MEMBERS_LEAVE_AT_ONCE.fails_if(request.member_id in group.members or waits_for_nobody(group)):
             problem = f"member {request.member_id} has left, and it is {group.state.name} with {sorted(group.members)}"
-            self.run.report(LEAVES.violated(problem, Place(group=request.group_id)))
+            self.run.report(MEMBERS_LEAVE_AT_ONCE.violated(problem, Place(group=request.group_id)))

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from logproof.checkers.results.violation import Place
-from logproof.checkers.rules.offsets import OFFSETS
+from logproof.checkers.rules.offsets import OLD_OFFSETS_GO
 from logproof.checkers.rules.rebalancing import LATE_MEMBERS_GO
 from logproof.checkers.rules.transactions import LATE_TRANSACTIONS_END
 from logproof.checkers.simulator.checks.check import Check
@@ -79,6 +79,6 @@ class Punctuality(Check):
             return
         for partition, offset in hosted.offsets.latest.items():
             expiry_ms = max(offset.committed_ms, hosted.group.empty_ms) + settings.offsets_retention_ms
-            if OFFSETS.fails_if(expiry_ms < one_interval_ago_ms):
+            if OLD_OFFSETS_GO.fails_if(expiry_ms < one_interval_ago_ms):
                 problem = f"the offset of partition {partition} is there {now - expiry_ms} ms after its retention"
-                self.run.report(OFFSETS.violated(problem, Place(group=settings.group_id)))
+                self.run.report(OLD_OFFSETS_GO.violated(problem, Place(group=settings.group_id)))

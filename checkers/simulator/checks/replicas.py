@@ -14,15 +14,15 @@ from dataclasses import replace
 from itertools import combinations
 
 from logproof.checkers.results.violation import Property, Violation, are_excused
-from logproof.checkers.rules.log import MATCHING, SAME_PREFIX
+from logproof.checkers.rules.log import EQUAL_EPOCHS_HAVE_EQUAL_PREFIXES, LOGS_MATCH
 from logproof.checkers.rules.replication import (
     FENCED_BROKERS_ARE_NOT_IN_SYNC,
-    FORWARD,
+    FOLLOWERS_HAVE_A_PREFIX,
+    HIGH_WATERMARK_NEVER_REGRESSES,
+    ISR_HAS_WHAT_LEADERS_EXPOSE,
     LEADERS_HAVE_ACKNOWLEDGED_RECORDS,
     ONE_LEADER_IN_EACH_EPOCH,
-    PREFIX,
-    STRONG_ISR,
-    UNCLEAN_ISR,
+    UNCLEAN_LEADERS_HAVE_A_TRUE_ISR,
 )
 from logproof.checkers.simulator.checks.check import Check
 from logproof.checkers.simulator.run import Run
@@ -64,16 +64,24 @@ class Replicas(Check):
         if not is_current or not log.batches or log.end_offset <= max(log.intact_offset, leader.log.intact_offset):
             return
         epoch, end_offset = leader.log.end_of_epoch(log.last_epoch)
-        if PREFIX.fails_if(epoch != log.last_epoch or end_offset < log.end_offset):
+        if FOLLOWERS_HAVE_A_PREFIX.fails_if(epoch != log.last_epoch or end_offset < log.end_offset):
             record = f"offset {log.end_offset - 1} of epoch {log.last_epoch}"
-            self.report(PREFIX, follower, f"it keeps {record}, which its leader, broker {leader.number}, does not have")
+            self.report(
+                FOLLOWERS_HAVE_A_PREFIX,
+                follower,
+                f"it keeps {record}, which its leader, broker {leader.number}, does not have",
+            )
 
     def check_high_watermark(self, leader: Replica) -> None:
         term = leader.partition, leader.number, leader.state.leader_epoch
         earlier = self.high_watermarks.get(term, 0)
         self.high_watermarks[term] = leader.high_watermark
-        if earlier and FORWARD.fails_if(leader.high_watermark < earlier):
-            self.report(FORWARD, leader, f"its high watermark has gone back from {earlier} to {leader.high_watermark}")
+        if earlier and HIGH_WATERMARK_NEVER_REGRESSES.fails_if(leader.high_watermark < earlier):
+            self.report(
+                HIGH_WATERMARK_NEVER_REGRESSES,
+                leader,
+                f"its high watermark has gone back from {earlier} to {leader.high_watermark}",
+            )
 
     def elect_uncleanly(self, partition: Partition) -> None:
         """Only this election may lose records. So a member of the ISR must not lack any for the next, clean one."""
@@ -81,8 +89,10 @@ class Replicas(Check):
         exposed = 0 if state.leader is None else partition.replicas[state.leader].high_watermark
         for member in sorted(state.isr):
             replica = partition.replicas[member]
-            if UNCLEAN_ISR.fails_if(replica.log.end_offset < exposed):
-                self.report(UNCLEAN_ISR, replica, f"it is in the ISR, and lacks offset {exposed - 1}")
+            if UNCLEAN_LEADERS_HAVE_A_TRUE_ISR.fails_if(replica.log.end_offset < exposed):
+                self.report(
+                    UNCLEAN_LEADERS_HAVE_A_TRUE_ISR, replica, f"it is in the ISR, and lacks offset {exposed - 1}"
+                )
 
     def delete_partition(self, partition: Partition) -> None:
         """No reader can notice a loss after this."""
@@ -91,7 +101,9 @@ class Replicas(Check):
     def check_all(self, partition: Partition) -> None:
         self.check_leaders(partition)
         self.check_members(partition)
-        is_excused = are_excused((MATCHING, SAME_PREFIX), self.run.ledger.broken_in(partition.id))
+        is_excused = are_excused(
+            (LOGS_MATCH, EQUAL_EPOCHS_HAVE_EQUAL_PREFIXES), self.run.ledger.broken_in(partition.id)
+        )
         if not is_excused and not partition.state.topic.removes_records:
             without_gaps = [replica for replica in partition.replicas.values() if replica.log.intact_offset == 0]
             for one, other in combinations(without_gaps, 2):
@@ -121,8 +133,8 @@ class Replicas(Check):
     def check_members(self, partition: Partition) -> None:
         for member in sorted(partition.state.isr):
             replica = partition.replicas[member]
-            if missing := self.find_missing(partition, replica, STRONG_ISR):
-                self.report(STRONG_ISR, replica, f"it is in the ISR, and lacks {missing}")
+            if missing := self.find_missing(partition, replica, ISR_HAS_WHAT_LEADERS_EXPOSE):
+                self.report(ISR_HAS_WHAT_LEADERS_EXPOSE, replica, f"it is in the ISR, and lacks {missing}")
 
     def finish(self, *, is_drained: bool) -> Iterator[Violation]:  # noqa: ARG002 - as in `Check`
         """The harm of an incomplete ISR: one of its members leads."""
@@ -153,24 +165,24 @@ class Replicas(Check):
     def compare_logs(self, one: Replica, other: Replica) -> None:
         end_offset = min(one.high_watermark, other.high_watermark)
         count = bisect_right(one.log.ends, end_offset)
-        if count and MATCHING.fails_if(one.log.batches[:count] != other.log.batches[:count]):
-            self.report(MATCHING, one, f"it has other batches than broker {other.number} before offset {end_offset}")
+        if count and LOGS_MATCH.fails_if(one.log.batches[:count] != other.log.batches[:count]):
+            self.report(LOGS_MATCH, one, f"it has other batches than broker {other.number} before offset {end_offset}")
 
     def compare_prefixes(self, one: Replica, other: Replica) -> None:
         """After the first batches that differ, two logs have no offset in the same leader epoch."""
         pairs = enumerate(zip(one.log.batches, other.log.batches, strict=False))
         first = next((index for index, (own, others) in pairs if own is not others and own != others), None)
         if first is None:
-            SAME_PREFIX.count(int(bool(one.log.batches and other.log.batches)))
+            EQUAL_EPOCHS_HAVE_EQUAL_PREFIXES.count(int(bool(one.log.batches and other.log.batches)))
             return
         own_rest, other_rest = (
             {(batch.header.base_offset, batch.header.leader_epoch) for batch in replica.log.batches[first:]}
             for replica in (one, other)
         )
-        if SAME_PREFIX.fails_if(own_rest & other_rest):
+        if EQUAL_EPOCHS_HAVE_EQUAL_PREFIXES.fails_if(own_rest & other_rest):
             offset, epoch = min(own_rest & other_rest)
             problem = f"it shares offset {offset} of epoch {epoch} with broker {other.number}, but not all up to there"
-            self.report(SAME_PREFIX, one, problem)
+            self.report(EQUAL_EPOCHS_HAVE_EQUAL_PREFIXES, one, problem)
 
     def report(self, rule: Property, replica: Replica, problem: str) -> None:
         self.run.report(self.violation_of(rule, replica, problem))

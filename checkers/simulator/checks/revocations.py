@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections import defaultdict
 
 from logproof.checkers.results.violation import Place, Property
-from logproof.checkers.rules.rebalancing import EAGER, MEMBERS_REVOKE_WHAT_MOVES
+from logproof.checkers.rules.rebalancing import EAGER_MEMBERS_REVOKE_ALL, MEMBERS_REVOKE_WHAT_MOVES
 from logproof.checkers.simulator.run import Run
 from logproof.model.client.group_member import GroupMember
 from logproof.model.cluster.observer import GroupObserver
@@ -35,8 +35,8 @@ class Revocations(GroupObserver):
 
     def send(self, consumer: GroupMember, _number: int, request: Request) -> None:
         is_eager_join = consumer.settings.protocol is Protocol.EAGER and isinstance(request, JoinGroupRequest)
-        if is_eager_join and EAGER.fails_if(consumer.owned):
-            self.report(EAGER, consumer, "it joins, and keeps", consumer.owned)
+        if is_eager_join and EAGER_MEMBERS_REVOKE_ALL.fails_if(consumer.owned):
+            self.report(EAGER_MEMBERS_REVOKE_ALL, consumer, "it joins, and keeps", consumer.owned)
 
     def take(self, consumer: GroupMember, partitions: PartitionSet) -> None:
         self.still_assigned[consumer] = self.still_assigned.get(consumer, 0) | partitions

@@ -6,10 +6,10 @@ from dataclasses import replace
 
 from logproof.checkers.refinement.services.records.producers import REMEMBERED_BATCHES
 from logproof.checkers.results.violation import Place
-from logproof.checkers.rules.log import RETENTION
-from logproof.checkers.rules.offsets import POSITION
+from logproof.checkers.rules.log import RETENTION_KEEPS_YOUNG_RECORDS
+from logproof.checkers.rules.offsets import POSITIONS_HAVE_THEIR_EPOCH
 from logproof.checkers.rules.replication import SESSIONS_LAST
-from logproof.checkers.rules.transactions import PRODUCERS
+from logproof.checkers.rules.transactions import PRODUCER_STATE_FOLLOWS_THE_LOG
 from logproof.checkers.simulator.checks.check import Check
 from logproof.checkers.simulator.run import Run
 from logproof.model.client.fetcher import Position
@@ -41,9 +41,17 @@ class Rules(Check):
         for number, replica in self.run.cluster.brokers[broker].replicas.items():
             start = replica.log.start_offset
             expired = ledger.expired[number]
-            if start and not replica.state.topic.is_compacted and RETENTION.fails_if(start > expired):
+            if (
+                start
+                and not replica.state.topic.is_compacted
+                and RETENTION_KEEPS_YOUNG_RECORDS.fails_if(start > expired)
+            ):
                 problem = f"the log starts at {start}, and only the records before {expired} were ever too old"
-                self.run.report(RETENTION.violated(problem, replace(ledger.places[number], member=f"broker {broker}")))
+                self.run.report(
+                    RETENTION_KEEPS_YOUNG_RECORDS.violated(
+                        problem, replace(ledger.places[number], member=f"broker {broker}")
+                    )
+                )
 
     def expire_session(self, controller: int, epoch: int, broker: int, now: int) -> None:
         """The broker must have been silent."""
@@ -70,13 +78,13 @@ class Rules(Check):
         for producer, (_, offsets) in last.items():
             entry = replica.producers.states.entries.get(producer)
             remembered = [] if entry is None else [batch.first_offset for batch in entry.batches]
-            if PRODUCERS.fails_if(remembered != offsets[-len(remembered) :]):
+            if PRODUCER_STATE_FOLLOWS_THE_LOG.fails_if(remembered != offsets[-len(remembered) :]):
                 place = replace(self.run.ledger.places[replica.partition], member=f"broker {replica.number}")
                 latest = offsets[-REMEMBERED_BATCHES:]
                 problem = (
                     f"it remembers the batches of producer id {producer} at {remembered}, and its log has {latest}"
                 )
-                self.run.report(PRODUCERS.violated(problem, place))
+                self.run.report(PRODUCER_STATE_FOLLOWS_THE_LOG.violated(problem, place))
 
     def append(self, partition: Partition, batch: EncodedBatch) -> None:
         """Note where epochs begin."""
@@ -88,6 +96,6 @@ class Rules(Check):
         topic = self.run.ledger.topics[position.partition]
         first_offset = self.run.ledger.first_offsets[position.partition]
         is_at_removed_records = topic.removes_records or 0 < position.offset <= first_offset
-        if not is_at_removed_records and POSITION.fails_if(start >= position.offset):
+        if not is_at_removed_records and POSITIONS_HAVE_THEIR_EPOCH.fails_if(start >= position.offset):
             problem = f"the position {position.offset} has epoch {position.offset_epoch}, which begins at {start}"
-            self.run.report(POSITION.violated(problem, self.run.ledger.places[position.partition]))
+            self.run.report(POSITIONS_HAVE_THEIR_EPOCH.violated(problem, self.run.ledger.places[position.partition]))

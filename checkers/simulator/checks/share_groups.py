@@ -12,7 +12,12 @@ from dataclasses import replace
 from functools import partial
 
 from logproof.checkers.results.violation import Property, Violation, are_excused
-from logproof.checkers.rules.rebalancing import ACKNOWLEDGEMENTS_ARE_FINAL, COMMITTED, COMPLETE, DONE
+from logproof.checkers.rules.rebalancing import (
+    ACKNOWLEDGEMENTS_ARE_FINAL,
+    ACQUIRED_RECORDS_ARE_COMMITTED,
+    SHARE_GROUPS_FINISH,
+    SHARE_GROUPS_SKIP_NO_RECORD,
+)
 from logproof.checkers.simulator.checks.check import Check
 from logproof.checkers.simulator.checks.convergence import broken_by
 from logproof.checkers.simulator.ledger import Ledger
@@ -46,18 +51,18 @@ class ShareGroups(Check):
         cluster = self.run.cluster
         ledger = self.run.ledger
         settings = self.run.system.cluster.share
-        if not settings or DONE.is_excused(broken_by(stalled)):
+        if not settings or SHARE_GROUPS_FINISH.is_excused(broken_by(stalled)):
             return None
         partitions = (partition for name in settings.topics for partition in cluster.metadata.topics.get(name, ()))
         for partition in partitions:
-            if DONE.is_excused(ledger.broken_in(partition)):
+            if SHARE_GROUPS_FINISH.is_excused(ledger.broken_in(partition)):
                 continue
             service = cluster.brokers[cluster.partitions[partition].state.leader or 0].shares
             for group_id in self.run.system.share_members:
                 share = service.shares.get((group_id, partition)) if service else None
-                if DONE.fails_if(share is None or share.start_offset < ledger.ends[partition]):
+                if SHARE_GROUPS_FINISH.fails_if(share is None or share.start_offset < ledger.ends[partition]):
                     problem = f"it stays at offset {share.start_offset if share else 0} of {ledger.ends[partition]}"
-                    return DONE.violated(problem, replace(ledger.places[partition], group=group_id))
+                    return SHARE_GROUPS_FINISH.violated(problem, replace(ledger.places[partition], group=group_id))
         return None
 
     def finish(self, *, is_drained: bool) -> Iterator[Violation]:
@@ -81,17 +86,25 @@ def find_violations(reported: Sequence[Shared], ledger: Ledger, *, is_drained: b
     for index, (what, request, response, records, request_index) in enumerate(reported):
         key = (request.group_id, request.partition)
         epoch = response.current_leader.epoch
-        if are_excused((COMMITTED, ACKNOWLEDGEMENTS_ARE_FINAL, COMPLETE), ledger.broken_in(request.partition)):
+        if are_excused(
+            (ACQUIRED_RECORDS_ARE_COMMITTED, ACKNOWLEDGEMENTS_ARE_FINAL, SHARE_GROUPS_SKIP_NO_RECORD),
+            ledger.broken_in(request.partition),
+        ):
             continue
         for record in records:
             if what == "accepted":
                 accepted.add((key, record.offset))
             elif what == "confirmed":
                 confirmed.setdefault((key, record.offset), []).append((index, epoch))
-            elif request.partition in ledger.topics and COMMITTED.fails_if(
+            elif request.partition in ledger.topics and ACQUIRED_RECORDS_ARE_COMMITTED.fails_if(
                 values.get((request.partition, record.offset)) != record.value
             ):
-                yield violated(COMMITTED, key, record.offset, "was delivered with a record that is not committed there")
+                yield violated(
+                    ACQUIRED_RECORDS_ARE_COMMITTED,
+                    key,
+                    record.offset,
+                    "was delivered with a record that is not committed there",
+                )
             elif ACKNOWLEDGEMENTS_ARE_FINAL.fails_if(
                 was_confirmed(confirmed.get((key, record.offset), ()), request_index, epoch)
             ):
@@ -117,5 +130,5 @@ def find_skipped(reported: Sequence[Shared], ledger: Ledger, accepted: set[tuple
         end = ledger.ends[partition]
         offsets = (record.offset for record in required if record.offset >= start)
         skipped = [end] if start > end else [offset for offset in offsets if (key, offset) not in accepted]
-        if COMPLETE.fails_if(skipped, ledger.broken_in(partition)):
-            yield violation_at(ledger, COMPLETE, key, skipped[0], "was skipped")
+        if SHARE_GROUPS_SKIP_NO_RECORD.fails_if(skipped, ledger.broken_in(partition)):
+            yield violation_at(ledger, SHARE_GROUPS_SKIP_NO_RECORD, key, skipped[0], "was skipped")

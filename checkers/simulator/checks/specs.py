@@ -13,7 +13,7 @@ from logproof.checkers.refinement.quorum_oracle import NODES, oracle_for
 from logproof.checkers.refinement.quorum_states import Part, QuorumStates
 from logproof.checkers.refinement.spec_checker import SpecChecker
 from logproof.checkers.results.violation import Place
-from logproof.checkers.rules.quorum import CHECK_QUORUM, COMPLETED
+from logproof.checkers.rules.quorum import HELD_FETCHES_ARE_ANSWERED, LEADERS_NEED_A_MAJORITY
 from logproof.checkers.rules.rebalancing import COORDINATORS_KEEP_TO_THE_SPEC
 from logproof.checkers.simulator.checks.check import Check
 from logproof.checkers.simulator.run import Run
@@ -90,9 +90,9 @@ class WatchedQuorum(QuorumStates):
             heard.add(follower)
         if node.timer != end_ms:
             self.contacts[node.epoch] = node.timer, {leader}
-            if CHECK_QUORUM.fails_if(2 * len(heard & voters) <= len(voters)):
+            if LEADERS_NEED_A_MAJORITY.fails_if(2 * len(heard & voters) <= len(voters)):
                 problem = f"of the voters {sorted(voters)}, it has heard only {sorted(heard & voters)}"
-                self.run.report(CHECK_QUORUM.violated(problem, Place(member=f"controller {leader}")))
+                self.run.report(LEADERS_NEED_A_MAJORITY.violated(problem, Place(member=f"controller {leader}")))
 
     def write(self, action: str, arguments: tuple[int, ...], *parts: Part) -> None:
         """Append a step, after which a leader may have lost its role."""
@@ -108,9 +108,15 @@ class WatchedQuorum(QuorumStates):
                 isinstance(effect, Message) and effect.delivery == refusal
                 for effect in quorum.effects[-RECENT_EFFECTS:]
             )
-            if fetch is quorum.fetches.get(follower) and fetch.response is None and COMPLETED.fails_if(not is_refused):
+            if (
+                fetch is quorum.fetches.get(follower)
+                and fetch.response is None
+                and HELD_FETCHES_ARE_ANSWERED.fails_if(not is_refused)
+            ):
                 place = Place(member=f"controller {fetch.receiver}")
-                self.run.report(COMPLETED.violated(f"the fetch of controller {follower} gets no response", place))
+                self.run.report(
+                    HELD_FETCHES_ARE_ANSWERED.violated(f"the fetch of controller {follower} gets no response", place)
+                )
 
 
 def quorum_of(run: Run) -> QuorumSettings | None:

@@ -20,24 +20,24 @@ from logproof.checkers.results.excuses import broken_if
 from logproof.checkers.results.violation import NOWHERE, Place, Property, Violation, are_excused
 from logproof.checkers.rules.histories import OF_TRANSACTIONS
 from logproof.checkers.rules.transactions import (
-    ATOMIC,
-    COMPLETE,
-    CONTIGUOUS,
-    CURRENT,
-    DECIDED,
-    ENDS,
-    FENCEABLE,
+    COMMITS_ARE_ASKED_FOR,
+    COMMITTED_RECORDS_ARE_READ,
+    COORDINATOR_DECIDES_AS_THE_SPEC,
+    COORDINATOR_FOLLOWS_ITS_LOG,
+    CURRENT_PRODUCERS_GO_ON,
     FENCED_PRODUCERS_WRITE_NOTHING,
-    KNOWN,
+    INPUTS_ARE_PROCESSED,
+    INPUTS_ARE_PROCESSED_ONCE,
     LAST_STABLE_OFFSET_IS_EXACT,
-    LOADED,
-    ONCE,
-    OUTDATED,
-    PROCESSED,
+    NO_INPUT_IS_SKIPPED,
+    NOTHING_HANGS,
+    OLD_EPOCHS_CHANGE_NOTHING,
+    ONLY_COMMITTED_RECORDS_ARE_READ,
+    OUTPUTS_ARE_READ,
     PRODUCERS_ARE_TOLD_THE_OUTCOME,
-    READ,
-    REQUESTED,
-    VISIBLE,
+    PRODUCERS_CAN_BE_FENCED,
+    TRANSACTIONS_ARE_ATOMIC,
+    TRANSACTIONS_END,
 )
 from logproof.checkers.simulator.checks.anomalies import Context, find_anomalies
 from logproof.checkers.simulator.checks.check import Check
@@ -64,12 +64,12 @@ from logproof.specs.catalogue.assumptions import INPUTS_OUTLAST_THEIR_READER
 
 RULES_OF_LOGS: Final = (
     FENCED_PRODUCERS_WRITE_NOTHING,
-    KNOWN,
-    ATOMIC,
-    ONCE,
-    REQUESTED,
+    NOTHING_HANGS,
+    TRANSACTIONS_ARE_ATOMIC,
+    INPUTS_ARE_PROCESSED_ONCE,
+    COMMITS_ARE_ASKED_FOR,
     PRODUCERS_ARE_TOLD_THE_OUTCOME,
-    CONTIGUOUS,
+    NO_INPUT_IS_SKIPPED,
 )
 """The rules that read the transactional batches of a partition."""
 
@@ -123,8 +123,12 @@ class TransactionRules(TransactionObserver):
     def decide(self, change: Change) -> None:
         """The spec must decide the same."""
         problem = objection_to(change, self.settings.version, self.settings.max_epoch)
-        if DECIDED.fails_if(problem):
-            self.run.report(DECIDED.violated(problem, Place(member=f"transactional id {change.transactional_id}")))
+        if COORDINATOR_DECIDES_AS_THE_SPEC.fails_if(problem):
+            self.run.report(
+                COORDINATOR_DECIDES_AS_THE_SPEC.violated(
+                    problem, Place(member=f"transactional id {change.transactional_id}")
+                )
+            )
         self.check_fencing(change)
 
     def check_fencing(self, change: Change) -> None:
@@ -133,8 +137,14 @@ class TransactionRules(TransactionObserver):
         error, record = change.decision
         place = Place(member=f"transactional id {change.transactional_id}")
         last_epoch = self.settings.max_epoch
-        if record is not None and record.state is State.ONGOING and FENCEABLE.fails_if(record.epoch >= last_epoch):
-            self.run.report(FENCEABLE.violated(f"a transaction is open in the last epoch, {record.epoch}", place))
+        if (
+            record is not None
+            and record.state is State.ONGOING
+            and PRODUCERS_CAN_BE_FENCED.fails_if(record.epoch >= last_epoch)
+        ):
+            self.run.report(
+                PRODUCERS_CAN_BE_FENCED.violated(f"a transaction is open in the last epoch, {record.epoch}", place)
+            )
         if change.request is None:
             return
         producer_id, epoch = change.request.producer
@@ -142,11 +152,15 @@ class TransactionRules(TransactionObserver):
         if producer_id == NO_PRODUCER_ID or (old.state is State.DEAD and not change.checks_id_mapping):
             return
         if old.is_of(change.request.producer):
-            if CURRENT.fails_if(error is Error.PRODUCER_FENCED):
-                self.run.report(CURRENT.violated(f"{who} gets {error.name}, and nobody has replaced it", place))
-        elif OUTDATED.fails_if(record is not None):
+            if CURRENT_PRODUCERS_GO_ON.fails_if(error is Error.PRODUCER_FENCED):
+                self.run.report(
+                    CURRENT_PRODUCERS_GO_ON.violated(f"{who} gets {error.name}, and nobody has replaced it", place)
+                )
+        elif OLD_EPOCHS_CHANGE_NOTHING.fails_if(record is not None):
             current = "the id has expired" if old.state is State.DEAD else f"the current epoch is {old.epoch}"
-            self.run.report(OUTDATED.violated(f"{who} has changed the transaction, and {current}", place))
+            self.run.report(
+                OLD_EPOCHS_CHANGE_NOTHING.violated(f"{who} has changed the transaction, and {current}", place)
+            )
 
     def write(self, partition: int, offset: int, epoch: int, old: TransactionMetadata) -> None:
         """Note what a record follows."""
@@ -160,9 +174,11 @@ class TransactionRules(TransactionObserver):
         if partition.state.topic.name == TRANSACTIONS_TOPIC:
             for name, record in decode_records(batch.data):
                 base = self.bases[partition.id, header.base_offset, header.leader_epoch]
-                if LOADED.fails_if(base != self.metadata.get(name, DEAD)):
+                if COORDINATOR_FOLLOWS_ITS_LOG.fails_if(base != self.metadata.get(name, DEAD)):
                     self.report(
-                        LOADED, f"a record of transactional id {name} does not follow the last one", partition.id
+                        COORDINATOR_FOLLOWS_ITS_LOG,
+                        f"a record of transactional id {name} does not follow the last one",
+                        partition.id,
                     )
                 self.metadata[name] = record
         elif header.is_transactional and not self.is_excused(partition.id, *RULES_OF_LOGS):
@@ -187,8 +203,10 @@ class TransactionRules(TransactionObserver):
             stored.producer_id == header.producer_id and (stored.partitions >> partition.id) & 1
             for stored in self.metadata.values()
         )
-        if KNOWN.fails_if(not is_known):
-            self.report(KNOWN, f"offset {header.base_offset} is in a transaction that no marker will end", partition.id)
+        if NOTHING_HANGS.fails_if(not is_known):
+            self.report(
+                NOTHING_HANGS, f"offset {header.base_offset} is in a transaction that no marker will end", partition.id
+            )
         if key not in self.open:
             self.open[key] = Stretch(header.base_offset)
             self.stretches[partition.id].append(self.open[key])
@@ -200,8 +218,10 @@ class TransactionRules(TransactionObserver):
         stretch.marker_offset = marker_offset
         for output in stretch.outputs:
             number, source, offset = map(int, (output.value or b"").split(b":"))
-            if ATOMIC.fails_if(self.outcomes.setdefault(number, commits) != commits):
-                self.report(ATOMIC, f"transaction {number} has committed and aborted records", partition)
+            if TRANSACTIONS_ARE_ATOMIC.fails_if(self.outcomes.setdefault(number, commits) != commits):
+                self.report(
+                    TRANSACTIONS_ARE_ATOMIC, f"transaction {number} has committed and aborted records", partition
+                )
             self.end(self.attempts[number])
             if commits:
                 self.note_processed(source, offset)
@@ -212,8 +232,10 @@ class TransactionRules(TransactionObserver):
         ledger = self.run.ledger
         is_repeated = (source, offset) in self.processed
         was_overtaken = is_repeated and offset < ledger.expired[source]
-        if ONCE.fails_if(is_repeated, ledger.broken_in(source) | broken_if(was_overtaken, INPUTS_OUTLAST_THEIR_READER)):
-            self.report(ONCE, f"the input at offset {offset} has two committed outputs", source)
+        if INPUTS_ARE_PROCESSED_ONCE.fails_if(
+            is_repeated, ledger.broken_in(source) | broken_if(was_overtaken, INPUTS_OUTLAST_THEIR_READER)
+        ):
+            self.report(INPUTS_ARE_PROCESSED_ONCE, f"the input at offset {offset} has two committed outputs", source)
         self.processed.add((source, offset))
 
     def check_stable_offset(self, partition: Partition) -> None:
@@ -242,8 +264,10 @@ class TransactionRules(TransactionObserver):
         commits = self.outcomes.get(attempt.number)
         transaction = attempt.transaction
         wrong_outcome = SendOutcome.FAILED if commits else SendOutcome.ACKNOWLEDGED
-        if commits and REQUESTED.fails_if(not transaction.commits):
-            self.report(REQUESTED, f"transaction {attempt.number} is committed, and its producer has aborted it")
+        if commits and COMMITS_ARE_ASKED_FOR.fails_if(not transaction.commits):
+            self.report(
+                COMMITS_ARE_ASKED_FOR, f"transaction {attempt.number} is committed, and its producer has aborted it"
+            )
         elif commits is not None and PRODUCERS_ARE_TOLD_THE_OUTCOME.fails_if(transaction.outcome is wrong_outcome):
             reported, real = ("failed", "committed") if commits else ("is committed", "aborted")
             self.report(
@@ -261,16 +285,20 @@ class TransactionRules(TransactionObserver):
                 if (
                     first.offset > self.run.ledger.first_offsets[source]
                     and source in self.run.ledger.exact
-                    and CONTIGUOUS.fails_if((source, first.offset) not in reached, self.run.ledger.broken_in(source))
+                    and NO_INPUT_IS_SKIPPED.fails_if(
+                        (source, first.offset) not in reached, self.run.ledger.broken_in(source)
+                    )
                 ):
                     self.report(
-                        CONTIGUOUS, f"transaction {attempt.number} has skipped to offset {first.offset}", source
+                        NO_INPUT_IS_SKIPPED,
+                        f"transaction {attempt.number} has skipped to offset {first.offset}",
+                        source,
                     )
 
     def read(self, partition: int, records: Sequence[ConsumedRecord]) -> None:
         """The reader must get the committed outputs, in their order."""
         outputs = self.unread_outputs[partition]
-        if self.is_excused(partition, VISIBLE, COMPLETE):
+        if self.is_excused(partition, ONLY_COMMITTED_RECORDS_ARE_READ, COMMITTED_RECORDS_ARE_READ):
             return
         for record in records:
             removed = [
@@ -278,10 +306,14 @@ class TransactionRules(TransactionObserver):
             ]
             for offset in removed:
                 del outputs[offset]
-            if VISIBLE.fails_if(outputs.get(record.offset) != record.value):
-                self.report(VISIBLE, f"a consumer has got offset {record.offset}, which is not committed", partition)
-            elif COMPLETE.fails_if(record.offset != min(outputs)):
-                self.report(COMPLETE, f"a consumer has skipped offset {min(outputs)}", partition)
+            if ONLY_COMMITTED_RECORDS_ARE_READ.fails_if(outputs.get(record.offset) != record.value):
+                self.report(
+                    ONLY_COMMITTED_RECORDS_ARE_READ,
+                    f"a consumer has got offset {record.offset}, which is not committed",
+                    partition,
+                )
+            elif COMMITTED_RECORDS_ARE_READ.fails_if(record.offset != min(outputs)):
+                self.report(COMMITTED_RECORDS_ARE_READ, f"a consumer has skipped offset {min(outputs)}", partition)
             outputs.pop(record.offset, None)
 
     def may_be_removed(self, partition: int, offset: int) -> bool:
@@ -293,9 +325,11 @@ class TransactionRules(TransactionObserver):
         cluster = self.run.cluster
         ledger = self.run.ledger
         group = self.settings.group
-        still_open = [partition for partition, _ in self.open if not self.is_excused(partition, ENDS)]
-        if ENDS.fails_if(still_open or any(metadata.partitions for metadata in self.metadata.values())):
-            return ENDS.violated("a transaction stays open", ledger.places[still_open[0]] if still_open else NOWHERE)
+        still_open = [partition for partition, _ in self.open if not self.is_excused(partition, TRANSACTIONS_END)]
+        if TRANSACTIONS_END.fails_if(still_open or any(metadata.partitions for metadata in self.metadata.values())):
+            return TRANSACTIONS_END.violated(
+                "a transaction stays open", ledger.places[still_open[0]] if still_open else NOWHERE
+            )
         if OUTPUT_TOPIC not in cluster.metadata.topics:
             return None
         broken_in_outputs = ledger.broken_in(*(ledger.places.keys() - ledger.topics.keys()))
@@ -303,20 +337,22 @@ class TransactionRules(TransactionObserver):
         offsets = coordinator.groups[group.group_id].offsets.committed if coordinator else {}
         inputs = (partition for name in group.topics for partition in cluster.metadata.topics.get(name, ()))
         for source in inputs:
-            if self.is_excused(source, PROCESSED):
+            if self.is_excused(source, INPUTS_ARE_PROCESSED):
                 continue
             required = [record.offset for record in ledger.required_records(source)]
             unprocessed = [offset for offset in required if (source, offset) not in self.processed]
-            if PROCESSED.fails_if(unprocessed, broken_in_outputs):
-                return PROCESSED.violated(
+            if INPUTS_ARE_PROCESSED.fails_if(unprocessed, broken_in_outputs):
+                return INPUTS_ARE_PROCESSED.violated(
                     f"the input at offset {unprocessed[0]} has no committed output", ledger.places[source]
                 )
             if not required:
                 continue
             is_committed = source in offsets and max(required) < offsets[source].offset <= ledger.ends[source]
-            if PROCESSED.fails_if(not is_committed):
-                return PROCESSED.violated(f"the offset after {max(required)} is not committed", ledger.places[source])
-        READ.count(len(self.unread_outputs))
+            if INPUTS_ARE_PROCESSED.fails_if(not is_committed):
+                return INPUTS_ARE_PROCESSED.violated(
+                    f"the offset after {max(required)} is not committed", ledger.places[source]
+                )
+        OUTPUTS_ARE_READ.count(len(self.unread_outputs))
         unread = (
             (partition, offset)
             for partition, outputs in self.unread_outputs.items()
@@ -324,8 +360,8 @@ class TransactionRules(TransactionObserver):
             if not self.may_be_removed(partition, offset)
         )
         for partition, offset in unread:
-            if not self.is_excused(partition, READ):
-                return READ.violated(f"offset {offset} is not read", ledger.places[partition])
+            if not self.is_excused(partition, OUTPUTS_ARE_READ):
+                return OUTPUTS_ARE_READ.violated(f"offset {offset} is not read", ledger.places[partition])
         return None
 
 
@@ -352,7 +388,11 @@ class Transactions(Check):
             self.rules.check_stable_offset(partition)
 
     def pending(self, stalled: Collection[int]) -> Violation | None:
-        return None if are_excused((ENDS, PROCESSED, READ), broken_by(stalled)) else self.rules.pending()
+        return (
+            None
+            if are_excused((TRANSACTIONS_END, INPUTS_ARE_PROCESSED, OUTPUTS_ARE_READ), broken_by(stalled))
+            else self.rules.pending()
+        )
 
     def recorders(self) -> Iterator[Recorder]:
         """The history of producers, processors and their reader, if no input can be lost or repeated."""

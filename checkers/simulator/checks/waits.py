@@ -13,8 +13,8 @@ from dataclasses import replace
 from typing import Final, NamedTuple
 
 from logproof.checkers.results.violation import Place, Property, Violation
-from logproof.checkers.rules.queues import NOTHING_DUE_WAITS, PATIENT
-from logproof.checkers.rules.replication import LAG, REGULAR
+from logproof.checkers.rules.queues import NOTHING_DUE_WAITS, REQUESTS_GET_THEIR_TIME
+from logproof.checkers.rules.replication import FOLLOWERS_GET_THEIR_TIME, REGULAR_WORK_GOES_ON
 from logproof.checkers.simulator.checks.check import Check
 from logproof.checkers.simulator.run import Run
 from logproof.model import protocol
@@ -70,10 +70,10 @@ class Waits(Check):
         regular_work += [events.CheckIsr(leader.partition, leader.number) for leader in leaders]
         if (active := cluster.controllers.active(cluster.controllers.newest)) is not None:
             regular_work.append(events.CheckSessions(cluster.controllers.newest, active.epoch))
-        REGULAR.count(len(regular_work))
+        REGULAR_WORK_GOES_ON.count(len(regular_work))
         for event in regular_work:
             if event not in timers:
-                return REGULAR.violated(f"no timer runs for {event}")
+                return REGULAR_WORK_GOES_ON.violated(f"no timer runs for {event}")
         return None
 
     # -- followers
@@ -102,16 +102,26 @@ class Waits(Check):
         for follower in leader.state.isr:
             if (last := self.last_fetch(leader, follower)) is None:
                 continue
-            if pending is not None and follower not in pending.isr and LAG.fails_if(now - last.caught_up_ms <= lag_ms):
-                self.report(LAG, leader, f"it drops broker {follower} after {now - last.caught_up_ms} of {lag_ms} ms")
+            if (
+                pending is not None
+                and follower not in pending.isr
+                and FOLLOWERS_GET_THEIR_TIME.fails_if(now - last.caught_up_ms <= lag_ms)
+            ):
+                self.report(
+                    FOLLOWERS_GET_THEIR_TIME,
+                    leader,
+                    f"it drops broker {follower} after {now - last.caught_up_ms} of {lag_ms} ms",
+                )
             is_silent = last.offset < leader.log.end_offset and now - last.fetched_ms > lag_ms
             if (
                 pending is None
                 and is_silent
-                and LAG.fails_if(leader.followers[follower].last_caught_up_ms <= last.fetched_ms)
+                and FOLLOWERS_GET_THEIR_TIME.fails_if(leader.followers[follower].last_caught_up_ms <= last.fetched_ms)
             ):
                 self.report(
-                    LAG, leader, f"it keeps broker {follower}, which has not fetched for {now - last.fetched_ms} ms"
+                    FOLLOWERS_GET_THEIR_TIME,
+                    leader,
+                    f"it keeps broker {follower}, which has not fetched for {now - last.fetched_ms} ms",
                 )
 
     # -- what is held back
@@ -138,9 +148,9 @@ class Waits(Check):
         else:
             return
         waited_ms = self.run.now + self.run.scheduler.clocks.get(broker, 0) - arrived_ms
-        if is_idle and PATIENT.fails_if(limit_ms > 0 and waited_ms < limit_ms):
+        if is_idle and REQUESTS_GET_THEIR_TIME.fails_if(limit_ms > 0 and waited_ms < limit_ms):
             problem = f"it responds without news after {waited_ms} of {limit_ms} ms"
-            self.run.report(PATIENT.violated(problem, Place(member=f"broker {broker}")))
+            self.run.report(REQUESTS_GET_THEIR_TIME.violated(problem, Place(member=f"broker {broker}")))
 
     def hear_broker(self, controller: int, epoch: int, broker: int | None, now: int) -> None:
         """Look for what waits at the broker, although it is due."""

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterator
 from itertools import count
 from typing import Final
 
-from logproof.checkers.rules.rebalancing import GROUP_IN_LOG
+from logproof.checkers.rules.rebalancing import GROUPS_MATCH_THE_LOG
 from logproof.model.protocol import Error
 from logproof.systems.group_coordinator.classic.deadlines import Deadlines
 from logproof.systems.group_coordinator.classic.group import STABLE, Change, Group, Terms, read_group
@@ -151,7 +151,7 @@ class CheckedGroup:
         self.group = read_group(self.coordinator.classic_group(GROUP))
         right = live if live.state == STABLE else logged
         if right.members or self.group.members:
-            GROUP_IN_LOG.require_equal("the loaded group", self.group, right)
+            GROUPS_MATCH_THE_LOG.require_equal("the loaded group", self.group, right)
         self.terms = {
             name: one._replace(protocols=tuple(pair for pair in one.protocols if pair[0] == logged.protocol))
             for name, one in terms.items()

@@ -17,7 +17,7 @@ import msgspec
 
 from logproof.checkers.fuzzers.controller.calls import Partition, Replicas
 from logproof.checkers.results.violation import Property, PropertyViolated
-from logproof.checkers.rules.log import LOG_START
+from logproof.checkers.rules.log import DELETIONS_MOVE_THE_START
 from logproof.systems.kafka_classes.brokers.followed_replicas import FollowedReplicas
 from logproof.systems.kafka_classes.brokers.logs import LogChecker
 from logproof.systems.kafka_classes.brokers.markers import MarkerFaults
@@ -301,7 +301,7 @@ class Cluster:
             self.logs.deletable_end = max(self.logs.deletable_end, offset)
             self.request(leader, "DeleteRecords", offset=offset)
             if replica.leads and (after := self.state.replicas[leader]):
-                LOG_START.require_equal(f"the log start of broker {leader}", after.log_start, offset)
+                DELETIONS_MOVE_THE_START.require_equal(f"the log start of broker {leader}", after.log_start, offset)
 
     def roll_segment(self, broker: int) -> None:
         if self.state.replicas[broker]:

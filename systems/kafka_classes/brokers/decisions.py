@@ -19,7 +19,11 @@ from logproof.checkers.environment.choices import Choices
 from logproof.checkers.fuzzers.coordinators.transaction_coordinator import NAME, STEPS, choose_request
 from logproof.checkers.results.excuses import excuses
 from logproof.checkers.results.violation import Property
-from logproof.checkers.rules.transactions import DECIDED, LOADED, RESPONSES
+from logproof.checkers.rules.transactions import (
+    COORDINATOR_DECIDES_AS_THE_SPEC,
+    COORDINATOR_FOLLOWS_ITS_LOG,
+    DECISIONS_ARE_TOLD_WHEN_COMMITTED,
+)
 from logproof.model.group.partitions import partitions_of
 from logproof.model.protocol import (
     NO_PRODUCER_ID,
@@ -137,21 +141,23 @@ class Decisions:
                 self.end_write(write.error)
         if self.waiting:
             is_early = self.waiting.response_id in self.cluster.responses
-            RESPONSES.require(not is_early, "a response precedes the commit of its record")
+            DECISIONS_ARE_TOLD_WHEN_COMMITTED.require(not is_early, "a response precedes the commit of its record")
 
     def end_write(self, error: str) -> None:
         expected = self.expected
-        RESPONSES.require(expected.pending is not None, "a write ends twice")
+        DECISIONS_ARE_TOLD_WHEN_COMMITTED.require(expected.pending is not None, "a write ends twice")
         assert expected.pending is not None
         if error == "NONE":
-            RESPONSES.require(not self.cluster.fenced, "a write succeeds without the follower")
+            DECISIONS_ARE_TOLD_WHEN_COMMITTED.require(not self.cluster.fenced, "a write succeeds without the follower")
             expected.adopt(expected.pending)
         expected.pending = None
         if self.waiting:
             request, response_id, right_error = self.waiting
             self.waiting = None
             response = self.cluster.responses.get(response_id)
-            RESPONSES.require(response is not None, "a request gets no response when its write has ended")
+            DECISIONS_ARE_TOLD_WHEN_COMMITTED.require(
+                response is not None, "a request gets no response when its write has ended"
+            )
             assert response is not None
             self.check_response(request, response, right_error if error == "NONE" else Error.COORDINATOR_NOT_AVAILABLE)
 
@@ -160,12 +166,14 @@ class Decisions:
         if right_error is Error.NONE:
             SERVED.require(response.error == "NONE", found)
         else:
-            DECIDED.require(response.error != "NONE", found)
+            COORDINATOR_DECIDES_AS_THE_SPEC.require(response.error != "NONE", found)
             SERVED.require(response.error in RETRIABLE or right_error.name not in RETRIABLE, found)
         has_identity = request.version == 2 or isinstance(request, InitTransactionsRequest)
         if right_error is Error.NONE and has_identity:
             told = response.producer_id, response.epoch
-            DECIDED.require_equal("the producer id and the epoch in the response", told, self.expected.current.producer)
+            COORDINATOR_DECIDES_AS_THE_SPEC.require_equal(
+                "the producer id and the epoch in the response", told, self.expected.current.producer
+            )
 
     def describe(self) -> Response:
         return self.cluster.responses[self.cluster.request(self.leader, "DescribeTransactions")]
@@ -257,7 +265,7 @@ class Decisions:
         self.rounds.settle()
         self.follow_writes()
         is_busy = self.expected.pending or self.expected.current.is_ending
-        RESPONSES.require(
+        DECISIONS_ARE_TOLD_WHEN_COMMITTED.require(
             not is_busy, f"without any fault, the transaction stays in {self.expected.current.state.name}"
         )
 
@@ -279,7 +287,7 @@ class Decisions:
         for broker in COORDINATORS:
             cluster.read_metadata(broker)
         self.follow_writes()
-        LOADED.require_equal(
+        COORDINATOR_FOLLOWS_ITS_LOG.require_equal(
             "the response before the log is read", self.describe().error, "COORDINATOR_LOAD_IN_PROGRESS"
         )
         cluster.poll(self.leader)
@@ -293,7 +301,9 @@ class Decisions:
             self.cluster.expire_transactional_ids()
             self.expected.adopt(Stored(DEAD))
             self.settle()
-            LOADED.require(is_described_by(DEAD, self.describe()), "the transactional id has not expired")
+            COORDINATOR_FOLLOWS_ITS_LOG.require(
+                is_described_by(DEAD, self.describe()), "the transactional id has not expired"
+            )
 
     def expire_in_vain(self) -> None:
         """The log refuses the tombstone of the id. A new producer must get the id all the same."""

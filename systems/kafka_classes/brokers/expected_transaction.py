@@ -16,7 +16,7 @@ from msgspec.structs import replace
 
 from logproof.checkers.refinement.transaction_coordinator import decision_of_spec
 from logproof.checkers.results.violation import Property
-from logproof.checkers.rules.transactions import DECIDED, LOADED
+from logproof.checkers.rules.transactions import COORDINATOR_DECIDES_AS_THE_SPEC, COORDINATOR_FOLLOWS_ITS_LOG
 from logproof.model.protocol import (
     NO_EPOCH,
     NO_PRODUCER_ID,
@@ -105,7 +105,7 @@ class ExpectedTransaction:
         """A new coordinator has the last committed record, or the one that its predecessor was writing."""
         loaded = uncommitted if uncommitted and is_described_by(uncommitted.metadata, described) else self.stored
         found = f"it has {described}, and {record_of(self.current)} is committed"
-        LOADED.require(is_described_by(loaded.metadata, described), found)
+        COORDINATOR_FOLLOWS_ITS_LOG.require(is_described_by(loaded.metadata, described), found)
         self.adopt(loaded)
         self.loaded_producer = self.current.producer
 
@@ -150,7 +150,10 @@ class ExpectedTransaction:
         return self.apply(self.current).record
 
     def begin_write(
-        self, written: TransactionRecord | None, right: TransactionMetadata | None, rule: Property = DECIDED
+        self,
+        written: TransactionRecord | None,
+        right: TransactionMetadata | None,
+        rule: Property = COORDINATOR_DECIDES_AS_THE_SPEC,
     ) -> None:
         """Compare what the coordinator writes, if anything, with the right record."""
         if written and right:
@@ -172,5 +175,7 @@ class ExpectedTransaction:
         if UNKNOWN_ID not in {right.producer_id, right.next_id}:
             return right
         new_id = written.next_id if right.next_id == UNKNOWN_ID else written.producer_id
-        DECIDED.require(new_id not in dict(self.producers), f"{written} lacks a new producer id")
+        COORDINATOR_DECIDES_AS_THE_SPEC.require(
+            new_id not in dict(self.producers), f"{written} lacks a new producer id"
+        )
         return replace(right, next_id=new_id) if right.next_id == UNKNOWN_ID else replace(right, producer_id=new_id)

@@ -17,7 +17,7 @@ from logproof.checkers.fuzzers.controller.decision_states import set_of
 from logproof.checkers.refinement.groups.single_step import Refused
 from logproof.checkers.results.refusals import FirstRefusal
 from logproof.checkers.results.violation import Property, PropertyViolated
-from logproof.checkers.rules.replication import FORWARD
+from logproof.checkers.rules.replication import HIGH_WATERMARK_NEVER_REGRESSES
 from logproof.systems.kafka_classes.brokers import replica_steps
 from logproof.systems.kafka_classes.brokers.fetch_steps import (
     Exchange,
@@ -157,7 +157,7 @@ class FollowedReplicas:
         """A replica has changed without a response to a fetch."""
         if old.leads and new.leads and new.high_watermark != old.high_watermark:
             found = f"the high watermark of broker {broker} goes back to {new.high_watermark}"
-            FORWARD.require(new.high_watermark > old.high_watermark, found)
+            HIGH_WATERMARK_NEVER_REGRESSES.require(new.high_watermark > old.high_watermark, found)
         with self.judging(FETCHES_FOLLOW_THE_SPEC, f"the log of broker {broker} changes"):
             is_kept = new.log[self.gap_end : len(old.log)] == old.log[self.gap_end :]
             require(is_kept, "the spec removes records only after a response")

@@ -10,10 +10,10 @@ from itertools import pairwise
 from typing import Final
 
 from logproof.checkers.rules import log
-from logproof.checkers.rules.log import READS
+from logproof.checkers.rules.log import READS_ARE_THOSE_OF_A_PLAIN_LOG
 from logproof.systems.kafka_classes.brokers.state import Lookup, Replica
 
-LISTED = log.LISTED_OFFSETS.about("LOG-9")
+LISTED = log.OFFSETS_ARE_CURRENT.about("LOG-9")
 """The clause LOG-9.leader would also need leaders that are deposed."""
 LATEST: Final = -1
 EARLIEST: Final = -2
@@ -40,7 +40,7 @@ def check_lookup(broker: int, replica: Replica, lookup: Lookup) -> None:
     if lags and (lookup.timestamp == LATEST or lookup.error != "NONE"):
         LISTED.require_equal(what, lookup.result, "OFFSET_NOT_AVAILABLE")
     else:
-        rule = LISTED if lookup.timestamp in {EARLIEST, LATEST} else READS
+        rule = LISTED if lookup.timestamp in {EARLIEST, LATEST} else READS_ARE_THOSE_OF_A_PLAIN_LOG
         rule.require_equal(what, lookup.result, right_offset(replica, lookup))
 
 

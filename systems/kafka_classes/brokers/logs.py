@@ -15,7 +15,7 @@ from typing import Final
 
 from logproof.checkers.results.excuses import excuses
 from logproof.checkers.results.violation import Property, PropertyViolated, Violation
-from logproof.checkers.rules.replication import LEADERS_HAVE_ACKNOWLEDGED_RECORDS, REPLICATED
+from logproof.checkers.rules.replication import FETCHES_END_AT_THE_HIGH_WATERMARK, LEADERS_HAVE_ACKNOWLEDGED_RECORDS
 from logproof.systems.kafka_classes.assumptions import FOLLOWERS_START_AT_BATCHES
 from logproof.systems.kafka_classes.brokers.listed_offsets import check_lookup, explain_lookup
 from logproof.systems.kafka_classes.brokers.log_steps import LogSteps, Refusal
@@ -33,7 +33,7 @@ EPOCH_ENDS = Property(
 STARTS_ADVANCE = Property("LOG-7", "log_starts_follow_the_spec", "a log start is committed, and does not go back")
 ONCE = Property("TXN-1.once", "records_are_appended_once", "a record that is sent again is in the log once")
 REFUSED_READS: Final = {
-    "REP-2.safe": (REPLICATED, "before it is committed"),
+    "REP-2.safe": (FETCHES_END_AT_THE_HIGH_WATERMARK, "before it is committed"),
     "LOG-2.total": (FINAL, "with another record than the committed one"),
 }
 """The property and the problem for the clause by which the spec refuses a read from a leader."""
@@ -141,7 +141,7 @@ class LogChecker:
         if refusal := self.steps.read(broker, replica):
             rule, problem = REFUSED_READS.get(refusal.clause, (READABLE, "out of turn"))
             self.require_allowed(rule, refusal, f"broker {broker} serves offset {refusal.offset} {problem}")
-        REPLICATED.count(len(replica.log) > replica.high_watermark)
+        FETCHES_END_AT_THE_HIGH_WATERMARK.count(len(replica.log) > replica.high_watermark)
         if exposed := [offset for offset in replica.records() if offset < replica.high_watermark]:
             FINAL.count()
             served_end = replica.served[-1][0] + 1 if replica.served else replica.log_start

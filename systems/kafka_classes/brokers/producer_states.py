@@ -17,8 +17,8 @@ from logproof.checkers.fuzzers.components.harness import Harness
 from logproof.checkers.fuzzers.storage.producer_states import STEPS, ExpectedProducer, ProducerStatesDriver
 from logproof.checkers.rules import offsets, transactions
 from logproof.checkers.rules.transactions import (
-    ABORTED,
-    FENCES,
+    FETCHES_NAME_ABORTED_TRANSACTIONS,
+    JUST_CURRENT_MARKERS_ARE_TAKEN,
     JUST_THE_NEXT_BATCH_IS_TAKEN,
     TRANSACTIONS_FOLLOW_FROM_THE_LOG,
 )
@@ -27,8 +27,8 @@ from logproof.model.log.records.encoded_batch import EncodedBatch
 from logproof.model.protocol import NO_EPOCH, Error
 from logproof.systems.kafka_classes.brokers.cluster import NO_EXCEPTION, KafkaBrokers
 
-STABLE_BATCHES = offsets.NEXT_BATCHES.about("TXN-3")
-NO_GAP = transactions.IN_SEQUENCE.about("TXN-1")
+STABLE_BATCHES = offsets.FETCHES_RETURN_THE_NEXT_BATCHES.about("TXN-3")
+NO_GAP = transactions.BATCHES_ARE_APPENDED_IN_SEQUENCE.about("TXN-1")
 """The clause TXN-1.order would also need a producer with several requests in flight."""
 FETCH_BYTES: Final = 1 << 20, 1, 300
 
@@ -86,7 +86,9 @@ class KafkaProducerStates(ProducerStatesDriver):
             end = right_ends[-1]
             named = sorted((producer, first) for producer, first in fetched.aborted if first < end)
             aborted = sorted(self.log.producers.aborted_between(start, end))
-            ABORTED.require_equal(f"the aborted transactions from {start} to {end}", named, aborted)
+            FETCHES_NAME_ABORTED_TRANSACTIONS.require_equal(
+                f"the aborted transactions from {start} to {end}", named, aborted
+            )
 
     def choose_sequence(self, state: ExpectedProducer, epoch: int) -> int:
         return 0 if state.epoch == NO_EPOCH else super().choose_sequence(state, epoch)
@@ -113,7 +115,7 @@ class KafkaProducerStates(ProducerStatesDriver):
     def offer_marker(self, marker: EncodedBatch, end: EndTransaction, version: int, state: ExpectedProducer) -> None:
         is_valid = not state.marker_error(marker.header.producer_epoch, end.coordinator_epoch, version)
         response = self.perform("Append", batch=marker.at(0, leader_epoch=0).data, version=version)
-        FENCES.require_equal("whether it is taken", response.error is None, is_valid)
+        JUST_CURRENT_MARKERS_ARE_TAKEN.require_equal("whether it is taken", response.error is None, is_valid)
         if is_valid:
             self.append(marker, end)
 

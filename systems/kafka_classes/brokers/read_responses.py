@@ -8,8 +8,8 @@ from __future__ import annotations
 from typing import Final
 
 from logproof.checkers.results.violation import Property
-from logproof.checkers.rules.log import READS
-from logproof.checkers.rules.replication import LEADER_EPOCH, REPLICATED
+from logproof.checkers.rules.log import READS_ARE_THOSE_OF_A_PLAIN_LOG
+from logproof.checkers.rules.replication import FETCHES_END_AT_THE_HIGH_WATERMARK, OTHER_LEADER_EPOCHS_ARE_REFUSED
 from logproof.model.protocol import Error
 from logproof.systems.kafka_classes.brokers.listed_offsets import EARLIEST, LATEST, check_lookup
 from logproof.systems.kafka_classes.brokers.logs import EPOCH_ENDS
@@ -32,7 +32,9 @@ def check_read(request: Drawn, response: Data, broker: int, replica: Replica) ->
     results = response["partitions"] if request.api == "Fetch" else response["topics"][0]["partitions"]
     (result,) = results
     if wanted.get("currentLeaderEpoch", -1) not in {-1, replica.leader_epoch}:
-        LEADER_EPOCH.require(result["errorCode"], f"a {request.api} with another leader epoch is served")
+        OTHER_LEADER_EPOCHS_ARE_REFUSED.require(
+            result["errorCode"], f"a {request.api} with another leader epoch is served"
+        )
     elif request.api == "Fetch":
         check_fetch(request.data, wanted, result, replica)
     elif request.api == "OffsetForLeaderEpoch":
@@ -63,7 +65,9 @@ def check_fetch(request: Data, wanted: Data, result: Data, replica: Replica) -> 
     for first, last, *_ in result["records"]:
         FETCHES.require(first <= position <= last, f"the batch from {first} to {last} is not at offset {position}")
         position = last + 1
-    REPLICATED.require(position == offset or position <= end, f"a consumer gets the records up to {position} of {end}")
+    FETCHES_END_AT_THE_HIGH_WATERMARK.require(
+        position == offset or position <= end, f"a consumer gets the records up to {position} of {end}"
+    )
     FETCHES.require(position > offset or offset >= end, f"a consumer gets nothing at offset {offset} of {end}")
 
 
@@ -83,4 +87,6 @@ def check_latest_timestamp(result: Data, replica: Replica) -> None:
     if replica.log and not replica.log_start and replica.stable_offset == len(replica.log) and not result["errorCode"]:
         timestamps = [entry.timestamp for entry in replica.log]
         right = timestamps.index(max(timestamps)), max(timestamps)
-        READS.require_equal("the offset of the latest timestamp", (result["offset"], result["timestamp"]), right)
+        READS_ARE_THOSE_OF_A_PLAIN_LOG.require_equal(
+            "the offset of the latest timestamp", (result["offset"], result["timestamp"]), right
+        )

@@ -9,7 +9,7 @@ from typing import Final
 from logproof.checkers.environment.choices import Choices
 from logproof.checkers.fuzzers.components.harness import Harness
 from logproof.checkers.results.violation import Property, Violation
-from logproof.checkers.rules.replication import LEADER_EPOCH
+from logproof.checkers.rules.replication import OTHER_LEADER_EPOCHS_ARE_REFUSED
 from logproof.systems.kafka_classes.brokers.aimed_faults import (
     REPLICATION_KINDS,
     TRANSACTION_KINDS,
@@ -83,7 +83,9 @@ class BrokersRun(ABC):
         WRITES.require("last" in cluster.logs.acknowledged.values(), "the last record is not acknowledged")
         if partition.leader_epoch:
             _, fetched = cluster.read_committed(leader_epoch=partition.leader_epoch - 1)
-            LEADER_EPOCH.require(fetched.error != "NONE", "a fetch with the previous leader epoch is served")
+            OTHER_LEADER_EPOCHS_ARE_REFUSED.require(
+                fetched.error != "NONE", "a fetch with the previous leader epoch is served"
+            )
 
 
 class CounterexampleRun(BrokersRun):

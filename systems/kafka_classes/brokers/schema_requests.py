@@ -13,7 +13,7 @@ from dataclasses import dataclass
 from typing import Final
 
 from logproof.checkers.environment.choices import Choices
-from logproof.checkers.rules.log import LOG_START
+from logproof.checkers.rules.log import DELETIONS_MOVE_THE_START
 from logproof.checkers.rules.transactions import JUST_THE_NEXT_BATCH_IS_TAKEN
 from logproof.model.log.records.batch import Batch, Compression, Producer, encode
 from logproof.model.log.records.record import Record
@@ -228,7 +228,7 @@ class SchemaRequests:
             offset = request.data["topics"][0]["partitions"][0]["offset"]
             wanted = before.high_watermark if offset == -1 else offset
             right = max(wanted, before.log_start) if wanted <= before.high_watermark else before.log_start
-            LOG_START.require_equal("the log start after DeleteRecords", self.log.log_start, right)
+            DELETIONS_MOVE_THE_START.require_equal("the log start after DeleteRecords", self.log.log_start, right)
         self.replicate()
 
     def replicate(self) -> None:

@@ -16,7 +16,7 @@ from logproof.checkers.environment.choices import Choices
 from logproof.checkers.results.violation import Property
 from logproof.checkers.rules.transactions import (
     FENCED_PRODUCERS_WRITE_NOTHING,
-    OUTDATED,
+    OLD_EPOCHS_CHANGE_NOTHING,
     PRODUCERS_ARE_TOLD_THE_OUTCOME,
 )
 from logproof.systems.kafka_classes.brokers.cluster import TRANSACTIONS_TOPIC
@@ -65,11 +65,13 @@ class Takeover:
         self.disturb_coordinator()
         self.check_fencing(zombie, sequence=0 if is_late else 1)
         refusal = requests.send(end(zombie, commits=False))
-        OUTDATED.require(refusal.error != "NONE", "an abort is accepted with an outdated epoch")
+        OLD_EPOCHS_CHANGE_NOTHING.require(refusal.error != "NONE", "an abort is accepted with an outdated epoch")
         self.finish(successor, commits=True)
         self.outcomes.may_be_visible.add("new")
         self.outcomes.committed.append("new")
-        OUTDATED.require(requests.send(initialize(zombie)).error != "NONE", "the replaced producer gets a new epoch")
+        OLD_EPOCHS_CHANGE_NOTHING.require(
+            requests.send(initialize(zombie)).error != "NONE", "the replaced producer gets a new epoch"
+        )
 
     def start_first_producer(self) -> Identity:
         cluster = self.cluster
@@ -86,7 +88,7 @@ class Takeover:
             cluster.announce("the producer misses the response, and asks again")
             response = self.requests.require(initialize(producer))
         renewed = self.requests.identity_in(response)
-        OUTDATED.require(renewed != producer, "the producer gets its old epoch again")
+        OLD_EPOCHS_CHANGE_NOTHING.require(renewed != producer, "the producer gets its old epoch again")
         return renewed
 
     def disturb_coordinator(self) -> None:
@@ -140,4 +142,4 @@ class Takeover:
             outdated.append(add_partition(zombie))
         for request in outdated:
             error = self.requests.send(request).error
-            OUTDATED.require(error != "NONE", f"{request} is accepted with an outdated epoch")
+            OLD_EPOCHS_CHANGE_NOTHING.require(error != "NONE", f"{request} is accepted with an outdated epoch")

@@ -10,7 +10,12 @@ from typing import Any, Final
 from msgspec.structs import replace
 
 from logproof.checkers.results.violation import Property
-from logproof.checkers.rules.replication import A_NEW_LEADER_HAS_A_NEW_EPOCH, FENCING, ONLY_IF_ALLOWED, STAYS_OUT
+from logproof.checkers.rules.replication import (
+    A_NEW_LEADER_HAS_A_NEW_EPOCH,
+    FENCED_BROKERS_JOIN_NO_ISR,
+    STALE_EPOCHS_CHANGE_NO_ISR,
+    UNCLEAN_ELECTIONS_ARE_ALLOWED,
+)
 from logproof.systems.kafka_classes.controller_requests.state import NO_LEADER, Metadata, Partition
 from logproof.systems.kafka_classes.random_requests import Data, Drawn
 from logproof.systems.kafka_classes.reference_differences import note_difference
@@ -72,7 +77,7 @@ def check_partition(name: str, partition: Partition, metadata: Metadata) -> None
         return
     WELL_FORMED.require(partition.leader in partition.isr, found)
     inactive = [broker for broker in partition.isr if not metadata.is_active(broker)]
-    STAYS_OUT.require(not inactive, f"{found}, though {inactive} are fenced or shutting down")
+    FENCED_BROKERS_JOIN_NO_ISR.require(not inactive, f"{found}, though {inactive} are fenced or shutting down")
 
 
 def check_new_partition(name: str, partition: Partition, metadata: Metadata) -> None:
@@ -110,7 +115,7 @@ def check_election(name: str, old: Partition, new: Partition, *, allows_unclean:
     if is_clean:
         return
     found = f"{name} goes from {old} to {new}"
-    ONLY_IF_ALLOWED.require(allows_unclean or new.leader in old.last_known_elr, found)
+    UNCLEAN_ELECTIONS_ARE_ALLOWED.require(allows_unclean or new.leader in old.last_known_elr, found)
     WELL_FORMED.require(new.isr == (new.leader,) and new.recovery_state == RECOVERING, f"{found}, without a recovery")
 
 
@@ -196,7 +201,9 @@ def check_changed_isr(request: Data, before: Metadata, after: Metadata) -> None:
         and all(member.get("brokerEpoch", -1) in {-1, epochs.get(member["brokerId"])} for member in members)
     )
     if old is None or not is_current:
-        FENCING.require(after.offset == before.offset, "an outdated request has changed the metadata")
+        STALE_EPOCHS_CHANGE_NO_ISR.require(
+            after.offset == before.offset, "an outdated request has changed the metadata"
+        )
         return
     (result,) = (result for topic in after.response["topics"] for result in topic["partitions"])
     new = after.partitions()[name, wanted["partitionIndex"]]

@@ -13,7 +13,7 @@ from uuid import UUID
 import msgspec
 
 from logproof.checkers.fuzzers.components.harness import Harness
-from logproof.checkers.rules.replication import DECIDES
+from logproof.checkers.rules.replication import THE_CONTROLLER_DECIDES
 from logproof.model.group.coordinator.encoding.names import id_text
 from logproof.systems.kafka_classes.controller_requests.rules import (
     ELR_FEATURE,
@@ -111,7 +111,7 @@ class ControllerRequests:
         if after.exception is not None:
             known = (finding for text, finding in FINDINGS_BY_EXCEPTION.items() if text in (after.exception or ""))
             self.finding = next(known, None)
-        DECIDES.require(after.exception is None, f"the controller throws {after.exception}")
+        THE_CONTROLLER_DECIDES.require(after.exception is None, f"the controller throws {after.exception}")
         self.state = after
         self.names |= {topic.id: name for name, topic in after.topics.items()}
         if after.offset != before.offset or after.differing:

@@ -14,7 +14,7 @@ from logproof.checkers.fuzzers.bugs import SavedBugRun, all_bugs
 from logproof.checkers.fuzzers.catalogue import FUZZERS, LOG_BUGS
 from logproof.checkers.fuzzers.cluster.outcome import TOLERANCES, UNFOLLOWED
 from logproof.checkers.results.violation import Property
-from logproof.checkers.rules.replication import NO_EXCEPTION
+from logproof.checkers.rules.replication import NODES_RAISE_NO_EXCEPTION
 from logproof.checkers.search.seeds import run_seeds
 from logproof.checkers.search.subject import Outcome
 from logproof.checkers.search.table import Seeds
@@ -189,7 +189,9 @@ def test_the_gate_examines_every_property():
     packages = (f"logproof.checkers.{name}" for name in ("simulator", "refinement", "fuzzers"))
     # A schedule comes from the spec, so no random run has one.
     due = {rule for rule in properties_in(*packages) if rule.check != "schedule"}
-    assert due - examined.keys() == {NO_EXCEPTION}  # it only names a crash of the model, and is evidence for no clause
+    assert due - examined.keys() == {
+        NODES_RAISE_NO_EXCEPTION
+    }  # it only names a crash of the model, and is evidence for no clause
 
 
 @pytest.mark.slow

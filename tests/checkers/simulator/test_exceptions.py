@@ -4,7 +4,7 @@ import pytest
 
 from logproof.checkers.fuzzers.catalogue import FUZZERS
 from logproof.checkers.host.files.json_input import parse_json
-from logproof.checkers.rules.replication import NO_EXCEPTION
+from logproof.checkers.rules.replication import NODES_RAISE_NO_EXCEPTION
 from logproof.checkers.search.report import report_failure
 from logproof.checkers.search.seeds import run_seeds
 from logproof.checkers.simulator.checks.replicas import Replicas
@@ -43,7 +43,7 @@ def first_failure(name):
 def test_an_exception_of_the_model_has_a_story_and_a_file(monkeypatch, tmp_path, name, statement, found):
     break_the_model(monkeypatch, statement)
     shrunk = report_failure(*first_failure(name), SHRINK_BUDGET)
-    assert shrunk.violation.property == NO_EXCEPTION.name
+    assert shrunk.violation.property == NODES_RAISE_NO_EXCEPTION.name
     assert shrunk.violation.found.startswith(found)
     assert any("take_batches" in line for line in shrunk.story)
     path = tmp_path / "run.json"
@@ -59,7 +59,7 @@ def test_an_exception_in_an_event_of_the_workload_ends_the_run(monkeypatch):
     exec("def produce(*_):\n    assert False", vars(partition), functions)  # noqa: S102 - a fixed text
     monkeypatch.setattr(partition.Partition, "produce", functions["produce"])
     _, failure = first_failure("replication")
-    assert failure.violation.property == NO_EXCEPTION.name
+    assert failure.violation.property == NODES_RAISE_NO_EXCEPTION.name
 
 
 def test_an_exception_of_a_check_is_no_violation(monkeypatch):
@@ -76,7 +76,7 @@ def test_with_an_injected_bug_an_exception_of_a_check_leaves_no_verdict(monkeypa
 def test_an_exception_of_a_component_has_a_story(monkeypatch):
     break_the_model(monkeypatch, "assert False")
     _, failure = first_failure("replicas")
-    assert failure.violation.property == NO_EXCEPTION.name
+    assert failure.violation.property == NODES_RAISE_NO_EXCEPTION.name
     assert any("take_batches" in line for line in failure.outcome.story())
 
 

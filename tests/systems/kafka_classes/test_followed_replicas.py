@@ -6,7 +6,7 @@ from msgspec.structs import replace
 from logproof.checkers.fuzzers.controller.calls import Partition
 from logproof.checkers.results.refusals import RefusedStep
 from logproof.checkers.results.violation import PropertyViolated
-from logproof.checkers.rules.replication import DECIDES
+from logproof.checkers.rules.replication import THE_CONTROLLER_DECIDES
 from logproof.systems.kafka_classes.brokers.followed_replicas import LEADERS_FOLLOW_THE_SPEC, FollowedReplicas
 from logproof.systems.kafka_classes.brokers.losses import KnownLosses
 from logproof.systems.kafka_classes.brokers.state import (
@@ -160,14 +160,18 @@ def test_a_follower_takes_a_response_as_the_spec_does(had, call, has, high_water
 
 @pytest.mark.parametrize(
     ("throws", "finding", "rule", "lines"),
-    [(False, None, LEADERS_FOLLOW_THE_SPEC, 2), (True, "known", LEADERS_FOLLOW_THE_SPEC, 2), (True, None, DECIDES, 3)],
+    [
+        (False, None, LEADERS_FOLLOW_THE_SPEC, 2),
+        (True, "known", LEADERS_FOLLOW_THE_SPEC, 2),
+        (True, None, THE_CONTROLLER_DECIDES, 3),
+    ],
 )
 def test_a_run_ends_with_a_refused_step_unless_it_shows_a_new_harm(throws, finding, rule, lines):
     steps = ["a step", RefusedStep(LEADERS_FOLLOW_THE_SPEC.violated("refused")), "a later step"]
 
     def run():
         if throws:
-            raise PropertyViolated(DECIDES.violated("harm"))
+            raise PropertyViolated(THE_CONTROLLER_DECIDES.violated("harm"))
 
     outcome = observe(run, steps, lambda _: finding)
     assert (outcome.violation.property, outcome.reached, outcome.size) == (rule.name, frozenset(), lines)

@@ -15,18 +15,22 @@ from logproof.checkers.refinement.services.records.producers import (
 )
 from logproof.checkers.results.conventions import note_convention
 from logproof.checkers.rules.log import (
-    LISTED_OFFSETS,
-    READ_REPLICA,
+    OFFSETS_ARE_CURRENT,
+    READ_REPLICAS_ARE_IN_SYNC,
     REFUSALS_HAVE_CAUSES,
 )
-from logproof.checkers.rules.offsets import EPOCH_ENDS, FETCH_LIMIT, NEXT_BATCHES
+from logproof.checkers.rules.offsets import (
+    EPOCHS_END_WHERE_TOLD,
+    FETCHES_KEEP_THEIR_LIMIT,
+    FETCHES_RETURN_THE_NEXT_BATCHES,
+)
 from logproof.checkers.rules.replication import (
-    LEADER_EPOCH,
-    RANGE,
-    REPLICATED,
+    FETCHES_END_AT_THE_HIGH_WATERMARK,
+    FETCHES_TELL_THE_RANGE,
+    OTHER_LEADER_EPOCHS_ARE_REFUSED,
 )
 from logproof.checkers.rules.transactions import (
-    ABORTED,
+    FETCHES_NAME_ABORTED_TRANSACTIONS,
     FETCHES_RETURN_WHAT_IS_DECIDED,
 )
 from logproof.model import protocol
@@ -58,11 +62,11 @@ class ReadRules:
         own_epoch = log.replica.state.leader_epoch
         if leader_epoch not in (NO_EPOCH, own_epoch):
             expected = Error.FENCED_LEADER_EPOCH if leader_epoch < own_epoch else Error.UNKNOWN_LEADER_EPOCH
-            if LEADER_EPOCH.fails_if(error is not expected):
+            if OTHER_LEADER_EPOCHS_ARE_REFUSED.fails_if(error is not expected):
                 problem = (
                     f"a broker in epoch {own_epoch} responds to a client of epoch {leader_epoch} with {error.name}"
                 )
-                self.report(LEADER_EPOCH, problem)
+                self.report(OTHER_LEADER_EPOCHS_ARE_REFUSED, problem)
         elif error and log.replica.leads:
             is_unsure = log.replica.high_watermark < log.replica.epoch_start_offset
             if REFUSALS_HAVE_CAUSES.fails_if(not (error is Error.OFFSET_NOT_AVAILABLE and is_unsure)):
@@ -81,12 +85,14 @@ class ReadRules:
             reported = result.high_watermark, result.log_start_offset, not is_outside
             start = replica.log.start_offset
             end = replica.log.end_offset
-            if RANGE.fails_if(reported != (replica.high_watermark, start, start <= part.fetch_offset <= end)):
-                self.report(RANGE, describe_range(replica, part, result))
-            elif other is not None and (
-                READ_REPLICA.fails_if(other != call.request.rack_id or other not in replica.state.isr)
+            if FETCHES_TELL_THE_RANGE.fails_if(
+                reported != (replica.high_watermark, start, start <= part.fetch_offset <= end)
             ):
-                self.report(READ_REPLICA, "a leader names a replica that is not in sync")
+                self.report(FETCHES_TELL_THE_RANGE, describe_range(replica, part, result))
+            elif other is not None and (
+                READ_REPLICAS_ARE_IN_SYNC.fails_if(other != call.request.rack_id or other not in replica.state.isr)
+            ):
+                self.report(READ_REPLICAS_ARE_IN_SYNC, "a leader names a replica that is not in sync")
             elif other is None and not is_outside:
                 self.check_batches(log, part, result, is_read_committed=call.request.is_read_committed)
 
@@ -114,18 +120,25 @@ class ReadRules:
         note_convention(
             "a fetch has room for another batch", has_room and last - first < FETCH_BATCHES_MAX, usual=False
         )
-        if NEXT_BATCHES.fails_if(data or is_wrongly_empty):
-            self.report(NEXT_BATCHES, f"a fetch at offset {part.fetch_offset} does not return the next batches")
-        elif last > first and REPLICATED.fails_if(replica.log.ends[last - 1] > replica.high_watermark):
-            self.report(REPLICATED, f"a fetch goes beyond the high watermark {replica.high_watermark}")
+        if FETCHES_RETURN_THE_NEXT_BATCHES.fails_if(data or is_wrongly_empty):
+            self.report(
+                FETCHES_RETURN_THE_NEXT_BATCHES,
+                f"a fetch at offset {part.fetch_offset} does not return the next batches",
+            )
+        elif last > first and FETCHES_END_AT_THE_HIGH_WATERMARK.fails_if(
+            replica.log.ends[last - 1] > replica.high_watermark
+        ):
+            self.report(
+                FETCHES_END_AT_THE_HIGH_WATERMARK, f"a fetch goes beyond the high watermark {replica.high_watermark}"
+            )
         elif (
             last > first
             and is_read_committed
             and FETCHES_RETURN_WHAT_IS_DECIDED.fails_if(replica.log.ends[last - 1] > end)
         ):
             self.report(FETCHES_RETURN_WHAT_IS_DECIDED, f"a fetch goes beyond the last stable offset {end}")
-        elif last > first + 1 and FETCH_LIMIT.fails_if(len(result.records) > part.partition_max_bytes):
-            self.report(FETCH_LIMIT, "a fetch returns more bytes than were asked for")
+        elif last > first + 1 and FETCHES_KEEP_THEIR_LIMIT.fails_if(len(result.records) > part.partition_max_bytes):
+            self.report(FETCHES_KEEP_THEIR_LIMIT, "a fetch returns more bytes than were asked for")
         elif last > first and (is_read_committed or result.aborted_transactions):
             self.check_aborted(producers, [batch.header for batch in batches[first:last]], result)
 
@@ -148,7 +161,7 @@ class ReadRules:
             and header.producer_id == aborted.producer_id
             and aborted.first_offset <= header.base_offset < aborted.marker_offset
         )
-        if ABORTED.fails_if(len(named) != len(reported) or not all(hidden)):
+        if FETCHES_NAME_ABORTED_TRANSACTIONS.fails_if(len(named) != len(reported) or not all(hidden)):
             expected = [
                 (aborted.producer_id, aborted.first_offset)
                 for aborted in unended
@@ -157,7 +170,7 @@ class ReadRules:
             span = f"offsets {headers[0].base_offset} to {headers[-1].next_offset - 1}"
             problem = f"a fetch of {span} names the aborted (producer id, first offset) {list(reported)}"
             problem += f"; its log has {expected}"
-            self.report(ABORTED, problem)
+            self.report(FETCHES_NAME_ABORTED_TRANSACTIONS, problem)
 
     def find_offsets(
         self,
@@ -171,14 +184,18 @@ class ReadRules:
                 continue
             if isinstance(query, protocol.OffsetQuery):
                 expected = offset_for_time(log.replica, query.timestamp) if log.replica.leads else None
-                if LISTED_OFFSETS.fails_if((result.offset, result.leader_epoch) != expected):
+                if OFFSETS_ARE_CURRENT.fails_if((result.offset, result.leader_epoch) != expected):
                     problem = (
                         f"a broker lists offset {result.offset} of epoch {result.leader_epoch} "
                         f"for time {query.timestamp}"
                     )
-                    self.report(LISTED_OFFSETS, f"{problem}; its log has {expected}")
-            elif EPOCH_ENDS.fails_if(not log.replica.leads or not is_end_of_epoch(log, query.leader_epoch, result)):
-                self.report(EPOCH_ENDS, f"a broker misstates where leader epoch {query.leader_epoch} ends: {result}")
+                    self.report(OFFSETS_ARE_CURRENT, f"{problem}; its log has {expected}")
+            elif EPOCHS_END_WHERE_TOLD.fails_if(
+                not log.replica.leads or not is_end_of_epoch(log, query.leader_epoch, result)
+            ):
+                self.report(
+                    EPOCHS_END_WHERE_TOLD, f"a broker misstates where leader epoch {query.leader_epoch} ends: {result}"
+                )
 
 
 def first_undecided_offset(replica: Replica, producers: Producers) -> int:

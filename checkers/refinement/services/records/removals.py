@@ -10,12 +10,12 @@ from collections.abc import Mapping, Sequence
 from logproof.checkers.refinement.services.logs import Call, ReplicaLog
 from logproof.checkers.refinement.services.records.context import RecordContext
 from logproof.checkers.rules.log import (
-    COMPACTION_LAG,
+    DELETIONS_MOVE_THE_START,
     DELETIONS_REACH_ALL_REPLICAS,
-    EXPIRED,
-    LAST_VALUES,
-    LOG_START,
-    REMOVED,
+    LAST_VALUES_SURVIVE,
+    ONLY_COMMITTED_RECORDS_ARE_REMOVED,
+    ONLY_OLD_RECORDS_EXPIRE,
+    YOUNG_RECORDS_STAY,
 )
 from logproof.checkers.rules.queues import DELETIONS_ARE_PROMPT
 from logproof.model import protocol
@@ -56,9 +56,9 @@ class RemovalRules:
             if deletion is not None and (log := self.context.log_at(call.broker, part.partition)) is not None:
                 expected, expected_start = deletion
                 fetches = self.logs.cluster.partitions[part.partition].fetches.values()
-                if LOG_START.fails_if(log.replica.log.start_offset != expected_start):
+                if DELETIONS_MOVE_THE_START.fails_if(log.replica.log.start_offset != expected_start):
                     problem = f"the log starts at {log.replica.log.start_offset}, not at {expected_start}"
-                    self.report(LOG_START, problem)
+                    self.report(DELETIONS_MOVE_THE_START, problem)
                 elif not expected.error and DELETIONS_ARE_PROMPT.fails_if(
                     any(isinstance(fetch, ParkedFetch) and fetch.leader == call.broker for fetch in fetches)
                 ):
@@ -107,18 +107,18 @@ class RemovalRules:
             return
         expired = [batch.header for batch in changed if batch.header.next_offset <= replica.log.start_offset]
         committed = self.logs.cluster.partitions[replica.partition].committed_offset
-        if REMOVED.fails_if(
+        if ONLY_COMMITTED_RECORDS_ARE_REMOVED.fails_if(
             changed[-1].header.next_offset > (committed if replica.log.files else replica.high_watermark)
         ):
-            self.report(REMOVED, "an uncommitted record was removed")
-        elif EXPIRED.fails_if(
+            self.report(ONLY_COMMITTED_RECORDS_ARE_REMOVED, "an uncommitted record was removed")
+        elif ONLY_OLD_RECORDS_EXPIRE.fails_if(
             any(topic.retention_ms is None or now - header.max_timestamp <= topic.retention_ms for header in expired)
         ):
-            self.report(EXPIRED, "retention has removed a record too early")
-        elif topic.min_compaction_lag_ms and COMPACTION_LAG.fails_if(
+            self.report(ONLY_OLD_RECORDS_EXPIRE, "retention has removed a record too early")
+        elif topic.min_compaction_lag_ms and YOUNG_RECORDS_STAY.fails_if(
             any(now - batch.header.max_timestamp < topic.min_compaction_lag_ms for batch in changed[len(expired) :])
         ):
-            self.report(COMPACTION_LAG, "compaction has changed a batch within min.compaction.lag.ms")
+            self.report(YOUNG_RECORDS_STAY, "compaction has changed a batch within min.compaction.lag.ms")
         elif len(changed) > len(expired):
             self.compact(log, changed[len(expired) :], kept_by_offset)
 
@@ -144,8 +144,10 @@ class RemovalRules:
             for record in removed:
                 may_expire = topic.delete_retention_ms is not None and (header.is_control or record.value is None)
                 is_replaced = not header.is_control and latest.get(record.key, -1) > record.offset
-                if LAST_VALUES.fails_if(not topic.is_compacted or not (may_expire or is_replaced)):
-                    self.report(LAST_VALUES, f"compaction has removed offset {record.offset} with key {record.key!r}")
+                if LAST_VALUES_SURVIVE.fails_if(not topic.is_compacted or not (may_expire or is_replaced)):
+                    self.report(
+                        LAST_VALUES_SURVIVE, f"compaction has removed offset {record.offset} with key {record.key!r}"
+                    )
 
 
 def deletion_in(replica: Replica, offset: int) -> tuple[FoundOffset, int]:

@@ -19,22 +19,22 @@ from logproof.checkers.refinement.services.records.producers import (
     commits,
 )
 from logproof.checkers.rules.log import (
-    ACKNOWLEDGED,
-    AS_SENT,
-    BATCH_LIMIT,
+    ACKNOWLEDGED_OFFSETS_ARE_RIGHT,
+    BATCHES_ARE_STORED_AS_SENT,
+    BATCHES_KEEP_THEIR_LIMIT,
     REFUSALS_HAVE_CAUSES,
-    TIMESTAMPS,
+    TIMESTAMPS_HAVE_THEIR_TYPE,
 )
 from logproof.checkers.rules.replication import (
     ENOUGH_REPLICAS_ACKNOWLEDGE,
     RESPONSES_FOLLOW_COMMITS,
 )
 from logproof.checkers.rules.transactions import (
+    BATCHES_ARE_APPENDED_IN_SEQUENCE,
     BROKERS_REFUSE_OLD_EPOCHS,
     CONFIRMED_MARKERS_ARE_WRITTEN,
-    IN_SEQUENCE,
-    LATE_MARKERS,
-    ONLY_GAPS,
+    LATE_MARKERS_ARE_REFUSED,
+    ONLY_GAPS_ARE_REFUSED,
 )
 from logproof.model import protocol
 from logproof.model.cluster.partition import Partition
@@ -92,16 +92,20 @@ class WriteRules:
         log = self.logs.of_leader(partition, batch) if header.producer_id >= 0 else None
         if log is None or log.whole.has_missed_batches:
             return
-        if not header.is_control and BATCH_LIMIT.fails_if(len(batch.data) > bytes_max(log.replica)):
-            self.report(BATCH_LIMIT, "a leader has appended more than max.message.bytes")
+        if not header.is_control and BATCHES_KEEP_THEIR_LIMIT.fails_if(len(batch.data) > bytes_max(log.replica)):
+            self.report(BATCHES_KEEP_THEIR_LIMIT, "a leader has appended more than max.message.bytes")
         verdict = self.producers.at(log, header.base_offset).verdict_on(
             header, self.logs.cluster.settings.first_sequence
         )
         if BROKERS_REFUSE_OLD_EPOCHS.fails_if(verdict is Error.INVALID_PRODUCER_EPOCH):
             self.report(BROKERS_REFUSE_OLD_EPOCHS, "a leader has appended a batch of a fenced producer")
-        elif not header.is_control and partition.state.topic.name != OFFSETS_TOPIC and IN_SEQUENCE.fails_if(verdict):
+        elif (
+            not header.is_control
+            and partition.state.topic.name != OFFSETS_TOPIC
+            and BATCHES_ARE_APPENDED_IN_SEQUENCE.fails_if(verdict)
+        ):
             subject = "a duplicate" if verdict is Error.DUPLICATE_SEQUENCE_NUMBER else "a batch out of sequence"
-            self.report(IN_SEQUENCE, f"a leader has appended {subject}")
+            self.report(BATCHES_ARE_APPENDED_IN_SEQUENCE, f"a leader has appended {subject}")
 
     def check_timestamp(self, partition: Partition, batch: EncodedBatch, now: int) -> None:
         """A batch has the leader's time if and only if its topic says so. Coordinators write their own time."""
@@ -111,8 +115,10 @@ class WriteRules:
             return
         must_be_stamped = dict(leader.state.topic.configs).get("message.timestamp.type") == "LogAppendTime"
         is_stamped = header.timestamp_type is TimestampType.LOG_APPEND_TIME
-        if TIMESTAMPS.fails_if(is_stamped != must_be_stamped or (must_be_stamped and header.max_timestamp != now)):
-            self.report(TIMESTAMPS, "a batch lacks the timestamps that its topic asks for")
+        if TIMESTAMPS_HAVE_THEIR_TYPE.fails_if(
+            is_stamped != must_be_stamped or (must_be_stamped and header.max_timestamp != now)
+        ):
+            self.report(TIMESTAMPS_HAVE_THEIR_TYPE, "a batch lacks the timestamps that its topic asks for")
 
     def produce(self, call: Call[protocol.ProduceRequest], response: protocol.ProduceResponse) -> None:
         """The result for one of several partitions may be old by now. It is checked if the broker still leads."""
@@ -158,8 +164,12 @@ class WriteRules:
             return
         producer_id, epoch = request.producer
         before = self.producers.at(log, offset)
-        if producer_id in before.open and LATE_MARKERS.fails_if(before.latest[producer_id][-1].producer_epoch >= epoch):
-            self.report(LATE_MARKERS, f"the marker at offset {offset} ends a transaction of its own epoch {epoch}")
+        if producer_id in before.open and LATE_MARKERS_ARE_REFUSED.fails_if(
+            before.latest[producer_id][-1].producer_epoch >= epoch
+        ):
+            self.report(
+                LATE_MARKERS_ARE_REFUSED, f"the marker at offset {offset} ends a transaction of its own epoch {epoch}"
+            )
 
     def check_result(self, log: ReplicaLog, data: bytes, result: Produced, *, is_replicated: bool) -> None:
         """A refusal has its cause, and the next batch of a producer is not refused."""
@@ -167,9 +177,9 @@ class WriteRules:
         if result.error is Error.OUT_OF_ORDER_SEQUENCE_NUMBER and not log.whole.has_missed_batches:
             producers = self.producers.at(log, replica.log.end_offset)
             verdict = producers.verdict_on(EncodedBatch.of(data).header, self.logs.cluster.settings.first_sequence)
-            if ONLY_GAPS.fails_if(verdict is not result.error):
+            if ONLY_GAPS_ARE_REFUSED.fails_if(verdict is not result.error):
                 subject = "a duplicate" if verdict is Error.DUPLICATE_SEQUENCE_NUMBER else "a batch"
-                self.report(ONLY_GAPS, f"a leader refuses {subject} that leaves no gap")
+                self.report(ONLY_GAPS_ARE_REFUSED, f"a leader refuses {subject} that leaves no gap")
         if result.error is Error.DUPLICATE_SEQUENCE_NUMBER and is_replicated:
             headers = (batch.header for batch in replica.log.batches if is_stored_as(data, batch))
             if RESPONSES_FOLLOW_COMMITS.fails_if(
@@ -191,15 +201,20 @@ class WriteRules:
         batch = log.batch_at(result.base_offset)
         if is_removed and is_clean:
             batch = self.logs.committed_batch_at(log, result.base_offset)
-        if batch is None or ACKNOWLEDGED.fails_if(
+        if batch is None or ACKNOWLEDGED_OFFSETS_ARE_RIGHT.fails_if(
             batch.header.base_offset != result.base_offset
             or not (is_stored_as(data, batch) or has_sequences_of(data, batch))
         ):
-            self.report(ACKNOWLEDGED, f"a batch is not at its acknowledged offset {result.base_offset}")
-        elif AS_SENT.fails_if(not is_stored_as(data, batch)):
-            self.report(AS_SENT, f"offset {result.base_offset} has the batch's sequence numbers, but other bytes")
-        elif TIMESTAMPS.fails_if(result.log_append_time not in times_of(log, batch.header)):
-            self.report(TIMESTAMPS, "a response misstates the timestamp of its batch")
+            self.report(
+                ACKNOWLEDGED_OFFSETS_ARE_RIGHT, f"a batch is not at its acknowledged offset {result.base_offset}"
+            )
+        elif BATCHES_ARE_STORED_AS_SENT.fails_if(not is_stored_as(data, batch)):
+            self.report(
+                BATCHES_ARE_STORED_AS_SENT,
+                f"offset {result.base_offset} has the batch's sequence numbers, but other bytes",
+            )
+        elif TIMESTAMPS_HAVE_THEIR_TYPE.fails_if(result.log_append_time not in times_of(log, batch.header)):
+            self.report(TIMESTAMPS_HAVE_THEIR_TYPE, "a response misstates the timestamp of its batch")
         elif is_replicated and RESPONSES_FOLLOW_COMMITS.fails_if(
             not (replica.leads and batch.header.next_offset <= replica.high_watermark)
         ):

@@ -12,7 +12,7 @@ from itertools import pairwise
 
 from logproof.checkers.results.verdict import Trace
 from logproof.checkers.results.violation import Violation
-from logproof.checkers.rules.replication import FOLLOWS
+from logproof.checkers.rules.replication import SCHEDULE_IS_FOLLOWED
 from logproof.checkers.simulator.plan import Plan
 from logproof.checkers.simulator.scenarios.schedules.planned_step import begin, planned_steps
 from logproof.model.cluster.switches import Switches
@@ -45,6 +45,8 @@ def follow(instance: Instance, trace: Trace, switches: Switches) -> Followed:
     steps = planned_steps((entry.step for entry in trace.steps), run.spec_checkers[0].oracle)
     for number, step in enumerate(steps, start=1):
         if not step.perform(run) and number < refused:
-            violation = replace(FOLLOWS.violated("the cluster does not take it"), event=number, step=str(step))
+            violation = replace(
+                SCHEDULE_IS_FOLLOWED.violated("the cluster does not take it"), event=number, step=str(step)
+            )
             break
     return Followed(run.plan, refused, run.violation or violation)

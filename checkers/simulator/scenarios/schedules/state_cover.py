@@ -21,7 +21,7 @@ from logproof.checkers.explore.liveness.state_graph import search_for_graph, sta
 from logproof.checkers.explore.options import SearchOptions
 from logproof.checkers.refinement.cluster_events import offers_of
 from logproof.checkers.results.violation import Violation
-from logproof.checkers.rules.replication import FOLLOWS
+from logproof.checkers.rules.replication import SCHEDULE_IS_FOLLOWED
 from logproof.checkers.simulator.plan import Plan
 from logproof.checkers.simulator.scenarios.schedules.planned_step import PlannedStep, begin, oracle_of, planned_steps
 from logproof.checkers.simulator.simulation import Simulation
@@ -75,7 +75,9 @@ class StateCover:
             run = Simulation(scenario)
             result.violation = self.follow(schedule, run, result) or run.violation
             if result.violation is None and run.spec_checkers[0].trace_check.steps != len(schedule):
-                result.violation = replace(FOLLOWS.violated("it takes further steps"), event=len(run.events))
+                result.violation = replace(
+                    SCHEDULE_IS_FOLLOWED.violated("it takes further steps"), event=len(run.events)
+                )
             if result.violation is not None:
                 result.plan = Plan.of(run.scenario.system, run.events[: result.violation.event])
                 break
@@ -90,7 +92,7 @@ class StateCover:
         for label, target in zip(labels, targets, strict=True):
             violation = self.offer_refused(node, run, result)
             if violation is None and not self.steps[label].perform(run):
-                refusal = FOLLOWS.violated("the cluster does not take it")
+                refusal = SCHEDULE_IS_FOLLOWED.violated("the cluster does not take it")
                 violation = run.violation or replace(refusal, event=len(run.events), step=str(self.steps[label]))
             if violation is not None:
                 return violation

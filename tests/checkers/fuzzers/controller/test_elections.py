@@ -15,7 +15,7 @@ from logproof.checkers.fuzzers.controller.reference import CONTROLLER_BUGS, Refe
 from logproof.checkers.fuzzers.controller.world import Decision, World
 from logproof.checkers.host.files.json_input import read_json
 from logproof.checkers.results.violation import PropertyViolated
-from logproof.checkers.rules.replication import DECIDES
+from logproof.checkers.rules.replication import THE_CONTROLLER_DECIDES
 from logproof.checkers.search.saved import read_choices
 from logproof.checkers.search.scripts import choices_from_script
 from logproof.checkers.simulator.bugs import KNOWN_RUNS
@@ -123,4 +123,4 @@ def test_an_exception_at_a_heartbeat_is_known_if_it_names_the_removed_last_leade
         Decision("a move is cancelled", calls.Reassign(0, None), state_with(3, (3, 0, 1)), leaderless),
         Decision("broker 3 is unfenced", calls.Heartbeat(3), leaderless, thrown),
     ]
-    assert find_cause(DECIDES.violated("it throws"), story) == cause
+    assert find_cause(THE_CONTROLLER_DECIDES.violated("it throws"), story) == cause

@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from logproof.checkers.rules.rebalancing import OWNER
+from logproof.checkers.rules.rebalancing import PARTITIONS_HAVE_OWNERS
 from logproof.checkers.simulator.scenario import Scenario
 from logproof.checkers.simulator.simulation import Simulation
 from logproof.model.client import classic_member, events
@@ -33,7 +33,7 @@ def restart(simulation, member):
 
 def assert_orphaned_only_with(bug, simulation):
     simulation.heal()
-    assert [violation.property for violation in simulation.violations] == ([OWNER.name] if bug else [])
+    assert [violation.property for violation in simulation.violations] == ([PARTITIONS_HAVE_OWNERS.name] if bug else [])
     assert not simulation.state.expected_stalls
 
 
@@ -72,7 +72,7 @@ def test_a_restart_does_not_excuse_an_assignor_that_leaves_a_partition_out(monke
     for member in members_of(simulation):
         restart(simulation, member)
     simulation.heal()
-    assert simulation.violation.property == OWNER.name
+    assert simulation.violation.property == PARTITIONS_HAVE_OWNERS.name
 
 
 @pytest.mark.parametrize("protocol", ["eager", "cooperative"])
