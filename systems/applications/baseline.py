@@ -78,6 +78,7 @@ class Baseline:
     has_binary_outputs: bool = False
     takes_several_clients: bool = False
     has_local_writes: bool = False
+    sees_file_changes: bool = False
     is_server: bool = False
     takes_new_partition: bool = False
 

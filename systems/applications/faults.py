@@ -30,6 +30,8 @@ WRITES: Final = ("Produce", "Produce elsewhere")
 COMMITS: Final = ("OffsetCommit", "TxnOffsetCommit", "EndTxn")
 LOCAL_WRITE: Final = "local write"
 """A commit in SQLite, or a call that opens a file for writing, renames one or removes one."""
+FILE_CHANGE: Final = "file change"
+"""The same, and in a Java program also each other change of a file or folder. It has its own numbers."""
 JOINS: Final = ("JoinGroup", "ConsumerGroupHeartbeat")
 REFUSALS: Final[Mapping[str, tuple[str, ...]]] = {
     "Produce": ("INVALID_RECORD", "TOPIC_AUTHORIZATION_FAILED", "NOT_ENOUGH_REPLICAS", "NOT_LEADER_OR_FOLLOWER"),
@@ -141,6 +143,12 @@ class Script(NamedTuple):
 
     rounds: tuple[Scenario, ...]
     transaction_version: int = 2
+
+    @property
+    def counted_writes(self) -> set[str]:
+        """What its kills at writes count: `LOCAL_WRITE` or `FILE_CHANGE`."""
+        faults = (fault for scenario in self.rounds for fault in scenario)
+        return {fault.until.api for fault in faults if fault.action == "kill at write" and fault.until}
 
     @property
     def spreads_outputs(self) -> bool:

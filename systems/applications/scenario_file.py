@@ -6,6 +6,7 @@ Version 4 adds the faults of `SINCE_VERSION_4`, `output_id`, `schemas`, and task
 written only for these.
 Version 5 adds the faults of `SINCE_VERSION_5`, and is written only for them. Earlier versions have `FORMER_NAMES`.
 Version 6 adds the fault "add partition", and is written only for it.
+Version 7 adds the kill before a "file change", and is written only for it.
 """
 
 from __future__ import annotations
@@ -22,6 +23,7 @@ from logproof.checkers.results.verdict import UserError
 from logproof.systems.applications.application import Message, Task, identity_of
 from logproof.systems.applications.baseline import ROUNDS_MAX
 from logproof.systems.applications.faults import (
+    FILE_CHANGE,
     LASTING,
     LOCAL_WRITE,
     REFUSALS,
@@ -86,7 +88,7 @@ class Saved(msgspec.Struct, forbid_unknown_fields=True):
     """The file. `earlier` has the faults of the rounds before the one that fails."""
 
     format: Literal["logproof-scenario"]
-    version: Literal[1, 2, 3, 4, 5, 6]
+    version: Literal[1, 2, 3, 4, 5, 6, 7]
     input: str | tuple[str, ...]
     outputs: tuple[str, ...]
     promises: tuple[str, ...]
@@ -122,9 +124,11 @@ def save_scenario(path: Path, task: Task, script: Script) -> None:
     write_atomically(path, encode_scenario(task, script))
 
 
-def version_for(task: Task, script: Script) -> Literal[2, 3, 4, 5, 6]:
+def version_for(task: Task, script: Script) -> Literal[2, 3, 4, 5, 6, 7]:
     """The lowest version that can hold a scenario."""
     actions = {fault.action for scenario in script.rounds for fault in scenario}
+    if FILE_CHANGE in script.counted_writes:
+        return 7
     if "add partition" in actions:
         return 6
     if not actions.isdisjoint(SINCE_VERSION_5):
@@ -205,7 +209,10 @@ def decode_scenario(data: bytes, path: Path) -> tuple[Task, Script]:
             schemas=saved.schemas or {},
         )
         rounds = tuple(tuple(map(fault_of, faults)) for faults in (*saved.earlier, saved.faults))
-        return task, Script(rounds, saved.transaction_version)
+        script = Script(rounds, saved.transaction_version)
+        if len(script.counted_writes) > 1:
+            raise UserError(f"its kills count both a {LOCAL_WRITE!r} and a {FILE_CHANGE!r}; choose one of them")
+        return task, script
     except (msgspec.DecodeError, UnicodeDecodeError, RecursionError, UserError) as error:
         raise UserError(f"{path}: no scenario as `logproof app --save` writes it: {error}") from error
 
@@ -228,8 +235,9 @@ def fault_of(saved: SavedFault) -> Fault:
     until = None if saved.until is None else Point(saved.until.request, saved.until.number)
     action = FORMER_NAMES.get(saved.action) or cast("Action", saved.action)
     if action == "kill at write":
-        if at.api not in REFUSALS or until is None or until.api != LOCAL_WRITE:
-            raise UserError(f"the fault at {at}: {action} begins at a request, and needs a {LOCAL_WRITE!r} in `until`")
+        if at.api not in REFUSALS or until is None or until.api not in (LOCAL_WRITE, FILE_CHANGE):
+            needed = f"a {LOCAL_WRITE!r} in `until`, or a {FILE_CHANGE!r}"
+            raise UserError(f"the fault at {at}: {action} begins at a request, and needs {needed}")
         return Fault(action, at, until=until)
     for point in (at, until or at):
         if point.api not in REFUSALS:

@@ -22,7 +22,9 @@ class JavaLauncher:
         self.calm_ms = FOR_EVER_MS
         """From then on, no thread is held up, and no write is partial."""
         self.follows_old_rules = False
-        """Whether hashes and the numbers of local writes are those of release 0.8, for the runs that it has saved."""
+        """Whether all identity hashes are equal, as in the runs that release 0.8 has saved."""
+        self.counts_file_changes = True
+        """If not, a kill counts only the local writes: opening a file for writing, renaming and deleting."""
         self._shares_classes = shares_classes
 
     def prepare_run(self) -> None:
@@ -43,7 +45,7 @@ class JavaLauncher:
                 "calm_ms": [self.calm_ms if settings.has_delays else 0],
                 # An object in a shared static field would carry the hash of one run into the next.
                 "varies_hashes": [int(not self.follows_old_rules and not self._shares_classes)],
-                "sees_all_writes": [int(not self.follows_old_rules)],
+                "sees_all_writes": [int(self.counts_file_changes)],
             }
         )
 

@@ -13,6 +13,7 @@ from typing import Final, NamedTuple
 from logproof.checkers.environment.choices import Choices
 from logproof.systems.applications.baseline import Baseline
 from logproof.systems.applications.faults import (
+    FILE_CHANGE,
     LASTING,
     LOCAL_WRITE,
     LONG_OUTAGE_SECONDS,
@@ -117,8 +118,9 @@ def timed_scenarios(baseline: Baseline) -> Iterator[Scenario]:
 def kills_at_local_writes(baseline: Baseline) -> Iterator[Scenario]:
     """A kill between two local writes, such as the mark that a message was seen and the effect of the message."""
     if baseline.has_local_writes:
+        counted = FILE_CHANGE if baseline.sees_file_changes else LOCAL_WRITE
         for point, number in product(baseline.requests[:REQUESTS_BEFORE_WRITES], LOCAL_WRITES):
-            yield (Fault("kill at write", point, until=Point(LOCAL_WRITE, number)),)
+            yield (Fault("kill at write", point, until=Point(counted, number)),)
 
 
 def some_faults(choices: Choices, scenario: Scenario, label: str) -> Scenario:

@@ -12,7 +12,7 @@ from logproof.checkers.environment.event_loop.trace import Step, first_differenc
 from logproof.checkers.environment.event_loop.world import NoVerdict
 from logproof.systems.applications.application import Application, Task
 from logproof.systems.applications.baseline import Baseline, agreed, first_habits, run_baseline, skips_old_records
-from logproof.systems.applications.faults import Scenario, Script
+from logproof.systems.applications.faults import LOCAL_WRITE, Scenario, Script
 from logproof.systems.applications.patience import Habits
 from logproof.systems.applications.setup_mistakes import doubt_before_input
 from logproof.systems.applications.simulated.java_launcher import JavaLauncher
@@ -80,6 +80,7 @@ class Trials:
         runtime = VirtualTime(self._launcher, seed=0)
         baseline = self._run(runtime, play)
         baseline.has_local_writes = runtime.has_local_writes
+        baseline.sees_file_changes = isinstance(self._launcher, JavaLauncher)
         if self._task.expect != "input":  # outputs must not depend on the time, or on random numbers
             baseline = agreed(baseline, self._run(VirtualTime(self._launcher, seed=1), play))
         if baseline.outcome.violation is None:
@@ -138,6 +139,8 @@ class Trials:
             ) as trial:
                 return await play(trial)
 
+        if isinstance(self._launcher, JavaLauncher):
+            self._launcher.counts_file_changes = LOCAL_WRITE not in script.counted_writes
         return runtime.run(run_trial())
 
 

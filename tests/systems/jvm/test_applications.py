@@ -11,8 +11,9 @@ import pytest
 
 from logproof.cli.main import main
 from logproof.systems.applications.application import Application, Task
-from logproof.systems.applications.faults import LOCAL_WRITE, Fault, Point, Script
+from logproof.systems.applications.faults import FILE_CHANGE, LOCAL_WRITE, Fault, Point, Script
 from logproof.systems.applications.records import with_input
+from logproof.systems.applications.scenario_file import save_scenario
 from logproof.systems.applications.search import SearchOptions
 from logproof.systems.applications.simulated import trials
 from logproof.systems.applications.simulated.java_launcher import JavaLauncher
@@ -80,7 +81,7 @@ def test_a_jar_is_killed_between_two_local_writes(classes, tmp_path):
 
 
 def test_a_saved_run_of_0_8_keeps_its_numbers_of_local_writes(app, classes, tmp_path, monkeypatch):
-    """That release did not count `mkdir`. Today, the second local write is the mark, and a kill before it is safe."""
+    """That release did not count `mkdir`, and had equal identity hashes."""
     command = worker(classes, "marks-first", ".folder")
     script = Script(((Fault("kill at write", Point("Produce", 1), until=Point(LOCAL_WRITE, 2)),),))
     task = with_input(Task(("in",), ("out",), ("at-least-once",)), None)
@@ -96,6 +97,20 @@ def test_a_saved_run_of_0_8_keeps_its_numbers_of_local_writes(app, classes, tmp_
     (tmp_path / "run.json").write_text(search.findings[0].saved_run)
     again = app(["--scenario", "run.json"], command)
     assert (again["violation"]["kind"], "other steps" in str(again)) == ("lost", False)
+
+
+@pytest.mark.parametrize(
+    ("until", "version", "is_lost"),
+    [(Point(LOCAL_WRITE, 2), 5, True), (Point(FILE_CHANGE, 2), 7, False), (Point(FILE_CHANGE, 3), 7, True)],
+)
+def test_a_new_folder_is_a_file_change_but_no_local_write(app, classes, until, version, is_lost):
+    """The worker creates a folder, a mark and the effect. A scenario of 0.8 must still kill it after the mark."""
+    script = Script(((Fault("kill at write", Point("Produce", 1), until=until),),))
+    path = Path("scenario.json")
+    save_scenario(path, with_input(Task(("in",), ("out",), ("at-least-once",)), None), script)
+    assert f'"version": {version}' in path.read_text()
+    result = app(["--scenario", str(path), "--seeds", "1"], worker(classes, "marks-first", ".folder"))
+    assert result["verdict"] == ("violated" if is_lost else "holds")
 
 
 def test_a_run_that_does_not_repeat_has_no_verdict(app, classes, tmp_path):

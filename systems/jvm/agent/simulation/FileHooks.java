@@ -266,7 +266,7 @@ public final class FileHooks {
 
     @Hook(at = ENTRY, of = "sun/nio/ch/FileChannelImpl.mapInternal")
     public static void map(FileChannelImpl file, MapMode mode, long position, long size, int access, boolean isSync) {
-        if (mode != MapMode.READ_ONLY && mode != MapMode.PRIVATE && writes().seesAll) {
+        if (mode != MapMode.READ_ONLY && mode != MapMode.PRIVATE) {
             Escapes.refuse("maps a file into memory for writing");
         }
     }
@@ -274,7 +274,7 @@ public final class FileHooks {
     @Hook(at = ENTRY, of = "java/nio/channels/AsynchronousFileChannel.open")
     public static void openAsynchronous(
             Path file, Set<? extends OpenOption> options, ExecutorService pool, FileAttribute<?>[] attributes) {
-        if (allowWriting(options) && writes().seesAll) {
+        if (allowWriting(options)) {
             Escapes.refuse("opens an asynchronous channel for writing");
         }
     }

@@ -13,7 +13,7 @@ final class LocalWrites {
     private static final List<String> LOGGERS =
         List.of("java.util.logging.", "ch.qos.logback.", "org.apache.logging.", "org.apache.log4j.", "org.slf4j.");
 
-    /** False for a run that release 0.8 has saved, whose numbers count only what {@link #count} gets. */
+    /** False if a kill waits for a "local write", which is only what {@link #count} gets, and no other "file change". */
     final boolean seesAll;
     int untilKill;
     private final SimulatedProcess process;
@@ -46,7 +46,7 @@ final class LocalWrites {
         untilKill = Math.max(untilKill - 1, 0);
     }
 
-    /** For the kinds of change that release 0.8 did not see. A line in a log is no effect of a message. */
+    /** For the kinds of change that are no "local write". A line in a log is no effect of a message. */
     void countIfSeen() {
         process.throwIfKilled();
         boolean matters = !hasWritten || untilKill > 0;
