@@ -7,7 +7,6 @@ from dataclasses import replace
 import pytest
 
 from logproof.checkers.fuzzers.bugs import all_bugs
-from logproof.checkers.fuzzers.harm import is_harm
 from logproof.checkers.host.files.json_input import parse_json
 from logproof.checkers.simulator.bugs import KNOWN_RUNS, PROFILES
 from logproof.checkers.simulator.checks.brokers_alone import BROKER_CHECKS
@@ -18,6 +17,7 @@ from logproof.checkers.simulator.saved.settings import read_quorum, read_system
 from logproof.checkers.simulator.story import build_story
 from logproof.checkers.simulator.story.text import story_lines
 from logproof.model.deployment import System
+from tools.refresh_known_runs import is_harm
 
 WITHOUT_A_RUN = {"truncation_below_high_watermark"}
 """It shows only after another bug, at which a run ends. tests/guarantees/parts/quorum/test_replication.py has both."""

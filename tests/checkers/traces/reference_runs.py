@@ -2,14 +2,14 @@
 
 from logproof import check_trace
 from logproof.checkers.simulator.bugs import bugs_of
-from logproof.checkers.simulator.contract_trace.quorum import QuorumTraceWriter
-from logproof.checkers.simulator.contract_trace.writer import TraceWriter
 from logproof.checkers.simulator.options import RunOptions
 from logproof.checkers.simulator.plan import Replay
 from logproof.checkers.simulator.profiles import simulate
 from logproof.checkers.simulator.saved.file import known_run
 from logproof.checkers.simulator.scenario import Scenario
 from logproof.checkers.simulator.simulation import Simulation
+from tests.checkers.traces.contract_trace.quorum import QuorumTraceWriter
+from tests.checkers.traces.contract_trace.writer import TraceWriter
 
 CONTRACTS = "log_contract", "isr_contract", "group_contract", "offsets_contract"
 

@@ -6,8 +6,8 @@ from random import Random  # noqa: TID251 - always with a seed
 import pytest
 
 from logproof import check_trace
-from logproof.checkers.simulator.contract_trace.writer import TraceWriter
 from logproof.checkers.traces.orders import SOME_ORDER, interleavings
+from tests.checkers.traces.contract_trace.writer import TraceWriter
 from tests.checkers.traces.long_traces import write
 from tests.checkers.traces.reference_runs import CONTRACTS, run_of_seed, trace_of_quorum
 from tests.checkers.traces.short_traces import broken_rules, steps_of

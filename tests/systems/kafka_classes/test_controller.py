@@ -11,7 +11,6 @@ from logproof.checkers.fuzzers.components.harness import Harness
 from logproof.checkers.fuzzers.controller import calls
 from logproof.checkers.fuzzers.controller.calls import AnyCall, State
 from logproof.checkers.fuzzers.controller.driver import ElectionsDriver
-from logproof.checkers.fuzzers.controller.lock_step import LockStep, comparable
 from logproof.checkers.fuzzers.controller.reference import CONTROLLER_BUGS, ReferenceController
 from logproof.checkers.host.files.json_input import read_json
 from logproof.checkers.results.violation import PropertyViolated
@@ -21,6 +20,7 @@ from logproof.checkers.simulator.bugs import KNOWN_RUNS
 from logproof.systems.kafka_classes.controller import KafkaController
 from logproof.systems.kafka_classes.parts import start_controller
 from tests.systems.kafka_classes.agent import new_violations
+from tests.systems.kafka_classes.controllers_in_lock_step import LockStep, comparable
 from tests.systems.kafka_classes.traces import read_trace, write_trace
 
 CALLS = 50_000

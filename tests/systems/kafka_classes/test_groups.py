@@ -5,10 +5,10 @@ from dataclasses import fields, replace
 import pytest
 
 from logproof.checkers.environment.choices import choices_from_seed
-from logproof.systems.group_coordinator import lock_step
 from logproof.systems.group_coordinator.consumers import PARTITIONS, TOPIC
 from logproof.systems.group_coordinator.kafka_coordinator import KafkaCoordinator
-from logproof.systems.group_coordinator.lock_step import KAFKA_RULES, ReferenceGroup, Step, run_on_kafka
+from tests.systems.kafka_classes import groups_in_lock_step as lock_step
+from tests.systems.kafka_classes.groups_in_lock_step import KAFKA_RULES, ReferenceGroup, Step, run_on_kafka
 from tests.systems.kafka_classes.traces import read_trace, write_trace
 
 RUNS = 1_220

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from logproof.checkers.simulator.contract_trace.steps import Step, Steps, record_name
 from logproof.checkers.simulator.ledger import records_of
 from logproof.model.client.applications import Delivered, Sender, Sent
 from logproof.model.client.fetcher import ConsumedRecord
 from logproof.model.client.producer_batch import SendOutcome
 from logproof.model.log.records.encoded_batch import EncodedBatch
 from logproof.model.protocol import ACKS_ALL, FetchPartition, FetchRequest
+from tests.checkers.traces.contract_trace.steps import Step, Steps, record_name
 
 
 class ClientSteps:

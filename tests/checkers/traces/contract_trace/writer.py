@@ -10,10 +10,6 @@ from collections.abc import Iterator
 
 from logproof.checkers.results.violation import Violation
 from logproof.checkers.simulator.checks.check import Check
-from logproof.checkers.simulator.contract_trace.clients import ClientSteps
-from logproof.checkers.simulator.contract_trace.groups import GroupSteps
-from logproof.checkers.simulator.contract_trace.replicas import ReplicaSteps
-from logproof.checkers.simulator.contract_trace.steps import Step, Steps, record_name
 from logproof.checkers.simulator.ledger import records_of
 from logproof.checkers.simulator.run import Run
 from logproof.model.cluster.observer import GroupObserver
@@ -21,6 +17,10 @@ from logproof.model.cluster.partition import Partition
 from logproof.model.group.coordinator.log import decode_batch
 from logproof.model.log.records.encoded_batch import EncodedBatch
 from logproof.model.protocol import OFFSETS_TOPIC, OffsetCommitRequest, OffsetFetchRequest, Request, RequestId, Response
+from tests.checkers.traces.contract_trace.clients import ClientSteps
+from tests.checkers.traces.contract_trace.groups import GroupSteps
+from tests.checkers.traces.contract_trace.replicas import ReplicaSteps
+from tests.checkers.traces.contract_trace.steps import Step, Steps, record_name
 
 
 class TraceWriter(Check):

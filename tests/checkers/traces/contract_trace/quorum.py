@@ -5,12 +5,12 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from logproof.checkers.simulator.checks.check import Check
-from logproof.checkers.simulator.contract_trace.steps import Step
 from logproof.checkers.simulator.run import Run
 from logproof.model.events import Event
 from logproof.model.quorum import events
 from logproof.model.quorum.messages import Snapshot
 from logproof.model.quorum.node import Node
+from tests.checkers.traces.contract_trace.steps import Step
 
 
 @dataclass(slots=True)

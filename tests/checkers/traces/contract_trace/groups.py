@@ -6,14 +6,14 @@ from collections import deque
 from collections.abc import Collection, Sequence
 from functools import partial
 
-from logproof.checkers.simulator.contract_trace.clients import ClientSteps
-from logproof.checkers.simulator.contract_trace.steps import Steps
 from logproof.model.client.fetcher import Records
 from logproof.model.client.group_member import GroupMember
 from logproof.model.cluster.observer import GroupObserver
 from logproof.model.group.coordinator.records import Kind, Record
 from logproof.model.group.partitions import PartitionSet, partitions_of
 from logproof.model.protocol import Error, OffsetCommitRequest, OffsetFetchResponse, Request, RequestId, Response
+from tests.checkers.traces.contract_trace.clients import ClientSteps
+from tests.checkers.traces.contract_trace.steps import Steps
 
 
 def member_name(member_id: int, instance: int | None) -> str:

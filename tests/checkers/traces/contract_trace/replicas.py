@@ -6,12 +6,12 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Final
 
-from logproof.checkers.simulator.contract_trace.steps import Steps, record_name
 from logproof.checkers.simulator.ledger import records_of
 from logproof.model.cluster.messages import AnyFetchResponse, OutOfRangeResponse
 from logproof.model.cluster.partition import ALL, Partition
 from logproof.model.cluster.partition_observer import PartitionObserver
 from logproof.model.cluster.replica import Replica
+from tests.checkers.traces.contract_trace.steps import Steps, record_name
 
 COMPACTED: Final = "compaction has left a gap in what a replica fetches"
 
