@@ -275,8 +275,10 @@ def asks_which_bound(*sides: object) -> bool:
     return sum(any(value is side for value in held) for side in sides) == 1
 
 
+class StatePart:
+    """The base of `fields.Record`, by which a bound recognizes a state among the variables of its caller."""
+
+
 def is_called_with_state() -> bool:
     """Whether the caller is a function that has a record, such as an action that was not taken from an instance."""
-    from logproof.specs.language.fields import Record  # noqa: PLC0415 - it imports this module
-
-    return is_called_by_function() and any(isinstance(value, Record) for value in calling_frame().f_locals.values())
+    return is_called_by_function() and any(isinstance(value, StatePart) for value in calling_frame().f_locals.values())

@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterator, Mapping
 from enum import IntEnum
 from typing import TYPE_CHECKING, Any, ClassVar, Final, Generic, Protocol, Self, TypeVar, cast, overload
 
-from logproof.specs.language.constants import Operand, SpecError
+from logproof.specs.language.constants import Operand, SpecError, StatePart
 from logproof.specs.language.indexes import counts_from_end
 
 if TYPE_CHECKING:
@@ -225,7 +225,7 @@ class RecordShape(Protocol):
         """Format a record."""
 
 
-class Record:
+class Record(StatePart):
     """A typed, bounded record. A subclass declares its fields, and its instances are the plain Python states.
 
     An assignment copies a record into the field, as in compiled code. So two fields never share a record. In spec
