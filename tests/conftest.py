@@ -14,7 +14,7 @@ import pytest
 from logproof.systems.brokers.kafka_install import jars_folder
 from logproof.testing.notes import take_notes
 
-pytest_plugins = "tests.guarantees.plugin", "tests.long_tests", "tests.shared_collection"
+pytest_plugins = "tests.empty_loops", "tests.guarantees.plugin", "tests.long_tests", "tests.shared_collection"
 
 PROCESSES = 2
 """How many processes share the whole suite. `-n` asks for another number."""

@@ -3,12 +3,13 @@
 Each result is recorded at once, outside of the repository: the test, the commit, the outcome and the time. No edit
 voids a result. The tests that failed last run first, then those whose area has changed since they passed, then the
 oldest. A first pass runs the most urgent case of every test function, and only then do further cases get time.
+With `-n`, the workers order and run the tests, and the first process records the results.
 """
 
 import json
 import os
 import subprocess
-from collections import Counter
+from collections import Counter, defaultdict
 from functools import cache
 from pathlib import Path
 
@@ -85,8 +86,7 @@ class LongTests:
     """Orders the tests, records their results, and says at the end what has not passed."""
 
     def __init__(self, config):
-        if config.getoption("numprocesses", default=None):
-            raise pytest.UsageError("--long runs in one process; start several, each with its own folders")
+        self.is_worker = hasattr(config, "workerinput")
         minutes = config.option.minutes
         if minutes is not None and not minutes > 0:
             raise pytest.UsageError(f"--minutes {minutes:g}: must be more than 0")
@@ -96,12 +96,12 @@ class LongTests:
         self.commit = (ask_git(self.root, "rev-parse", "HEAD") or ["unknown"])[0]
         self.path = config.option.results or default_results()
         self.path.parent.mkdir(parents=True, exist_ok=True)
-        results = read_results(self.path)
-        self.last = {result["test"]: result for result in results}
-        self.last_pass = {result["test"]: result for result in results if result["outcome"] == "passed"}
+        self.earlier = config.workerinput["long_results"] if self.is_worker else read_results(self.path)
+        self.last = {result["test"]: result for result in self.earlier}
+        self.last_pass = {result["test"]: result for result in self.earlier if result["outcome"] == "passed"}
         self.changed_files = cache(lambda commit: ask_git(self.root, "diff", "--name-only", commit, "--"))
         self.tests = []
-        self.reports = []
+        self.reports = defaultdict(list)
         self.has_passed_any = False
 
     def has_changed(self, test):
@@ -130,31 +130,38 @@ class LongTests:
         items[:] = *first_cases.values(), *further
         self.tests = [item.nodeid for item in items]
 
+    @pytest.hookimpl(optionalhook=True)
+    def pytest_configure_node(self, node):
+        """All workers must have the same order, also one that replaces a crashed worker."""
+        node.workerinput["long_results"] = self.earlier
+
+    @pytest.hookimpl(optionalhook=True)
+    def pytest_xdist_node_collection_finished(self, ids):
+        self.tests = ids
+
     @pytest.hookimpl(tryfirst=True)
-    def pytest_runtestloop(self, session):
-        if session.config.option.collectonly or session.testsfailed:
-            return None
-        for item, following in zip(session.items, [*session.items[1:], None], strict=False):
-            if now() >= self.deadline or session.shouldfail or session.shouldstop:
-                break
-            item.config.hook.pytest_runtest_protocol(item=item, nextitem=following)
-        return True
+    def pytest_runtest_protocol(self):
+        """After the deadline, tell pytest that each further test has been dealt with."""
+        return True if now() >= self.deadline else None
 
     def pytest_runtest_logreport(self, report):
-        self.reports.append(report)
-        if report.when != "teardown":
+        """The last report of a test is that of its teardown, or that of the crash of its worker."""
+        if self.is_worker:
             return
-        outcomes = {"passed" if hasattr(phase, "wasxfail") else phase.outcome for phase in self.reports}
-        if all(phase.when != "call" for phase in self.reports):
+        self.reports[report.nodeid].append(report)
+        if report.when in ("setup", "call"):
+            return
+        phases = self.reports.pop(report.nodeid)
+        outcomes = {"passed" if hasattr(phase, "wasxfail") else phase.outcome for phase in phases}
+        if all(phase.when != "call" for phase in phases):
             outcomes.add("skipped")
         result = {
             "test": report.nodeid,
             "commit": self.commit,
             "outcome": next(outcome for outcome in ("failed", "skipped", "passed") if outcome in outcomes),
-            "seconds": round(sum(phase.duration for phase in self.reports), 1),
+            "seconds": round(sum(phase.duration for phase in phases), 1),
             "at": report.stop,
         }
-        self.reports.clear()
         self.has_passed_any |= result["outcome"] == "passed"
         self.last[report.nodeid] = result
         with self.path.open("a", encoding="utf-8") as file:
@@ -162,7 +169,7 @@ class LongTests:
 
     def pytest_sessionfinish(self, session):
         """A session in which every test was skipped, or none has started, has shown nothing."""
-        if not (session.exitstatus or self.has_passed_any or session.config.option.collectonly):
+        if not (self.is_worker or session.exitstatus or self.has_passed_any or session.config.option.collectonly):
             session.exitstatus = pytest.ExitCode.NO_TESTS_COLLECTED
 
     def pytest_terminal_summary(self, terminalreporter):
@@ -176,4 +183,6 @@ class LongTests:
         for report in terminalreporter.stats.get("skipped", ()):
             if report.when == "collect":
                 terminalreporter.line(f"{report.nodeid}: skipped as a whole, and not counted")
+            else:
+                terminalreporter.line(f"{report.nodeid}: skipped")
         terminalreporter.line(f"the results are in {self.path}")

@@ -8,6 +8,7 @@ import sys
 
 import pytest
 
+from tests.long_tests import read_results
 from tests.tree import ROOT
 
 pytestmark = pytest.mark.slow
@@ -83,3 +84,25 @@ def test_the_first_pass_has_one_case_of_each_function_and_the_cases_take_turns(p
 
     assert cases_run("--first-pass") == ["x[1]", "y"]
     assert cases_run() == ["x[2]", "y", "x[1]"]
+
+
+def test_several_workers_record_each_result_once_and_a_crash_is_a_failure(project):
+    (project / "tests/test_z.py").write_text(f"{HEAD}def test_dies(): os._exit(1)\ndef test_skips(): pytest.skip()\n")
+    output = run(project, "-p", "xdist.plugin", "-n", "2", FAIL_b="1")
+    results = read_results(project.parent / "logproof/long-tests.jsonl")
+    outcomes = sorted((result["test"].partition("::test_")[2], result["outcome"]) for result in results)
+    assert outcomes == [("a", "passed"), ("b", "failed"), ("c", "passed"), ("dies", "failed"), ("skips", "skipped")]
+    assert "2 of 5 long tests passed" in output
+    assert "tests/test_z.py::test_skips: skipped" in output
+    assert "exit code 1" in output
+    assert "exit code 5" in run(project, "-p", "xdist.plugin", "-n", "2", "--minutes", "0.000001")
+
+
+def test_a_case_that_loops_over_nothing_fails(project):
+    cases = "@pytest.mark.parametrize('n', [0, 1])\n"
+    loop = "    for i in range(n):\n        assert i == 0\n"
+    tests = f"{cases}def test_x(n):\n{loop}{cases}def test_y(n):\n{loop}    assert os\n"
+    (project / "tests/test_z.py").write_text(HEAD + tests)
+    output = run(project, "-p", "empty_loops", "tests/test_z.py")
+    assert re.findall(r"::test_(\S+) FAILED", output) == ["x[0]"]
+    assert "this case has examined nothing" in output

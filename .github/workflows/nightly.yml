@@ -22,7 +22,7 @@ jobs:
           key: long-tests-${{ github.run_id }}
           restore-keys: long-tests-
       - run: pip install -e '.[dev,browser,plot]' && logproof systems install kafka
-      - run: pytest --long --minutes 240
+      - run: pytest --long --minutes 240 -n 2
       - uses: actions/cache/save@v6
         if: always()
         with:

@@ -83,7 +83,7 @@ def test_compiled_code_does_what_the_specs_of_the_catalogue_say(name: str) -> No
 
 
 @pytest.mark.deep
-@pytest.mark.parametrize("name", NAMES)
+@pytest.mark.parametrize("name", [name for name in NAMES if versions(find_spec(name), replacing=False)])
 def test_compiled_code_does_what_their_variants_say(name: str) -> None:
     spec = find_spec(name)
     options = as_verified(at(spec))
@@ -92,7 +92,7 @@ def test_compiled_code_does_what_their_variants_say(name: str) -> None:
 
 
 @pytest.mark.deep
-@pytest.mark.parametrize("name", NAMES)
+@pytest.mark.parametrize("name", [name for name in NAMES if versions(find_spec(name), replacing=True)])
 def test_compiled_code_does_what_versions_with_other_actions_say(name: str) -> None:
     spec = find_spec(name)
     for variant in versions(spec, replacing=True):
