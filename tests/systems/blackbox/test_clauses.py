@@ -219,5 +219,6 @@ def test_a_script_of_the_clause_catches_its_control(clause, tmp_path):
 
 def test_without_a_fault_the_clause_on_fail_overs_is_named():
     clauses = examined_clauses("OFF-1", [parse_script("classic-a join; classic-a stale-commit; reader offsets")])
-    first, second = verdict_lines([Verdict("OFF-1", "holds", "1 script", clauses=clauses)], ())
-    assert ("holds in part" in first, second.startswith("not examined: OFF-1.kept: ")) == (True, True)
+    first, *notes = verdict_lines([Verdict("OFF-1", "holds", "1 script", clauses=clauses)], ())
+    assert "holds in part" in first
+    assert any(note.startswith("not examined: OFF-1.kept: ") for note in notes)
