@@ -11,7 +11,7 @@ import sys
 from dataclasses import dataclass
 from typing import cast
 
-from logproof.checkers.counterexample.false_part import false_parts
+from logproof.checkers.counterexample.conditions import false_parts
 from logproof.checkers.counterexample.refinement import RefinementCheck
 from logproof.checkers.host.load_spec import describe_ablations
 from logproof.checkers.results.printable import printable, wants_colour

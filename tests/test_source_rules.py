@@ -42,7 +42,7 @@ RUNNERS_OF_CODE = {"eval", "exec", "compile", "__import__"}
 RUN_SPECS = {
     "checkers/compiler/translation/source.py",
     "checkers/compiler/translation/overflow.py",
-    "checkers/counterexample/false_part.py",
+    "checkers/counterexample/conditions.py",
     "checkers/evidence/edits/rewriting.py",
     "checkers/prove/mining/atoms.py",
     "checkers/traces/split_properties.py",

@@ -9,8 +9,8 @@ from __future__ import annotations
 from functools import cache
 from typing import Any, Final
 
+from logproof.checkers.counterexample.conditions import find_guard
 from logproof.checkers.refinement.groups.single_step import NO_LIMIT, Refused
-from logproof.checkers.refinement.guards import find_guard
 from logproof.specs.language.instance import FIXED, BoundAction, Instance, variants
 from logproof.specs.replication.kraft import whole_protocol
 

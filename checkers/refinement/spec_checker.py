@@ -11,7 +11,7 @@ from collections.abc import Collection, Iterator, Mapping, Sequence, Sized
 from dataclasses import replace
 from itertools import islice
 
-from logproof.checkers.refinement.guards import Guard, find_guard
+from logproof.checkers.counterexample.conditions import Guard, find_guard
 from logproof.checkers.refinement.oracle import (
     FALSE_PROPERTY,
     FAULT,

@@ -6,8 +6,8 @@ import re
 from dataclasses import replace
 from typing import Final
 
-from logproof.checkers.traces.conditions import refusing_conditions
 from logproof.checkers.traces.fitting import Run
+from logproof.checkers.traces.guard_values import explain_refusal
 from logproof.checkers.traces.ids import Numbering
 from logproof.checkers.traces.logged_steps import Expected, LoggedStep, first_difference
 from logproof.checkers.traces.machine import Machine
@@ -72,7 +72,7 @@ class Explainer:
         return replace(self.blank, kind="parameter", reason=f"{name} must be {layout.scalar.range_text}")
 
     def _guard(self) -> Mismatch:
-        conditions = refusing_conditions(self.machine, self.action, self.failure.binding, self.wording)
+        conditions = explain_refusal(self.machine, self.action, self.failure.binding, self.wording)
         if broken := self.machine.rules.broken:
             return replace(mismatch_of_rule(broken[-1], self.step.line), conditions=tuple(conditions))
         comment = next((condition.comment for condition in reversed(conditions) if condition.comment), "")

@@ -7,8 +7,8 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Final
 
+from logproof.checkers.counterexample.conditions import Condition
 from logproof.checkers.results.verdict import VerdictName, worst
-from logproof.checkers.traces.conditions import Condition
 from logproof.checkers.traces.lines import Line
 from logproof.specs.contract_rules import Rule
 

@@ -32,8 +32,8 @@ from collections.abc import Callable, Iterable
 from inspect import isasyncgenfunction, isawaitable, isgeneratorfunction
 from typing import Any, Final, NamedTuple
 
+from logproof.checkers.counterexample.conditions import find_guard
 from logproof.checkers.host.awaiting import Awaiter
-from logproof.checkers.refinement.guards import find_guard
 from logproof.checkers.results.verdict import UserError
 from logproof.specs.language import Record
 from logproof.specs.language.schema import Path, show_path, struct_of

@@ -12,6 +12,7 @@ from typing import Any, Final, NamedTuple, cast
 
 import numpy as np
 
+from logproof.checkers.counterexample.conditions import find_guard
 from logproof.checkers.counterexample.faults import FAULT_ERRORS
 from logproof.checkers.counterexample.file_format import Change, changes, fields_of, read_integers, read_step
 from logproof.checkers.counterexample.offsets_migration import rename_in_step
@@ -21,7 +22,6 @@ from logproof.checkers.host.files.json_input import Node
 from logproof.checkers.refinement import quorum_oracle
 from logproof.checkers.refinement.clients import consumer_states, log_states, producer_states
 from logproof.checkers.refinement.groups import classic_oracle, consumer_oracle, follower, share_states
-from logproof.checkers.refinement.guards import find_guard
 from logproof.checkers.refinement.offsets import offset_states
 from logproof.checkers.refinement.oracle import FAULT, NOT_ALLOWED, safety_properties
 from logproof.checkers.refinement.partition_spec import bounds_of

@@ -3,7 +3,7 @@
 import pytest
 
 from logproof import Array, Bool, Int, Maybe, Record, Spec, action, bound
-from logproof.checkers.counterexample.false_part import false_parts
+from logproof.checkers.counterexample.conditions import false_parts
 from logproof.specs.language.instance import at
 
 SIZE = bound("size", 3, low=1, high=3, doc="logs")
@@ -89,4 +89,4 @@ def test_the_false_part_has_its_line_and_its_values(invariant):
     parts = false_parts(instance, invariant, [next(instance.initial_states())])
     assert [str(part).partition(": ")[2] for part in parts] == EXPECTED[invariant]
     line = invariant.__code__.co_firstlineno + (2 if invariant is early_return else 1)
-    assert all(part.place == f"test_false_part.py:{line}" for part in parts[:1])
+    assert all(part.place == f"test_conditions.py:{line}" for part in parts[:1])
