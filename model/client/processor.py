@@ -232,7 +232,7 @@ class Processor(Consumer):
         return self.start_again("crash", now)
 
     def start_again(self, why: str, now: int) -> bool:
-        """Be a new process."""
+        """Restart with a new producer."""
         self.leave_attempt(now)
         self.supervisor.report(now, self.number, why)
         self.replace_producer()

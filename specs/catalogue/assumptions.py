@@ -25,8 +25,8 @@ class Assumption:
 
 REPLICAS_SURVIVE: Final = Assumption(
     "replicas_survive",
-    "Some replica that can be elected cleanly survives the faults. It need not if min.insync.replicas "
-    "replicas, or all of a smaller ISR, are killed, lose data or are moved.",
+    "Some replica that can be elected cleanly survives the faults. A run is excused if kills, losses of data or "
+    "reassignments hit min.insync.replicas replicas, or the whole ISR.",
     share_max=0.15,
 )
 VOTERS_KEEP_DISKS: Final = Assumption(

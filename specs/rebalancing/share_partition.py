@@ -141,7 +141,7 @@ def leader_begin(s: State, replica: int, leader_epoch: int, end_offset: int) -> 
 @upholds("GRP-6")
 @action(leader_epoch=Maybe(NUMBER), start_offset=Maybe(OFFSET), removed_before=OFFSET)
 def coordinator_commit(s: State, leader_epoch: int, start_offset: int, removed_before: int) -> bool:
-    """The next version has all of the last one, and only what members have accepted or retention has removed besides.
+    """A commit keeps all finished records, and adds only accepted or deleted ones.
 
     Former leaders write nothing. The group starts where a leader has said, and then at the first record that is left.
     """

@@ -17,7 +17,7 @@ from logproof.specs.language import SpecError
 
 SUPPORTING: Final = "it is a supporting rule, and states no clause"
 EXCUSED_BY_CHANCE: Final = 3
-"""So many runs more than its share may be excused by an assumption. In a few runs, a share says little."""
+"""Extra runs that an assumption may excuse above its limit, because small samples vary."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -125,7 +125,7 @@ class OffsetStates(GrowingJournal):
         return commit
 
     def next_commit(self) -> int:
-        """The number of a commit that nobody has sent."""
+        """Return the next unused commit number."""
         self.make_room("max_commits", self.sent + 1)
         return self.sent
 

@@ -1,4 +1,4 @@
-"""Names of states: equal for what goes on equally, different for all else."""
+"""Two states have the same fingerprint only if they behave alike."""
 
 from __future__ import annotations
 
