@@ -6,7 +6,6 @@ from pathlib import Path
 
 import pytest
 
-from logproof.checkers.fuzzers.catalogue import FUZZERS
 from logproof.checkers.history.anomalies.allowed import ALLOWED
 from logproof.checkers.history.anomalies.catalogue import EXPLANATIONS, SEVERITY_OF
 from logproof.checkers.history.findings.failure_rule import ON_REQUEST, OTHER_FINDINGS, RANKS
@@ -104,14 +103,6 @@ def describe_guarantees():
     yield table(("name", "assumption", "clauses", "largest share of excused runs"), rows)
 
 
-def describe_fuzzers():
-    rows = [
-        (f"`{name}`", fuzzer.summary, f"`{fuzzer.control}`", *map(str, fuzzer.seeds))
-        for name, fuzzer in FUZZERS.items()
-    ]
-    yield table(("fuzzer", "runs", "control", "`--quick`", "`pytest tests/guarantees`", "`verify`", "`--deep`"), rows)
-
-
 def describe_proofs():
     def sizes(bounds):
         return "<br>".join(f"`{name}`: {size}" for name, size in bounds.items())
@@ -128,7 +119,6 @@ def describe_proofs():
 PAGES = {
     "reference/proofs": describe_proofs,
     "reference/guarantees": describe_guarantees,
-    "internals/fuzzers": describe_fuzzers,
     "reference/commands": describe_commands,
     "reference/api": describe_api,
     "reference/anomalies": describe_anomalies,

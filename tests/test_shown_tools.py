@@ -34,7 +34,7 @@ PROGRAMS = (
 RUN_ELSEWHERE = {"pytest", "python -m build"}
 """By .ci/run, and by tests/test_installed.py."""
 NOT_RUN = r"kafka-[\w.-]+ |kcat |dask |go install |docker compose |terraform |pytest -n$"
-"""The tools of other projects, of which docs/internals/testing.md says so, and the name of an option."""
+"""The tools of other projects, of which docs/internals/contributing.md says so, and the name of an option."""
 INSTALLS = {
     ".": "clone without links",
     "path/to/logproof": "clone without links",

@@ -4,7 +4,8 @@ import pytest
 
 from logproof.cli.list import bugs_of, format_bound
 from logproof.reports.spec_description import actions_of, describe_action, fields_of, introduction_of, record_docs
-from logproof.specs.catalogue import all_specs
+from logproof.specs.catalogue import all_specs, find_spec
+from logproof.specs.catalogue.followed import MAIN_SPECS
 from logproof.specs.language.properties import properties
 from tests.tree import ROOT
 
@@ -36,9 +37,10 @@ def describe(spec):
 
 @pytest.mark.slow
 def test_the_page_is_up_to_date(request):
-    specs = sorted(all_specs(), key=lambda spec: not spec.name.endswith("_contract"))
-    overview = table(("spec", ""), [(f"[`{spec.name}`](#{spec.name})", spec.doc) for spec in specs])
-    parts = [GENERATED, overview, *(part for spec in specs for part in describe(spec))]
+    specs = [*map(find_spec, MAIN_SPECS), *(spec for spec in all_specs() if spec.name.endswith("_contract"))]
+    described = {spec.name for spec in specs}
+    others = table(("spec", ""), [(f"`{spec.name}`", spec.doc) for spec in all_specs() if spec.name not in described])
+    parts = [GENERATED, *(part for spec in specs for part in describe(spec)), "## The other specs", others]
     text = PAGE.read_text(encoding="utf-8")
     wanted = text.partition(GENERATED)[0] + "\n\n".join(parts) + "\n"
     if request.config.getoption("--rewrite-scenarios"):

@@ -1,6 +1,6 @@
 """Hooks of MkDocs. The manual links to a few files outside of `docs/`, such as the changelog; the site gets copies.
 
-The sidebar lists the findings by their system, and each finding opens with its harm.
+The menu follows the sections of `docs/README.md`. It lists the findings by their system, and each opens with its harm.
 """
 
 from __future__ import annotations
@@ -12,7 +12,6 @@ from pathlib import Path
 
 from mkdocs.config.defaults import MkDocsConfig
 from mkdocs.structure.files import File, Files
-from mkdocs.structure.nav import Navigation, Section
 from mkdocs.structure.pages import Page
 
 from logproof.specs.catalogue.findings import FINDINGS, KAFKA, PAGES, BugReport
@@ -20,6 +19,7 @@ from logproof.specs.catalogue.findings import FINDINGS, KAFKA, PAGES, BugReport
 ROOT = Path(__file__).resolve().parents[1]
 DOCS = ROOT / "docs"
 LINKED_PATH = re.compile(r"(?<=\]\()[\w./-]+\.\w+(?=[)#])")
+Menu = list[str | dict[str, list[str]]]
 
 
 def place_in_site(path: Path) -> Path:
@@ -41,20 +41,31 @@ def page_of(finding: BugReport) -> str:
     return finding.link.partition("#")[0]
 
 
-def on_nav(nav: Navigation, **_others: object) -> Navigation:
-    """Give the findings of each system their own section, so that a bug of another broker is not taken for Kafka's."""
-    findings = next(item for item in nav.items if isinstance(item, Section) and item.title == "Findings")
-    pages = {Path(page.file.src_uri).name: page for page in findings.children if isinstance(page, Page)}
+def findings_by_system() -> Menu:
+    """Each system has its own section, so that a bug of another broker is not taken for Kafka's."""
     systems = sorted({finding.system for finding in FINDINGS}, key=lambda system: (system != KAFKA, system.casefold()))
-    findings.children = [page for page in pages.values() if page.is_index]
+    menu: Menu = []
     for system in systems:
-        names = dict.fromkeys(page_of(finding) for finding in FINDINGS if finding.system == system)
-        section = Section(system, [pages[name] for name in names])
-        section.parent = findings
-        for page in section.children:
-            page.parent = section
-        findings.children.append(section)
-    return nav
+        pages = dict.fromkeys(f"findings/{page_of(finding)}" for finding in FINDINGS if finding.system == system)
+        menu.append({system: list(pages)})
+    return menu
+
+
+def menu_of(section: str) -> Menu:
+    """The pages to which a section of the index links, in its order. After guides, reference pages get a submenu."""
+    paths = dict.fromkeys((DOCS / path).resolve() for path in LINKED_PATH.findall(section))
+    pages = [place_in_site(path).as_posix() for path in paths]
+    guides = [page for page in pages if page.startswith("guides/")]
+    if guides:
+        return [*guides, {"Reference": [page for page in pages if page not in guides]}]
+    return [*pages, *findings_by_system()] if "findings/README.md" in pages else [*pages]
+
+
+def on_config(config: MkDocsConfig) -> MkDocsConfig:
+    """Give the menu an entry for each section of the index."""
+    _, *sections = (DOCS / "README.md").read_text(encoding="utf-8").split("\n## ")
+    config.nav = ["README.md", *({section.splitlines()[0]: menu_of(section)} for section in sections)]
+    return config
 
 
 def summary_of(finding: BugReport) -> str:

@@ -5,6 +5,40 @@ listed. So two of five seeds are *wide*: there, each value is drawn from its dom
 
 The further choices have names of their own, and their first alternative keeps the usual value. So a saved run without
 them stays the same run, and shrinking leads to the usual values.
+
+Left out: these values are fixed, or come from a short list.
+
+- `brokers`: 3 brokers; latencies; the intervals of heartbeats and cleanings; retention; the size of a segment.
+- `clients`: all settings; one partition in each topic.
+- `replicas`: 3 replicas; 4 keys; transactions begin at sequence number 0.
+- `elections`: one topic of up to 2 partitions; up to 3 replicas of a topic that is created again.
+- `quorum`: latencies; the backoff of a retry.
+- `classic-group`, `consumer-group`: two topics; two instance ids.
+- `group-offsets`: one member; two producers.
+- `transaction-coordinator`: the requests have one transactional id.
+- `share-state`: one partition.
+- `producer`: 3 brokers; `buffer.memory`; the list of errors.
+- `consumer`: 3 brokers; the list of errors; epochs and offsets of responses differ by at most 2 from the expected ones.
+- `group-member`: the interval of heartbeats; the backoff.
+- `transactional-producer`: all timeouts; the list of errors.
+- `producer-states`: epochs differ by at most 1 from the current one.
+- `cleaner`: 4 keys; two producers.
+- `log-limits`: the size of a batch; timestamps.
+- `log-damage`: the kinds of damage.
+- `log-faults`, `log-reads`, `log-compaction`, `log-producers`, `log-crashes`: the policy `compact,delete`; five
+  producers; two codecs; the size of a value; the settings of crowded runs.
+- `batches`: up to 8 records, except in crowded runs; the list of invalid batches.
+- `control-records`: directory ids; one change of a record.
+- `group-records`: 8 members and 3 partitions; the characters of a text.
+- `index-files`: 3 entries of an index before the change.
+- `text-files`: the names of topics.
+- `wide-clusters`, replicas: 8 batches of a fetch; `max.message.bytes`; the settings that an operator changes during a
+  run.
+- `wide-clusters`, brokers: latencies; the rates and durations of faults.
+- `wide-clusters`, controllers: 8 entries of a fetch; no observers.
+- `wide-clusters`, producers and consumers: the numbers of clients; the size of a record.
+- `wide-clusters`, groups, transactions and share groups: the numbers of members; `group.max.size`; the retention of
+  offsets, and how often offsets are checked.
 """
 
 from __future__ import annotations

@@ -22,7 +22,7 @@ FEW_VALUES = {
     "Settings.fetch_size", "Settings.entries_max", "Settings.group_max_size", "Settings.offsets_check_interval_ms",
     "Settings.offsets_retention_check_interval_ms", "ProducerSettings.acks", "TransactionSettings.version",
 }  # fmt: skip
-"""The numbers that `wide-clusters` leaves as they are, and those with a small domain. fuzzers.md names them."""
+"""The numbers that `wide-clusters` leaves as they are, and those with a small domain. domains.py names them."""
 
 
 def systems_of(seeds):
