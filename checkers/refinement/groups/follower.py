@@ -150,9 +150,10 @@ class GroupFollower(GroupObserver):
         self.check_room(consumer)
 
     def remove_group(self) -> None:
-        """The generations or epochs of the group start over."""
-        self.end_journal("a group was removed")
-        self.journal.is_excused = excuses(GROUP_STAYS, is_broken=True)
+        """The generations or epochs of the group start over. If the journal has ended before, that skips no check."""
+        if excuses(GROUP_STAYS, is_broken=self.journal.narrowing is None):
+            self.end_journal("a group was removed")
+            self.journal.is_excused = True
 
     def request_in_vain(self, request: Request) -> None:
         """The specs have no such requests. A heartbeat of the classic protocol changes nothing that they have."""
