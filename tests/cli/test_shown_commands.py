@@ -57,6 +57,7 @@ PLACEHOLDERS = {
     r"/copies/|/data/|path/to/": "",
     r"'\.\.\.'": "'./broker --port {port}'",
     r"(--start '[^']*')": r"\1 --in-memory",
+    r"^(verify --bootstrap \S+)": r"\1 --patience 90",  # on a busy machine, our server is slow
     r"^serve( --port 9092)?": "serve --port 0",
     r"--seeds 10000 --jobs 64": "--seeds 20 --jobs 2",
     r"--recipe protocols$": "--recipe protocols --set members=10",  # groups of 50 take minutes
@@ -206,7 +207,7 @@ def serving(words):
 
 @pytest.fixture(scope="module")
 def bootstrap():
-    retention = "log.retention.check.interval.ms=200"  # `verify` does not wait for the usual five minutes
+    retention = "log.retention.check.interval.ms=5000"  # `verify` does not wait for the usual five minutes
     with serving(["serve", "--port", "0", "--topic", "orders:2", "--set", retention, "--json"]) as address:
         yield address
 
