@@ -157,7 +157,8 @@ def check_trace(  # noqa: PLR0913 - as the options of the command
         hidden: The actions that may happen between the steps.
         bugs: Ablations, or a historic version, that the implementation shares with a spec.
         max_steps: How many steps the search may try without getting to a new line.
-        require: The actions that must occur. If one does not, the verdict is unknown.
+        require: The actions and situations that must occur, and the clauses that must be examined. Otherwise the
+            verdict is unknown.
         expected_failures: The rules of contracts that may be broken.
         partial: Whether the system was running before the first step.
         **bounds: The bounds that are not to be fitted to the trace.

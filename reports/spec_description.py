@@ -13,6 +13,7 @@ from typing import Any
 
 from logproof.checkers.traces.contracts.catalogue import NEEDS_ALL_PARAMETERS, OTHER_ACTIONS, Contract, contract_of
 from logproof.checkers.traces.reads import definition_of
+from logproof.specs.contract_situations import Situation
 from logproof.specs.language import Array, Bag, Bool, ElementOf, Id, Int, Maybe, Nested, OneOf, Record, Seq, SetOf, Spec
 from logproof.specs.language.rebinding import outer_value
 from logproof.specs.language.schema import is_record
@@ -135,6 +136,11 @@ def as_in_traces(action: ActionDescription, contract: Contract) -> ActionDescrip
         f"{rule.label} ({', '.join(rule.guarantees)}): {rule.refusal}" for rule in contract.rules_of(action.name)
     )
     return replace(action, parameters=action.parameters | optional, refusals=refusals)
+
+
+def situations_in(spec: Spec) -> list[Situation]:
+    contract = contract_of(spec)
+    return [] if contract is None else contract.situations
 
 
 def introduction_of(spec: Spec) -> list[str]:

@@ -15,6 +15,7 @@ from logproof.checkers.traces.results import Mismatch, Row, SpecResult, TraceRes
 from logproof.checkers.traces.wording import ELEMENTS_MAX, listed
 from logproof.reports.spec_proof import show_bounds
 from logproof.specs.catalogue.guarantees import CLAUSES, GUARANTEES
+from logproof.specs.contract_situations import SITUATIONS
 
 RECORD_LENGTH_MAX: Final = 14
 
@@ -37,6 +38,7 @@ def account_lines(result: TraceResult) -> Iterator[str]:
     if result.verdict == "holds":
         if result.clauses_examined:
             yield f"clauses that were examined: {', '.join(result.clauses_examined)}"
+        yield from situation_lines(result.situations)
         reasons = result.clauses_not_examined
         for clause, reason in reasons.items():
             if reason != NO_RULE:
@@ -48,6 +50,14 @@ def account_lines(result: TraceResult) -> Iterator[str]:
         yield f"skipped {quantity(sum(result.skipped_lines.values()), 'line')}: {kinds}"
     if result.ignored_keys:
         yield f"keys of the lines that were ignored: {', '.join(result.ignored_keys)}"
+
+
+def situation_lines(counts: Mapping[str, int]) -> Iterator[str]:
+    if occurred := counts_text(counts):
+        yield f"situations that occurred: {occurred}"
+    for name, count in counts.items():
+        if not count:
+            yield f"situation that never occurred: {name}: {SITUATIONS[name].sentence}"
 
 
 def spec_lines(result: SpecResult) -> Iterator[str]:

@@ -2,13 +2,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 
 from logproof.checkers.results.verdict import UserError
 from logproof.checkers.traces.contracts.catalogue import BY_GROUP, BY_PARTITION, contract_of
-from logproof.checkers.traces.contracts.coverage import account_for_clauses, find_idleness
+from logproof.checkers.traces.contracts.coverage import (
+    account_for_clauses,
+    count_situations,
+    find_idleness,
+    requirable_names,
+)
 from logproof.checkers.traces.contracts.equal_clocks import propose_order
 from logproof.checkers.traces.contracts.stream_check import check_stream
 from logproof.checkers.traces.contracts.vocabulary import vocabulary_of
@@ -22,6 +27,7 @@ from logproof.checkers.traces.reading.settings import require_rule
 from logproof.checkers.traces.results import SpecResult, TraceOptions, TraceResult, merge_results
 from logproof.checkers.traces.searched import action_names, question_for, search_result
 from logproof.checkers.traces.streams import split_by_stream, with_topic_names
+from logproof.specs.contract_situations import SITUATIONS
 from logproof.specs.language.instance import Instance
 from logproof.specs.language.nearest_names import hint_for
 from logproof.specs.language.renamed_bounds import current_bounds
@@ -46,16 +52,34 @@ def check_logged(trace: LoggedTrace, instances: Sequence[Instance], options: Tra
         may_differ = trace.reader.taken_from_beside or any(result.verdict != "holds" for result in results)
         if may_differ and (plain := plain_reading(trace)):
             results = tuple(map(prefer_plain, results, results_for(plain, instances, options)))
-    examined, not_examined = account_for_clauses(instances, results)
+    situations = count_situations(results, options.caused_situations)
+    examined, not_examined = account_for_clauses(instances, results, situations)
     occurred = {mismatch.rule for result in results for mismatch in result.expected_failures}
-    return TraceResult(
+    whole = TraceResult(
         results,
         ignored_keys=tuple(trace.reader.ignored_keys),
         skipped_lines=dict(trace.reader.skipped.most_common()),
         clauses_examined=examined,
         clauses_not_examined=not_examined,
         unbroken_expectations=tuple(rule for rule in options.expected_failures if rule not in occurred),
+        situations=situations,
     )
+    specs = []
+    for instance, result in zip(instances, results, strict=True):
+        unmet = unmet_requirements(whole, [name for name in options.required if name in requirable_names(instance)])
+        specs.append(result.without_verdict(describe_unmet(unmet)) if unmet and result.verdict == "holds" else result)
+    return replace(whole, specs=tuple(specs))
+
+
+def unmet_requirements(result: TraceResult, required: Iterable[str]) -> dict[str, str]:
+    """Those of some clauses and situations that a trace lacks, each with what it needs."""
+    lacking = {name: situation.sentence for name, situation in SITUATIONS.items() if not result.situations.get(name)}
+    lacking.update(result.clauses_not_examined)
+    return {name: lacking[name] for name in required if name in lacking}
+
+
+def describe_unmet(unmet: Mapping[str, str]) -> str:
+    return f"required, but not examined: {', '.join(f'{name} ({need})' for name, need in unmet.items())}"
 
 
 def results_for(trace: LoggedTrace, instances: Sequence[Instance], options: TraceOptions) -> tuple[SpecResult, ...]:
@@ -73,7 +97,8 @@ def check_options(trace: LoggedTrace, instances: Sequence[Instance], options: Tr
     actions = [name for instance in instances for name in action_names(instance)]
     bounds = [bound for instance in instances for bound in instance.spec.bounds]
     refuse_unknown(options.hidden, actions, f"{specs} has no action to hide by the name")
-    refuse_unknown(options.required, trace.reader.vocabulary, f"{specs} has no action to require by the name")
+    requirable = [*trace.reader.vocabulary, *(name for instance in instances for name in requirable_names(instance))]
+    refuse_unknown(options.required, requirable, f"{specs} has no action, clause or situation to require by the name")
     refuse_unknown(options.bounds, [bound.name for bound in bounds], f"{specs} has no bound")
     for bound in bounds:
         value = options.bounds.get(bound.name, bound.low)

@@ -27,11 +27,13 @@ class TraceOptions:
     """The actions that may happen between the lines."""
     tries_max: int = TRIES_MAX
     required: Collection[str] = ()
-    """The actions that must occur."""
+    """The actions and situations that must occur, and the clauses that must be examined."""
     expected_failures: Collection[str] = ()
     """The rules of contracts that may be broken."""
     is_partial: bool = False
     """Whether the system was running before the first line."""
+    caused_situations: Collection[str] = ()
+    """The situations that a fixture has brought about, whether or not the steps show them."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -121,6 +123,8 @@ class SpecResult:
     """The rules of a contract that had something to examine in some partition or group."""
     remarks: tuple[str, ...] = ()
     """What has narrowed the check."""
+    situations: Mapping[str, int] = field(default_factory=dict)
+    """How often the steps show each situation of a contract."""
 
     @property
     def steps(self) -> int:
@@ -152,6 +156,8 @@ class TraceResult:
     """The other clauses of these contracts' guarantees, each with the reason."""
     unbroken_expectations: tuple[str, ...] = ()
     """The expected failures that did not occur."""
+    situations: Mapping[str, int] = field(default_factory=dict)
+    """How often each situation in which the contracts' rules matter has occurred."""
 
     @property
     def verdict(self) -> VerdictName:
@@ -172,6 +178,7 @@ def merge_results(results: Sequence[SpecResult]) -> SpecResult:
         expected_failures=first_of_each_rule(mismatch for result in results for mismatch in result.expected_failures),
         bounds={name: max(result.bounds.get(name, 0) for result in results) for name in decisive.bounds},
         actions=sum_counts(result.actions for result in results),
+        situations=sum_counts(result.situations for result in results),
         hidden=sum_counts(result.hidden for result in results),
         guessed_parameters=sum_counts(result.guessed_parameters for result in results),
         incomplete_steps=sum(result.incomplete_steps for result in results),

@@ -28,7 +28,7 @@ def add_trace_arguments(group: _ArgumentGroup) -> None:
     add_list(group, "--spec", "SPEC", text)
     add_list(group, "--hidden", "ACTIONS", "actions that may happen between the lines, with commas")
     add_list(group, "--bug", "NAME", "follow the spec with this bug, or in this historic version")
-    add_list(group, "--require", "ACTIONS", "actions that must occur, with commas")
+    add_list(group, "--require", "NAMES", "actions, situations or clauses that must be examined, with commas")
     add_list(group, "--expected-failures", "RULES", "rules that may be broken: their names with commas, or a file")
 
 

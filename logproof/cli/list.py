@@ -12,7 +12,14 @@ from logproof.checkers.results.printable import printable
 from logproof.cli.report import Report, emit
 from logproof.old_names.tables import STILL_LISTED
 from logproof.reports.paragraphs import indented, text_width
-from logproof.reports.spec_description import actions_of, describe_action, fields_of, introduction_of, record_docs
+from logproof.reports.spec_description import (
+    actions_of,
+    describe_action,
+    fields_of,
+    introduction_of,
+    record_docs,
+    situations_in,
+)
 from logproof.specs.catalogue import all_specs
 from logproof.specs.language import Bound, Spec, Variant
 from logproof.specs.language.instance import variants
@@ -57,6 +64,7 @@ def describe(spec: Spec) -> Iterator[tuple[int, str]]:
     sections = {
         "bounds": [f"{format_bound(bound)}: {bound.doc}" for bound in spec.bounds],
         "properties": [f"{one.kind:<10} {one.name}: {one.first_sentence}" for one in properties(spec).values()],
+        "situations": [f"{one.label} ({', '.join(one.clauses)}): {one.sentence}" for one in situations_in(spec)],
         "bugs": [f"{variant.name}: {first_sentence(variant.doc)}" for variant in bugs_of(spec).values()],
     }
     for title, entries in sections.items():

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import shlex
 from collections.abc import Callable, Collection, Mapping, Sequence
+from dataclasses import replace
 from pathlib import Path
 from threading import Lock
 from typing import Any
@@ -13,13 +14,14 @@ import msgspec
 from logproof.api import as_names, trace_instances
 from logproof.checkers.environment.event_loop.escapes import watching
 from logproof.checkers.host.files.atomic_write import write_atomically
-from logproof.checkers.traces.check import check_logged
-from logproof.checkers.traces.contracts.coverage import IDLE
+from logproof.checkers.traces.check import check_logged, unmet_requirements
+from logproof.checkers.traces.contracts.coverage import IDLE, requirable_names
 from logproof.checkers.traces.lines import Line, as_logged
 from logproof.checkers.traces.reading.files import read_steps
 from logproof.checkers.traces.results import TRIES_MAX, TraceOptions, TraceResult
 from logproof.reports.trace_verdict import trace_lines
 from logproof.specs.language import Spec
+from logproof.specs.language.instance import Instance
 from logproof.testing.kept_files import shorten_path
 from logproof.testing.message import subject_of
 from logproof.testing.recorded_history import NothingExamined
@@ -41,6 +43,9 @@ class RecordedTrace:
         self._is_muted: Callable[[], bool] = lambda: False
         """Whether the caller belongs to a node that has just crashed."""
         self._notes = TraceNotes()
+        self._is_one_of_many = False
+        """Whether the test has other runs. A required clause or situation need then be in only one of them."""
+        self._caused_situations: Callable[[], Collection[str]] = tuple
 
     def step(self, action: str, /, state: Mapping[str, object] | None = None, **parameters: object) -> None:
         """Log a step with those of its parameters that are known.
@@ -83,11 +88,11 @@ class RecordedTrace:
             required=as_names(require),
             expected_failures=as_names(expected_failures),
             is_partial=partial,
+            caused_situations=self._caused_situations(),
         )
         with watching(None):  # the check is no part of a simulation
             instances = trace_instances(specs, as_names(bugs))
-            result = check_logged(read_steps(map(as_json, lines), "trace", instances), instances, options)
-            self._notes.add(result)
+            result = self._check(lines, instances, options)
             if result.verdict == "holds":
                 return result
             self.save(self._kept_file)
@@ -99,6 +104,16 @@ class RecordedTrace:
         failed = TraceResult(tuple(one for one in result.specs if one.verdict != "holds"))
         error = NothingExamined if all(one.reason.startswith(IDLE) for one in failed.specs) else AssertionError
         raise error("\n".join([*trace_lines(failed), f"The whole trace: {command}"]))
+
+    def _check(self, lines: Sequence[Line], instances: Sequence[Instance], options: TraceOptions) -> TraceResult:
+        requirable = {name for instance in instances for name in requirable_names(instance)}
+        of_any_run = [name for name in options.required if self._is_one_of_many and name in requirable]
+        of_this_run = [name for name in options.required if name not in of_any_run]
+        trace = read_steps(map(as_json, lines), "trace", instances)
+        result = check_logged(trace, instances, replace(options, required=of_this_run))
+        self._notes.add(result)
+        self._notes.add_requirements(of_any_run, unmet_requirements(result, of_any_run))
+        return result
 
     def save(self, path: str | Path) -> None:
         """Write the steps so far as JSON lines, for `logproof check --spec`."""

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
@@ -19,10 +19,19 @@ class TraceNotes:
         """How many traces have examined each clause."""
         self._guessed = Counter[str]()
         self._expected = Counter[str]()
+        self._situations = Counter[str]()
+        self._met = set[str]()
+        self.unmet: dict[str, str] = {}
+        """The required clauses and situations that no trace has had, each with what it needs."""
+
+    def add_requirements(self, required: Iterable[str], unmet: Mapping[str, str]) -> None:
+        self._met.update(name for name in required if name not in unmet)
+        self.unmet = {name: need for name, need in {**self.unmet, **unmet}.items() if name not in self._met}
 
     def add(self, result: TraceResult) -> None:
         self._clauses.update(dict.fromkeys(result.clauses_not_examined, 0))
         self._clauses.update(result.clauses_examined)
+        self._situations.update(result.situations)
         for spec in result.specs:
             self._steps.update(spec.actions)
             self._guessed.update(spec.guessed_parameters)
@@ -32,6 +41,7 @@ class TraceNotes:
         lists = {
             "actions that never occurred": [action for action, steps in self._steps.items() if not steps],
             "clauses that were not examined": sorted(clause for clause, traces in self._clauses.items() if not traces),
+            "situations that never occurred": [name for name, count in self._situations.items() if not count],
             "parameters that had to be guessed": list(self._guessed),
             "expected failures": list(self._expected),
         }

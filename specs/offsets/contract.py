@@ -1,9 +1,10 @@
 """The committed offsets of a consumer group: any implementation can follow this spec, including its crashes.
 
 The coordinator logs `assign` when it decides, with the same step as in `specs.rebalancing.contract`. It logs `commit`
-when it has accepted a commit and made it durable, and `fetch_offset` when it answers. A rejected commit is no step.
-Neither is a crash: if it loses a commit, the next `fetch_offset` shows that. An offset is that of the next record to
-read. The owner of a partition may commit a lower offset than before.
+when it has accepted a commit and made it durable, and `fetch_offset` when it answers. A rejected commit changes
+nothing, but `reject_commit` shows that fencing was tried. A crash is no step: if it loses a commit, the next
+`fetch_offset` shows that. An offset is that of the next record to read. The owner of a partition may commit a lower
+offset than before.
 
 Apache Kafka checks the generation of a commit, but not whether the member owns the partition. For such a coordinator,
 leave out the parameter `member` of `commit`. Log `process` only for at-least-once delivery of offsets without gaps.

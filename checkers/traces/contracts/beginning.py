@@ -74,7 +74,8 @@ class Beginning:
                 raise UserError(
                     f"{line.place}: voters is empty; list all voters, or leave out the step if there are none"
                 )
-            self._read(line.action, line.parameters)
+            if line.action != "reject_commit":  # it may name what the group does not have
+                self._read(line.action, line.parameters)
         self.first_ends = {name: self.logged_ends.get(name) or 0 for name in in_natural_order(self.names["replica"])}
         self.replica_base = max(self.first_ends.values(), default=0)
         lowest = min(self.client_offsets, default=0)

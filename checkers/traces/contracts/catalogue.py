@@ -14,11 +14,12 @@ from logproof.checkers.traces.contracts.replica_logs import ReplicaLogs
 from logproof.checkers.traces.contracts.watcher import Watcher
 from logproof.checkers.traces.reads import definition_of
 from logproof.specs.contract_rules import Rule
+from logproof.specs.contract_situations import Situation
 from logproof.specs.language import Bool, Id, Int, SetOf, Spec
 from logproof.specs.language.rebinding import outer_value
 from logproof.specs.log import contract as log
 from logproof.specs.offsets import contract as offsets
-from logproof.specs.offsets.state import MEMBER
+from logproof.specs.offsets.state import GENERATION, MEMBER
 from logproof.specs.offsets.state import OFFSET as GROUP_OFFSET
 from logproof.specs.rebalancing import contract as group
 from logproof.specs.replication.contract import isr, logs, majority
@@ -34,13 +35,16 @@ OTHER_ACTIONS: Final = {
     "settle": "The faults have ended, and the system has had the time to recover.",
     "assign_offset": "A replica gives a record in its entry at `offset` the offset at which clients see it.",
     "resume": "A member that has got a partition begins to read it at an offset.",
+    "reject_commit": "The coordinator has refused a commit with these values. It shows that fencing was needed.",
     "expel": "The coordinator removes a member.",
     "expel_all": "The coordinator starts without knowing its former members.",
 }
 """The actions that only watchers read, in some contracts."""
-NEEDS_ALL_PARAMETERS: Final = frozenset({"advance_log_start", "assign_offset", "resume"})
+NEEDS_ALL_PARAMETERS: Final = frozenset({"advance_log_start", "assign_offset", "resume", "reject_commit"})
 """The actions whose parameters are neither optional nor guessed."""
-NEEDS_WHOLE_FORM: Final = frozenset({"load_snapshot", "report_state", "change_voters", "assign_offset"})
+NEEDS_WHOLE_FORM: Final = frozenset(
+    {"load_snapshot", "report_state", "change_voters", "assign_offset", "reject_commit"}
+)
 """A logger's line is one of these steps only if it has all its parameters. Otherwise it is the program's own event."""
 OF_REPLICAS: Final[dict[str, Mapping[str, object]]] = {
     "append": {"offset": OFFSET, "epoch": EPOCH, "client_offset": log.OFFSET},
@@ -95,6 +99,10 @@ class Contract:
     def rules(self) -> list[Rule]:
         return sorted({rule for action in (*self.guards, *self.optional) for rule in self.rules_of(action)})
 
+    @cached_property
+    def situations(self) -> list[Situation]:
+        return [situation for situation in Situation if situation.action in self.guards]
+
 
 CONTRACTS: Final = (
     Contract(
@@ -135,6 +143,12 @@ CONTRACTS: Final = (
             "commit": {"member": MEMBER},
             "expel": {"member": MEMBER},
             "expel_all": {},
+            "reject_commit": {
+                "member": MEMBER,
+                "generation": GENERATION,
+                "partition": offsets.PARTITION,
+                "offset": GROUP_OFFSET,
+            },
             "reset_offset": {"expired": Bool()},
             "resume": {"member": MEMBER, "partition": offsets.PARTITION, "offset": GROUP_OFFSET},
         },

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Final
 
 from logproof.checkers.results.clauses import judge_clauses
@@ -17,6 +17,7 @@ from logproof.checkers.traces.lines import Line
 from logproof.checkers.traces.machine import INITIAL
 from logproof.checkers.traces.results import SpecResult
 from logproof.specs.contract_rules import RULES, Rule
+from logproof.specs.contract_situations import SITUATIONS, situations_of
 from logproof.specs.language import Spec
 from logproof.specs.language.instance import Instance
 
@@ -107,15 +108,47 @@ def needs_text(rule: Rule) -> str:
     return ", and ".join(need.replace("|", " or ").replace(".", " with ") for need in rule.needs)
 
 
+def requirable_names(instance: Instance) -> list[str]:
+    """The clauses and situations of a contract."""
+    contract = contract_of(instance.spec)
+    if contract is None:
+        return []
+    clauses = sorted({clause for rule in contract.rules for clause in rule.clauses})
+    return [*clauses, *(situation.label for situation in contract.situations)]
+
+
+def count_situations(results: Sequence[SpecResult], caused: Collection[str]) -> dict[str, int]:
+    """Two contracts may have counted the same lines."""
+    counts: dict[str, int] = {}
+    for counted in (*(result.situations for result in results), dict.fromkeys(caused, 1)):
+        for name, count in counted.items():
+            counts[name] = max(count, counts.get(name, 0))
+    return counts
+
+
+def missing_situation(clause: str, counts: Mapping[str, int]) -> str:
+    """What must happen for a clause to be examined, unless it has."""
+    names = [situation.label for situation in situations_of(clause)]
+    if not names or any(map(counts.get, names)):
+        return ""
+    if visible := [name for name in names if name in counts]:
+        return f"needs the situation {' or '.join(visible)}"
+    return f"needs the situation {names[0]}, which only the step {SITUATIONS[names[0]].action} shows"
+
+
 def account_for_clauses(
-    instances: Sequence[Instance], results: Sequence[SpecResult]
+    instances: Sequence[Instance], results: Sequence[SpecResult], situations: Mapping[str, int]
 ) -> tuple[tuple[str, ...], dict[str, str]]:
     """The clauses that were examined, and the other clauses of the contracts' guarantees, each with the reason."""
     rules = [rule for instance in instances if (contract := contract_of(instance.spec)) for rule in contract.rules]
-    examined = {clause for result in results for name in result.examined_rules for clause in RULES[name].clauses}
+    checked = {clause for result in results for name in result.examined_rules for clause in RULES[name].clauses}
+    examined = {clause for clause in checked if not missing_situation(clause, situations)}
     not_examined = {}
     for guarantee in sorted({guarantee for rule in rules for guarantee in rule.guarantees}):
         for clause in judge_clauses(guarantee, examined).unexamined:
+            if clause.id in checked:
+                not_examined[clause.id] = missing_situation(clause.id, situations)
+                continue
             own = [f"needs {needs_text(rule)}" for rule in rules if clause.id in rule.clauses]
             others = [
                 f"needs {contract.spec.name}"

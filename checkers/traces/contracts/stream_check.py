@@ -18,6 +18,7 @@ from logproof.checkers.traces.contracts.follower import ID_BOUNDS, Follower
 from logproof.checkers.traces.contracts.frames import frames_before
 from logproof.checkers.traces.contracts.given_offsets import is_given, with_given_offsets
 from logproof.checkers.traces.contracts.replica_logs import REPLICA_ACTIONS
+from logproof.checkers.traces.contracts.situations import GroupSituations, ReplicaSituations
 from logproof.checkers.traces.contracts.skips import without_refilled_skips
 from logproof.checkers.traces.contracts.watcher import Context
 from logproof.checkers.traces.fitting import ARRAY_BOUND_MAX
@@ -27,6 +28,7 @@ from logproof.checkers.traces.machine import INITIAL
 from logproof.checkers.traces.results import Frame, Mismatch, SpecResult, TraceOptions
 from logproof.checkers.traces.searched import blank_result, question_for, search_result
 from logproof.specs.contract_rules import RULES
+from logproof.specs.contract_situations import Situation
 from logproof.specs.language.instance import Instance
 
 Handler = Callable[[dict[str, Any]], None]
@@ -90,6 +92,7 @@ class ContractCheck:
             and not survey.uncertain
         ):
             self.findings.doubt = "clients have seen records, but the trace has no step of a replica"
+        self._situations = Counter[Situation]()
         self._searched_lines: list[Line] = []
         self._follower = None
         if not self._needs_search():
@@ -112,6 +115,9 @@ class ContractCheck:
             yield action, self._take
         for kind in self._watchers:
             yield from kind(self._context, self.findings.report).handlers().items()
+        for counter in (ReplicaSituations(self._context.logs, self._situations), GroupSituations(self._situations)):
+            if self._contract.situations and self._survey.uncertain.isdisjoint(counter.reads):
+                yield from counter.handlers().items()
 
     def _take(self, logged: dict[str, Any]) -> None:
         """Give the current line to the spec."""
@@ -169,6 +175,7 @@ class ContractCheck:
             expected_failures=tuple(self._describe(finding, frames) for finding in expected),
             examined_rules=tuple(examined),
             remarks=tuple(self._remarks()),
+            situations={situation.label: self._situations[situation] for situation in self._contract.situations},
         )
         if violations := tuple(self._describe(finding, frames) for finding in violated):
             return replace(result, verdict="violated", reason="", mismatch=violations[0], violations=violations)

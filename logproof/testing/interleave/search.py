@@ -205,6 +205,9 @@ class Search:
         if 2 * skipped > len(seeds):
             reason = f"{self.idle_reason} (in {skipped} of {quantity(len(seeds), 'seed')})"
             raise AssertionError("; ".join([reason, *self.node_exceptions.values()]))
+        if unmet := [f"{name} ({need})" for name, need in self.trace_notes.unmet.items()]:
+            tried = quantity(len(seeds), "seed")
+            raise NothingExamined(f"unknown: required, but not examined in {tried}: {', '.join(unmet)}")
         for sentence in (*self.node_exceptions.values(), *self.trace_notes.sentences()):
             note(printable(sentence))
         self.warn_of_weak_runs(seeds, last)
