@@ -63,14 +63,16 @@ from logproof.checkers.simulator.workload import (
 )
 from logproof.model.protocol import Error, Topic
 from logproof.model.quorum.node import Settings as QuorumSettings
+from logproof.systems.faults.hold_message import HoldMessage
 from logproof.systems.faults.on_step import OnStep
 
 __all__ = [
     "ALL_CHECKS", "WITHOUT_SPECS", "AbortTransaction", "Action", "ActiveController", "AlterTopic", "AnyOf", "At",
     "ChangeVoters", "Check", "CleanLog", "CloseConsumer", "Coordinator", "CreateTopic", "DelayRequest", "DelayResponse",
     "DeleteOffsets", "DeleteRecords", "DeleteTopic", "DeliverLate", "ElectLeader", "Error", "Every", "FailDisk",
-    "GrowTopic", "Isolate", "JumpClock", "Kill", "Leader", "LoseRequest", "Messages", "MoveReplicas", "Network",
-    "OnRequest", "OnStep", "Pause", "Property", "QuorumSettings", "Reassign", "Resign", "RestartInTurn", "Role",
-    "Scenario", "ScriptedCluster", "Send", "ShutDown", "Simulation", "SplitNetwork", "Stall", "Stop", "TakeOver",
-    "TakeSnapshot", "Topic", "Violation", "When", "Write", "WriteMetadata", "cluster_with", "explain", "start_cluster",
+    "GrowTopic", "HoldMessage", "Isolate", "JumpClock", "Kill", "Leader", "LoseRequest", "Messages", "MoveReplicas",
+    "Network", "OnRequest", "OnStep", "Pause", "Property", "QuorumSettings", "Reassign", "Resign", "RestartInTurn",
+    "Role", "Scenario", "ScriptedCluster", "Send", "ShutDown", "Simulation", "SplitNetwork", "Stall", "Stop",
+    "TakeOver", "TakeSnapshot", "Topic", "Violation", "When", "Write", "WriteMetadata", "cluster_with", "explain",
+    "start_cluster",
 ]  # fmt: skip

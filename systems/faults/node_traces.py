@@ -3,24 +3,45 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
+from contextlib import suppress
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import Any
 
 from logproof.checkers.results.verdict import UserError
 from logproof.checkers.traces.logged_values import as_number
-from logproof.checkers.traces.reading.events import EVENT_KEYS, flatten
+from logproof.checkers.traces.reading.events import EVENT_KEYS, EventReader, flatten
 from logproof.checkers.traces.reading.files import find_object, is_cut_short
+from logproof.checkers.traces.reading.settings import Settings
+from logproof.specs.language.instance import at
+from logproof.specs.replication.contract import majority
+from logproof.systems.faults.aimed.view import Step
 
 HEAD_BYTES = 1 << 12
 LINE_BYTES_MAX = 1 << 20
 
 
-class Step(NamedTuple):
-    """A line of JSON with an event. `epoch` is -1 if the line has none."""
+class StepReader:
+    """Reads the steps of replicas as the check does. Of any other event, it reads the name and the epoch."""
 
-    action: str
-    epoch: int
+    def __init__(self, settings: Settings) -> None:
+        self._events = settings.events
+        self._reader: EventReader | None = None
+        with suppress(UserError):  # the settings may be for the user's own spec
+            self._reader = EventReader([at(majority.SPEC)], settings, has_other_lines=True)
+
+    def read(self, logged: dict[str, Any]) -> Step | None:
+        with suppress(UserError):  # the check reports it
+            if self._reader is not None and (line := self._reader.read(logged, "", 0)):
+                stream = {key: value for key, value in line.stream._asdict().items() if value is not None}
+                return Step(line.action, line.parameters | stream)
+        fields = flatten(logged, ())
+        event = next((fields[key] for key in EVENT_KEYS if isinstance(fields.get(key), str)), None)
+        if event is None:
+            return None
+        parameters = fields.get("parameters")
+        epoch = as_number((parameters if isinstance(parameters, dict) else fields).get("epoch"))
+        return Step(self._events.get(event, event), {} if epoch is None else {"epoch": epoch})
 
 
 class NodeTrace:
@@ -60,7 +81,7 @@ class NodeTrace:
         with self.trace.open("rb") as file:
             return file.read(HEAD_BYTES)
 
-    def new_steps(self, actions_by_event: Mapping[str, str]) -> Iterator[Step]:
+    def new_steps(self, reader: StepReader) -> Iterator[Step]:
         """The steps in the lines that were completed since the last call."""
         path = self.path
         position = self._positions[path]
@@ -72,18 +93,8 @@ class NodeTrace:
             self._positions[path] = file.tell() - len(unfinished)
         for line in lines:
             logged, _ = find_object(line)
-            if logged is not None and (step := step_of(logged, actions_by_event)):
+            if logged is not None and (step := reader.read(logged)):
                 yield step
-
-
-def step_of(logged: dict[str, Any], actions_by_event: Mapping[str, str]) -> Step | None:
-    fields = flatten(logged, ())
-    event = next((fields[key] for key in EVENT_KEYS if isinstance(fields.get(key), str)), None)
-    if event is None:
-        return None
-    parameters = fields.get("parameters")
-    epoch = as_number((parameters if isinstance(parameters, dict) else fields).get("epoch"))
-    return Step(actions_by_event.get(event, event), epoch if isinstance(epoch, int) else -1)
 
 
 def end_last_line(path: Path) -> None:

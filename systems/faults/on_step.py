@@ -11,7 +11,7 @@ from logproof.checkers.simulator.run import Run
 
 @dataclass(frozen=True, slots=True)
 class OnStep:
-    """For the fixture `processes`: right after a node has logged this step, once in this many times.
+    """For the fixtures `nodes` and `processes`: right after a node has logged this step, once in this many times.
 
     The node must be one of `by`, or else of the fault's target. A target `AnyOf` then means that very node.
     """
@@ -30,4 +30,6 @@ class OnStep:
         return f"after {self.action}"
 
     def arm(self, run: Run, fire: Fire) -> None:  # noqa: ARG002 - as all triggers
-        raise ValueError(f"OnStep({self.action!r}) is for the fixture `processes`; in a simulation, use When")
+        raise ValueError(
+            f"OnStep({self.action!r}) is for the fixtures `nodes` and `processes`; in a simulation, use When"
+        )

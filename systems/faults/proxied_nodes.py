@@ -14,7 +14,7 @@ from threading import Lock
 from typing import Final
 
 from logproof.checkers.results.verdict import UserError
-from logproof.checkers.simulator.links import Links
+from logproof.checkers.simulator.links import NO_LINKS, Links
 from logproof.systems.faults.command import PORTS, PORTS_PER_NODE, check_placeholders, fill_in, free_block
 from logproof.systems.faults.node_traces import NodeTrace
 from logproof.systems.faults.nodes import LocalNodes
@@ -101,6 +101,8 @@ class ProxiedNodes:
         """The seconds for which a proxy has kept something waiting without a cut, since this was last set to 0."""
         self.on_data: Callable[[], None] = lambda: None
         """Called in a proxy's thread, before it forwards anything."""
+        self.on_held: Callable[[tuple[int, int], Flow], None] = lambda _link, _flow: None
+        """Called in a proxy's thread, with the sender and the receiver of what a cut holds back."""
         self._local = LocalNodes[Service]("processes")
         self.services = self._local.services
         self._proxies: dict[int, tuple[int, Proxy]] = {}
@@ -144,9 +146,9 @@ class ProxiedNodes:
         service = self.services[number]
         self.traces[number].prepare_start()
         with self._starting:
-            self.killed.discard(number)
             self._openers.pop(number, None)
             service.start()
+            self.killed.discard(number)
 
     def pause(self, number: int) -> str:
         """Pause a node. If that is not possible, it goes on, and the reason is returned."""
@@ -157,18 +159,29 @@ class ProxiedNodes:
         return f"a process of node {number} belongs to another user"
 
     def find_outsider(self, number: int) -> str:
-        """Why no signal reaches a node that is served by other processes than its command's; or nothing."""
-        ports = [getattr(self.nodes[number], name) for name in PORTS]
-        if not all(map(may_inspect, self.services[number].all_pids())):
+        """Why a signal misses a part of a node: one of its ports is not of its command's processes. Or nothing."""
+        if not self._may_inspect(number):
             return ""
+        listeners = self._listeners_of(number)
         own = self._files_of(number)
-        if any(name_of_listener(port) in own for port in ports):
+        foreign = [port for port, name in listeners.items() if name not in own]
+        if not foreign or listeners != self._listeners_of(number):  # the node may have closed a port meanwhile
             return ""
-        listeners = {one.name: one.local_port for one in connections() if one.is_listener and one.local_port in ports}
-        own |= self._files_of(number)  # the node may have opened a port meanwhile
-        if not listeners or not own.isdisjoint(listeners):
-            return ""
-        return f"port {min(listeners.values())} of node {number} belongs to a process that its command has not started"
+        return f"port {min(foreign)} of node {number} belongs to a process that its command has not started"
+
+    def is_identified(self, number: int) -> bool:
+        """Whether `find_outsider` can tell who serves a node that is up."""
+        return self._may_inspect(number) and bool(self._listeners_of(number))
+
+    def _may_inspect(self, number: int) -> bool:
+        return all(map(may_inspect, self.services[number].all_pids()))
+
+    def _listeners_of(self, number: int) -> dict[int, str]:
+        """The socket at each open port of a node. A proxy's port shows whether the kernel tells single sockets."""
+        ports = [getattr(self.nodes[number], name) for name in PORTS]
+        if name_of_listener(min(self._proxies)) is None:
+            return {one.local_port: one.name for one in connections() if one.is_listener and one.local_port in ports}
+        return {port: name for port in ports if (name := name_of_listener(port))}
 
     def kill(self, numbers: Collection[int], *, wipes_disks: bool = False) -> None:
         """Kill nodes. All stop first, so that none of them sees the end of another."""
@@ -196,10 +209,10 @@ class ProxiedNodes:
 
     # -- links
 
-    def cut(self, links: Links) -> None:
-        """Hold back what is sent over exactly these links. A connection of unknown origin counts as any node's."""
+    def cut(self, links: Links, calls: Links = NO_LINKS) -> None:
+        """Hold back exactly this, as `Cut` describes. A connection of unknown origin counts as any node's."""
         for target, proxy in self._proxies.values():
-            flows = {Flow(sender, is_response=False) for sender, receiver in links if receiver == target}
+            flows = {Flow(sender, is_response=False) for sender, receiver in links | calls if receiver == target}
             flows |= {Flow(receiver, is_response=True) for sender, receiver in links if sender == target}
             proxy.cut_flows(flows | {Flow(None, flow.is_response) for flow in flows})
 
@@ -215,6 +228,12 @@ class ProxiedNodes:
     def note_delay(self, seconds: float) -> None:
         """Keep the longest delay."""
         self.longest_delay = max(self.longest_delay, seconds)
+
+    def note_held(self, proxy_port: int, flow: Flow) -> None:
+        """Call `on_held`, if the connection is one between nodes."""
+        target, _ = self._proxies[proxy_port]
+        if flow.opener is not None:
+            self.on_held((target, flow.opener) if flow.is_response else (flow.opener, target), flow)
 
     def before_forwarding(self) -> None:
         """Call `on_data`."""

@@ -57,6 +57,9 @@ class Observer(Protocol):
     def note_delay(self, seconds: float) -> None:
         """The proxy has kept a connection or data waiting for this long, without a cut."""
 
+    def note_held(self, proxy_port: int, flow: Flow) -> None:
+        """A cut keeps a connection or data waiting."""
+
     def before_forwarding(self) -> None:
         """Called when data has arrived. A flow that is cut in this call does not get the data."""
 
@@ -187,7 +190,9 @@ class Proxy:
 
     async def _wait_until_uncut(self, flow: Flow | None) -> None:
         await self._is_uncut.wait()
-        while flow in self._cut_flows:
+        while flow is not None and flow in self._cut_flows:
+            if self._observer is not None:
+                self._observer.note_held(self.port, flow)
             self._have_cuts_changed.clear()
             await self._have_cuts_changed.wait()
 

@@ -1,13 +1,14 @@
 """Applies the faults of `logproof.simulator` to real processes, in real time.
 
 Each fault draws its times, victims and durations from choices of its own, and all times are planned ones. So a seed
-gives the same schedule however fast the machine is. Only `Leader`, `When` and `OnStep` depend on what the nodes do.
+gives the same schedule however fast the machine is. Only `Leader`, `When`, `OnStep` and the plans of `aimed` depend on
+what the nodes do.
 """
 
 from __future__ import annotations
 
 import heapq
-from collections import Counter
+from collections import Counter, deque
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
@@ -22,13 +23,17 @@ from logproof.checkers.results.verdict import UserError
 from logproof.checkers.simulator.actions import RETRY_MS, AnyOf, At, Every, Leader, Target, When
 from logproof.checkers.simulator.faults.network import Isolate, SplitNetwork
 from logproof.checkers.simulator.faults.nodes import Kill, Pause
-from logproof.checkers.simulator.links import SHAPES, Links, draw_order
+from logproof.checkers.simulator.links import NO_LINKS, SHAPES, Links, draw_order
 from logproof.checkers.simulator.run import Role
 from logproof.checkers.traces.reading.settings import find_settings
-from logproof.systems.faults.node_traces import Step
+from logproof.systems.faults.aimed.replica_plans import ReplicaPlans, Write
+from logproof.systems.faults.aimed.runner import Cut, End, Runner
+from logproof.systems.faults.aimed.view import View
+from logproof.systems.faults.node_traces import StepReader
 from logproof.systems.faults.nodes import can_cut_links
 from logproof.systems.faults.on_step import OnStep
 from logproof.systems.faults.proxied_nodes import ProxiedNodes
+from logproof.systems.faults.proxy import Flow
 
 Fault = Kill | Pause | Isolate | SplitNetwork
 LOOK_SECONDS: Final = 0.005
@@ -89,10 +94,6 @@ def parts_of(target: Target) -> tuple[object, ...]:
     return target if isinstance(target, tuple) else (target,)
 
 
-def names_of(nodes: Sequence[int]) -> str:
-    return " and ".join(f"node {node}" for node in nodes)
-
-
 class Moment(NamedTuple):
     """What was done to the nodes, with the time of the schedule, and that of the machine."""
 
@@ -107,22 +108,42 @@ class Armed:
 
     fault: Fault
     choices: Choices
+    is_usual: bool = False
     strikes: int = 0
+    has_had_effect: bool = False
+    """A cut has had one only if it has held something back."""
 
     @property
     def is_spent(self) -> bool:
         return self.strikes == self.fault.when.times
 
 
+@dataclass(slots=True, eq=False)
+class OpenCut:
+    """A cut that has not ended. `armed` is None for that of a plan."""
+
+    cut: Cut
+    armed: Armed | None
+    has_held: bool = False
+
+
 class Schedule:
-    """The faults of one run. Its time passes only within `run`. The proxies' threads use it too, under a lock."""
+    """The faults of one run. Its time passes only within `run`. The proxies' threads use it too, under a lock.
+
+    Under the lock, a kill only stops its node. To end and to start processes takes long, so these are chores, which the
+    test's thread does without the lock.
+    """
 
     def __init__(self, cluster: ProxiedNodes, seed: int) -> None:
         self.choices = choices_from_seed(seed)
         self.armed: list[Armed] = []
         self.moments: list[Moment] = []
         self.strikes = Counter[str]()
-        """How often each kind of fault has struck."""
+        """How often each kind of fault has struck. A cut counts when it first holds something back."""
+        self.idle_cuts = 0
+        """How many cuts have held nothing back."""
+        self.view = View()
+        self.runner: Runner | None = None
         self.miss = ""
         """Why a kill or a pause could not reach its node."""
         self.logged_actions = Counter[str]()
@@ -138,12 +159,14 @@ class Schedule:
         self._timers: list[tuple[int, int, Callable[[], None]]] = []
         self._endings: dict[int, Callable[[], None]] = {}
         self._aimed: list[tuple[OnStep, Armed]] = []
-        self._cuts: list[Links] = []
+        self._cuts: list[OpenCut] = []
+        self._chores = deque[Callable[[], None]]()
+        self._starting: int | None = None
         self._pauses: dict[int, int] = {}
         """For each paused node, the number of its pause."""
-        self._leaders: dict[int, tuple[int, int]] = {}
-        """The nodes that believe to lead, each with its epoch and a number that grows with time."""
-        self._actions_by_event = find_settings(Path.cwd() / "trace").events
+        self._reader = StepReader(find_settings(Path.cwd() / "trace"))
+        self._is_planning = False
+        cluster.on_held = self._count_cuts
         cluster.on_data = self._aim_before_forwarding
 
     @property
@@ -159,48 +182,68 @@ class Schedule:
         end_ms = self._ms + round(1000 * seconds)
         while self._ms < end_ms:
             sleep(LOOK_SECONDS)
-            with self._lock:
-                if self._cluster.failure():
-                    return
-                self.read_steps()
-                until_ms = min(round(1000 * (now() - began)), end_ms)
-                while self._timers and self._timers[0][0] <= until_ms:
-                    self._ms, _, callback = heapq.heappop(self._timers)
-                    callback()
-                self._ms = until_ms
+            if self._cluster.failure():
+                return
+            self.read_steps()
+            until_ms = min(round(1000 * (now() - began)), end_ms)
+            self._do_chores()
+            while self._advance_towards(until_ms):
+                self._do_chores()
             self._look_for_bypass()
+
+    def _advance_towards(self, until_ms: int) -> bool:
+        """Let the next timer fire. Returns False if none is due."""
+        with self._lock:
+            if not self._timers or self._timers[0][0] > until_ms:
+                self._ms = until_ms
+                return False
+            self._ms, _, callback = heapq.heappop(self._timers)
+            callback()
+            return True
+
+    def _do_chores(self) -> None:
+        while self._chores:
+            self._chores.popleft()()
 
     def _look_for_bypass(self) -> None:
         """Call this without the lock: the proxies wait for the lock, and this reads all sockets of the machine."""
-        if self._has_ended_cut:
+        if self._has_ended_cut and not self._is_amid_plan:
             self._has_ended_cut = False
             self.bypass = self.bypass or self._cluster.find_bypass()
 
-    def _after(self, ms: int, callback: Callable[[], None]) -> None:
+    @property
+    def _is_amid_plan(self) -> bool:
+        return any(one.armed is None for one in self._cuts)
+
+    def after(self, ms: int, callback: Callable[[], None]) -> None:
         heapq.heappush(self._timers, (self._ms + ms, next(self._numbers), callback))
 
-    def _note(self, text: str) -> None:
+    def note(self, text: str) -> None:
         self.moments.append(Moment(self._ms, machine_clocks_ns(), text))
 
     def heal(self) -> None:
         """End all faults, and let no armed one strike any more."""
         with self._lock:
             self._timers.clear()
-            self._aimed.clear()
+            self.disarm()
             for number in list(self._endings):
                 self._end(number)
+        self._do_chores()
         self._look_for_bypass()
 
     def disarm(self) -> None:
         """Let no step cause a fault any more. After this, the proxies' threads touch no process."""
         with self._lock:
             self._aimed.clear()
+            self._is_planning = False
+            if self.runner is not None:
+                self.runner.stop()
 
     # -- triggers
 
-    def arm(self, fault: Fault, subject: object) -> None:
+    def arm(self, fault: Fault, subject: object, *, is_usual: bool = False) -> None:
         """Let a fault strike when its trigger says. The condition of a `When` gets `subject`."""
-        armed = Armed(fault, self._new_choices())
+        armed = Armed(fault, self._new_choices(), is_usual)
         when = fault.when
         with self._lock:
             self.read_steps()  # earlier steps don't count
@@ -209,15 +252,25 @@ class Schedule:
                 self._aimed.append((when, armed))
             elif isinstance(when, Every):
                 first_ms = max(when.from_ms - self._ms, 0) if when.from_ms else pause_ms(when, armed.choices)
-                self._after(first_ms, partial(self._strike_repeatedly, when, armed))
+                self.after(first_ms, partial(self._strike_repeatedly, when, armed))
             else:
-                self._after(max(getattr(when, "ms", 0) - self._ms, 0), partial(self._strike_once, armed, subject))
+                self.after(max(getattr(when, "ms", 0) - self._ms, 0), partial(self._strike_once, armed, subject))
 
     def apply(self, fault: Fault) -> bool:
         """Let a fault strike now. Returns False if there is nothing for it to hit."""
         with self._lock:
             self.read_steps()
-            return self._strike(Armed(fault, self._new_choices()))
+            has_struck = self._strike(Armed(fault, self._new_choices()))
+        self._do_chores()
+        return has_struck
+
+    def start_plans(self, every_ms: int, write: Write) -> None:
+        """Aim faults at the situations of a replicated log, unless that is going on already."""
+        with self._lock:
+            if not self._is_planning:
+                self._is_planning = True
+                self.runner = Runner(self, self._new_choices(), every_ms)
+                self.runner.start(ReplicaPlans(self.runner, write).plans())
 
     def _new_choices(self) -> Choices:
         return choices_from_seed(self.choices.choose(COUNT_MAX, "seed of a fault"))
@@ -226,18 +279,19 @@ class Schedule:
         when = armed.fault.when
         is_due = not isinstance(when, When) or (when.condition(subject) and not (when.is_alone and self._endings))  # type: ignore[arg-type]
         if not is_due or not (self._strike(armed) or self.miss):
-            self._after(RETRY_MS, partial(self._strike_once, armed, subject))
+            self.after(RETRY_MS, partial(self._strike_once, armed, subject))
 
     def _strike_repeatedly(self, when: Every, armed: Armed) -> None:
         if not armed.is_spent:
-            self._after(pause_ms(when, armed.choices), partial(self._strike_repeatedly, when, armed))
-            self._strike(armed)
+            self.after(pause_ms(when, armed.choices), partial(self._strike_repeatedly, when, armed))
+            if not (armed.is_usual and self._is_planning and self.runner is not None and self.runner.is_aiming):
+                self._strike(armed)
 
     # -- logged steps
 
     def _aim_before_forwarding(self) -> None:
         """A node logs a step before it tells others. So a cut that is aimed at the step holds that message back."""
-        if self._aimed:
+        if self._aimed or self._is_planning:
             self.read_steps()
 
     def read_steps(self) -> None:
@@ -246,20 +300,19 @@ class Schedule:
             steps = [
                 (node, step)
                 for node, trace in enumerate(self._cluster.traces)
-                for step in trace.new_steps(self._actions_by_event)
+                if node != self._starting
+                for step in trace.new_steps(self._reader)
             ]
             for node, step in steps:
                 self.logged_actions[step.action] += 1
-                self._follow_leader(node, step)
+                self.view.take(node, step)
+                if node in self._cluster.killed:
+                    self.view.note_crash(node)
                 for when, armed in self._aimed:
                     if when.action == step.action and not armed.is_spent:
                         self._strike_at_step(when, armed, node)
-
-    def _follow_leader(self, node: int, step: Step) -> None:
-        if step.action == "become_leader":
-            self._leaders[node] = step.epoch, next(self._numbers)
-        elif step.action in ("step_down", "restart"):
-            self._leaders.pop(node, None)
+            if self.runner is not None:
+                self.runner.notice()
 
     def _strike_at_step(self, when: OnStep, armed: Armed, node: int) -> None:
         target = target_of(armed.fault)
@@ -269,12 +322,48 @@ class Schedule:
             preferred = node if node in self._candidates(target) else None
             self._strike(armed, preferred, f", after {when.action} of node {node}")
 
+    # -- for plans, which run under the lock
+
+    @property
+    def now_ms(self) -> float:
+        return self._ms
+
+    @property
+    def has_faults(self) -> bool:
+        return bool(self._endings)
+
+    @property
+    def servers(self) -> list[int]:
+        return list(self._cluster.services)
+
+    @staticmethod
+    def names_of(nodes: Sequence[int]) -> str:
+        return " and ".join(f"node {node}" for node in nodes)
+
+    def kill(self, nodes: Sequence[int]) -> End:
+        return self._begin_planned(Kill(tuple(nodes)), nodes)
+
+    def pause(self, node: int) -> End:
+        return self._begin_planned(Pause(node), [node])
+
+    def cut(self, cut: Cut, text: str) -> End:
+        self.note(text)
+        return self._register(self._open_cut(OpenCut(cut, None)))
+
+    def _begin_planned(self, fault: Kill | Pause, nodes: Sequence[int]) -> End:
+        begun = self._begin(Armed(fault, self.choices), list(nodes))
+        if begun is None:
+            return lambda: None
+        text, end = begun
+        self.strikes[type(fault).__name__] += 1
+        self.note(text)
+        return self._register(end)
+
     # -- the faults
 
     def _candidates(self, target: Target) -> list[int]:
         if isinstance(target, Leader):
-            living = [node for node in self._leaders if node not in self._cluster.killed]
-            return sorted(living, key=self._leaders.__getitem__)[-1:]
+            return [] if self.view.leader is None else [self.view.leader]
         wanted = parts_of(target)
         return [node for node in self._cluster.services if node in wanted or Role.BROKERS in wanted]
 
@@ -290,26 +379,40 @@ class Schedule:
         duration_ms = fault.duration_ms
         if isinstance(duration_ms, range):
             duration_ms = armed.choices.pick(duration_ms, "duration in ms")
-        begun = self._begin(fault, nodes, armed.choices)
+        begun = self._begin(armed, nodes)
         if begun is None:
             return False
         armed.strikes += 1
-        self.strikes[type(fault).__name__] += 1
+        if isinstance(fault, Kill | Pause):
+            self._count(armed)
         text, end = begun
-        number = next(self._numbers)
-        self._endings[number] = end
+        end = self._register(end)
         if duration_ms is not None:
-            self._after(duration_ms, partial(self._end, number))
+            self.after(duration_ms, end)
             text += f" for {duration_ms} ms"
-        self._note(text + cause)
+        self.note(text + cause)
         return True
 
-    def _end(self, number: int) -> None:
-        self._endings.pop(number)()
+    def _count(self, armed: Armed | None) -> None:
+        self.strikes["Isolate" if armed is None else type(armed.fault).__name__] += 1
+        if armed is not None:
+            armed.has_had_effect = True
 
-    def _begin(self, fault: Fault, nodes: list[int], choices: Choices) -> tuple[str, Callable[[], None]] | None:
+    def _register(self, end: End) -> End:
+        number = next(self._numbers)
+        self._endings[number] = end
+        return partial(self._end, number)
+
+    def _end(self, number: int) -> None:
+        if number in self._endings:
+            self._endings.pop(number)()
+
+    def _begin(self, armed: Armed, nodes: list[int]) -> tuple[str, End] | None:
         """What was done, and how it is ended. None if there is nothing to hit."""
-        living = [node for node in nodes if self._cluster.services[node].is_running]
+        fault = armed.fault
+        choices = armed.choices
+        cluster = self._cluster
+        living = [node for node in nodes if node not in cluster.killed and cluster.services[node].is_running]
         match fault:
             case Kill():
                 return self._kill(self._freeze(living), wipes_disks=fault.loses == "disk")
@@ -318,14 +421,15 @@ class Schedule:
             case Isolate():
                 others = [other for other in self._nodes_of(fault.from_, choices) if other not in nodes]
                 direction = f", for {fault.only} messages," if fault.only else ""
-                text = f"cut {names_of(nodes)} off from {names_of(others)}{direction}"
-                return self._cut(fault.links(nodes, others), text)
+                text = f"cut {self.names_of(nodes)} off from {self.names_of(others)}{direction}"
+                return self._cut(armed, fault.links(nodes, others), text)
             case SplitNetwork():
                 shape = choices.pick(fault.shapes, "shape of the partition")
                 order = draw_order(choices, nodes)
                 if self._cuts or not order:
                     return None
-                return self._cut(SHAPES[shape](order), f"split the network: {shape} ({', '.join(map(str, order))})")
+                text = f"split the network: {shape} ({', '.join(map(str, order))})"
+                return self._cut(armed, SHAPES[shape](order), text)
 
     def _freeze(self, nodes: list[int]) -> list[int]:
         """Stop nodes, and return those that this has reached. All get their signals first."""
@@ -335,26 +439,32 @@ class Schedule:
             if miss := refusals[node] or self._cluster.find_outsider(node):
                 self._cluster.services[node].resume()
                 self.miss = self.miss or miss
-                self._note(f"missed node {node}: {miss}")
+                self.note(f"missed node {node}: {miss}")
             else:
                 reached.append(node)
         return reached
 
-    def _kill(self, nodes: list[int], *, wipes_disks: bool) -> tuple[str, Callable[[], None]] | None:
-        def restart() -> None:
-            self.read_steps()
-            for node in nodes:
-                self._leaders.pop(node, None)
-                self._cluster.start(node)
-            self._note(f"started {names_of(nodes)} again")
-
-        self._cluster.kill(nodes, wipes_disks=wipes_disks)
+    def _kill(self, nodes: list[int], *, wipes_disks: bool) -> tuple[str, End] | None:
+        self._cluster.killed.update(nodes)
+        self._chores.append(partial(self._cluster.kill, nodes, wipes_disks=wipes_disks))
         for node in nodes:
             self._pauses.pop(node, None)
+            self.view.note_crash(node)
         loss = ", with loss of the disk," if wipes_disks else ""
-        return (f"killed {names_of(nodes)}{loss}", restart) if nodes else None
+        restart = partial(self._chores.append, partial(self._start_again, nodes))
+        return (f"killed {self.names_of(nodes)}{loss}", restart) if nodes else None
 
-    def _pause(self, nodes: list[int]) -> tuple[str, Callable[[], None]] | None:
+    def _start_again(self, nodes: list[int]) -> None:
+        """The steps of a new process are read only when faults can reach it."""
+        for node in nodes:
+            with self._lock:
+                self.read_steps()
+                self._starting = node
+            self._cluster.start(node)
+            self._starting = None
+        self.note(f"started {self.names_of(nodes)} again")
+
+    def _pause(self, nodes: list[int]) -> tuple[str, End] | None:
         number = next(self._numbers)
 
         def resume() -> None:
@@ -362,25 +472,51 @@ class Schedule:
                 if self._pauses.get(node) == number:
                     del self._pauses[node]
                     self._cluster.services[node].resume()
-                    self._note(f"resumed node {node}")
+                    self.note(f"resumed node {node}")
 
         for node in nodes:
             self._pauses[node] = number
-        return (f"paused {names_of(nodes)}", resume) if nodes else None
+        return (f"paused {self.names_of(nodes)}", resume) if nodes else None
 
-    def _cut(self, links: Links, text: str) -> tuple[str, Callable[[], None]] | None:
-        def connect() -> None:
-            self._has_ended_cut = True
-            self._cuts.remove(links)
-            self._cluster.cut(frozenset().union(*self._cuts))
-            self._note(f"ended this: {text.removesuffix(',')}")
-
+    def _cut(self, armed: Armed, links: Links, text: str) -> tuple[str, End] | None:
         if not links:
             return None
-        self.has_cut = True
-        self._cuts.append(links)
-        self._cluster.cut(frozenset().union(*self._cuts))
+        opened = OpenCut(Cut(links), armed)
+        close = self._open_cut(opened)
+
+        def connect() -> None:
+            close()
+            remark = "" if opened.has_held else "; it has held nothing back"
+            self.note(f"ended this: {text.removesuffix(',')}{remark}")
+
         return text, connect
+
+    def _open_cut(self, opened: OpenCut) -> End:
+        def close() -> None:
+            self._has_ended_cut = True
+            self.idle_cuts += not opened.has_held and opened.armed is not None
+            self._cuts.remove(opened)
+            self._tell_proxies()
+
+        self.has_cut = True
+        self._cuts.append(opened)
+        self._tell_proxies()
+        return close
+
+    def _tell_proxies(self) -> None:
+        links = NO_LINKS.union(*(one.cut.links for one in self._cuts))
+        calls = NO_LINKS.union(*(one.cut.calls for one in self._cuts))
+        self._cluster.cut(links, calls)
+
+    def _count_cuts(self, link: tuple[int, int], flow: Flow) -> None:
+        if all(one.has_held for one in self._cuts):
+            return
+        with self._lock:
+            for one in self._cuts:
+                is_cause = link in one.cut.links or (link in one.cut.calls and not flow.is_response)
+                if is_cause and not one.has_held:
+                    one.has_held = True
+                    self._count(one.armed)
 
 
 def pause_ms(when: Every, choices: Choices) -> int:

@@ -149,7 +149,7 @@ async def test_no_fault_strikes_after_healing(nodes):
     assert (node.restarts, node.is_running) == (5, True)
 
 
-@pytest.mark.parametrize("fault", [JumpClock(0), Kill(Leader()), Network(repeated=0.1), Kill(3)], ids=str)
+@pytest.mark.parametrize("fault", [JumpClock(0), Kill(Leader("orders")), Network(repeated=0.1), Kill(3)], ids=str)
 async def test_a_fault_that_nodes_lack_is_refused(nodes, fault):
     nodes.start("node", echo)
     with pytest.raises(UserError):

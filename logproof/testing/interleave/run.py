@@ -243,6 +243,8 @@ class Run:
         self._trace._on_step = self._note_line
         self._trace._is_muted = is_crashing
         self._trace._notes = self._trace_notes
+        self._trace._is_one_of_many = True
+        self._trace._caused_situations = lambda: () if self._faults is None else tuple(self._faults.caused_situations)
         self.late_steps.has_trace = True
         return self._trace
 
@@ -315,6 +317,8 @@ class Run:
         self.late_steps.note_step()
         self._trace_positions.append(len(self.steps))
         self._note(f"trace:{line.number}  {line}")
+        if self._faults is not None:
+            self._faults.note_step(line.action, line.parameters)
 
     def _note_event(self, event: Event) -> None:
         call: Any = event.fields.get(CALL) or {}

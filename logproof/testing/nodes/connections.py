@@ -6,20 +6,47 @@ import asyncio
 from collections import deque
 from collections.abc import Callable
 from contextvars import Context, copy_context
-from typing import Final
+from dataclasses import dataclass
+from functools import partial
+from typing import Final, NamedTuple
 
 from logproof.checkers.environment.choices import Choices
 from logproof.checkers.environment.event_loop.loop import VirtualLoop
 from logproof.checkers.environment.event_loop.network import END, LATENCY_MIN, RESET, Send
 from logproof.checkers.simulator.faults.network import Network
-from logproof.checkers.simulator.links import Links
 from logproof.checkers.simulator.scheduler import LATENCY_MS_MAX
+from logproof.systems.faults.aimed.runner import Cut
 from logproof.testing.nodes.process import Process, is_crashing, process_of
 
 SHOWN_BYTES_MAX: Final = 100
 SHARE_UNITS: Final = 1000
 """Shares of the messages are rounded to so many parts."""
 USUAL, SLOW, LOST = range(3)
+HEAD_START_SECONDS: Final = 0.01
+"""A held message arrives this long before those behind it, since a reset among them would discard it unread."""
+
+
+class Message(NamedTuple):
+    """One write of a node to another node."""
+
+    sender: int
+    receiver: int
+    data: bytes
+
+
+@dataclass(eq=False)
+class Hold:
+    """Waits for a message that `matches`. Once it has that `message`, it has called `on_held`."""
+
+    matches: Callable[[Message], bool]
+    on_held: Callable[[], None] = lambda: None
+    message: Message | None = None
+    direction: Direction | None = None
+
+
+def show(data: bytes) -> str:
+    text = data[:SHOWN_BYTES_MAX].decode(errors="backslashreplace").rstrip("\r\n")
+    return f"{text}..." if len(data) > SHOWN_BYTES_MAX else text
 
 
 def name_of(process: Process | None) -> str:
@@ -33,6 +60,8 @@ class Direction:
         self.sender = process_of(sender)
         self.receiver = process_of(receiver)
         self.opposite = self
+        self.has_requests = False
+        """Whether the sender has opened the connection."""
         self.is_over = False
         """Whether a reset was sent, after which nothing follows."""
         self._router = router
@@ -41,6 +70,8 @@ class Direction:
         self._in_flight = deque[bytes | None]()
         self._due = 0
         """How many of those have had their delay."""
+        self._before_held: int | None = None
+        """If one of those is held back, how many are in front of it."""
 
     def send(self, data: bytes | None) -> None:
         if self.is_over or is_crashing():
@@ -52,8 +83,38 @@ class Direction:
             self.opposite.send(RESET)
             data = RESET
         self.is_over = data is RESET
+        if data and router.holds and self._before_held is None:
+            self._offer_to_holds(data)
         self._in_flight.append(data)
         router.after(router.choose_latency(is_slow=fate == SLOW), self._arrive)
+
+    def _message(self, data: bytes) -> Message | None:
+        if self.sender is None or self.receiver is None:
+            return None
+        return Message(self.sender.node.number, self.receiver.node.number, data)
+
+    def _offer_to_holds(self, data: bytes) -> None:
+        router = self._router
+        message = self._message(data)
+        hold = next((hold for hold in router.holds if message is not None and hold.matches(message)), None)
+        if hold is not None:
+            router.holds.remove(hold)
+            router.note_fault(f"held back {name_of(self.sender)} -> {name_of(self.receiver)}: {show(data)}")
+            self._before_held = len(self._in_flight)
+            hold.message = message
+            hold.direction = self
+            hold.on_held()
+
+    def release(self) -> None:
+        """Let the held message arrive, and then those behind it."""
+        assert self._before_held is not None
+        self._router.note_fault(f"released the message from {name_of(self.sender)} to {name_of(self.receiver)}")
+        self._let_pass(self._before_held + 1)
+        self._router.after(HEAD_START_SECONDS, partial(self._let_pass, None))
+
+    def _let_pass(self, count: int | None) -> None:
+        self._before_held = count
+        self.deliver_due()
 
     def _arrive(self) -> None:
         self._due += 1
@@ -61,22 +122,26 @@ class Direction:
 
     def deliver_due(self) -> None:
         router = self._router
-        if router.is_cut(self.sender, self.receiver):
+        if router.is_cut(self.sender, self.receiver, is_request=self.has_requests):
             router.waiting[self] = None
             return
-        for _ in range(self._due):
+        arriving = self._due
+        if self._before_held is not None:
+            arriving = min(arriving, self._before_held)
+            self._before_held -= arriving
+        for _ in range(arriving):
             data = self._in_flight.popleft()
             if self.receiver is None or self.receiver.status != "crashed":
                 router.loop.call_soon(self._receive, data, context=self._context)
             if data in (END, RESET):
                 router.open.pop(self.opposite if data is RESET else self, None)
-        self._due = 0
+        self._due -= arriving
 
     def _receive(self, data: bytes | None) -> None:
         if data:
-            text = data[:SHOWN_BYTES_MAX].decode(errors="backslashreplace").rstrip("\r\n")
-            more = "..." if len(data) > SHOWN_BYTES_MAX else ""
-            self._router.note(f"{name_of(self.sender)} -> {name_of(self.receiver)}: {text}{more}")
+            self._router.note(f"{name_of(self.sender)} -> {name_of(self.receiver)}: {show(data)}")
+            if message := self._message(data):
+                self._router.on_message(message)
         self._deliver(data)
 
 
@@ -91,7 +156,11 @@ class Router:
         self.note_fault = note_fault
         self.quality: Network | None = None
         """The latest `Network` fault."""
-        self.cuts: list[Links] = []
+        self.cuts: list[Cut] = []
+        self.holds: list[Hold] = []
+        """Those that still wait for their message."""
+        self.on_message: Callable[[Message], None] = lambda _message: None
+        """Called right before a node gets a message."""
         self.silent: set[int] = set()
         """The nodes whose machines are down."""
         self.waiting: dict[Direction, None] = {}
@@ -124,6 +193,7 @@ class Router:
         up = Direction(self, client, server, to_server)
         down.opposite = up
         up.opposite = down
+        up.has_requests = True
         self.open.update({down: None, up: None})
         return down.send, up.send
 
@@ -143,13 +213,14 @@ class Router:
             return LATENCY_MIN + self.loop.world.delay("latency")
         return self._choices.between(1, self.quality.latency_ms, "latency in ms") / 1000
 
-    def is_cut(self, sender: Process | None, receiver: Process | None) -> bool:
+    def is_cut(self, sender: Process | None, receiver: Process | None, *, is_request: bool = False) -> bool:
         """The test itself reaches every machine that is up."""
         if receiver is not None and receiver.node.number in self.silent:
             return True
         if sender is None or receiver is None:
             return False
-        return any((sender.node.number, receiver.node.number) in links for links in self.cuts)
+        link = sender.node.number, receiver.node.number
+        return any(link in cut.links or (is_request and link in cut.calls) for cut in self.cuts)
 
     def retry(self) -> None:
         """Let through what has waited for a cut to end."""

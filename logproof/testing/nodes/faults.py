@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections import Counter
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from contextvars import Context, copy_context
 from dataclasses import replace
 from functools import partial
@@ -13,18 +13,24 @@ from typing import Any, Final
 
 from logproof.checkers.environment.choices import Choices
 from logproof.checkers.results.verdict import UserError
-from logproof.checkers.simulator.actions import RETRY_MS, Action, AnyOf, At, Every, Target, When
+from logproof.checkers.simulator.actions import RETRY_MS, Action, AnyOf, At, Every, Leader, Target, When
 from logproof.checkers.simulator.faults.network import EVERYBODY, Isolate, Network, SplitNetwork
 from logproof.checkers.simulator.faults.nodes import Kill, Loss, Pause
-from logproof.checkers.simulator.links import SHAPES, Links, draw_order
+from logproof.checkers.simulator.links import SHAPES, draw_order
 from logproof.checkers.simulator.run import Amount, Role
-from logproof.testing.nodes.connections import Router
+from logproof.specs.contract_situations import Situation
+from logproof.systems.faults.aimed.runner import Cut, End, Runner
+from logproof.systems.faults.aimed.view import Step, View
+from logproof.systems.faults.hold_message import HoldMessage
+from logproof.systems.faults.on_step import OnStep
+from logproof.testing.nodes.connections import Hold, Message, Router
 from logproof.testing.nodes.crash_points import CrashPoints
 from logproof.testing.nodes.disks import Disks
 from logproof.testing.nodes.exceptions import Exceptions
+from logproof.testing.nodes.group_plans import Group
 from logproof.testing.nodes.process import PROCESS, Node, Process, process_of
 
-FAULTS: Final = (Kill, Pause, Isolate, SplitNetwork, Network)
+FAULTS: Final = (Kill, Pause, Isolate, SplitNetwork, Network, HoldMessage)
 STRIKE_WEIGHTS: Final = (1, 999)
 """A fault that is due nearly always strikes. The other alternative lets the shrinker leave it out."""
 
@@ -51,13 +57,14 @@ def require_supported(fault: object) -> None:
         raise UserError(
             f"{fault}: nodes take these faults of logproof.simulator: {', '.join(f.__name__ for f in FAULTS)}"
         )
-    if not isinstance(fault.when, At | Every | When):
-        raise UserError(f"{fault}: for nodes, `when` is At, Every or When")
+    if not isinstance(fault.when, At | Every | When | OnStep):
+        raise UserError(f"{fault}: for nodes, `when` is At, Every, When or OnStep")
     if isinstance(fault, Network) and fault.repeated:
         raise UserError(f"{fault}: TCP repeats no bytes; use `lost`, after which your nodes may send a message again")
-    for name in ("target", "from_", "nodes"):
-        if not isinstance(getattr(fault, name, 0), int | Role | tuple | AnyOf):
-            raise UserError(f"{fault}: name nodes by their numbers, by a Role, or with AnyOf")
+    targets = [getattr(fault, name, None) for name in ("target", "from_", "nodes", "to")]
+    for target in (*targets, getattr(fault.when, "by", None)):
+        if target not in (None, Leader()) and not isinstance(target, int | Role | tuple | AnyOf):
+            raise UserError(f"{fault}: name nodes by their numbers, by a Role, with AnyOf, or with Leader()")
 
 
 class Faults:
@@ -75,8 +82,15 @@ class Faults:
         self.nodes: list[Node] = []
         self.has_struck: dict[str, bool] = {}
         """For each fault that was armed, by a name that is the same in all runs of a test."""
+        self.view = View()
+        self.group = Group()
+        self.runner: Runner | None = None
+        """What runs the aimed faults, while there are any."""
+        self.caused_situations: dict[str, None] = {}
+        self._step_listeners: list[Callable[[int | None, str], None]] = []
+        """Each gets the node that has logged a step, if a node has, and the action."""
         self._armed_counts = Counter[str]()
-        self._router = router
+        self.router = router
         self.disks = disks
         self.crash_points = crash_points
         self.exceptions = Exceptions(router.loop)
@@ -107,7 +121,7 @@ class Faults:
                     error.add_note(f"It has ended the program of {node.name}.")
                     self._fail(error)
 
-        self._router.loop.create_task(run_main(), name=node.name, context=context)
+        self.router.loop.create_task(run_main(), name=node.name, context=context)
 
     @staticmethod
     def is_held(context: Context) -> bool:
@@ -126,7 +140,7 @@ class Faults:
 
     def release_all(self) -> None:
         """Let every task run again, so that it can be cancelled when the run is over."""
-        self._healings += 1
+        self._disarm()
         self._endings.clear()
         self.crash_points.forget()
         for process in self._processes:
@@ -134,59 +148,105 @@ class Faults:
 
     def _resume(self, process: Process) -> None:
         process.status = "running"
-        self._router.loop.run_first(process.held)
+        self.router.loop.run_first(process.held)
         process.held = []
+
+    # -- logged steps
+
+    def note_step(self, action: str, parameters: Mapping[str, Any]) -> None:
+        """The running code has logged a step. Faults strike when that code waits, and before its messages arrive."""
+        process = PROCESS.get()
+        node = None if process is None else process.node.number
+        if node is not None:
+            self.view.take(node, Step(action, parameters))
+            self.group.take_step(node, Step(action, parameters))
+        for listener in list(self._step_listeners):
+            listener(node, action)
+        self._tell_runner()
+
+    def _tell_runner(self) -> None:
+        if self.runner is not None:
+            self.after(0, self.runner.notice)
+
+    def _arm_at_step(self, fault: Action, when: OnStep, strike: Callable[[Action], bool]) -> None:
+        target = getattr(fault, "target", getattr(fault, "nodes", EVERYBODY))
+        strikes = 0
+
+        def strike_after(node: int) -> None:
+            nonlocal strikes
+            if strikes == when.times or node not in self._candidates(target if when.by is None else when.by):
+                return
+            if self._choices.happens("trigger", once_in=when.once_in):
+                is_meant = isinstance(getattr(fault, "target", None), AnyOf) and node in self._candidates(target)
+                strikes += strike(replace(fault, target=node) if is_meant else fault)  # type: ignore[call-arg]
+
+        def listen(node: int | None, action: str) -> None:
+            if action == when.action and node is not None:
+                self.after(0, partial(strike_after, node))
+
+        self._step_listeners.append(listen)
 
     # -- schedules
 
-    def arm(self, fault: Action, subject: object) -> None:
+    def after(self, ms: float, callback: Callable[[], None]) -> None:
+        """Call a function later, outside any node, unless the faults are healed by then."""
+        healings = self._healings
+        self.router.after(ms / 1000, lambda: self._guarded(callback) if self._healings == healings else None)
+
+    def arm(self, fault: Action, subject: object, *, is_usual: bool = False) -> None:
         """Let a fault strike when its trigger says. The condition of a `When` gets `subject`."""
         when = fault.when
-        healings = self._healings
         label = type(fault).__name__
         times_left = when.times
-        strike = self._striker(fault)
-
-        def after(ms: float, callback: Callable[[], None]) -> None:
-            self._router.after(ms / 1000, lambda: self._guarded(callback) if self._healings == healings else None)
+        strike = self._striker(fault, is_usual=is_usual)
 
         def once() -> None:
             is_due = not isinstance(when, When) or (when.condition(subject) and not (when.is_alone and self._endings))  # type: ignore[arg-type]
-            if not is_due or not strike():
-                after(RETRY_MS, once)
+            if not is_due or not strike(fault):
+                self.after(RETRY_MS, once)
 
         def repeatedly(*, strikes: bool = True) -> None:
             nonlocal times_left
             assert isinstance(when, Every)
             strikes = strikes and self._choices.choose(2, f"{label} strikes", STRIKE_WEIGHTS) == 1
-            if times_left != 0 and strikes and strike() and times_left is not None:
+            if times_left != 0 and strikes and strike(fault) and times_left is not None:
                 times_left -= 1
             if times_left != 0:
                 longest_ms = 2 * when.ms - 1  # the first alternative is the longest pause, which has the fewest faults
                 pause_ms = (
                     when.ms if when.is_exact else longest_ms - self._choices.choose(longest_ms, f"pause of {label}")
                 )
-                after(pause_ms, repeatedly)
+                self.after(pause_ms, repeatedly)
 
-        now_ms = self._router.loop.time() * 1000
-        if isinstance(when, Every):
-            after(max(when.from_ms - now_ms, 0), partial(repeatedly, strikes=when.from_ms > 0))
+        now_ms = self.router.loop.time() * 1000
+        if isinstance(when, OnStep):
+            self._arm_at_step(fault, when, strike)
+        elif isinstance(when, Every):
+            self.after(max(when.from_ms - now_ms, 0), partial(repeatedly, strikes=when.from_ms > 0))
         else:
-            after(max(getattr(when, "ms", 0) - now_ms, 0), once)
+            self.after(max(getattr(when, "ms", 0) - now_ms, 0), once)
 
-    def _striker(self, fault: Action) -> Callable[[], bool]:
+    def _striker(self, fault: Action, *, is_usual: bool) -> Callable[[Action], bool]:
         """A function that applies an armed fault, and notes whether it has ever struck."""
         kind = type(fault).__name__
         self._armed_counts[kind] += 1
         number = self._armed_counts[kind]
         name = kind if number == 1 else f"{kind} number {number}"
-        self.has_struck[name] = False
+        if not is_usual or self.runner is None:  # the plans may leave no turn for it
+            self.has_struck[name] = False
 
-        def strike() -> bool:
+        def note_strike() -> None:
+            self.has_struck[name] = True
+
+        def strike(aimed: Action) -> bool:
+            if is_usual and isinstance(fault.when, Every) and self.runner is not None and self.runner.is_aiming:
+                return False
+            if isinstance(aimed, HoldMessage):
+                return self._hold_message(aimed, note_strike)
             when = fault.when
             within_ms = when.ms if isinstance(when, Every) and not when.is_exact else 0
-            has_hit = self.apply(fault, within_ms)
-            self.has_struck[name] |= has_hit
+            if has_hit := self.apply(aimed, within_ms):
+                note_strike()
             return has_hit
 
         return strike
@@ -200,21 +260,42 @@ class Faults:
 
     def heal(self) -> None:
         """End all faults, and let no armed one strike any more."""
-        self._healings += 1
+        self._disarm()
         self.crash_points.strike_now()
-        self._router.note_fault("healed all faults")
-        self._router.quality = None
+        self.router.note_fault("healed all faults")
+        self.router.quality = None
         for number in list(self._endings):
             self._end(number)
+
+    def _disarm(self) -> None:
+        self._healings += 1
+        self._step_listeners.clear()
+        self.runner = None
+
+    @property
+    def has_faults(self) -> bool:
+        return bool(self._endings)
+
+    def ending_of(self, begin: Callable[[], object]) -> End:
+        """Call a function that begins faults, and return what ends these."""
+        earlier = set(self._endings)
+        begin()
+        numbers = [number for number in self._endings if number not in earlier]
+
+        def end() -> None:
+            for number in numbers:
+                self._end(number)
+
+        return end
 
     def _begin(self, text: str, duration_ms: Amount | None, end: Callable[[], None]) -> None:
         number = next(self._numbers)
         self._endings[number] = end
         if duration_ms is not None:
-            ms = duration_ms if isinstance(duration_ms, int) else self._choices.pick(duration_ms, "duration in ms")
-            self._router.after(ms / 1000, partial(self._end, number))
+            ms = self._draw_ms(duration_ms)
+            self.router.after(ms / 1000, partial(self._end, number))
             text += f" for {ms} ms"
-        self._router.note_fault(text)
+        self.router.note_fault(text)
 
     def _end(self, number: int) -> None:
         if number in self._endings:
@@ -241,15 +322,22 @@ class Faults:
                 return self._isolate(fault)
             case SplitNetwork():
                 return self._split(fault)
+            case HoldMessage():
+                return self._hold_message(fault, lambda: None)
             case _:
                 assert isinstance(fault, Network)
-                self._router.quality = fault
-                self._router.note_fault(f"from now on: {fault.name}")
+                self.router.quality = fault
+                self.router.note_fault(f"from now on: {fault.name}")
                 return True
         return bool(victims)
 
+    def _candidates(self, target: Target) -> list[int]:
+        return [node.number for node in self._nodes_of(target.nodes if isinstance(target, AnyOf) else target)]
+
     def _nodes_of(self, target: Target) -> list[Node]:
         """Raises UserError for a number that no node has."""
+        if isinstance(target, Leader):
+            return [node for node in self.nodes if node.number == self.view.leader]
         if isinstance(target, AnyOf):
             candidates = self._nodes_of(target.nodes)
             return [self._choices.pick(candidates, "node")] if candidates else []
@@ -264,7 +352,7 @@ class Faults:
 
     def _end_pause(self, process: Process) -> None:
         if process.status == "paused":
-            self._router.note_fault(f"{process.node.name} goes on")
+            self.router.note_fault(f"{process.node.name} goes on")
             self._resume(process)
 
     def _kill_within(self, node: Node, fault: Kill, within_ms: int) -> None:
@@ -281,9 +369,11 @@ class Faults:
 
     def _kill(self, node: Node, loses: Loss, duration_ms: Amount | None, moment: str) -> None:
         """The peers of a killed process get a reset at once. A machine that fails is silent until it is back."""
-        router = self._router
+        router = self.router
         process = node._process
         process.status = "crashed"
+        was_coordinator = node.number == self.group.coordinator
+        self.view.note_crash(node.number)
         router.close_ports_of(process)
         self.disks.crash(node.number, loses)
         if loses == "nothing":
@@ -298,6 +388,8 @@ class Faults:
             router.retry()
             node.restarts += 1
             self.launch(node)
+            if was_coordinator:
+                self.caused_situations[Situation.COORDINATOR_RESTART.label] = None
 
         loss = {"nothing": "", "unflushed": ", which loses what it has not flushed,", "disk": ", which loses its disk,"}
         text = f"killed {node.name}{loss[loses]}"
@@ -305,16 +397,63 @@ class Faults:
             text = f"{text}{moment},"
         self._begin(text if duration_ms is not None else text.removesuffix(","), duration_ms, restart)
 
+    def hold(self, hold: Hold) -> End:
+        """Hold back the next message that matches. Returns what releases it."""
+        on_held = hold.on_held
+
+        def note_held() -> None:
+            on_held()
+            self._tell_runner()
+
+        def release() -> None:
+            if hold.direction is None:
+                self.router.holds.remove(hold)
+            else:
+                hold.direction.release()
+
+        hold.on_held = note_held
+        self.router.holds.append(hold)
+        number = next(self._numbers)
+        self._endings[number] = release
+        return partial(self._end, number)
+
+    def _hold_message(self, fault: HoldMessage, note_strike: Callable[[], None]) -> bool:
+        senders = [node.number for node in self._nodes_of(fault.target)]
+        receivers = self._candidates(EVERYBODY if fault.to is None else fault.to)
+        wanted = fault.containing.encode() if isinstance(fault.containing, str) else fault.containing
+        if not senders or not receivers:
+            return False
+
+        def matches(message: Message) -> bool:
+            return message.sender in senders and message.receiver in receivers and wanted in message.data
+
+        def listen(_node: int | None, action: str) -> None:
+            if action == fault.until:
+                self._step_listeners.remove(listen)
+                self.after(0, release)
+
+        def on_held() -> None:
+            note_strike()
+            self._step_listeners.append(listen)
+            if fault.duration_ms is not None:
+                self.after(self._draw_ms(fault.duration_ms), release)
+
+        release = self.hold(Hold(matches, on_held))
+        return True
+
+    def _draw_ms(self, duration_ms: Amount) -> int:
+        return duration_ms if isinstance(duration_ms, int) else self._choices.pick(duration_ms, "duration in ms")
+
     def _isolate(self, fault: Isolate) -> bool:
         nodes = self._nodes_of(fault.target)
         others = [other for other in self._nodes_of(fault.from_) if other not in nodes]
         links = fault.links([node.number for node in nodes], [other.number for other in others])
         whom = "all others" if len(nodes) + len(others) == len(self.nodes) else names_of(others)
         text = f"cut {names_of(nodes)} off from {whom}" + (f", for {fault.only} messages" if fault.only else "")
-        return self._cut(links, text, fault.duration_ms)
+        return self.cut(Cut(links), text, fault.duration_ms)
 
     def _split(self, fault: SplitNetwork) -> bool:
-        if self._router.cuts:
+        if self.router.cuts:
             return False
         shape = self._choices.pick(fault.shapes, "shape of the partition")
         order = draw_order(self._choices, [node.number for node in self._nodes_of(fault.nodes)])
@@ -322,27 +461,27 @@ class Faults:
         text = f"split the network: {shape} ({', '.join(self.nodes[number].name for number in order)})"
         flap_ms = fault.flap_ms
         if flap_ms is None or not links:
-            return self._cut(links, text, fault.duration_ms)
+            return self.cut(Cut(links), text, fault.duration_ms)
         is_over = asyncio.Event()
 
         def flap() -> None:
             if not is_over.is_set():
-                self._cut(links, text, flap_ms)
-                self._router.after(2 * flap_ms / 1000, flap)
+                self.cut(Cut(links), text, flap_ms)
+                self.router.after(2 * flap_ms / 1000, flap)
 
         self._begin(f"let links flap every {flap_ms} ms", fault.duration_ms, is_over.set)
         flap()
         return True
 
-    def _cut(self, links: Links, text: str, duration_ms: Amount | None) -> bool:
+    def cut(self, cut: Cut, text: str, duration_ms: Amount | None) -> bool:
         def connect() -> None:
-            self._router.cuts.remove(links)
-            self._router.retry()
+            self.router.cuts.remove(cut)
+            self.router.retry()
 
-        if links:
-            self._router.cuts.append(links)
+        if cut.links:
+            self.router.cuts.append(cut)
             self._begin(text, duration_ms, connect)
-        return bool(links)
+        return bool(cut.links)
 
 
 def names_of(nodes: list[Node]) -> str:

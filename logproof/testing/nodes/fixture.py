@@ -9,6 +9,7 @@ from logproof.checkers.environment.choices import Choices
 from logproof.checkers.results.verdict import UserError
 from logproof.checkers.simulator.actions import Action
 from logproof.checkers.simulator.run import Role
+from logproof.testing.nodes.aiming import start_plans
 from logproof.testing.nodes.disks import Disks
 from logproof.testing.nodes.faults import Faults, require_supported, usual_faults
 from logproof.testing.nodes.process import Node
@@ -45,14 +46,16 @@ class Nodes:
         """Let faults strike as their `when` says, until `heal`. They are those of `logproof.simulator`.
 
         Without any, the seed chooses kinds of faults, of which one strikes some node about every `every_ms`, and lasts
-        up to three times as long.
+        up to three times as long. If the nodes log steps, half of the seeds aim faults at the contracts' situations.
         """
         __tracebackhide__ = True
         if type(every_ms) is not int or every_ms < 1:
             raise UserError(f"inject(every_ms={every_ms!r}): must be an integer from 1")
+        if not faults and self._faults.runner is None and self._choices.in_turn((0, 1), "aims faults"):
+            start_plans(self._faults, self._choices, every_ms)
         for fault in faults or usual_faults(self._choices, every_ms):
             require_supported(fault)
-            self._faults.arm(fault, self)
+            self._faults.arm(fault, self, is_usual=not faults)
 
     def apply(self, fault: Action) -> bool:
         """Let a fault strike now, whatever its `when` says. Returns False if there is nothing for it to hit."""

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import suppress
 from functools import partial
 from itertools import count
 from threading import Event, Thread, current_thread
@@ -21,6 +22,7 @@ READ_PAUSE_SECONDS: Final = 0.5
 RETRY_SECONDS: Final = 0.05
 HARMLESS_DELAY_SECONDS: Final = 0.02
 """Well below the shortest usual timeouts of elections."""
+PROBE_SECONDS: Final = 0.5
 LAST_CALLS_SECONDS: Final = 2.0
 """How long the calls of the workload get to end. Responses that come later still count, until the check."""
 
@@ -43,8 +45,12 @@ class Callers:
             while not self._is_stopped.is_set() and not call():
                 self._is_stopped.wait(pause_seconds)
 
-        self._threads.append(Thread(target=run, name=f"client-{next(self._numbers)}", daemon=True))
-        self._threads[-1].start()
+        self.call(run)
+
+    def call(self, function: Callable[[], object]) -> None:
+        thread = Thread(target=function, name=f"client-{next(self._numbers)}", daemon=True)
+        thread.start()
+        self._threads.append(thread)
 
     def stop(self, seconds: float = 0.0) -> None:
         """Begin no more calls, and wait some time for those that have begun."""
@@ -133,6 +139,17 @@ class Clients:
             workload.repeat(write, WRITE_PAUSE_SECONDS)
         workload.repeat(read, READ_PAUSE_SECONDS)
 
+    def write_at_once(self, number: int, writes: int) -> None:
+        """Let further clients each send one record to a node. It returns before they have started."""
+        workload = self._workload
+
+        def start_writers(callers: Callers) -> None:
+            for _ in range(writes):
+                callers.call(partial(self._write, self._cluster.nodes[number]))
+
+        if workload is not None:
+            workload.call(partial(start_writers, workload))
+
     def stop_workload(self) -> None:
         if self._workload is not None:
             self._workload.stop(LAST_CALLS_SECONDS)
@@ -155,6 +172,21 @@ class Clients:
 
         if not self._call_at_all_nodes(write, is_acknowledged.is_set):
             raise self._no_progress("no write was acknowledged", "send", self._cluster.nodes)
+
+    def find_survivors(self) -> list[int]:
+        """The nodes that still acknowledge a write. Call it when all are killed. These writes are no steps."""
+        survivors = []
+
+        def probe(node: ProcessNode) -> None:
+            with suppress(Exception):
+                if is_offset(self._send(node, f"r{next(self._record_numbers)}")):
+                    survivors.append(node.number)
+
+        callers = Callers(self._client_numbers)
+        for node in self._cluster.nodes:
+            callers.call(partial(probe, node))
+        callers.stop(PROBE_SECONDS)
+        return sorted(survivors)
 
     def read_finally(self) -> None:
         """Read from each node all that the clients know of. Raises NoProgress."""

@@ -12,17 +12,21 @@ from typing import Final
 
 from logproof.api import as_names, trace_instances
 from logproof.checkers.results.printable import printable
+from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.verdict import UserError
 from logproof.checkers.simulator.actions import Action
 from logproof.checkers.traces.check import check_logged
 from logproof.checkers.traces.lines import Line
 from logproof.checkers.traces.reading.files import read_files
 from logproof.checkers.traces.results import TraceOptions, TraceResult
-from logproof.reports.trace_verdict import trace_lines
+from logproof.checkers.traces.wording import listed
+from logproof.reports.trace_verdict import counts_text, trace_lines
 from logproof.specs.contract_rules import Rule
+from logproof.specs.contract_situations import Situation
 from logproof.specs.language import Spec
 from logproof.specs.language.instance import Instance
 from logproof.systems.faults.command import NODES_MAX
+from logproof.systems.faults.nodes import can_cut_links
 from logproof.systems.faults.proxied_nodes import Command, ProcessNode, ProxiedNodes
 from logproof.systems.faults.schedule import Schedule, require_supported, usual_faults
 from logproof.testing import notes
@@ -30,12 +34,15 @@ from logproof.testing.kept_files import shorten_path
 from logproof.testing.processes.clients import Clients, NoProgress, Read, Send
 from logproof.testing.processes.history import Clock
 from logproof.testing.processes.timeline import excerpt, timeline
+from logproof.testing.processes.unread import find_unread
 from logproof.testing.recorded_history import NothingExamined
 from logproof.testing.recorded_trace import options_of_command
 from logproof.testing.trace_notes import TraceNotes
 
 CLIENTS_SPEC: Final = "log_contract"
 CLIENTS_FILE: Final = "clients.jsonl"
+AIMS_BY_SEED: Final = (1, 1, 1, 0)
+"""Every fourth seed has only random faults, which also reach what no plan aims at."""
 SIGNAL_ADVICE: Final = "let the command run the node itself, as this user, and not in a container or as a service"
 PROXY_ADVICE: Final = "let each node listen on {peer_port}, advertise {peer_address}, and reach the others at {peers}"
 
@@ -55,6 +62,8 @@ class Processes:
         self._lines: Sequence[Line] = ()
         """The steps of nodes and clients, once they are checked."""
         self._violated_places: set[str] = set()
+        self._limits: list[str] = []
+        """What a pass must say that it has not examined."""
         self._is_checked = False
         self._is_closed = False
 
@@ -95,10 +104,10 @@ class Processes:
         """Let faults strike during `run`, as their `when` says, until `heal`. They are those of `logproof.simulator`.
 
         Without any, the seed chooses kinds of faults, of which one strikes about every `every_ms`, and lasts up to
-        twice as long.
+        twice as long. If the nodes log their steps, most seeds aim faults at the contracts' situations instead.
         """
         __tracebackhide__ = True
-        self._require_running("inject")
+        clients = self._require_running("inject")
         if type(every_ms) is not int or every_ms < 1:
             raise UserError(f"inject(every_ms={every_ms!r}): must be an integer from 1")
         schedule = self._schedule
@@ -106,7 +115,11 @@ class Processes:
         nodes = len(self._cluster.nodes)
         knows_leader = "become_leader" in schedule.logged_actions
         for fault in faults or list(usual_faults(schedule.choices, every_ms, nodes, knows_leader=knows_leader)):
-            schedule.arm(require_supported(fault, nodes), self)
+            schedule.arm(require_supported(fault, nodes), self, is_usual=not faults)
+        if not faults and not knows_leader:
+            self._limits.append("no fault was aimed, since no node has logged become_leader")
+        elif not faults and can_cut_links() and schedule.choices.in_turn(AIMS_BY_SEED, "aims"):
+            schedule.start_plans(every_ms, clients.write_at_once)
 
     def apply(self, fault: Action) -> bool:
         """Let a fault strike now, whatever its `when` says. Returns False if there is nothing for it to hit."""
@@ -148,7 +161,11 @@ class Processes:
         all_specs = specs if CLIENTS_SPEC in names else (*specs, CLIENTS_SPEC)
         instances = trace_instances(all_specs)
         options = TraceOptions(
-            bounds, as_names(hidden), required=as_names(require), expected_failures=as_names(expected_failures)
+            bounds,
+            as_names(hidden),
+            required=as_names(require),
+            expected_failures=as_names(expected_failures),
+            caused_situations=self._caused_situations(),
         )
         self._is_checked = True
         clients.history.may_delete_records = Rule.FINAL_READ_IS_COMPLETE.label in options.expected_failures
@@ -160,18 +177,27 @@ class Processes:
             result = check_logged(trace, instances, options)
         except UserError as error:
             raise UserError(self._as_kept([str(error), *doubts])) from None
+        if result.verdict == "holds" and Rule.CONSUMER_SKIPS_NOTHING.label not in options.expected_failures:
+            doubts += self._doubts_about_reads(clients)
         if result.verdict == "holds" and not doubts:
             self._note_counts(clients, result)
             self._note_unexamined(result)
             return result
+        kept = [shorten_path(self._kept_folder / file.name) for file in files]
+        command = shlex.join(["logproof", "check", *kept, *options_of_command(all_specs, (), options)])
+        raise self._failure(result, doubts, command)
+
+    def _failure(self, result: TraceResult, doubts: Sequence[str], command: str) -> AssertionError:
         self._violated_places = {one.line.place for spec in result.specs for one in spec.violations}
         failed = TraceResult(tuple(one for one in result.specs if one.verdict != "holds"))
         lines = list(trace_lines(failed)) if failed.specs else []
         lines += (f"{'also' if result.verdict == 'violated' else 'unknown'}: {doubt}" for doubt in doubts)
-        kept = [shorten_path(self._kept_folder / file.name) for file in files]
-        command = shlex.join(["logproof", "check", *kept, *options_of_command(all_specs, (), options)])
         kind = AssertionError if result.verdict == "violated" else NothingExamined
-        raise kind(self._as_kept([*lines, f"The whole trace: {command}"]))
+        return kind(self._as_kept([*lines, f"The whole trace: {command}"]))
+
+    def _caused_situations(self) -> list[str]:
+        """Each node has returned a record before the first fault."""
+        return [Situation.RESTART_WITH_RECORDS.label] if self._schedule.strikes["Kill"] else []
 
     def _require_running(self, call: str) -> Clients:
         __tracebackhide__ = True
@@ -194,9 +220,24 @@ class Processes:
             problem = self._cluster.failure()
         except NoProgress as no_progress:
             problem = str(no_progress)
-        self._end_nodes()
+        if self._schedule.strikes["Kill"] or self._schedule.strikes["Pause"]:
+            self._confirm_signals(clients)
+        else:
+            self._end_nodes()
         clients.require_right_use()
         return [f"the nodes did not recover: {problem}"] if problem else []
+
+    def _confirm_signals(self, clients: Clients) -> None:
+        """End the nodes, and see whether the processes that got the signals were those that serve the clients."""
+        schedule = self._schedule
+        if unidentified := [node for node in schedule.servers if not self._cluster.is_identified(node)]:
+            self._limits.append(
+                f"not examined: whether kills and pauses reach all of {schedule.names_of(unidentified)}, since it is "
+                "not known which processes listen there"
+            )
+        self._end_nodes()
+        if survivors := clients.find_survivors():
+            schedule.miss = schedule.miss or f"node {survivors[0]} acknowledges a write after all nodes were killed"
 
     def _end_nodes(self) -> None:
         self._schedule.disarm()
@@ -206,16 +247,31 @@ class Processes:
 
     def _doubts_about_faults(self) -> Iterator[str]:
         schedule = self._schedule
-        if schedule.armed and not any(armed.strikes for armed in schedule.armed):
+        has_plan_struck = schedule.runner is not None and bool(schedule.strikes)
+        if schedule.armed and not has_plan_struck and not any(armed.has_had_effect for armed in schedule.armed):
             faults = "; ".join(str(armed.fault) for armed in schedule.armed)
             logged = ", ".join(action[:40] for action, _ in schedule.logged_actions.most_common(20)) or "no steps"
-            yield f"no fault has struck during processes.run: {faults}. The nodes have logged {logged}"
+            idle = f", and {quantity(schedule.idle_cuts, 'cut')} held nothing back" if schedule.idle_cuts else ""
+            yield f"no fault has struck during processes.run{idle}: {faults}. The nodes have logged {logged}"
         if schedule.miss:
             yield f"a kill or a pause has missed its node, since {schedule.miss}: {SIGNAL_ADVICE}"
         if schedule.bypass:
             yield f"the cuts were not complete, since {schedule.bypass}: {PROXY_ADVICE}"
         elif schedule.has_cut and not self._cluster.has_seen_link:
             yield f"the cuts had no effect, since no node has reached another one through a proxy: {PROXY_ADVICE}"
+
+    def _doubts_about_reads(self, clients: Clients) -> Iterator[str]:
+        unread = find_unread(self._lines, may_delete_records=clients.history.may_delete_records)
+        if unread.committed:
+            yield (
+                f"the nodes have committed {listed(unread.committed)}, which all reads have skipped. If your log may "
+                f'drop committed entries, pass expected_failures=["{Rule.CONSUMER_SKIPS_NOTHING.label}"]'
+            )
+        if unread.gaps:
+            self._limits.append(
+                f"not examined: whether reads skip unacknowledged records at {quantity(unread.gaps, 'offset')} that no "
+                "read has returned; that needs the nodes' steps, and a log that deletes nothing"
+            )
 
     def _trace_files(self, clients: Clients, instances: Sequence[Instance]) -> list[Path]:
         """Save the clients' steps. Returns their file, after those of the nodes if a spec is about nodes."""
@@ -236,13 +292,19 @@ class Processes:
             f"seed {self.seed}: {steps['acknowledge']} of {steps['send']} writes acknowledged, "
             f"{clients.history.reads} reads, {len(self._lines)} steps; faults that struck: {strikes or 'none'}"
         )
+        if occurred := counts_text(result.situations):
+            notes.note(f"situations that occurred: {occurred}")
 
     def _note_unexamined(self, result: TraceResult) -> None:
         trace_notes = TraceNotes()
         trace_notes.add(result)
-        for sentence in trace_notes.sentences():
+        for sentence in (*trace_notes.sentences(), *self._limits):
             notes.note(sentence)
-        if idle := [str(armed.fault) for armed in self._schedule.armed if not armed.strikes]:
+        schedule = self._schedule
+        if schedule.idle_cuts:
+            notes.note(f"cuts that held nothing back, and do not count: {schedule.idle_cuts}")
+        due = [armed for armed in schedule.armed if not armed.is_usual or schedule.runner is None]
+        if idle := [str(armed.fault) for armed in due if not armed.has_had_effect]:
             notes.note(f"faults that never struck: {'; '.join(idle)}")
 
     # -- what a failure leaves

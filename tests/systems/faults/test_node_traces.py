@@ -2,7 +2,9 @@
 
 import pytest
 
-from logproof.systems.faults.node_traces import NodeTrace, Step
+from logproof.checkers.traces.reading.settings import Settings
+from logproof.systems.faults.aimed.view import Step
+from logproof.systems.faults.node_traces import NodeTrace, StepReader
 
 
 @pytest.fixture
@@ -27,7 +29,14 @@ def test_a_restart_continues_no_torn_line(node, last, kept):
 
 def test_a_step_is_seen_once_when_its_line_is_complete(node):
     append(node.output, 'starting\n12:00 INFO {"msg": "elected", "epoch": "3"}\n{"action": "become_leader", "param')
-    assert list(node.new_steps({"elected": "become_leader"})) == [Step("become_leader", 3)]
+    reader = StepReader(Settings(events={"elected": "become_leader"}))
+    assert list(node.new_steps(reader)) == [Step("become_leader", {"epoch": 3})]
     append(node.output, 'eters": {"epoch": 4}}\n{"event": "snapshot"}\n')
-    assert list(node.new_steps({})) == [Step("become_leader", 4), Step("snapshot", -1)]
-    assert list(node.new_steps({})) == []
+    assert list(node.new_steps(reader)) == [Step("become_leader", {"epoch": 4}), Step("snapshot", {})]
+    assert list(node.new_steps(reader)) == []
+
+
+def test_faults_are_aimed_with_the_same_names_as_the_check_uses():
+    reader = StepReader(Settings(fields={"term": "epoch"}))
+    assert reader.read({"msg": "become_leader", "term": 4}).parameters == {"epoch": 4}
+    assert reader.read({"msg": "truncate", "endOffset": "4"}).parameters == {"end_offset": 4}

@@ -7,7 +7,9 @@ import signal
 import socket
 import subprocess
 import sys
+from functools import partial
 from pathlib import Path
+from threading import Thread
 
 import pytest
 
@@ -57,16 +59,18 @@ def steps_of(processes, number, action):
     return processes._cluster.traces[number].output.read_text().count(f'"{action}"')
 
 
-@pytest.mark.processes(seeds=2)
-def test_a_right_log_holds_under_the_usual_faults(processes):
+@pytest.mark.parametrize("seed", [0, 3])
+def test_a_right_log_holds_under_the_usual_faults(make, seed):
+    processes = make(seed)
     processes.start(COMMAND, send=send, read=read)
     processes.inject(every_ms=400)
     processes.run(seconds=3)
+    run_until(processes, lambda: processes._schedule.strikes.total() >= 2)
     result = processes.assert_follows("isr_contract")
     assert [spec.spec for spec in result.specs] == ["isr_contract", "log_contract"]
     assert result.specs[1].actions["reach_end"] == 3
     assert result.specs[1].actions["acknowledge"] >= 3
-    assert sum(armed.strikes for armed in processes._schedule.armed) >= 2
+    assert ("aiming at" in events_of(processes)) == (seed == 0)
 
 
 def test_the_clients_alone_see_a_loss_when_all_nodes_are_killed(make, tmp_path):
@@ -164,7 +168,7 @@ def test_a_node_that_does_not_come_back_gives_no_verdict(make):
 @pytest.mark.parametrize("wrapper", ["timeout 600", "setsid -w"])
 def test_faults_reach_nodes_in_groups_and_sessions_of_their_own(make, wrapper):
     processes = make()
-    nodes = processes.start(f"{wrapper} {COMMAND} | cat", send=send, read=read, nodes=2)
+    nodes = processes.start(f"{wrapper} {COMMAND} | cat", send=send, read=read)
     assert processes.apply(Pause(1))
     with socket.create_connection(("127.0.0.1", nodes[1].port)) as connection:
         connection.sendall(b'["read"]\n')
@@ -172,6 +176,7 @@ def test_faults_reach_nodes_in_groups_and_sessions_of_their_own(make, wrapper):
         with pytest.raises(TimeoutError):
             connection.recv(1)
     assert processes.apply(Isolate(0))
+    run_until(processes, lambda: processes._schedule.strikes["Isolate"])
     notes.take_notes()
     processes.assert_follows()
     counts = r"seed 0: \d+ of \d+ writes acknowledged, \d+ reads, \d+ steps; faults that struck: 1 Isolate, 1 Pause"
@@ -180,18 +185,99 @@ def test_faults_reach_nodes_in_groups_and_sessions_of_their_own(make, wrapper):
 
 @pytest.mark.parametrize("fault", [Pause(0), Kill(0)])
 def test_a_fault_does_not_count_if_another_process_serves_the_node(make, fault):
-    records = []
-
-    def append(_node, record):
-        records.append(record)
-        return records.index(record)
-
+    log = LogInTheTest()
     processes = make()
-    [one] = processes.start("sleep 600", send=append, read=lambda _: list(enumerate(records)), nodes=1)
+    [one] = processes.start("sleep 600", send=log.send, read=log.read, nodes=1)
     with socket.create_server(("127.0.0.1", one.port)):
         assert not processes.apply(fault)
     with pytest.raises(NothingExamined, match=f"unknown: a kill or a pause has missed its node, since port {one.port}"):
         processes.assert_follows()
+
+
+class LogInTheTest:
+    """A log that no fault of a node can reach."""
+
+    def __init__(self):
+        self.records = []
+
+    def send(self, _node, record):
+        self.records.append(record)
+        return self.records.index(record)
+
+    def read(self, _node):
+        return list(enumerate(self.records))
+
+
+def test_a_fault_does_not_count_if_another_process_has_one_port_of_the_node(make):
+    processes = make()
+    [one] = processes.start(COMMAND, send=send, read=read, nodes=1)
+    with socket.create_server(("127.0.0.1", one.controller_port)):
+        assert not processes.apply(Pause(0))
+
+
+def test_a_log_that_works_without_its_nodes_gets_no_verdict(make):
+    processes = make()
+    log = LogInTheTest()
+    processes.start("sleep 600", send=log.send, read=log.read, nodes=1)
+    assert processes.apply(Kill(0))
+    with pytest.raises(NothingExamined, match="node 0 acknowledges a write after all nodes were killed"):
+        processes.assert_follows()
+
+
+def test_a_cut_between_nodes_that_never_talk_does_not_count(make):
+    processes = make()
+    processes.start(COMMAND, send=send, read=read)
+    processes.inject(Isolate(1, from_=2))
+    processes.run(0.3)
+    with pytest.raises(
+        NothingExamined, match=r"no fault has struck during processes\.run, and 1 cut held nothing back"
+    ):
+        processes.assert_follows()
+
+
+def test_the_proxies_forward_while_a_node_is_killed_and_started(make, monkeypatch):
+    processes = make()
+    processes.start(COMMAND, send=send, read=read, nodes=1)
+    processes.inject(Pause(0, when=OnStep("truncate")))
+    cluster = processes._cluster
+    forwarded = []
+
+    def while_forwarding(function, *arguments, **options):
+        proxy = Thread(target=cluster.before_forwarding)
+        proxy.start()
+        proxy.join(20)
+        forwarded.append(not proxy.is_alive())
+        function(*arguments, **options)
+
+    monkeypatch.setattr(cluster, "kill", partial(while_forwarding, cluster.kill))
+    monkeypatch.setattr(cluster, "start", partial(while_forwarding, cluster.start))
+    processes.apply(Kill(0, 1))
+    processes.run(0.05)
+    assert forwarded == [True, True]
+
+
+def send_but_lose_offset_1(one, record):
+    if (offset := send(one, record)) == 1:
+        raise TimeoutError
+    return offset
+
+
+def read_but_skip_offset_1(one):
+    return [(offset, record) for offset, record in read(one) if offset != 1]
+
+
+def test_a_committed_record_that_all_reads_skip_gets_no_verdict(make):
+    processes = make()
+    processes.start(COMMAND, send=send_but_lose_offset_1, read=read_but_skip_offset_1, nodes=1)
+    with pytest.raises(NothingExamined, match=r"the nodes have committed r\d+, which all reads have skipped"):
+        processes.assert_follows("isr_contract")
+
+
+def test_without_the_steps_of_nodes_a_pass_names_the_gap(make):
+    processes = make()
+    processes.start(COMMAND, send=send_but_lose_offset_1, read=read_but_skip_offset_1, nodes=1)
+    processes.assert_follows()
+    assert "not examined: whether reads skip unacknowledged records at 1 offset" in "".join(notes.take_notes())
 
 
 def test_a_node_knows_the_client_ports_of_all_nodes(make):
