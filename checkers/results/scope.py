@@ -46,6 +46,16 @@ class NotExamined:
     reason: str
     rule: str = ""
     """Why the part can't matter. This comes from outside what is examined: a format, an option, an injected fault."""
+    hides: str = ""
+    """The kind of bug that stays hidden, if the rule only narrows the verdict."""
+
+    @property
+    def consequence(self) -> str:
+        """What the rule means for the verdict, as sentences that follow the reason."""
+        rule = self.rule.rstrip(".")
+        if rule and self.hides:
+            return f" The verdict leaves this out, since {rule}. What stays hidden: {self.hides}."
+        return f" This does not affect the verdict: {rule}." if rule else ""
 
     def __str__(self) -> str:
         is_whole_sentence = self.reason[:1].isupper() and self.reason.endswith(".")
@@ -89,15 +99,14 @@ class Scope:
             yield f"Never happened: {'; '.join(self.never_happened)}."
         names_by_reason: dict[tuple[str, str], list[str]] = {}
         for omission in sorted(self.not_examined, key=lambda omission: bool(omission.rule)):
-            names_by_reason.setdefault((omission.reason, omission.rule), []).append(omission.what)
+            names_by_reason.setdefault((omission.reason, omission.consequence), []).append(omission.what)
         reasons = list(names_by_reason.items())
         shown_reasons = reasons if everything else reasons[:SHOWN_REASONS_MAX]
-        for (reason, rule), names in shown_reasons:
+        for (reason, note), names in shown_reasons:
             shown = names if everything else names[:NAMED_PARTS_MAX]
             subjects = ", ".join(shown)
             if shown != names:
                 subjects += f" and {len(names) - len(shown):,} more"
-            note = f" This does not affect the verdict: {rule.rstrip('.')}." if rule else ""
             yield f"Not examined: {subjects}: {reason.rstrip('.')}.{note}"
         if not everything and len(reasons) > SHOWN_REASONS_MAX:
             hidden_parts = sum(len(names) for _, names in reasons[SHOWN_REASONS_MAX:])
@@ -115,6 +124,7 @@ class Scope:
             ],
             "not_examined": [
                 {"what": omission.what, "reason": omission.reason, "cannot_matter": omission.rule or None}
+                | ({"hides": omission.hides} if omission.hides else {})
                 for omission in self.not_examined
             ],
         } | ({"never_happened": list(self.never_happened)} if self.never_happened else {})

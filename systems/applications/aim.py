@@ -80,5 +80,5 @@ def describe_miss(last_attempt: Script) -> NotExamined:
     reason = f"in {ATTEMPTS} or more attempts, the signal never came while a message was in hand"
     if fault.seconds <= PRECISION_SECONDS:
         rule = f"no delay can hit a moment of less than {PRECISION_SECONDS} s"
-        return NotExamined(f"SIGTERM after {fault.at}", reason, rule)
+        return NotExamined(f"SIGTERM after {fault.at}", reason, rule, hides="a wrong shutdown in that moment")
     return NotExamined(f"SIGTERM after {fault.at}", f"{reason}; use fewer --jobs")

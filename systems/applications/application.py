@@ -14,9 +14,12 @@ from logproof.checkers.results.verdict import UserError
 from logproof.systems.schema_registry.registry import SchemaRegistry
 
 Kind = Literal["lost", "repeated", "reordered", "wrong", "unexpected", "stuck", "skipped"]
+ONCE_UNLESS_FAILURE: Final = "once-unless-failure"
+"""It also rules out repeats, as long as nothing has failed. See `Ledger.forbids_repeats`."""
 PROMISES: Final[Mapping[str, tuple[Kind, ...]]] = {
     "at-least-once": ("lost",),
     "at-most-once": ("repeated",),
+    ONCE_UNLESS_FAILURE: ("lost",),
     "exactly-once": ("lost", "repeated"),
     "order": ("reordered",),
 }
@@ -82,6 +85,15 @@ class Task:
         return any(kind in PROMISES[promise] for promise in self.promises)
 
     @property
+    def may_repeat_only_after_failure(self) -> bool:
+        return ONCE_UNLESS_FAILURE in self.promises and not self.forbids("repeated")
+
+    @property
+    def depends_on_partitions(self) -> bool:
+        """Whether the right outputs, or their order, may change when keys move to another partition."""
+        return self.expect != "input" or self.forbids("reordered")
+
+    @property
     def is_fed(self) -> bool:
         """Whether the messages are for the command of --feed."""
         return not self.inputs
@@ -127,10 +139,6 @@ class Application:
     registry_port: int = 0
     has_fixed_partitions: bool = False
     """Whether nobody adds partitions to its input in production."""
-
-    @property
-    def has_one_instance(self) -> bool:
-        return bool(self.port) or self.feed is not None
 
 
 def default_payload(number: int) -> bytes:

@@ -40,15 +40,30 @@ NO_COMMIT: Final = NotExamined(
 NO_GROUP: Final = NotExamined(
     "faults at a commit", "it joins no group, and commits nothing", "restarts test the position that it keeps itself"
 )
-FIXED_PORT: Final = NotExamined("two instances", "they need two addresses", "--port asks for one instance")
-ONE_FED: Final = NotExamined("two instances", "the command reaches only one", "--feed asks for one instance")
-ONE_CLIENT: Final = NotExamined(
-    "several clients at once", "their records have no order", "the promise or the expected outputs ask for one"
+FIXED_PORT: Final = NotExamined(
+    "two instances",
+    "they need two addresses, except with --simulate",
+    "--port gives only one",
+    hides="messages that are lost or repeated when a partition moves to another instance, or when both read it",
 )
+ONE_FED: Final = NotExamined(
+    "two instances",
+    "the command reaches only one",
+    "--feed asks for one instance",
+    hides="instances that send the same record, or that fence each other",
+)
+ONE_CLIENT: Final = NotExamined(
+    "several clients at once",
+    "their records have no order",
+    "the promise or the expected outputs ask for one",
+    hides="a record that is accepted on the acknowledgement of another client's write",
+)
+SKIPPED_PARTITION: Final = "the loss of a new partition's first messages, as with auto.offset.reset=latest"
 NO_NEW_PARTITION: Final = NotExamined(
     "add partition",
     "the input kept its partitions",
-    "that fault needs a group with one input, an output for each of several messages, and no promise of order",
+    "that fault needs a group with one input, several messages in a partition, and no internal topics",
+    hides=SKIPPED_PARTITION,
 )
 FIXED_PARTITIONS: Final = NotExamined(
     "add partition", "the input kept its partitions", "--fixed-partitions says that it never gets more"
@@ -112,14 +127,13 @@ def is_server(trial: Trial) -> bool:
 
 
 def takes_new_partition(trial: Trial) -> bool:
-    """Whether the promises still apply when keys move to another partition, and a group would assign that one."""
+    """Whether a group would assign a new partition, and no other topic must have as many partitions as the input."""
     task = trial.task
     if task.is_fed or trial.application.has_fixed_partitions:
         return False
-    is_stateless = task.expect == "input" and len(task.inputs) == 1 and trial.traffic.written <= set(task.outputs)
+    is_independent = len(task.inputs) == 1 and trial.traffic.written <= set(task.outputs)
     has_late_messages = any(len(own) > 1 for own in trial.topics.messages_by_partition(task.messages).values())
-    is_about_loss = task.forbids("lost") and not task.forbids("reordered")
-    return is_stateless and has_late_messages and is_about_loss and "group" in trial.traffic.traits
+    return is_independent and has_late_messages and task.forbids("lost") and "group" in trial.traffic.traits
 
 
 def not_planned(trial: Trial) -> list[NotExamined]:
@@ -132,7 +146,7 @@ def not_planned(trial: Trial) -> list[NotExamined]:
         skipped.append(FIXED_PARTITIONS)
     elif trial.task.forbids("lost") and not takes_new_partition(trial):
         skipped.append(NO_NEW_PARTITION)
-    if trial.application.port:
+    if len(trial.instances) == 1:
         skipped.append(FIXED_PORT)
     return skipped
 

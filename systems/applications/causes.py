@@ -161,6 +161,9 @@ def causes_of_repetition(task: Task, outcome: TrialResult) -> Iterator[Cause]:
     if task.is_fed:
         fix = "give each record an id by which its readers drop copies, and promise at-least-once"
         yield Cause("it sends a record again when it does not know that the write was done", fix)
+    if task.may_repeat_only_after_failure:
+        fix = "when partitions are revoked, and on SIGTERM, finish the messages in hand, commit, and drop the rest"
+        yield Cause("it gives up a partition before it has committed what it has processed", fix)
     if not task.forbids("lost"):
         yield Cause("it writes before the commit is done", "wait for the commit before you write")
     fix = "write outputs and offsets in one transaction, or make the write idempotent"

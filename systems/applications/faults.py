@@ -84,6 +84,8 @@ SPLIT_INPUT: Final = ("late input", "idle partition", "restart", "backlog", "add
 """The faults that hold back a part of their round's messages."""
 ROUND_ACTIONS: Final = ("aborted input", "large batch", "several clients", "two instances", *SPLIT_INPUT)
 """The faults that shape a whole round, and wait for no request."""
+ORDERLY: Final = (*ROUND_ACTIONS, "rebalance", "add instance", "terminate after", "move leader")
+"""What happens in normal operation, without the failure of a process, a broker or a request."""
 SIMULATED_ONLY: Final = ("two instances", "restart broker", "restart cluster", "pause", "kill later", "kill at write")
 """The faults that only the search in virtual time plans. They take long, or need many tries."""
 OUTAGE_SECONDS = 32.0
@@ -163,6 +165,10 @@ class Script(NamedTuple):
 
 ADD_PARTITION: Final = Script(((Fault("add partition", Point("Fetch", 1)),),))
 """A group has no commit for a new partition, so auto.offset.reset=latest skips its first messages (KAFKA-12261)."""
+
+
+def is_orderly(scenario: Scenario) -> bool:
+    return all(fault.action in ORDERLY for fault in scenario)
 
 
 def kind_of(scenario: Scenario) -> str:

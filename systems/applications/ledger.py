@@ -83,6 +83,12 @@ class Ledger:
         self._ever_expected = Counter[str]()
         """How often each name may have come in all rounds together."""
         self._allowed_copies = Counter[str]()
+        self.has_seen_failure = False
+        """Whether logproof has let something fail in this trial. That may still cause repeats in later rounds."""
+
+    @property
+    def forbids_repeats(self) -> bool:
+        return self.task.forbids("repeated") or (self.task.may_repeat_only_after_failure and not self.has_seen_failure)
 
     def begin(self, outputs: Sequence[ExpectedOutput]) -> None:
         """Begin a round that must have these outputs."""
@@ -172,7 +178,7 @@ class Ledger:
         if self.task.expect == "last-per-key" or not self.expected:
             return None
         current = self.current
-        if self.task.forbids("repeated"):
+        if self.forbids_repeats:
             allowed = Counter(output.name for output in self.expected) + self._allowed_copies
             totals = Counter(name for name, _ in self.outputs)
             counts = Counter(name for name, _ in current)
@@ -188,7 +194,7 @@ class Ledger:
                 {output.topic for name, output in current if allowed[name]} if self.task.expect == "baseline" else set()
             )
             extra = tuple(name for name, output in current if output.topic in topics and not self._ever_expected[name])
-            if extra and self.task.forbids("lost"):
+            if extra and self.task.forbids("lost") and self.task.forbids("repeated"):
                 return BrokenPromise("unexpected", extra)
         return self._reordering(current) if self.task.forbids("reordered") else None
 

@@ -34,6 +34,8 @@ class RunningProcess(Protocol):
 class Runtime(Protocol):
     """Where the instances of a trial run."""
 
+    has_private_ports: bool
+    """Whether two instances can each find brokers at the same port, and still be told apart."""
     unnoticed_seconds: float
     """How long a process has been connected when the brokers are told that the one before it has died."""
     restart_seconds_max: float
@@ -76,6 +78,7 @@ class Runtime(Protocol):
 class RealTime:
     """Processes and sockets of this machine."""
 
+    has_private_ports = False
     unnoticed_seconds = 3.0
     restart_seconds_max = 1.0
     refusal_seconds = 0.0

@@ -7,6 +7,7 @@ written only for these.
 Version 5 adds the faults of `SINCE_VERSION_5`, and is written only for them. Earlier versions have `FORMER_NAMES`.
 Version 6 adds the fault "add partition", and is written only for it.
 Version 7 adds the kill before a "file change", and is written only for it.
+Version 8 adds the promise "once-unless-failure", and is written only for it.
 """
 
 from __future__ import annotations
@@ -20,7 +21,7 @@ import msgspec
 from logproof.checkers.host.files.atomic_write import write_atomically
 from logproof.checkers.host.files.decompress import read_chunks
 from logproof.checkers.results.verdict import UserError
-from logproof.systems.applications.application import Message, Task, identity_of
+from logproof.systems.applications.application import ONCE_UNLESS_FAILURE, Message, Task, identity_of
 from logproof.systems.applications.baseline import ROUNDS_MAX
 from logproof.systems.applications.faults import (
     FILE_CHANGE,
@@ -88,7 +89,7 @@ class Saved(msgspec.Struct, forbid_unknown_fields=True):
     """The file. `earlier` has the faults of the rounds before the one that fails."""
 
     format: Literal["logproof-scenario"]
-    version: Literal[1, 2, 3, 4, 5, 6, 7]
+    version: Literal[1, 2, 3, 4, 5, 6, 7, 8]
     input: str | tuple[str, ...]
     outputs: tuple[str, ...]
     promises: tuple[str, ...]
@@ -124,9 +125,11 @@ def save_scenario(path: Path, task: Task, script: Script) -> None:
     write_atomically(path, encode_scenario(task, script))
 
 
-def version_for(task: Task, script: Script) -> Literal[2, 3, 4, 5, 6, 7]:
+def version_for(task: Task, script: Script) -> Literal[2, 3, 4, 5, 6, 7, 8]:
     """The lowest version that can hold a scenario."""
     actions = {fault.action for scenario in script.rounds for fault in scenario}
+    if ONCE_UNLESS_FAILURE in task.promises:
+        return 8
     if FILE_CHANGE in script.counted_writes:
         return 7
     if "add partition" in actions:

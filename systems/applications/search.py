@@ -10,7 +10,7 @@ from __future__ import annotations
 import asyncio
 import os
 from collections import Counter
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterable
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterator
 from contextlib import asynccontextmanager
 from dataclasses import dataclass, field, replace
 from pathlib import Path
@@ -32,7 +32,15 @@ from logproof.systems.applications.baseline import (
     skips_old_records,
 )
 from logproof.systems.applications.causes import cause_of
-from logproof.systems.applications.faults import ADD_PARTITION, Scenario, Script, in_the_order_of, kind_of, simpler
+from logproof.systems.applications.faults import (
+    ADD_PARTITION,
+    Scenario,
+    Script,
+    in_the_order_of,
+    is_orderly,
+    kind_of,
+    simpler,
+)
 from logproof.systems.applications.ledger import BrokenPromise
 from logproof.systems.applications.payloads import with_registry
 from logproof.systems.applications.process import require_program
@@ -51,10 +59,15 @@ NO_KILL_BETWEEN_WRITES: Final = NotExamined(
     "a kill between two local writes",
     "no kill was aimed there",
     "only --simulate sees local writes: commits in SQLite, and files that are opened for writing or renamed",
+    hides="a message that is marked as done before its effect is stored",
 )
 NO_DATABASE_FAULTS: Final = NotExamined(
-    "faults of the database", "its writes were never delayed or refused", "--effects only reads it"
+    "faults of the database",
+    "its writes were never delayed or refused",
+    "--effects only reads it",
+    hides="a commit that overtakes a slow write, or that follows a failed one",
 )
+NO_ORDERLY_CHANGE: Final = NotExamined("repeats without a failure", "each run with faults also had a failure")
 
 
 @dataclass(frozen=True, slots=True)
@@ -108,6 +121,9 @@ class Search:
     notes: dict[str, None] = field(default_factory=dict)
     baseline: Baseline | None = None
     simulated_runs: int = 0
+    has_orderly_change: bool = False
+    has_own_script: bool = False
+    """Whether the user has given the faults."""
 
     @property
     def failure(self) -> TrialResult | None:
@@ -142,6 +158,8 @@ class Search:
         if self.planned > 1 and not unfinished_kinds and self.baseline is not None:
             apis = sorted({point.api for point in self.baseline.requests} - self.faults.keys())
             skipped += (NotExamined(api, "no such request got a fault") for api in apis)
+        if self.task.may_repeat_only_after_failure and not self.has_orderly_change and not self.has_own_script:
+            skipped.append(NO_ORDERLY_CHANGE)
         if self.has_effects:
             skipped.append(NO_DATABASE_FAULTS)
         if self.has_effects and not self.ran["kill at write"]:
@@ -162,6 +180,8 @@ def search_application(application: Application, task: Task, options: SearchOpti
     prepare_search(application, task, options)
     if options.script and any(fault.action == "kill at write" for faults in options.script.rounds for fault in faults):
         raise UserError("this scenario has a kill before a local write, which needs --simulate")
+    if application.port and options.script and "two instances" in map(kind_of, options.script.rounds):
+        raise UserError(f"port {application.port}: this scenario has two instances, which need two addresses")
     default_jobs = 1 if application.port else min(JOBS_PER_CORE * processors(), JOBS_MAX // 2)
     jobs = default_jobs if options.jobs is None else options.jobs
     if not 1 <= jobs <= JOBS_MAX:
@@ -178,8 +198,6 @@ def prepare_search(application: Application, task: Task, options: SearchOptions)
     require_program(application.command)
     if not task.outputs and application.effects is None:
         raise UserError("name the topic that the application writes to, as in --output out, or use --effects")
-    if application.port and options.script and "two instances" in map(kind_of, options.script.rounds):
-        raise UserError(f"port {application.port}: this scenario has two instances, which need two addresses")
     for name, seconds in (("patience", application.patience), ("budget", options.budget)):
         if seconds is not None and not 0 < seconds < float("inf"):
             raise UserError(f"{name} {seconds}: must be a number of seconds above 0")
@@ -231,7 +249,7 @@ class Searcher:
         self.application = application
         self.options = options
         self.jobs = jobs
-        self.search = Search(task)
+        self.search = Search(task, has_own_script=options.script is not None)
         self.misses: dict[Script, list[Miss]] = {}
         """How the earlier attempts at a scenario have missed."""
         self.habits = first_habits(application.patience)
@@ -341,7 +359,7 @@ class Searcher:
         scripts = planner.plan()
         if baseline.takes_new_partition:
             scripts.append(ADD_PARTITION)
-        if not self.application.has_one_instance:
+        if not self.application.port and self.application.feed is None:
             return scripts
         return [script for script in scripts if kind_of(script.rounds[0]) != "two instances"]
 
@@ -394,7 +412,9 @@ class Searcher:
                 break
             self.count(script, trial, violation)
             has_room = len(trial.rounds) + 1 < self.habits.rounds and kind_of(trial.rounds[-1]) != "aborted input"
-            alike = filter(script.shares_cluster_with, self.waiting)
+            alike: Iterator[Script] = filter(script.shares_cluster_with, self.waiting)
+            if search.task.may_repeat_only_after_failure:  # a failure excuses all later repeats in its trial
+                alike = (one for one in alike if is_orderly(one.rounds[-1]) != trial.ledger.has_seen_failure)
             script = next(alike, None) if has_room and violation is None else None
             if script is not None:
                 self.waiting.remove(script)
@@ -408,6 +428,7 @@ class Searcher:
         search = self.search
         kind = kind_of(script.rounds[-1])
         search.left.remove(script)
+        search.has_orderly_change |= trial.has_orderly_change
         miss = trial.injector.miss
         misses = self.misses.pop(script, [])
         if miss is not None and violation is None:

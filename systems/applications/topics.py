@@ -45,7 +45,7 @@ class Topics:
         """The offset after the last message."""
         self.committed = Counter[TopicPartition]()
         """The highest offset that a group has committed."""
-        self._added: dict[str, int] = {}
+        self.added: dict[str, int] = {}
         """The partition that each topic has got in this round."""
         self._producer_ids = count(FIRST_PRODUCER_ID)
         self._appended = defaultdict[TopicPartition, dict[int, Message]](dict)
@@ -63,9 +63,9 @@ class Topics:
 
         Outputs of the same size grow too, since an application may write to the partition from which it has read.
         """
-        self._added[topic] = await self.control.add_partition(topic)
+        self.added[topic] = await self.control.add_partition(topic)
         for output in self.task.outputs:
-            if len(self.control.partitions(output)) == self._added[topic]:
+            if len(self.control.partitions(output)) == self.added[topic]:
                 await self.control.add_partition(output)
 
     def messages_by_partition(self, messages: Sequence[Message]) -> dict[TopicPartition, list[Message]]:
@@ -74,14 +74,14 @@ class Topics:
         for number, message in enumerate(messages):
             partitions = self.task.partitions[message.topic]
             index = number % partitions if message.key is None else partition_of(message.key, partitions)
-            by_partition[message.topic, self._added.get(message.topic, index)].append(message)
+            by_partition[message.topic, self.added.get(message.topic, index)].append(message)
         return by_partition
 
     def begin(self, messages: Sequence[Message]) -> None:
         """Begin a round. Its messages have no offsets yet, even if an earlier round had the same ones."""
         self.messages = messages
         self.offsets = {}
-        self._added = {}
+        self.added = {}
 
     def name_of(self, message: Message) -> str:
         return identity_of(self.codec.content_of(message), self.task.id_field)

@@ -77,6 +77,8 @@ class Traffic:
         self.events: list[Event] = []
         self.requests: list[tuple[float, Point]] = []
         """The requests of this round, with their times."""
+        self.lowest_fetches: dict[TopicPartition, int] = {}
+        """The lowest offset from which any process has fetched each partition of the input."""
         self.resumptions: list[Resumption] = []
         self.traits = set[Trait]()
         self.groups = set[str]()
@@ -175,13 +177,14 @@ class Traffic:
     def _note_positions(self, instance: Instance, fetch: Call) -> None:
         for partition in fetch.partitions(fetch.body["topics"], "partitions", "partition"):
             topic = partition.topic["name"]
-            offset = partition.fields["fetch_offset"]
+            offset: int = partition.fields["fetch_offset"]
             self.fetched.add(topic)
             if topic not in self.task.inputs:
                 continue
             topic_partition = topic, partition.number
             instance.is_ready = True
             instance.positions[topic_partition] = offset
+            self.lowest_fetches[topic_partition] = min(offset, self.lowest_fetches.get(topic_partition, offset))
             if topic_partition not in instance.resumed:
                 instance.resumed[topic_partition] = offset
                 self.resumptions.append(Resumption(self.clock(), topic_partition, offset))

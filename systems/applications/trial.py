@@ -30,6 +30,7 @@ from logproof.systems.applications.faults import (
     Scenario,
     Script,
     Trait,
+    is_orderly,
 )
 from logproof.systems.applications.injector import FaultInjector
 from logproof.systems.applications.inputs import CommandInput, Input, TopicInput
@@ -81,6 +82,7 @@ class TrialResult:
     """Where the trial's logs and topics are kept."""
     symptom: Symptom | None = None
     """What the application was doing, if it is stuck."""
+    has_orderly_change: bool = False
 
 
 class FaultyRound(NamedTuple):
@@ -138,9 +140,10 @@ class Trial:
         self.task = topics.task
         self.traffic = Traffic(self.task, topics.codec)
         self.ledger = Ledger(self.task)
+        has_one_instance = application.feed is not None or (application.port and not runtime.has_private_ports)
         self.instances = [
             Instance(number, application, topics.control, directory, note=self.traffic.note, runtime=runtime)
-            for number in range(1 if application.has_one_instance else 2)
+            for number in range(1 if has_one_instance else 2)
         ]
         self.injector = FaultInjector(self.traffic, topics, self.instances)
         self.clock = self.traffic.clock
@@ -154,6 +157,9 @@ class Trial:
         self.transaction_version = topics.control.cluster.transaction_version
         self.rounds: list[Scenario] = []
         self.is_kept = False
+        self.has_orderly_change = False
+        """Whether a round with faults has ended before any failure, so that its repeats would have counted."""
+        self._are_outputs_unknown = False
         self.fed_at = 0.0
         """When the application has got the messages of this round."""
         self.output_times: list[float] = []
@@ -230,6 +236,7 @@ class Trial:
             is_dropped=any(self._is_dropped(output) for output in self.ledger.missing),
             directory=self.directory if self.is_kept else None,
             symptom=symptom,
+            has_orderly_change=self.has_orderly_change,
         )
 
     def _reported_round(self) -> FaultyRound:
@@ -275,8 +282,28 @@ class Trial:
 
     async def play(self, scenario: Scenario) -> BrokenPromise | None:
         """Play the next round."""
+        if self._are_outputs_unknown:
+            return None
         await self.begin(scenario)
+        if self.topics.added and self.task.depends_on_partitions:
+            self._are_outputs_unknown = True
+            return await self._check_new_partition()
         return await self.finish() or await self._check_that_it_reads_on()
+
+    async def _check_new_partition(self) -> BrokenPromise | None:
+        """The right outputs are not known from now on. But a message that is never fetched is lost in any case."""
+        await self.wait(lambda: self.is_idle)
+        (added,) = self.topics.added.items()
+        if added not in self.traffic.lowest_fetches:
+            return self._stuck()
+        skipped = tuple(
+            self.topics.name_of(message)
+            for message, (topic_partition, offset) in self.topics.offsets.items()
+            if topic_partition == added and offset < self.traffic.lowest_fetches[added]
+        )
+        if not skipped or not self.task.forbids("lost"):
+            return None
+        return BrokenPromise("lost", tuple(output.name for output in self.ledger.missing) or skipped)
 
     async def _check_that_it_reads_on(self) -> BrokenPromise | None:
         """Where no further round can follow, copies of the messages show whether the faults have stopped it."""
@@ -315,6 +342,7 @@ class Trial:
             self._last_faulty_round = FaultyRound(number - 1, self._first_event, tuple(injector.happened))
         messages = self._messages_of_round(number, actions)
         self.rounds.append(scenario)
+        self.ledger.has_seen_failure |= not is_orderly(scenario)
         self._first_event = len(self.traffic.events) if number else 0
         self.ledger.begin(self.expected_for(messages, number))
         self.topics.begin(messages)
@@ -388,7 +416,7 @@ class Trial:
             elif self._fails_health_check:
                 self.notes[HEALTH_CHECK_NOTE] = None
                 self.traffic.note("the health check finds that the consumer has stopped: kill -9")
-                self.instances[0].kill()
+                self._kill(self.instances[0])
             elif self.patience.is_over and not self._stop_second_instance():
                 if self.patience.is_in_crash_loop:
                     violation = self._stuck()
@@ -396,10 +424,15 @@ class Trial:
                     violation = await self._restart(is_stuck=not self._may_stop)
                 else:
                     break
+        self.has_orderly_change |= bool(self.injector.happened) and not self.ledger.has_seen_failure
         self._stop_second_instance()
         if self.ledger.dead_lettered:
             self.notes["it writes what it can't deliver to a dead-letter topic, which keeps its promise"] = None
         return violation
+
+    def _kill(self, instance: Instance) -> None:
+        self.ledger.has_seen_failure = True
+        instance.kill()
 
     def _stuck(self) -> BrokenPromise:
         """The violation if the application stays as it is now. This also notes its symptom."""
@@ -418,7 +451,7 @@ class Trial:
         self.traffic.note("nothing more happens: kill -9, and a last restart")
         if is_stuck:
             first.note_places()
-        first.kill()
+        self._kill(first)
         self.patience.renew()
         slack = self.application.patience if self.traffic.has_stages else IDLE_SECONDS
         seconds = self.habits.idle
@@ -457,7 +490,7 @@ class Trial:
         is_running = second.number > 0 and second.is_wanted
         if is_running:
             second.is_wanted = False
-            second.kill()
+            self._kill(second)
             self.patience.renew()
         return is_running
 
@@ -563,7 +596,7 @@ class Trial:
         is_missing = bool(self.ledger.missing)
         if self._awaits_commit or (is_missing and self.task.forbids("lost")):
             return False
-        if is_missing or self.task.forbids("repeated") or self.task.expect == "last-per-key":
+        if is_missing or self.ledger.forbids_repeats or self.task.expect == "last-per-key":
             return self.is_idle
         return self.is_quiet(QUIET_SECONDS)
 

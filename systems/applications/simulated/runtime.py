@@ -35,6 +35,7 @@ STARTS_MAX: Final = 100_000
 class VirtualTime:
     """The `Runtime` of a simulated trial. Everything that varies in it follows from the seed."""
 
+    has_private_ports = True
     unnoticed_seconds = inf
     restart_seconds_max = 10.0
     refusal_seconds = 0.004

@@ -22,6 +22,7 @@ from logproof.systems.applications.faults import (
     Point,
     Scenario,
     Script,
+    is_orderly,
     kind_of,
 )
 
@@ -50,7 +51,8 @@ class Schedule(NamedTuple):
 class Schedules:
     """The scenarios for one application. Those of the search in real time are the likeliest."""
 
-    def __init__(self, baseline: Baseline, *, has_one_instance: bool) -> None:
+    def __init__(self, baseline: Baseline, *, has_orderly_runs: bool = False) -> None:
+        """With `has_orderly_runs`, nothing fails in every second run."""
         traits = baseline.outcome.traits
         usual = [script.rounds[0] for script in baseline.planner().plan()]
         thorough = [script.rounds[0] for script in baseline.planner(is_thorough=True).plan()]
@@ -63,21 +65,24 @@ class Schedules:
         # Each list gets its share of all runs, which its scenarios divide evenly.
         for scenarios, share in ((likeliest, 1), (usual, 6), (thorough, 2), (timed, 3), (kills_at_writes, 1)):
             for scenario in scenarios:
-                if not has_one_instance or kind_of(scenario) != "two instances":
-                    weights[scenario] += 1 + round(share * WEIGHT_SCALE / len(scenarios))
+                weights[scenario] += 1 + round(share * WEIGHT_SCALE / len(scenarios))
         raise_rare_kinds(weights)
         self.scenarios: list[Scenario] = [(), *weights]
         self._weights = list(weights.values())
+        self._orderly_weights = [weight if is_orderly(scenario) else 0 for scenario, weight in weights.items()]
+        self._has_orderly_runs = has_orderly_runs
         self._rounds = max(min(ROUNDS, baseline.habits.rounds - 1), 1)  # a last round has no faults
-        self._can_share = not has_one_instance and TWO_INSTANCES[0].is_possible(traits)
+        self._can_share = TWO_INSTANCES[0].is_possible(traits)
         self._versions = (2, 1) if "transactions of version 2" in traits else (2,)
 
     def draw(self, choices: Choices) -> tuple[Schedule, list[list[Scenario]]]:
         """A schedule, and the scenarios that each of its rounds combines."""
         has_long_outages = choices.happens("outages of minutes", once_in=8)  # first, so that shrinking drops them first
+        is_orderly_run = self._has_orderly_runs and choices.in_turn((1, 0), "nothing fails")
+        weights = self._orderly_weights if is_orderly_run else self._weights
         rounds = []
         for number in range(1, self._rounds + 1):
-            combined = self._draw_round(choices, number)
+            combined = self._draw_round(choices, number, weights)
             if combined:
                 rounds.append(combined)
             if "aborted input" in map(kind_of, combined):  # fetches are different from then on
@@ -88,13 +93,13 @@ class Schedules:
         script = Script(faults or ((),), choices.pick(self._versions, "version of transactions"))
         return Schedule(script, choices.choose(TIMINGS, TIMING)), rounds
 
-    def _draw_round(self, choices: Choices, number: int) -> list[Scenario]:
+    def _draw_round(self, choices: Choices, number: int, weights: Sequence[int]) -> list[Scenario]:
         """Nearly always one scenario, in a third of the draws a second one, and sometimes two instances."""
         count = len(self.scenarios)
         combined = []
-        for name, weight_of_none in (("faults", 1), ("more faults", 2 * sum(self._weights) + 1)):
+        for name, weight_of_none in (("faults", 1), ("more faults", 2 * sum(weights) + 1)):
             label = f"{name} of round {number}"
-            index = choices.choose(count, label, [weight_of_none, *self._weights])
+            index = choices.choose(count, label, [weight_of_none, *weights])
             if scenario := some_faults(choices, self.scenarios[index], label):
                 combined.append(scenario)
         if len(combined) == 2 and not go_together(*combined):

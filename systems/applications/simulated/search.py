@@ -24,7 +24,7 @@ from logproof.checkers.search.scripts import choices_from_script, script_of
 from logproof.checkers.search.seeds import FailingRun, run_seeds
 from logproof.checkers.search.subject import Outcome, Subject
 from logproof.systems.applications.application import Application, Task
-from logproof.systems.applications.baseline import LATEST_OFFSET_NOTE
+from logproof.systems.applications.baseline import LATEST_OFFSET_NOTE, SKIPPED_PARTITION
 from logproof.systems.applications.causes import cause_of
 from logproof.systems.applications.faults import ADD_PARTITION, Fault, Point, Scenario, Script, kind_of
 from logproof.systems.applications.search import (
@@ -90,7 +90,7 @@ def open_search(application: Application, task: Task, options: SearchOptions) ->
     """Open a searcher. Its findings are kept even if a later run leaves the simulation."""
     prepare_search(application, task, options)
     with closing(Trials(application, task, options.keep)) as trials:
-        searcher = SimulatedSearcher(trials, task, options, has_one_instance=bool(application.port))
+        searcher = SimulatedSearcher(trials, task, options)
         try:
             yield searcher
         except NoVerdict as reason:
@@ -105,12 +105,11 @@ class SimulatedSearcher:
     schedules: Schedules
     latest: Run
 
-    def __init__(self, trials: Trials, task: Task, options: SearchOptions, *, has_one_instance: bool) -> None:
+    def __init__(self, trials: Trials, task: Task, options: SearchOptions) -> None:
         self.trials = trials
         self.options = options
-        self.search = Search(task)
+        self.search = Search(task, has_own_script=options.script is not None)
         self.script = options.script
-        self.has_one_instance = has_one_instance
         self.fuzzer = Subject(FUZZER, self.run)
         self.scenarios_by_round: Sequence[Sequence[Scenario]] = ()
         """The scenarios of each round of the latest run."""
@@ -137,7 +136,7 @@ class SimulatedSearcher:
             else:
                 self.confirm(failure)
             return False
-        self.schedules = Schedules(baseline, has_one_instance=self.has_one_instance)
+        self.schedules = Schedules(baseline, has_orderly_runs=search.task.may_repeat_only_after_failure)
         if self.script is None:
             search.skipped += baseline.not_planned
         search.planned = 1
@@ -206,7 +205,9 @@ class SimulatedSearcher:
         if not search.baseline.takes_new_partition or (search.findings and not self.options.keeps_going):
             return
         if seeds < EXTRA_RUNS_SEEDS_MIN:
-            search.skipped.append(NotExamined("add partition", "no run had a new partition", FEW_SEEDS))
+            search.skipped.append(
+                NotExamined("add partition", "no run had a new partition", FEW_SEEDS, SKIPPED_PARTITION)
+            )
         else:
             self.try_script(ADD_PARTITION)
 
@@ -222,7 +223,9 @@ class SimulatedSearcher:
         elif self.search.baseline.work_seconds > BACKLOG_WORK_SECONDS_MAX:
             rule = f"a message takes it more than {BACKLOG_WORK_SECONDS_MAX} s"
         if rule:
-            self.search.skipped.append(NotExamined("backlog", "no run had one", rule))
+            self.search.skipped.append(
+                NotExamined("backlog", "no run had one", rule, "messages that a full queue drops")
+            )
             return
         self.try_script(Script(((Fault("backlog", Point("Fetch", 1)),),)))
 
@@ -239,6 +242,7 @@ class SimulatedSearcher:
         for note in self.latest.notes:
             if not any(earlier.startswith(note) for earlier in search.notes):
                 search.notes[f"{note} (seed {seed})"] = None
+        search.has_orderly_change |= self.latest.result.has_orderly_change
         if self.latest.result.happened:
             search.simulated_runs += 1
         for scenarios, happened in zip(self.scenarios_by_round, self.latest.happened, strict=False):
@@ -253,7 +257,8 @@ class SimulatedSearcher:
         rule = "fewer seeds than usual were asked for" if seeds < SEEDS and self.search.ran else ""
         kinds = {kind_of(scenario) for scenario in self.schedules.scenarios if scenario}
         for kind in sorted(kinds - self.search.ran.keys()):
-            self.search.skipped.append(NotExamined(kind, "no seed had such a fault; raise --seeds", rule))
+            reason = "no seed had such a fault; raise --seeds"
+            self.search.skipped.append(NotExamined(kind, reason, rule, hides="any bug that needs such a fault"))
 
     def examine(self, failure: FailingRun) -> None:
         """Keep a violation at once, and then a smaller one in its place."""
