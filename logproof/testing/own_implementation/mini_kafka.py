@@ -259,6 +259,7 @@ class Coordinator:
 
     async def commit(self, member, generation, partition, offset):
         if generation != self.group["generation"] or self.group["owners"].get(str(partition)) != member:
+            self.step("reject_commit", member=member, generation=generation, partition=partition, offset=offset)
             return False
         self.offsets[str(partition)] = offset
         save(self.offsets_path, self.offsets, flush=FLUSHES_COMMITS)

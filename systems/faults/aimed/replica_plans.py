@@ -19,6 +19,8 @@ from logproof.checkers.simulator.links import both_ways, draw_order
 from logproof.systems.faults.aimed.runner import LONGEST_FAULT_PERIODS, Cut, End, Plan, Runner, Wait, Waiting, rest
 
 ELECTIONS_TO_WAIT: Final = 2.5
+FIRST_ELECTION_PERIODS: Final = 1.5
+"""How long a candidate is favoured before any election was timed."""
 BURSTS: Final = (8, 24, 80)
 """Writes at once. The largest number exceeds the usual limits for the entries of one request, such as 64."""
 SHORT_PERIODS: Final = 0.1
@@ -119,8 +121,7 @@ class ReplicaPlans:
             return
         self._connect([])
         start_leader()
-        if self._choices.choose(4, "restarts after the vote"):
-            yield from self._restart(voters)
+        yield from self._restart(voters)
         yield from self._favour(leader, voters)
 
     def _inherited_records(self, leader: int, followers: list[int]) -> Waiting[None]:
@@ -224,7 +225,9 @@ class ReplicaPlans:
         """Let only one candidate ask for votes. Returns the new leader, if there is one in time."""
         group = [candidate, *voters]
         self._connect(group, caller=candidate)
-        periods = ELECTIONS_TO_WAIT * median(self._election_periods) if self._election_periods else 1
+        periods = (
+            ELECTIONS_TO_WAIT * median(self._election_periods) if self._election_periods else FIRST_ELECTION_PERIODS
+        )
         is_elected = yield self._runner.next_step("become_leader", group, min(periods, LONGEST_FAULT_PERIODS))
         return self._view.elected[-1] if is_elected else None
 
