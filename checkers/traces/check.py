@@ -72,7 +72,7 @@ def check_logged(trace: LoggedTrace, instances: Sequence[Instance], options: Tra
 
 
 def unmet_requirements(result: TraceResult, required: Iterable[str]) -> dict[str, str]:
-    """Those of some clauses and situations that a trace lacks, each with what it needs."""
+    """The required clauses and situations that a trace lacks, each with what it needs."""
     lacking = {name: situation.sentence for name, situation in SITUATIONS.items() if not result.situations.get(name)}
     lacking.update(result.clauses_not_examined)
     return {name: lacking[name] for name in required if name in lacking}

@@ -264,7 +264,7 @@ class Processes:
         unread = find_unread(self._lines, may_delete_records=clients.history.may_delete_records)
         if unread.committed:
             yield (
-                f"the nodes have committed {listed(list(unread.committed))}, which all reads have skipped. If your log may "
+                f"the nodes have committed {listed(unread.committed)}, which all reads have skipped. If your log may "
                 f'drop committed entries, pass expected_failures=["{Rule.CONSUMER_SKIPS_NOTHING.label}"]'
             )
         if unread.gaps:

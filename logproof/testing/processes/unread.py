@@ -15,7 +15,7 @@ from logproof.checkers.traces.lines import Line
 class Unread(NamedTuple):
     """`committed` has the records that the nodes' steps show to be skipped. Without these, `gaps` may hide some."""
 
-    committed: Sequence[str] = ()
+    committed: list[str]
     gaps: int = 0
 
 
@@ -25,12 +25,12 @@ def find_unread(lines: Sequence[Line], *, may_delete_records: bool) -> Unread:
     offsets = {name_of(step.get("record")): step.get("offset", 0) for step in sightings}
     unseen = {name_of(line.parameters.get("record")) for line in lines if line.action == "send"} - offsets.keys()
     if not unseen or not offsets:
-        return Unread()
+        return Unread(committed=[])
     committed = committed_records(lines)
     seen_places = [place for place, record in enumerate(committed) if record in offsets]
     if seen_places and not may_delete_records:
         return Unread(committed=[record for record in committed[: seen_places[-1]] if record in unseen])
-    return Unread(gaps=max(offsets.values()) + 1 - len(set(offsets.values())))
+    return Unread(committed=[], gaps=max(offsets.values()) + 1 - len(set(offsets.values())))
 
 
 def committed_records(lines: Sequence[Line]) -> list[str]:
