@@ -186,5 +186,7 @@ def test_no_process_is_left_behind(tmp_path, number):
 
 @pytest.mark.parametrize(("kind", "verdict"), [("kill", "holds"), ("refuse", "unknown")])
 def test_a_kind_of_fault_that_never_happened_is_no_pass(kind, verdict):
-    found = Search(None, planned=3, ran=Counter(kill=2), not_reached=Counter([kind]))
+    found = Search(
+        Task(("in",), ("out",), ("at-least-once",)), planned=3, ran=Counter(kill=2), not_reached=Counter([kind])
+    )
     assert (found.verdict, found.scope.not_examined[0].what) == (verdict, f"{kind} (1)")
