@@ -15,10 +15,10 @@ from pathlib import Path
 
 from logproof.checkers.host.cache_folder import cache_folder
 from logproof.checkers.results.verdict import UserError
+from logproof.systems.jvm.compiler import JAVA_MIN, options_for_jars, run_compiler
 
 VERSION = "4.4.0"
 """The default version. Several versions can be installed at the same time."""
-JAVA_MIN = 17
 INSTALL_SECONDS = 900
 POM = """<project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
@@ -106,11 +106,5 @@ def compile_java(source: Path, jars: Path, folder: Path) -> None:
 
     Raises UserError, with the message of the compiler.
     """
-    path = ":".join(str(jar) for jar in sorted(jars.glob("*.jar")))
-    command = [java(), "--module", "jdk.compiler/com.sun.tools.javac.Main", "-cp", path, "-d", str(folder)]
-    command += ["--release", str(JAVA_MIN), "-encoding", "UTF-8"]
-    process = subprocess.run([*command, str(source)], capture_output=True, text=True, check=False)  # noqa: S603 - fixed
-    if process.returncode != 0:
-        raise UserError(
-            f"{source.name} can't be compiled; this needs a JDK: {(process.stdout + process.stderr).strip()}"
-        )
+    options = options_for_jars(sorted(jars.glob("*.jar")))
+    run_compiler(java(), [source], folder, options, f"{source.name} can't be compiled")

@@ -5,7 +5,6 @@ from __future__ import annotations
 import re
 import shutil
 import subprocess
-from collections.abc import Sequence
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Final, NamedTuple
@@ -14,14 +13,12 @@ from zipfile import ZipFile
 from logproof.checkers.host.cache_folder import cache_folder
 from logproof.checkers.host.cache_key import digest_of
 from logproof.checkers.results.verdict import UserError
-from logproof.systems.brokers.kafka_install import JAVA_MIN
+from logproof.systems.jvm.compiler import JAVA_MIN, QUICK_START, build_folder, run_compiler
 
 SOURCES: Final = Path(__file__).with_name("agent")
 SIMULATION: Final = Path("logproof", "simulation")
 """The package that becomes a part of the module java.base, since classes of the JDK call it."""
 MAIN_CLASS: Final = "logproof.rewriting.Agent"
-QUICK_START: Final = ("-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:-UsePerfData")
-COMPILER: Final = ("--module", "jdk.compiler/com.sun.tools.javac.Main", "-encoding", "UTF-8", "-proc:none", "-nowarn")
 INTERNAL_PACKAGES: Final = ("jdk.internal.access", "jdk.internal.misc", "jdk.internal.reflect", "sun.nio.ch")
 INTERNALS: Final = tuple(f"--add-exports=java.base/{package}=ALL-UNNAMED" for package in INTERNAL_PACKAGES)
 LINES_SHOWN: Final = 3
@@ -59,20 +56,14 @@ def build_agent(java: str) -> Agent:
     agent = Agent(folder / "agent.jar", folder / "java.base.jar")
     if folder.is_dir():
         return agent
-    folder.parent.mkdir(parents=True, exist_ok=True)
-    with TemporaryDirectory(dir=folder.parent) as partial:
-        classes, patch, built = (Path(partial, name) for name in ("classes", "patch", "built"))
-        run_step(java, [*COMPILER, *INTERNALS, "-d", str(classes), *map(str, sources)])
-        run_step(java, ["-cp", str(classes), "logproof.rewriting.PatchJdk", str(patch)])
+    with build_folder(folder) as built, TemporaryDirectory() as partial:
+        classes = Path(partial, "classes")
+        patch = Path(partial, "patch")
+        run_compiler(java, sources, classes, INTERNALS, f"the agent can't be built with {java}")
+        patch_jdk(java, classes, patch)
         shutil.move(classes / SIMULATION, patch / SIMULATION)
-        built.mkdir()
         write_jar(built / agent.jar.name, classes)
         write_jar(built / agent.patch.name, patch)
-        try:
-            built.rename(folder)
-        except OSError:
-            if not folder.is_dir():  # otherwise, another process was first
-                raise
     return agent
 
 
@@ -87,12 +78,10 @@ def describe_jdk(java: str) -> str:
     return output[major.start() :]
 
 
-def run_step(java: str, arguments: Sequence[str]) -> None:
-    command = [java, *QUICK_START, *arguments]
+def patch_jdk(java: str, classes: Path, patch: Path) -> None:
+    command = [java, *QUICK_START, "-cp", str(classes), "logproof.rewriting.PatchJdk", str(patch)]
     process = subprocess.run(command, capture_output=True, text=True, check=False)  # noqa: S603 - fixed
     output = process.stdout + process.stderr
-    if process.returncode != 0 and "jdk.compiler" in output:
-        raise UserError(f"{java} has no compiler: install a JDK of Java {JAVA_MIN} or newer, not only a runtime")
     if process.returncode != 0:
         raise UserError(f"the agent can't be built with {java}: {' '.join(output.splitlines()[:LINES_SHOWN])}")
 

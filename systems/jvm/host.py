@@ -9,11 +9,12 @@ from collections.abc import Iterable, Mapping
 from contextlib import ExitStack, suppress
 from pathlib import Path
 from tempfile import TemporaryDirectory, TemporaryFile
-from typing import Final
+from typing import IO, Final
 
 from logproof.checkers.results.verdict import UserError
-from logproof.systems.jvm.agent_build import MAIN_CLASS, QUICK_START, build_agent
+from logproof.systems.jvm.agent_build import MAIN_CLASS, build_agent
 from logproof.systems.jvm.command import JavaCommand
+from logproof.systems.jvm.compiler import QUICK_START
 
 MEMORY: Final = (
     "-Xmx2g",
@@ -31,6 +32,15 @@ def encode_settings(settings: Mapping[str, Iterable[object]]) -> bytes:
     """The values of each name, as Settings.java reads them."""
     entries = (f"{name}={value}\0" for name, values in settings.items() for value in values)
     return "".join(entries).encode(errors="replace")
+
+
+def describe_end(jvm: subprocess.Popen[bytes], errors: IO[bytes]) -> str:
+    with suppress(subprocess.TimeoutExpired):
+        jvm.wait(END_SECONDS)
+    errors.seek(0)
+    lines = errors.read().decode(errors="replace").splitlines()
+    messages = [line for line in lines if line.strip() and not line.startswith("\t") and "VM warning" not in line]
+    return ": ".join((f"the JVM has ended with exit code {jvm.returncode}", *messages[-1:]))
 
 
 class JvmHost:
@@ -86,12 +96,7 @@ class JvmHost:
 
     def failure(self) -> str:
         """Why the JVM has ended. A JVM that runs closes no socket before logproof does."""
-        with suppress(subprocess.TimeoutExpired):
-            self._jvm.wait(END_SECONDS)
-        self._errors.seek(0)
-        lines = self._errors.read().decode(errors="replace").splitlines()
-        messages = [line for line in lines if line.strip() and not line.startswith("\t") and "VM warning" not in line]
-        return ": ".join((f"the JVM has ended with exit code {self._jvm.returncode}", *messages[-1:]))
+        return describe_end(self._jvm, self._errors)
 
     def close(self) -> None:
         self._jvm.kill()

@@ -17,7 +17,8 @@ import msgspec
 from logproof.checkers.host.cache_folder import cache_folder
 from logproof.checkers.host.cache_key import digest_of
 from logproof.checkers.results.verdict import UserError
-from logproof.systems.brokers.kafka_install import JAVA_MIN, java
+from logproof.systems.brokers.kafka_install import java
+from logproof.systems.jvm.compiler import build_folder, options_for_jars, run_compiler
 from logproof.systems.kafka_classes.adapter import adapt
 from logproof.systems.kafka_classes.build import KafkaBuild
 
@@ -60,30 +61,15 @@ def compile_sources(sources: Sequence[Path], build: KafkaBuild) -> Path:
     folder = cache_folder() / "kafka-drivers" / f"{sources[0].stem}-{digest_of([*texts.values(), *versions])}"
     if folder.is_dir():
         return folder
-    folder.parent.mkdir(parents=True, exist_ok=True)
-    with TemporaryDirectory(dir=folder.parent) as partial:
+    with build_folder(folder) as partial:
         for name, text in texts.items():
-            Path(partial, name).write_text(text, encoding="utf-8")
-        command = [java(), "-XX:TieredStopAtLevel=1", "--module", "jdk.compiler/com.sun.tools.javac.Main"]
-        command += ["--release", str(JAVA_MIN), "-encoding", "UTF-8", "-proc:none", "-nowarn", "-d", partial]
-        command += ["-cp", os.pathsep.join(map(str, build.jars)), *(str(Path(partial, name)) for name in texts)]
-        process = subprocess.run(command, capture_output=True, text=True, check=False)  # noqa: S603 - fixed
-        if process.returncode != 0:
-            raise DriverError(describe_compiler_output(process.stdout + process.stderr, build))
+            (partial / name).write_text(text, encoding="utf-8")
+        failure = f"the driver does not fit the classes of {build}"
         try:
-            Path(partial).rename(folder)
-        except OSError:
-            if not folder.is_dir():  # otherwise, another process was first
-                raise
+            run_compiler(java(), [partial / name for name in texts], partial, options_for_jars(build.jars), failure)
+        except UserError as error:
+            raise DriverError(str(error)) from error
     return folder
-
-
-def describe_compiler_output(output: str, build: KafkaBuild) -> str:
-    """The compiler's first error, with the line of the driver that it is about."""
-    if "jdk.compiler" in output:
-        return f"{java()} has no compiler: install a JDK of Java {JAVA_MIN} or newer, not only a runtime"
-    lines = [re.sub(r"^.*[/\\](?=\w+\.java:)", "", line.strip()) for line in output.splitlines()]
-    return f"the driver does not fit the classes of {build}: {' '.join(lines[:2])}"
 
 
 def main_class(source: Path) -> str:

@@ -43,8 +43,8 @@ class JavaLauncher:
                 "port": settings.ports,
                 "seed": [settings.seed % (1 << 63)],
                 "calm_ms": [self.calm_ms if settings.has_delays else 0],
-                # An object in a shared static field would carry the hash of one run into the next.
-                "varies_hashes": [int(not self.follows_old_rules and not self._shares_classes)],
+                "shares_objects": [int(self._shares_classes)],
+                "varies_hashes": [int(not self.follows_old_rules)],
                 "sees_all_writes": [int(self.counts_file_changes)],
             }
         )

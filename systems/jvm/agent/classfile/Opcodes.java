@@ -5,7 +5,7 @@ public final class Opcodes {
     public static final int NOP = 0, SIPUSH = 17, LDC_W = 19, ILOAD = 21, ALOAD_0 = 42, DUP = 89, IINC = 132;
     public static final int IFEQ = 153, JSR = 168, INVOKESPECIAL = 183;
     public static final int TABLESWITCH = 170, LOOKUPSWITCH = 171, IRETURN = 172, RETURN = 177;
-    public static final int GETSTATIC = 178, PUTFIELD = 181, INVOKEVIRTUAL = 182, INVOKESTATIC = 184;
+    public static final int GETSTATIC = 178, PUTSTATIC = 179, PUTFIELD = 181, INVOKEVIRTUAL = 182, INVOKESTATIC = 184;
     public static final int INVOKEINTERFACE = 185, ATHROW = 191, MONITORENTER = 194, MONITOREXIT = 195, WIDE = 196;
     public static final int IFNULL = 198, IFNONNULL = 199, GOTO_W = 200, JSR_W = 201;
 

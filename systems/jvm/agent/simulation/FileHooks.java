@@ -189,17 +189,18 @@ public final class FileHooks {
     // -- files that are open
 
     /** The three classes have a field `path`, which is null for a bare descriptor such as that of the output. */
-    private static void write(Class<?> type, Object open) {
+    private static void write(Class<?> type, Object open) throws IOException {
         Unsafe unsafe = Unsafe.getUnsafe();
         Path file = pathOf((String) unsafe.getReference(open, unsafe.objectFieldOffset(type, "path")));
         if (file != null) {
+            Disk.throwIfFailing();
             writes().countWriteTo(file);
             times().watchOpen(file);
         }
     }
 
     @Hook(at = RECEIVER, of = "java/io/FileOutputStream.write")
-    public static void write(FileOutputStream stream) {
+    public static void write(FileOutputStream stream) throws IOException {
         write(FileOutputStream.class, stream);
     }
 
@@ -207,7 +208,7 @@ public final class FileHooks {
     @Hook(at = RECEIVER, of = {
         "java/io/RandomAccessFile.write", "java/io/RandomAccessFile.writeBytes", "java/io/RandomAccessFile.writeChars",
     })
-    public static void write(RandomAccessFile file) {
+    public static void write(RandomAccessFile file) throws IOException {
         write(RandomAccessFile.class, file);
     }
 
@@ -222,23 +223,24 @@ public final class FileHooks {
     }
 
     @Hook(at = RECEIVER, of = "sun/nio/ch/FileChannelImpl.write")
-    public static void write(FileChannelImpl channel) {
+    public static void write(FileChannelImpl channel) throws IOException {
         write(FileChannelImpl.class, channel);
     }
 
     @Hook(at = ENTRY, of = "sun/nio/ch/FileChannelImpl.write")
-    public static void writeAt(FileChannelImpl channel, ByteBuffer bytes, long position) {
+    public static void writeAt(FileChannelImpl channel, ByteBuffer bytes, long position) throws IOException {
         changeAnywhere(channel);
     }
 
     @Hook(at = RECEIVER, of = {"sun/nio/ch/FileChannelImpl.truncate", "sun/nio/ch/FileChannelImpl.transferFrom"})
-    public static void changeAnywhere(FileChannelImpl channel) {
+    public static void changeAnywhere(FileChannelImpl channel) throws IOException {
         seek();
         write(channel);
     }
 
     @Hook(at = ENTRY, of = "sun/nio/ch/FileChannelImpl.transferTo")
-    public static void transfer(FileChannelImpl source, long position, long size, WritableByteChannel target) {
+    public static void transfer(FileChannelImpl source, long position, long size, WritableByteChannel target)
+            throws IOException {
         if (target instanceof FileChannelImpl channel) {
             write(channel);
         }
@@ -266,7 +268,7 @@ public final class FileHooks {
 
     @Hook(at = ENTRY, of = "sun/nio/ch/FileChannelImpl.mapInternal")
     public static void map(FileChannelImpl file, MapMode mode, long position, long size, int access, boolean isSync) {
-        if (mode != MapMode.READ_ONLY && mode != MapMode.PRIVATE) {
+        if (mode != MapMode.READ_ONLY && mode != MapMode.PRIVATE && Host.current() == null) {
             Escapes.refuse("maps a file into memory for writing");
         }
     }

@@ -59,6 +59,21 @@ public final class HashHooks {
         }
     }
 
+    /**
+     * The constructors of shared classes call this. An object of a class initializer would carry a hash from one
+     * process into the next, so it gets that of the JVM at once.
+     */
+    public static void noteConstruction(Object object) {
+        Task task = Task.current();
+        if (task != null && !task.initializers.isEmpty()) {
+            System.identityHashCode(object);
+        }
+    }
+
+    private static boolean notesConstruction(Class<?> type) {
+        return Server.loadsPrograms(type.getClassLoader()) && !type.isHidden() && !type.isArray();
+    }
+
     private static boolean isUndecided(Object object) {
         Task task = Task.current();
         return task != null && task.process.variesHashes && hasStored(object, 0);
@@ -67,6 +82,9 @@ public final class HashHooks {
     /** Each class has its own sequence, so a cache of the JDK that only the first process fills shifts no other one. */
     private static int draw(Object object) {
         SimulatedProcess process = SimulatedProcess.current();
+        if (process.sharesObjects && !notesConstruction(object.getClass())) {
+            return HASH_OF_JVM;
+        }
         String sharedName = nameIfShared(object);
         long source;
         if (sharedName != null) {
@@ -123,7 +141,8 @@ public final class HashHooks {
     @Hook(at = FIELD, of = "java/util/ImmutableCollections.SALT32L")
     public static long salt(long real) {
         Task task = Task.current();
-        return task != null && task.process.variesHashes ? task.process.seed >>> Integer.SIZE : 1;
+        boolean isShared = task == null || (task.process.sharesObjects && !task.initializers.isEmpty());
+        return !isShared && task.process.variesHashes ? task.process.seed >>> Integer.SIZE : 1;
     }
 
     @Hook(at = FIELD, of = "java/util/ImmutableCollections.REVERSE")

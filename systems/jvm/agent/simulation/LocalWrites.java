@@ -31,16 +31,16 @@ final class LocalWrites {
     void count() {
         process.throwIfKilled();
         currentFile = null;
-        if (!process.network.hasConnected() || isCalledBy(ClassPath.CODECS)) {
+        if ((hasWritten && untilKill == 0) || !process.network.hasConnected() || isCalledBy(ClassPath.CODECS)) {
             return;
         }
         if (!hasWritten) {
             hasWritten = true;
-            process.channel.add(Kind.LOCAL_WRITE, 0, Channel.NOTHING);
+            process.report(Kind.LOCAL_WRITE, 0, Channel.NOTHING);
         }
         if (untilKill == 1) {
             String place = Objects.toString(Stacks.place(Thread.currentThread().getStackTrace()), "a line of the JDK");
-            process.channel.add(Kind.KILL_AT_WRITE, 0, place.getBytes(UTF_8));
+            process.report(Kind.KILL_AT_WRITE, 0, place.getBytes(UTF_8));
             process.exit(KILLED);
         }
         untilKill = Math.max(untilKill - 1, 0);

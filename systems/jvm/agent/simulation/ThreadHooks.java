@@ -70,6 +70,14 @@ public final class ThreadHooks {
         task.process.endTask(task);
     }
 
+    @Hook(at = ENTRY, of = "java/lang/Thread.dispatchUncaughtException")
+    public static void noteDeath(Thread thread, Throwable error) {
+        Host host = Host.current();
+        if (host != null && host.process.end.getCount() > 0) {
+            host.world.note("uncaught", host, (thread.getName() + ": " + error).replace('\n', ' '));
+        }
+    }
+
     /** Reflection would wrap {@link Killed} in an exception that a program catches. */
     @Hook(at = ENTRY, of = "java/lang/reflect/InvocationTargetException.<init>")
     public static void wrapException() {
