@@ -23,10 +23,8 @@ from logproof.systems.applications.simulated.java_launcher import JavaLauncher
 from logproof.systems.applications.simulated.runtime import VirtualTime
 from logproof.systems.brokers.kafka_install import java
 from logproof.systems.kafka_classes.build import KafkaBuild
-from logproof.systems.kafka_classes.clients.consumers import ConsumerChecks
-from logproof.systems.kafka_classes.clients.exceptions import check_exceptions
+from logproof.systems.kafka_classes.clients.judge import judge
 from logproof.systems.kafka_classes.clients.plan import CALM_SECONDS, Plan, draw_plan
-from logproof.systems.kafka_classes.clients.producers import ProducerChecks
 from logproof.systems.kafka_classes.clients.record import Event, Record, Symptom
 from logproof.systems.kafka_classes.clients.run import ClientsRun
 from logproof.systems.kafka_classes.jvm import DriverError, compile_sources
@@ -36,6 +34,8 @@ SOURCES: Final = Path(__file__).with_name("java")
 NEEDED_JARS: Final = re.compile(r"(kafka-clients|slf4j-api)-.*\.jar")
 REPEATED_EVERY: Final = 50
 """The first run is played twice, and then one of this many."""
+OF_SERVERS: Final = ("LOG-1", "REP-", "OFF-1.kept")
+"""The specs count these clauses too. But the cluster is ours, so that is no evidence about Kafka."""
 UNTOLD: Final = (
     "accepted",
     "commit-arrives",
@@ -44,6 +44,7 @@ UNTOLD: Final = (
     "commit-ends",
     "has-committed",
     "has-joined-anew",
+    "requests-commit",
 )
 """The events that only the checks need."""
 
@@ -70,6 +71,7 @@ class Clients:
     def play(self, plan: Plan) -> tuple[Record, list[Step]]:
         """The record of a run before its checks, and all its steps."""
         record = Record(plan, self.release)
+        self._launcher.follows_old_rules = not plan.varies_hashes
         runtime = VirtualTime(self._launcher, plan.timing)
         try:
             runtime.run(ClientsRun(runtime, self._command, record).play())
@@ -88,14 +90,8 @@ class Clients:
             if difference:
                 raise DriverError(difference)
         symptoms = sorted(record.symptoms.values(), key=lambda symptom: symptom.events)
-        return Outcome(None, examined).with_violations([outcome_of(record, symptom) for symptom in symptoms])
-
-
-def judge(record: Record) -> None:
-    """Add the symptoms that the events and logs show."""
-    checks = ConsumerChecks if record.plan.has_members else ProducerChecks
-    checks(record).check()
-    check_exceptions(record)
+        evidence = {rule: cases for rule, cases in examined.items() if not rule.clause.startswith(OF_SERVERS)}
+        return Outcome(None, evidence).with_violations([outcome_of(record, symptom) for symptom in symptoms])
 
 
 def outcome_of(record: Record, symptom: Symptom) -> Outcome:

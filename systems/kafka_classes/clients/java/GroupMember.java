@@ -127,6 +127,9 @@ final class GroupMember extends Workload implements ConsumerRebalanceListener {
         }
         boolean namesOffsets = option("commit").endsWith("offsets");
         Map<TopicPartition, OffsetAndMetadata> offsets = new LinkedHashMap<>(processed);
+        if (namesOffsets) {
+            offsets.forEach((partition, offset) -> emit("requests-commit", partition, offset.offset()));
+        }
         if (waits) {
             call("commitSync", namesOffsets ? () -> consumer.commitSync(offsets) : consumer::commitSync);
             emit("has-committed");

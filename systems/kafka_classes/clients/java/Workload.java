@@ -1,5 +1,7 @@
 package logproof.clients;
 
+import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Properties;
@@ -7,6 +9,7 @@ import java.util.Random;
 import java.util.StringJoiner;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.OffsetAndMetadata;
+import org.apache.kafka.common.PartitionInfo;
 import org.apache.kafka.common.TopicPartition;
 
 /**
@@ -40,6 +43,10 @@ public abstract class Workload {
             case "pipeline" -> new Pipeline();
             default -> new GroupMember();
         };
+        start(workload, arguments);
+    }
+
+    static void start(Workload workload, String[] arguments) throws InterruptedException {
         for (String argument : List.of(arguments).subList(1, arguments.length)) {
             String[] parts = argument.split("=", 2);
             workload.settings.put(parts[0], parts[1]);
@@ -72,9 +79,13 @@ public abstract class Workload {
         return settings.getProperty("workload." + name, "");
     }
 
-    /** Whether the time of the faults is over. The clock of the simulation begins at 0. */
+    /** Whether the time of the faults is over, which any input says too. The clock of the simulation begins at 0. */
     boolean isCalm() {
-        return System.nanoTime() / 1_000_000 >= Long.parseLong(option("calm.ms"));
+        try {
+            return System.nanoTime() / 1_000_000 >= Long.parseLong(option("calm.ms")) || System.in.available() > 0;
+        } catch (IOException error) {
+            throw new UncheckedIOException(error);
+        }
     }
 
     /** Whether something happens now that an option allows once in so many times. After the faults, it never does. */
@@ -85,6 +96,10 @@ public abstract class Workload {
     /** Without the leader epoch, a successor may ask a former leader for this offset, and then resets its position. */
     static OffsetAndMetadata offsetAfter(ConsumerRecord<?, ?> record) {
         return new OffsetAndMetadata(record.offset() + 1, record.leaderEpoch(), "");
+    }
+
+    static List<TopicPartition> partitionsOf(List<PartitionInfo> topic) {
+        return topic.stream().map(info -> new TopicPartition(info.topic(), info.partition())).toList();
     }
 
     <T> T anyOf(List<T> items) {

@@ -1,5 +1,7 @@
 package logproof.clients;
 
+import java.util.ArrayList;
+import java.util.List;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.TopicPartition;
@@ -25,12 +27,25 @@ abstract class Writer extends Workload {
     }
 
     void sendNewRecord() throws InterruptedException {
-        send(anyOf(INPUTS), settings.get("client.id") + "." + sent++);
+        sendNewRecord(anyOf(option("growing").isEmpty() ? INPUTS : currentInputs()));
+    }
+
+    void sendNewRecord(TopicPartition partition) throws InterruptedException {
+        send(partition, settings.get("client.id") + "." + sent++);
+    }
+
+    private List<TopicPartition> currentInputs() throws InterruptedException {
+        List<TopicPartition> partitions = new ArrayList<>();
+        for (String topic : List.of("a", "b")) {
+            callUntilDone("partitionsFor", () -> partitions.addAll(partitionsOf(producer.partitionsFor(topic))));
+        }
+        return partitions;
     }
 
     void send(TopicPartition partition, String name) throws InterruptedException {
         String value = name + " ".repeat(happens("too.large") ? TOO_LARGE_BYTES : random.nextInt(PADDING_BYTES_MAX));
-        var record = new ProducerRecord<String, String>(partition.topic(), partition.partition(), null, value);
+        String key = option("keyed").isEmpty() ? null : name;
+        var record = new ProducerRecord<String, String>(partition.topic(), partition.partition(), key, value);
         emit("sends", name, partition);
         call("send", () -> producer.send(record, (metadata, error) -> {
             if (error == null) {

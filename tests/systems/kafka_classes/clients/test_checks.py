@@ -87,7 +87,8 @@ def test_events_violate_a_property_and_their_twin_does_not(name):
 @pytest.mark.parametrize("name", OF_LOGS)
 def test_logs_violate_a_property_and_their_twin_does_not(name):
     family, *twins = OF_LOGS[name]
-    assert [symptoms(family, SENT, logs) for logs in twins] == [{name: None}, {}]
+    sent = SENT.replace("x a", "x out-0") if family == "pipeline" else SENT
+    assert [symptoms(family, sent, logs) for logs in twins] == [{name: None}, {}]
 
 
 def test_each_property_has_a_control_and_is_about_a_guarantee_of_the_part():
