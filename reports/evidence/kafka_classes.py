@@ -21,6 +21,7 @@ from logproof.specs.catalogue.guarantees import GUARANTEES
 from logproof.systems.kafka_classes.assumptions import ASSUMPTIONS
 from logproof.systems.kafka_classes.build import KafkaBuild
 from logproof.systems.kafka_classes.expected import (
+    ANY_FINDING,
     DIFFERS,
     RARE,
     Entry,
@@ -28,7 +29,6 @@ from logproof.systems.kafka_classes.expected import (
     entry_for_fault,
     entry_for_part,
 )
-from logproof.systems.kafka_classes.parts import KNOWN_CAUSES
 from logproof.systems.kafka_classes.search import Fault, Search
 
 NEW: Final = "NEW"
@@ -166,6 +166,8 @@ class KafkaVerdicts:
         if not all(map(self.is_expected, self.faults)):
             yield "To accept this for now, put into the file of --expected-failures:"
             yield from (f"  {entry}" for entry in self.suggested_entries())
+            if not self.expected:
+                yield f"  # to accept the findings that only other seeds show, add the line: {ANY_FINDING}"
         yield self.conclusion()
 
     def remarks_on(self, search: Search) -> Iterator[str]:
@@ -210,8 +212,8 @@ class KafkaVerdicts:
             yield from (*known.values(), "")
 
     def suggested_entries(self) -> list[str]:
-        """The missing entries. A first file also gets the known findings that only other seeds may show."""
-        runs = Counter(dict.fromkeys(() if self.expected else KNOWN_CAUSES, 0))
+        """The missing entries for the violations that have occurred."""
+        runs = Counter[str]()
         for search in self.searches:
             for fault in filterfalse(self.is_expected, self.faults_of(search)):
                 runs[entry_for_fault(fault)] += search.counts[fault]

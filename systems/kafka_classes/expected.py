@@ -4,6 +4,7 @@ removed-replica                  # the violations that this finding explains
 REP-8 isrs_grow_back             # the violations of this property that no finding explains
 transactions not checked         # a part whose driver does not fit the build
 differs HeartbeatResponse.errorCode    # a kind of difference that `--against` shows
+any known finding                # stands for the names of all findings, each with `sometimes`
 delayed-marker sometimes         # any entry may end with this word, and then is never out of date
 """
 
@@ -26,6 +27,7 @@ from logproof.systems.kafka_classes.search import NAMED_LATER, Fault
 BYTES_MAX: Final = 1 << 20
 SHOWN_MAX: Final = 60
 RARE: Final = " sometimes"
+ANY_FINDING: Final = "any known finding"
 DIFFERS: Final = "differs "
 OF_TRANSACTIONAL_CALL: Final = re.compile(r"^CLI-3(?= no_\w+_exception_from_\w+_transactions?$)")
 """Up to release 0.8, these properties belonged to CLI-3 and not to TXN-6. Files of that time still say so."""
@@ -61,8 +63,8 @@ def knows_the_clients(entries: Collection[str]) -> bool:
 
 def read_expected(path: Path, parts: Collection[str]) -> dict[str, Entry]:
     """The entries by their texts. Raises UserError."""
-    names = sorted({*KNOWN_CAUSES, *map(entry_for_part, parts)})
-    entries = {}
+    names = sorted({ANY_FINDING, *KNOWN_CAUSES, *map(entry_for_part, parts)})
+    entries: dict[str, Entry] = {}
     lines = b"".join(read_chunks(path, BYTES_MAX)).decode("utf-8-sig", errors="replace").splitlines()
     for number, line in enumerate(lines, 1):
         words = " ".join(line.partition("#")[0].split())
@@ -70,7 +72,9 @@ def read_expected(path: Path, parts: Collection[str]) -> dict[str, Entry]:
         place = f"{path}, line {number}"
         named_property = re.fullmatch(r"(\S+) [a-z_]+", text)
         names_difference = re.fullmatch(DIFFERS + r"[A-Z][\w.-]*", text)
-        if text in names or names_difference or (named_property and named_property[1] in GUARANTEES):
+        if text == ANY_FINDING:
+            entries = {name: Entry(name, is_rare=True, place=place) for name in sorted(KNOWN_CAUSES)} | entries
+        elif text in names or names_difference or (named_property and named_property[1] in GUARANTEES):
             entries[text] = Entry(text, words.endswith(RARE), place)
         elif text:
             forms = "write the name of a finding, `GUARANTEE PROPERTY`, `PART not checked` or `differs KIND`"

@@ -119,11 +119,14 @@ def test_a_known_finding_is_told_in_full_only_on_request():
 
 
 @pytest.mark.slow
-def test_the_suggested_entries_pass_if_other_seeds_show_other_findings(bugs):
+def test_only_what_has_occurred_is_suggested_and_one_more_line_accepts_the_other_findings(bugs):
     _, lines = logproof(*CONTROLLER)
     first = next(number for number, line in enumerate(lines, 1) if line.startswith("To accept"))
+    entry, hint = lines[first:-1]
+    assert entry.split()[0] == FINDING
+    assert with_expected(f"{entry}\n{hint}")[0] == 0
     bugs[:] = ["last_known_leader_is_elected", "min_isr_change_clears_elr", "min_isr_change_keeps_partition_epoch"]
-    code, text = with_expected("\n".join(lines[first:-1]), "--seed", "1")
+    code, text = with_expected(hint.partition(": ")[2], "--seed", "1")
     assert (code, "(expected)" in text) == (0, True)
 
 
