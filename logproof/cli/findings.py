@@ -31,7 +31,14 @@ WIDTH_MAX = 100
 VERSION = "4.4.0"
 """The version of Apache Kafka with which all its findings were seen."""
 ROUNDS = 3
-REPRODUCE_OPTIONS = {"control": False, "remedy": False, "out": None, "kafka": VERSION, "rounds": ROUNDS}
+REPRODUCE_OPTIONS = {
+    "control": False,
+    "remedy": False,
+    "simulate": False,
+    "out": None,
+    "kafka": VERSION,
+    "rounds": ROUNDS,
+}
 """The options that need --reproduce, with their defaults."""
 
 
@@ -40,6 +47,7 @@ def add(parser: ArgumentParser) -> None:
     add_output(parser, "--html", "write it as an HTML page, with a recording of the real system")
     group = parser.add_argument_group("on the real system")
     add_flag(group, "--reproduce", "reproduce the bug on this machine")
+    add_flag(group, "--simulate", "play it on whole servers in virtual time, with the same result each time")
     group.add_argument("--kafka", default=VERSION, metavar="V", help=f"the version of Apache Kafka ({VERSION})")
     add_number(group, "--rounds", ROUNDS, "how many rounds")
     case = group.add_mutually_exclusive_group()

@@ -48,11 +48,15 @@ def add(parser: ArgumentParser) -> None:
     broker.add_target(parser)
 
 
-def run(arguments: Namespace) -> int:  # noqa: PLR0911 - one for each kind of file
+def run(arguments: Namespace) -> int:  # noqa: PLR0911, C901 - one for each kind of file
     """Replay a counterexample. Returns 1 if it still violates the property, and 2 if it no longer applies."""
     node = read_json(find_file(arguments.file))
     fields = node.value if isinstance(node.value, dict) else {}
     kind = fields.get("kind")
+    if fields.get("format") == "logproof-servers":
+        from logproof.cli.replay_servers import replay_servers  # noqa: PLC0415 - specs replay without it
+
+        return replay_servers(node, arguments)
     if arguments.kafka is not None and not str(fields.get("fuzzer")).startswith("kafka-"):
         raise UserError(f"--kafka: {arguments.file} is no run of `logproof verify --kafka`")
     if kind == "assignor":

@@ -10,8 +10,8 @@ from math import inf
 
 from logproof.checkers.host.clock import now
 from logproof.checkers.results.verdict import UserError
+from logproof.cli.kafka_messages import STOPPED, TIME_IS_UP, command_of, warn_of_old_jars
 from logproof.cli.report import Report
-from logproof.cli.verify_kafka import STOPPED, TIME_IS_UP, command_of, warn_of_old_jars
 from logproof.cli.verify_output import publish
 from logproof.reports.evidence.kafka_comparison import KafkaDifferences
 from logproof.reports.progress import status_line

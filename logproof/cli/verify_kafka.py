@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import shlex
-import sys
 from argparse import Namespace
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
@@ -13,14 +12,17 @@ from pathlib import Path
 from typing import Final
 
 from logproof.checkers.host.clock import now
-from logproof.checkers.host.files.atomic_write import explained_errors
-from logproof.checkers.results.printable import printable
+from logproof.checkers.host.files.atomic_write import explained_errors, write_atomically
 from logproof.checkers.results.verdict import UserError
-from logproof.checkers.search.saved import SavedChoices, save
+from logproof.checkers.results.violation import Violation
+from logproof.checkers.search.saved import SavedChoices, to_json
+from logproof.checkers.search.shrinking import SavableCase, shrink_case
 from logproof.checkers.search.story import describe_violation, end_of_story
 from logproof.checkers.search.subject import Subject
 from logproof.cli.broker_options import SCRIPTS
+from logproof.cli.kafka_messages import STOPPED, TIME_IS_UP, command_of, warn_of_old_jars
 from logproof.cli.report import Report
+from logproof.cli.verify_against import verify_against
 from logproof.cli.verify_output import publish
 from logproof.reports.evidence.kafka_classes import NEW, KafkaVerdicts, Told
 from logproof.reports.gallery import FOLDER
@@ -28,19 +30,17 @@ from logproof.reports.progress import status_line
 from logproof.specs.catalogue.guarantees import GUARANTEES
 from logproof.specs.language.nearest_names import hint_for
 from logproof.systems.brokers.kafka_install import java
-from logproof.systems.kafka_classes.build import VERSION_PATTERN, KafkaBuild, find_build
+from logproof.systems.kafka_classes.build import VERSION_PATTERN, find_build
 from logproof.systems.kafka_classes.expected import knows_the_clients, read_expected
 from logproof.systems.kafka_classes.jvm import DriverError
 from logproof.systems.kafka_classes.outcomes import Run
-from logproof.systems.kafka_classes.parts import CLIENTS, Part, list_parts
+from logproof.systems.kafka_classes.parts import CLIENTS, SERVERS, Part, list_parts
 from logproof.systems.kafka_classes.search import PREFIX, Fault, Search, subject_of
 
 OPTIONS_OF_OTHER_TARGETS: Final = "start bootstrap nodes in_memory patience command_config strict fresh jobs executor"
-TIME_IS_UP: Final = "the time of --max-seconds is up"
 CLIENTS_LEFT_OUT: Final = (
     "clients: not run, since the expected failures name none of their findings. Add `early-auto-commit sometimes`"
 )
-STOPPED: Final = "--exitfirst has stopped the search"
 
 
 def verify_kafka(arguments: Namespace, ids: frozenset[str]) -> int:
@@ -57,8 +57,6 @@ def verify_kafka(arguments: Namespace, ids: frozenset[str]) -> int:
     build = find_build(arguments.kafka)
     warn_of_old_jars(build)
     if arguments.against is not None:
-        from logproof.cli.verify_against import verify_against  # noqa: PLC0415 - it imports this module
-
         return verify_against(arguments, build, parts, expected)
 
     verdicts = KafkaVerdicts(build, command_of(arguments), ids, expected, is_verbose=bool(arguments.verbose))
@@ -72,19 +70,13 @@ def verify_kafka(arguments: Namespace, ids: frozenset[str]) -> int:
     return publish(arguments, report, verdicts.covered(), list(verdicts.results()))
 
 
-def warn_of_old_jars(build: KafkaBuild) -> None:
-    """The report has these warnings too, but only after minutes."""
-    for warning in build.warnings:
-        print(printable(f"warning: {warning}"), file=sys.stderr)
-
-
 def select_parts(parts: dict[str, Part], names: Sequence[str], ids: frozenset[str]) -> list[Part]:
-    """The named parts, or all, that examine some of the guarantees. Raises UserError if there is none."""
+    """The named parts, or the usual ones, that examine some of the guarantees. Raises UserError if there is none."""
     for name in names:
         if name not in parts:
             hint = hint_for(name, parts, f"choose from {', '.join(parts)}")
             raise UserError(f"--part {name}: there is no such part; {hint}")
-    named = [part for part in parts.values() if part.name in names or not names]
+    named = [part for part in parts.values() if part.name in names or not (names or part.name == SERVERS.name)]
     if selected := [part for part in named if ids.intersection(part.guarantees)]:
         return selected
     examinable = sorted({name for part in named for name in part.guarantees})
@@ -98,16 +90,6 @@ def without_clients(parts: list[Part], verdicts: KafkaVerdicts) -> list[Part]:
         return parts
     verdicts.build = replace(verdicts.build, notes=(*verdicts.build.notes, CLIENTS_LEFT_OUT))
     return of_servers
-
-
-def command_of(arguments: Namespace) -> str:
-    words = ["logproof", "verify", *arguments.ids, "--kafka", arguments.kafka]
-    words += [word for name in arguments.part or () for word in ("--part", name)]
-    if arguments.effort != "default":
-        words.append(f"--{arguments.effort}")
-    if arguments.seed:
-        words += ["--seed", str(arguments.seed)]
-    return shlex.join(words)
 
 
 class Searcher:
@@ -154,22 +136,33 @@ class Searcher:
         for fault in self.verdicts.faults_of(search):
             if self.verdicts.is_expected(fault) and not self.arguments.verbose:
                 continue
-            subject = subject_of(search.part, self.verdicts.build, run, fault)
-            failure = search.shrink(subject, fault) if now() < self.deadline else search.shortest(fault)
+            violation, story, saved = self.shrink(search, run, fault)
             counts = f"{search.counts[fault]:,} of {search.totals.runs:,} runs"
             heading = f"{search.part.name}: {fault.finding or f'{NEW}, no finding explains it'} ({counts})"
-            lines = heading, *describe_violation(failure.violation), *end_of_story(failure.outcome.story())
-            path = (
-                self.arguments.scripts or SCRIPTS
-            ) / f"{subject.name}-{fault.finding or 'new'}-{fault.property}.json"
+            lines = heading, *describe_violation(violation), *end_of_story(story)
+            name = f"{PREFIX}{search.part.name}-{fault.finding or 'new'}-{fault.property}.json"
+            path = (self.arguments.scripts or SCRIPTS) / name
             try:
                 with explained_errors(path):
                     path.parent.mkdir(parents=True, exist_ok=True)
-                save(subject, failure, path)
+                write_atomically(path, saved.encode())
                 command = self.replay_command(path)
             except UserError as error:
                 command = f"# {error}"
             self.verdicts.told[search.part.name, fault] = Told(lines, command)
+
+    def shrink(self, search: Search, run: Run, fault: Fault) -> tuple[Violation, Sequence[str], str]:
+        """The violation, the story and the file of a small run with a fault."""
+        failure = search.shortest(fault)
+        has_time = now() < self.deadline
+        case = failure.outcome.case
+        if isinstance(case, SavableCase):  # each of its runs takes seconds, which a known finding is not worth
+            is_shrunk = has_time and (fault.finding is None or self.arguments.verbose)
+            case = shrink_case(case, search.part.shrinking_runs) if is_shrunk else case
+            return *case.tell(), case.to_json()
+        subject = subject_of(search.part, self.verdicts.build, run, fault)
+        failure = search.shrink(subject, fault) if has_time else failure
+        return failure.violation, failure.outcome.story(), to_json(subject, failure)
 
     def replay_command(self, path: Path) -> str:
         build = self.verdicts.build

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
+from logproof.checkers.results.verdict import UserError
 from logproof.reproductions import (
     aiokafka_cancelled_rejoin,
     aiokafka_partial_commit,
@@ -39,6 +40,16 @@ STORIES: Mapping[str, Story] = {
     "persist-queue-unfinished-item": persist_queue_unfinished_item.STORY,
     "pysyncobj-false-success": pysyncobj_false_success.STORY,
 }
+
+
+def simulation_of(finding: BugReport) -> Reproduction:
+    """The reproduction on whole servers in virtual time. Raises UserError if there is none."""
+    from logproof.reproductions.apache_kafka import simulated  # noqa: PLC0415 - the others need no compiled specs
+
+    if finding.name not in simulated.SCRIPTS:
+        names = ", ".join(simulated.SCRIPTS)
+        raise UserError(f"--simulate: {finding.name} has no script for servers in virtual time; these have: {names}")
+    return simulated.SimulatedReproduction(finding.name)
 
 
 def reproduction_of(finding: BugReport) -> Reproduction:

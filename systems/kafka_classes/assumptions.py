@@ -9,6 +9,7 @@ from __future__ import annotations
 from typing import Final
 
 from logproof.specs.catalogue.assumptions import Assumption
+from logproof.systems.kafka_classes.servers.assumptions import OF_JAVA_CLIENTS
 
 CURRENT_EPOCHS_INITIALIZE: Final = Assumption(
     "current_epochs_initialize",
@@ -66,5 +67,6 @@ ASSUMPTIONS: Final = {
         STATIC_MEMBERS_SYNC_FIRST,
         EMPTY_GROUPS_GET_NO_COMMITS,
         FOLLOWERS_START_AT_BATCHES,
+        *OF_JAVA_CLIENTS,
     )
 }

@@ -42,6 +42,8 @@ from logproof.systems.kafka_classes.controller_requests.run import ControllerReq
 from logproof.systems.kafka_classes.groups import start_groups
 from logproof.systems.kafka_classes.outcomes import Run, combine, observe
 from logproof.systems.kafka_classes.reference_differences import note_difference
+from logproof.systems.kafka_classes.servers.known_faults import FATAL_LATE_COMMIT
+from logproof.systems.kafka_classes.servers.part import start_servers
 
 CreateRun = Callable[[KafkaBrokers, Choices, Callable[[object], None]], BrokersRun]
 SPARE_EPOCH: Final = "the controller begins a leader epoch, though the leader and all replicas stay"
@@ -66,7 +68,7 @@ FINDINGS_OF_BROKERS: Final = (
 )
 KNOWN_CAUSES: Final = frozenset(
     {*FINDINGS_OF_BUGS.values(), *groups.KNOWN.values(), UNMATCHED, *FINDINGS_OF_BROKERS, *FINDINGS_OF_CLIENTS}
-)
+) | {FATAL_LATE_COMMIT}
 """The findings and known bugs that a run can reach."""
 
 
@@ -95,6 +97,17 @@ CLIENTS: Final = Part(
     shrinking_runs=4,
     start=start_clients,
 )  # fmt: skip
+SERVERS: Final = Part(
+    "servers",
+    guarantees=(
+        "LOG-1", "LOG-2", "LOG-3", "LOG-6", "REP-1", "REP-2", "REP-8", "OFF-1", "OFF-2", "OFF-4", "GRP-1", "GRP-5",
+        "TXN-1", "TXN-3", "TXN-4", "TXN-5", "CLI-3",
+    ),
+    runs={"quick": 7, "default": 35, "deep": 1_400},
+    shrinking_runs=20,
+    start=start_servers,
+)  # fmt: skip
+"""It runs only if it is named."""
 
 
 def list_parts(gallery: Path) -> dict[str, Part]:
@@ -136,6 +149,7 @@ def list_parts(gallery: Path) -> dict[str, Part]:
             compared_runs={"quick": 8, "default": 100, "deep": 3_000},
         ),
         CLIENTS,
+        SERVERS,
     )
     return {part.name: part for part in parts}
 

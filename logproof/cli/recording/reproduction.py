@@ -10,7 +10,7 @@ from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.verdict import UserError, VerdictName
 from logproof.cli.interruption import interrupt_on_sigterm
 from logproof.cli.report import Report, emit, text_aside
-from logproof.reproductions.catalogue import reproduction_of
+from logproof.reproductions.catalogue import reproduction_of, simulation_of
 from logproof.reproductions.rounds import Case, Request, RoundResult, reproduce
 from logproof.specs.catalogue.findings import BugReport
 
@@ -27,7 +27,7 @@ class RoundCounts(NamedTuple):
 def show_on_cluster(finding: BugReport, arguments: Namespace) -> int:
     """Reproduce a finding, and report in how many rounds it was seen. Returns the exit code."""
     case = requested_case(arguments)
-    reproduction = reproduction_of(finding)
+    reproduction = simulation_of(finding) if arguments.simulate else reproduction_of(finding)
     if finding.scripts and arguments.out is not None:
         raise UserError(f"--out: {finding.name} is a script of requests, and has no history")
     if case == "remedy" and not reproduction.has_remedy:

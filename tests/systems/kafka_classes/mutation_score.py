@@ -123,6 +123,7 @@ def measure(options, folder):
     parts_of_lines = defaultdict(list)
     parts = list_parts(FOLDER)
     del parts["clients"]  # it runs no class of a broker
+    del parts["servers"]  # it is no part of the usual gate, and has its own agent
     for part in parts.values():
         record = folder / f"{part.name}.exec"
         usual |= run_with_jacoco(part, agent.build, options.percent, record)

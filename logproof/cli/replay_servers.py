@@ -1,0 +1,45 @@
+"""`logproof replay` of a script for whole servers of Apache Kafka."""
+
+from __future__ import annotations
+
+from argparse import Namespace
+from contextlib import closing
+
+from logproof.checkers.host.files.json_input import Node
+from logproof.checkers.results.printable import printable
+from logproof.checkers.results.verdict import UserError
+from logproof.checkers.search.story import describe_violation, end_of_story
+from logproof.cli.report import Report, emit, no_verdict, print_text
+from logproof.systems.kafka_classes.build import VERSION_PATTERN, find_build
+from logproof.systems.kafka_classes.servers.part import play_until_shown, read_saved_script
+from logproof.systems.kafka_classes.servers.runner import Servers
+from logproof.systems.kafka_classes.servers.story import tell
+
+TIMINGS_TRIED = 5
+
+
+def replay_servers(node: Node, arguments: Namespace) -> int:
+    """Returns 1 if the script shows its violation, and otherwise 2."""
+    for option in "html", "svg", "itf", "save", "evidence", "pdb":
+        if getattr(arguments, option):
+            raise UserError(f"--{option}: needs a run of the reference, and {node.file} is a script of Kafka's servers")
+    saved = read_saved_script(node)
+    if arguments.kafka is None and not VERSION_PATTERN.fullmatch(saved.kafka):
+        node.mapping()["kafka"].refuse("the run is of the build in a folder; name a build with --kafka")
+    with closing(Servers(find_build(arguments.kafka or saved.kafka))) as servers:
+        record, symptom = play_until_shown(servers, saved, TIMINGS_TRIED)
+    if symptom is None:
+        for other in record.symptoms:
+            print_text(arguments, printable(f"the last run has another violation: {other.violation}"))
+        reason = f"with {TIMINGS_TRIED} timings, the script does not violate {saved.property or 'any property'}"
+        return emit(no_verdict(printable(f"{node.file}: no longer applies: {reason}")), arguments)
+    violation = symptom.violation
+    story = tell(record, symptom)
+    lines = [printable(str(event)) for event in record.events] if arguments.verbose else end_of_story(story)
+    fields = {"verdict": "violated", "property": violation.property, "violation": violation.as_json()}
+    report = Report(
+        verdict="violated",
+        lines=lambda: [*describe_violation(violation), f"  finding:    {symptom.finding or 'none'}", "", *lines],
+        json=lambda: {**fields, "finding": symptom.finding, "story": story, "digest": record.digest},
+    )
+    return emit(report, arguments)

@@ -1,0 +1,195 @@
+"""Findings as scripts for whole servers in virtual time. Each gives the same result every time.
+
+Broker 0 of a finding's page is n1 here.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import closing, contextmanager
+from dataclasses import dataclass
+from functools import partial
+from typing import Final
+
+from msgspec.structs import replace
+
+from logproof.checkers.host.files.atomic_write import write_atomically
+from logproof.reproductions.rounds import Case, NoVerdict, Round, RoundResult
+from logproof.systems.kafka_classes.build import find_build
+from logproof.systems.kafka_classes.clients.history import history_of
+from logproof.systems.kafka_classes.servers.judge import events_of, whole_logs
+from logproof.systems.kafka_classes.servers.part import play_and_judge
+from logproof.systems.kafka_classes.servers.runner import Servers
+from logproof.systems.kafka_classes.servers.script import METADATA_FETCH, Action, Program, Script, Step
+from logproof.systems.kafka_classes.servers.story import line_of, relevant_events
+
+PARTITION: Final = "a-0"
+WAIT_MS: Final = 30_000
+PATIENT: Final = {
+    "controller.quorum.request.timeout.ms": WAIT_MS,
+    "controller.quorum.fetch.timeout.ms": WAIT_MS,
+    "replica.socket.timeout.ms": WAIT_MS,
+}
+"""With these settings, a server does not repeat a fetch that the network holds."""
+PRODUCER: Final = Program("p0", "scripted producer", {"request.timeout.ms": WAIT_MS})
+TRANSACTIONAL: Final = Program("p0", "scripted transactions")
+SEND: Final = Step("tell", "p0", f"send {PARTITION}")
+MOMENT: Final = Step("sleep", ms=200)
+"""Time enough for a few messages, and less than a follower's backoff."""
+
+
+def await_output(host: str, text: str) -> Step:
+    return Step("await output", host, text, ms=WAIT_MS)
+
+
+def await_isr(*brokers: int) -> Step:
+    return Step("await isr", subject=PARTITION, brokers=brokers, ms=WAIT_MS)
+
+
+def await_leader(*brokers: int) -> Step:
+    return Step("await leader", subject=PARTITION, brokers=brokers, ms=WAIT_MS)
+
+
+def write() -> tuple[Step, ...]:
+    return SEND, await_output("p0", "acknowledged")
+
+
+def begin_transaction() -> tuple[Step, ...]:
+    return Step("tell", "p0", "begin"), *write()
+
+
+def end_transaction(*, commits: bool) -> tuple[Step, ...]:
+    command, result = ("commit", "committed") if commits else ("abort", "aborted")
+    return Step("tell", "p0", command), await_output("p0", result)
+
+
+def hold(action: Action, host: str, api: str) -> tuple[Step, ...]:
+    return Step(action, host, api), Step("await hold", ms=WAIT_MS)
+
+
+def operate(action: Action, *brokers: int) -> tuple[Step, ...]:
+    return Step(action, subject=PARTITION, brokers=brokers), Step("await operator", ms=WAIT_MS)
+
+
+def script_with(steps: Iterable[Step], *programs: Program, replicas: tuple[int, ...] = (1, 2, 3)) -> Script:
+    return Script(brokers=4, settings=PATIENT, topics={"a": (replicas,)}, programs=programs, steps=tuple(steps))
+
+
+def returning_leader(case: Case) -> Script:
+    """In the control, n1 does not lag. With the remedy, the second election waits until n1 knows of the first."""
+    steps = [*write(), *hold("hold request", "n2", "Fetch"), SEND, MOMENT]
+    if case != "control":
+        steps += hold("hold request", "n1", METADATA_FETCH)
+    steps += Step("move leaders", subject=PARTITION, brokers=(2,)), await_output("n3", "Truncating to offset 1")
+    if case == "remedy":
+        steps += Step("release", "n1", METADATA_FETCH), await_output("n1", f"Follower {PARTITION}")
+        steps += hold("hold request", "n1", METADATA_FETCH)
+    steps += *operate("reassign", 1, 3), await_leader(1), MOMENT
+    steps += Step("release", "n1", METADATA_FETCH), MOMENT, Step("kill", "n1"), await_leader(3)
+    return script_with(steps, PRODUCER)
+
+
+def removed_replica(case: Case) -> Script:
+    """In the control, n2 leaves only after the cancellation. With the remedy, it is back before the next move."""
+    steps = [*write(), Step("stop", "n4"), MOMENT, *operate("reassign", 1, 3, 4), await_isr(1, 2, 3)]
+    if case != "control":
+        steps += Step("stop", "n2"), await_isr(1, 3)
+    steps += *operate("cancel reassignment"), MOMENT
+    if case != "bug":
+        steps += Step("heal", "n2"), await_isr(1, 2), Step("stop", "n2")
+    steps += await_isr(1), Step("isolate", "n3", peer="n1"), *operate("reassign", 1, 3)
+    steps += Step("stop", "n1"), Step("sleep", ms=3000)
+    return script_with(steps, PRODUCER, replicas=(1, 2))
+
+
+def forgotten_expansion(case: Case) -> Script:
+    """In the control, n1 reads the metadata log without a lag. The remedy is min.insync.replicas=3."""
+    steps = [*write(), *hold("hold request", "n2", "Fetch"), *hold("hold request", "n3", "Fetch")]
+    steps += Step("pause", "n2", ms=5000), Step("pause", "n3", ms=5000), await_isr(1), Step("sleep", ms=5000)
+    if case != "control":
+        steps += hold("hold request", "n1", METADATA_FETCH)
+    steps += Step("release", "n2", "Fetch"), await_isr(1, 2), MOMENT
+    # n3 fetches once, at the high watermark but below the end of the log.
+    steps += *hold("hold request", "n2", "Fetch"), SEND, MOMENT
+    steps += Step("hold request", "n3", "Fetch"), Step("release", "n3", "Fetch")
+    steps += hold("hold request", "n1", "AlterPartition")
+    steps += Step("release", "n1", METADATA_FETCH), MOMENT, Step("release", "n2", "Fetch"), SEND, MOMENT
+    steps += Step("release", "n1", "AlterPartition"), await_isr(1, 2, 3), *operate("move leaders", 3), await_leader(3)
+    return replace(script_with([*steps, MOMENT], PRODUCER), min_isr=3 if case == "remedy" else 2)
+
+
+def skipped_marker(case: Case) -> Script:
+    """A commit and an abort lose their markers. In the control, n1 is back in time. The remedy is more replicas."""
+    replicas = (1, 2, 3) if case == "remedy" else (1,)
+    come_back = Step("heal", "n1"), await_output("n1", "Kafka Server started"), await_isr(*replicas), MOMENT
+    steps: list[Step] = []
+    for commits in True, False:
+        end = *end_transaction(commits=commits), MOMENT
+        steps += *begin_transaction(), Step("stop", "n1"), await_leader(*replicas[1:]), MOMENT
+        steps += (*come_back, *end) if case == "control" else (*end, *come_back)
+        steps += *begin_transaction(), *end_transaction(commits=not commits)
+    return script_with(steps, TRANSACTIONAL, replicas=replicas)
+
+
+def delayed_marker(case: Case) -> Script:
+    """In the control, the marker arrives only after the second transaction. The remedy is version 2."""
+    steps = [*begin_transaction(), Step("hold request", subject="WriteTxnMarkers"), *end_transaction(commits=False)]
+    steps += Step("await hold", ms=WAIT_MS), *begin_transaction()
+    if case != "control":
+        steps += Step("release", subject="WriteTxnMarkers"), MOMENT
+    steps += *end_transaction(commits=True), MOMENT
+    return replace(script_with(steps, TRANSACTIONAL), transaction_version=2 if case == "remedy" else 1)
+
+
+def deleted_divergence(case: Case) -> Script:
+    """The control deletes nothing, and the remedy deletes only when all replicas are in sync."""
+    steps = [*write(), *hold("hold request", "n2", "Fetch"), *hold("hold request", "n3", "Fetch"), SEND, MOMENT]
+    steps += Step("pause", "p0"), Step("kill", "n1"), await_leader(2, 3)
+    steps += replace(SEND, host="p1"), await_output("p2", f"gets {PARTITION} 1")
+    if case == "bug":
+        steps += operate("delete records")
+    steps += Step("heal", "n1"), await_isr(1, 2, 3)
+    if case == "remedy":
+        steps += operate("delete records")
+    steps += *operate("elect"), await_leader(1), MOMENT, Step("heal", "p0"), await_output("p0", "acknowledged")
+    return script_with(steps, PRODUCER, replace(PRODUCER, name="p1"), Program("p2", "reader"))
+
+
+SCRIPTS: Final = {
+    "returning-leader": returning_leader,
+    "removed-replica": removed_replica,
+    "forgotten-expansion": forgotten_expansion,
+    "skipped-marker": skipped_marker,
+    "delayed-marker": delayed_marker,
+    "deleted-divergence": deleted_divergence,
+}
+
+
+@dataclass(frozen=True, slots=True)
+class SimulatedReproduction:
+    """A finding was seen if the judge of the part `servers` finds a violation, and this finding explains it."""
+
+    name: str
+    has_remedy: bool = True
+
+    def describe(self, version: str) -> str:
+        return f"{find_build(version)} in virtual time, with the controller n7 and the brokers n1 to n4"
+
+    @contextmanager
+    def start(self, version: str) -> Iterator[Callable[[Round], RoundResult]]:
+        with closing(Servers(find_build(version))) as servers:
+            yield partial(self.play, servers)
+
+    def play(self, servers: Servers, current: Round) -> RoundResult:
+        record = play_and_judge(servers, SCRIPTS[self.name](current.case))
+        values = {event.words[0] for event in record.events if event.kind == "sends"}
+        for event in relevant_events(record, [PARTITION], values):
+            current.report(line_of(event))
+        if missed := [event.words[0] for event in record.events if event.kind == "missed:"]:
+            raise NoVerdict(f"this step was not possible: {missed[0]}")
+        events = list(events_of(record, record.script.programs).values())
+        write_atomically(current.history_path, history_of(events, whole_logs(record) if record.has_final_logs else {}))
+        was_seen = any(symptom.finding == self.name for symptom in record.symptoms)
+        heading = f"{'SEEN' if was_seen else 'not seen'}; digest of the run: {record.digest}"
+        violations = [str(symptom.violation) for symptom in record.symptoms]
+        return RoundResult(was_seen, is_clean=not violations, lines=[heading, *violations])

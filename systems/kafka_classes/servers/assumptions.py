@@ -1,0 +1,20 @@
+"""What Kafka does not promise, and a run of whole servers may still bring about."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from logproof.specs.catalogue.assumptions import CURRENT_COORDINATOR_ANSWERS, Assumption
+
+ANOTHER_REPLICA_SURVIVES: Final = Assumption(
+    "another_replica_survives",
+    "The broker that loses its power is not the last replica in an ISR. Kafka may elect it despite its loss.",
+    share_max=0.1,
+)
+OLD_TRANSACTIONS_END_IN_TIME: Final = Assumption(
+    "old_transactions_end_in_time",
+    "With transactions of version 1, no EndTxn arrives after its producer has given it up. It would end the next "
+    "transaction (KAFKA-17754).",
+    share_max=0.1,
+)
+OF_JAVA_CLIENTS: Final = ANOTHER_REPLICA_SURVIVES, OLD_TRANSACTIONS_END_IN_TIME, CURRENT_COORDINATOR_ANSWERS

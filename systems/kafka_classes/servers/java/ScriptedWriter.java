@@ -1,0 +1,37 @@
+package logproof.clients;
+
+import java.util.List;
+
+/** A producer that does what its input says, until the faults are over. */
+final class ScriptedWriter extends Writer {
+    @Override
+    void run() throws InterruptedException {
+        openProducer();
+        if (settings.containsKey("transactional.id")) {
+            callUntilDone("initTransactions", producer::initTransactions);
+        }
+        emit("ready");
+        for (List<String> command : Programs.commands()) {
+            switch (command.get(0)) {
+                case "send" -> sendNewRecord(Programs.partition(command.get(1)));
+                case "begin" -> {
+                    call("beginTransaction", producer::beginTransaction);
+                    emit("begins");
+                }
+                case "commit" -> {
+                    emit("commits");
+                    callUntilDone("commitTransaction", producer::commitTransaction);
+                    emit("committed");
+                }
+                case "abort" -> {
+                    callUntilDone("abortTransaction", producer::abortTransaction);
+                    emit("aborted");
+                }
+                default -> {
+                    closeProducer();
+                    return;
+                }
+            }
+        }
+    }
+}

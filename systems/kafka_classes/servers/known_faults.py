@@ -1,0 +1,190 @@
+"""The findings that whole servers can show. Each explains a violation only in a partition that shows its cause."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Iterator
+from itertools import pairwise
+from typing import Final, NamedTuple
+
+from logproof.checkers.results.excuses import excuses
+from logproof.systems.kafka_classes.clients.record import Symptom
+from logproof.systems.kafka_classes.servers.assumptions import ANOTHER_REPLICA_SURVIVES, OLD_TRANSACTIONS_END_IN_TIME
+from logproof.systems.kafka_classes.servers.cluster import host_of
+from logproof.systems.kafka_classes.servers.files import NO_LEADER
+from logproof.systems.kafka_classes.servers.record import ServersRecord
+from logproof.systems.kafka_classes.servers.settings import FIRST_WITH_FEATURES
+
+FATAL_LATE_COMMIT: Final = "fatal-late-commit"
+PARTITION: Final = re.compile(r"\b(?:a|b|out|__consumer_offsets|__transaction_state)-\d+")
+ROLE_CHANGE: Final = re.compile(r"\b(Leader|Follower) (\S+) .*starts at leader epoch")
+OF_TRANSACTIONS: Final = frozenset({
+    "transactions_are_whole", "aborted_transactions_are_invisible", "no_transaction_hangs", "inputs_are_copied_once",
+    "inputs_are_not_passed_over", "groups_catch_up",
+})  # fmt: skip
+"""What a missing or misplaced marker violates."""
+OF_LOSSES: Final = OF_TRANSACTIONS | {
+    "leaders_have_acknowledged_records", "keys_keep_their_last_values", "polls_return_the_log", "polls_skip_nothing",
+    "polls_leave_out_aborted_records", "polls_repeat_nothing", "commits_cover_processed_records",
+    "owners_begin_at_a_commit", "coordinator_answer_fetch", "writers_recover",
+}  # fmt: skip
+"""What the loss of committed records violates."""
+
+
+def skipped_markers(record: ServersRecord) -> Iterator[str]:
+    for event in record.log_lines("Couldn't find leader endpoint for partitions"):
+        yield from PARTITION.findall(event.words[0])
+
+
+def abandoned_at(record: ServersRecord, api: str) -> list[int]:
+    """The brokers that may have got a request of version 1 of transactions after its sender had given it up."""
+    if record.script.transaction_version > 1 and record.release >= FIRST_WITH_FEATURES:
+        return []
+    events = (event for event in record.events if event.kind == "abandoned" and event.words[0] == api)
+    return [record.script.nodes[event.words[-1]] for event in events]
+
+
+def delayed_markers(record: ServersRecord) -> Iterator[str]:
+    brokers = abandoned_at(record, "WriteTxnMarkers")
+    return (state.name for state in record.changes if state.leader in brokers and not state.name.startswith("__t"))
+
+
+def returning_leaders(record: ServersRecord) -> Iterator[str]:
+    """A broker has become the leader twice in a row, and another one has led in between."""
+    leads_since: dict[tuple[str, str], float] = {}
+    for seconds, host, kind, words in record.events:
+        if kind == "starts":
+            leads_since = {place: since for place, since in leads_since.items() if place[0] != host}
+        if kind != "output" or not (change := ROLE_CHANGE.search(words[0])):
+            continue
+        role, name = change.groups()
+        since = leads_since.pop((host, name), seconds)
+        if role == "Leader":
+            leads_since[host, name] = seconds
+            leaders = {state.leader for state in record.states_of(name) if since < state.ms / 1000 < seconds}
+            if leaders - {NO_LEADER, record.script.nodes[host]}:
+                yield name
+
+
+def removed_replicas(record: ServersRecord) -> Iterator[str]:
+    """A broker has stayed in the ELR while it was no replica, and was elected from there."""
+    removed: dict[str, set[int]] = {}
+    for state in record.changes:
+        earlier = removed.get(state.name, set())
+        if state.leader in earlier:
+            yield state.name
+        removed[state.name] = {broker for broker in state.elr if broker in earlier or broker not in state.replicas}
+
+
+def deleted_divergences(record: ServersRecord) -> Iterator[str]:
+    """Records were deleted while a replica was outside the ISR that had left it with a change of the leader."""
+    for event in record.events:
+        if event.kind != "delete records":
+            continue
+        for name in PARTITION.findall(" ".join(event.words)):
+            states = [state for state in record.states_of(name) if state.ms / 1000 <= event.seconds]
+            absent = set[int]()
+            for before, after in pairwise(states):
+                if before.leader != after.leader:
+                    absent.update(before.replicas)
+                absent.difference_update(after.isr)
+            if absent:
+                yield name
+
+
+def forgotten_expansions(record: ServersRecord) -> Iterator[str]:
+    """A leader has applied its own old change while it asked for a larger ISR, whose new member was elected next."""
+    requests = [event for event in record.events if event.kind == "request" and event.words[0] == "AlterPartition"]
+    for event in record.log_lines("Skipped the become-leader"):
+        broker = record.script.nodes[event.process]
+        sent_at = [sent.seconds for sent in requests if sent.process == event.process and sent.seconds <= event.seconds]
+        for name in PARTITION.findall(event.words[0])[:1]:
+            states = record.states_of(name)
+            for before, grown in pairwise(states):
+                is_pending = sent_at and before.ms / 1000 <= sent_at[-1] and event.seconds < grown.ms / 1000
+                successors = [state.leader for state in states if state.ms > grown.ms and state.leader != broker]
+                if is_pending and set(successors[:1]) & (set(grown.isr) - set(before.isr)):
+                    yield name
+
+
+def lost_last_replicas(record: ServersRecord) -> Iterator[str]:
+    """The partitions whose last replica in sync was a broker that had lost its power, before it was back."""
+    for index, event in enumerate(record.events):
+        if event.kind != "fault:" or event.words[0] != "cut power":
+            continue
+        broker = record.script.nodes[event.process]
+        later = (other for other in record.events[index:] if other.process == event.process)
+        back = next((other for other in later if "Kafka Server started" in str(other)), record.events[-1])
+        for name in dict.fromkeys(state.name for state in record.changes):
+            states = [state for state in record.states_of(name) if state.isr and state.ms / 1000 <= back.seconds]
+            first = max(sum(state.ms / 1000 <= event.seconds for state in states) - 1, 0)
+            if any(state.isr == (broker,) for state in states[first:]):
+                yield name
+
+
+def is_fatal_late_commit(record: ServersRecord, symptom: Symptom) -> bool:
+    """A commit was refused, since the coordinator had aborted that very transaction for its timeout."""
+    if "invalid_txn_state" not in symptom.violation.property:
+        return False
+    *earlier, error = record.events[: symptom.events]
+    begins = [event.seconds for event in earlier if (event.process, event.kind) == (error.process, "begins")]
+    refusals = record.log_lines(f"TransactionalId: {host_of(error.process)}'s state is ")
+    program = next(program for program in record.script.programs if program.name == host_of(error.process))
+    due = max(begins, default=0) + int(program.settings.get("transaction.timeout.ms", 60_000)) / 1000
+    return any(due <= event.seconds <= error.seconds and "ABORT," in event.words[0].upper() for event in refusals)
+
+
+class KnownFault(NamedTuple):
+    """The partitions that show the cause of a finding, and the properties that it can violate."""
+
+    partitions: Callable[[ServersRecord], Iterator[str]]
+    properties: frozenset[str]
+
+
+FINDINGS_OF_SERVERS: Final = {
+    "skipped-marker": KnownFault(skipped_markers, OF_TRANSACTIONS | {"writers_recover"}),
+    "removed-replica": KnownFault(removed_replicas, OF_LOSSES),
+    "delayed-marker": KnownFault(delayed_markers, OF_TRANSACTIONS - {"no_transaction_hangs", "groups_catch_up"}),
+    "returning-leader": KnownFault(returning_leaders, OF_LOSSES),
+    "forgotten-expansion": KnownFault(forgotten_expansions, OF_LOSSES),
+    "deleted-divergence": KnownFault(
+        deleted_divergences, OF_TRANSACTIONS | {"leaders_have_acknowledged_records", "replicas_get_in_sync"}
+    ),
+}
+
+
+def partitions_behind(record: ServersRecord, symptom: Symptom) -> set[str]:
+    """The partitions in which a fault can have caused a symptom."""
+    violation = symptom.violation
+    words = set(re.findall(r"[\w.]+", violation.found))
+    sends = (event for event in record.events if event.kind == "sends")
+    names = {event.words[1] for event in sends if event.words[0] in words or host_of(event.process) in words}
+    names = set(PARTITION.findall(violation.found)) or names
+    if violation.guarantee in ("TXN-4", "GRP-5", "OFF-1"):
+        names |= {"out-0", "__consumer_offsets-0"}
+    return names | {"__transaction_state-0"} if violation.property in OF_TRANSACTIONS else names
+
+
+def explain(record: ServersRecord) -> list[Symptom]:
+    """The first symptom of each property and finding, without those that an assumption excuses."""
+    symptoms: dict[tuple[str, str | None], Symptom] = {}
+    for assumption in ANOTHER_REPLICA_SURVIVES, OLD_TRANSACTIONS_END_IN_TIME:
+        excuses(assumption, is_broken=False)
+    for symptom in sorted(record.symptoms, key=lambda symptom: symptom.events):
+        name = symptom.violation.property
+        partitions = partitions_behind(record, symptom)
+        fitting = (finding for finding, fault in FINDINGS_OF_SERVERS.items() if name in fault.properties)
+        causes = (finding for finding in fitting if partitions & set(FINDINGS_OF_SERVERS[finding].partitions(record)))
+        finding = symptom.finding or next(causes, None)
+        finding = FATAL_LATE_COMMIT if is_fatal_late_commit(record, symptom) else finding
+        if finding or not is_excused(record, name, partitions):
+            symptoms.setdefault((name, finding), symptom._replace(finding=finding))
+    return list(symptoms.values())
+
+
+def is_excused(record: ServersRecord, name: str, partitions: set[str]) -> bool:
+    has_lost_last_replica = name in OF_LOSSES and partitions.intersection(lost_last_replicas(record))
+    has_late_end = name in FINDINGS_OF_SERVERS["delayed-marker"].properties and abandoned_at(record, "EndTxn")
+    return excuses(ANOTHER_REPLICA_SURVIVES, has_lost_last_replica) or excuses(
+        OLD_TRANSACTIONS_END_IN_TIME, has_late_end
+    )

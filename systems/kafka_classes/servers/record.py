@@ -1,0 +1,49 @@
+"""What a run of whole servers leaves for its checks."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import NamedTuple
+
+from logproof.checkers.results.violation import Property
+from logproof.systems.kafka_classes.clients.record import Event, Symptom
+from logproof.systems.kafka_classes.servers.files import PartitionState
+from logproof.systems.kafka_classes.servers.script import Script
+
+
+class Stored(NamedTuple):
+    """A record that a consumer with read_committed gets at the end. An absent key or value is "null"."""
+
+    offset: int
+    key: str
+    value: str
+
+
+@dataclass(slots=True)
+class ServersRecord:
+    """One run."""
+
+    script: Script
+    release: tuple[int, ...]
+    events: list[Event]
+    changes: Sequence[PartitionState] = ()
+    stored: Mapping[str, list[Stored]] = field(default_factory=dict)
+    log_starts: Mapping[str, int] = field(default_factory=dict)
+    has_final_logs: bool = False
+    """If not, a symptom says why."""
+    digest: str = ""
+    """Of all messages with their times, and of all segments at the end."""
+    symptoms: list[Symptom] = field(default_factory=list)
+
+    def require(self, rule: Property, holds: object, found: str, at: int | None = None) -> None:
+        """Count a case of a rule at the event with some index, or at the last one, and note if it is violated."""
+        if rule.fails_if(not holds):
+            self.symptoms.append(Symptom(rule.violated(found), len(self.events) if at is None else at + 1))
+
+    def log_lines(self, text: str) -> Iterator[Event]:
+        """The events in which a server has logged a text."""
+        return (event for event in self.events if event.kind == "output" and text in event.words[0])
+
+    def states_of(self, partition: str) -> list[PartitionState]:
+        return [state for state in self.changes if state.name == partition]

@@ -1,0 +1,1 @@
+"""Tests of whole servers in virtual time."""
