@@ -29,6 +29,7 @@ PATIENT: Final = {
     "controller.quorum.request.timeout.ms": WAIT_MS,
     "controller.quorum.fetch.timeout.ms": WAIT_MS,
     "replica.socket.timeout.ms": WAIT_MS,
+    "request.timeout.ms": WAIT_MS,
 }
 """With these settings, a server does not repeat a fetch that the network holds."""
 PRODUCER: Final = Program("p0", "scripted producer", {"request.timeout.ms": WAIT_MS})
@@ -138,7 +139,7 @@ def delayed_marker(case: Case) -> Script:
     if case != "control":
         steps += Step("release", subject="WriteTxnMarkers"), MOMENT
     steps += *end_transaction(commits=True), MOMENT
-    return replace(script_with(steps, TRANSACTIONAL), transaction_version=2 if case == "remedy" else 1)
+    return replace(script_with(steps, TRANSACTIONAL), settings={}, transaction_version=2 if case == "remedy" else 1)
 
 
 def deleted_divergence(case: Case) -> Script:

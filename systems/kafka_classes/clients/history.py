@@ -74,7 +74,7 @@ class HistoryWriter:
             name = f"{process}/{len(self.lines)}"
             self._readers[process, partition] = name
             self._complete(self._invoke(name, "assign", [partition]), "ok", [partition])
-            start = {partition: records[0][0]}
+            start = {partition: records[0][0] if records else 0}
             self._complete(self._invoke(name, "seek", start), "ok", start)
         invoke = self._invoke(self._readers[process, partition], "poll", [["poll"]])
         self._complete(invoke, "ok", [["poll", {partition: records}]])
@@ -88,18 +88,17 @@ def history_of(events: Sequence[Event], logs: Mapping[str, Log]) -> bytes:
         if event.process not in copiers:
             writer.add(event)
     for partition, log in logs.items():
-        if log and partition != OUTPUT:
+        if partition != OUTPUT:
             writer.poll("last reader", partition, list(log.items()))
     return msgspec.json.Encoder().encode_lines(writer.lines)
 
 
 def check_as_history(events: Sequence[Event], logs: Mapping[str, Log]) -> Iterator[Symptom]:
-    lines = history_of(events, logs)
-    if not lines:
-        return
     has_writers = any(event.kind == "sends" and event.words[1] != OUTPUT for event in events)
+    if not has_writers and not any(event.kind == "gets" for event in events):
+        return
     options = CheckOptions(settings=Settings(partial=not has_writers))
-    result = check_history(read_json_lines([lines], "history"), options)
+    result = check_history(read_json_lines([history_of(events, logs)], "history"), options)
     for name in result.forbidden:
         clause = ANOMALIES[name].clauses[0] if name in ANOMALIES else NO_ANOMALY.clause
         rule = Property(clause, name.lower().replace("-", "_"), f"not this: {EXPLANATIONS[name]}", "clients")

@@ -187,6 +187,8 @@ class OffsetSteps:
                 self._begin(process, self._rank(event))
             self._unprocessed[process] = self._rank(event) + 1
             self._write("member_receive", process, self._unprocessed[process])
+        elif event.kind == "position" and process not in self._reading:
+            self._begin(process, self._rank(event))
         elif event.kind == "seeks":
             self._write("member_reset_position", process, self._rank(event))
         elif event.kind == "finds-committed":

@@ -99,10 +99,10 @@ def records_in(batch: bytes) -> Sequence[Record]:
     return list(records(batch))
 
 
-def read_metadata_batches(data_folder: Path) -> list[bytes]:
+def read_whole_batches(folder: Path) -> list[bytes]:
     batches = []
     try:
-        for batch in read_batches(data_folder / METADATA_LOG):
+        for batch in read_batches(folder):
             records_in(batch)
             batches.append(batch)
     except CorruptBatch:
@@ -152,16 +152,16 @@ class MetadataLogs:
     """The controllers' copies of the metadata log. They show the cluster whichever servers can be reached."""
 
     def __init__(self, data_folders: Sequence[Path]) -> None:
-        self._folders = data_folders
+        self._folders = [folder / METADATA_LOG for folder in data_folders]
         self._sizes: list[int] = []
         self._changes: list[PartitionState] = []
 
     def changes(self) -> list[PartitionState]:
-        """Those of the most recent copy. The last ones may not be committed yet."""
-        sizes = [file.stat().st_size for folder in self._folders for file in (folder / METADATA_LOG).glob("*.log")]
+        """The changes in the most recent copy. The last ones may not be committed yet."""
+        sizes = [file.stat().st_size for folder in self._folders for file in folder.glob("*.log")]
         if sizes != self._sizes:
             self._sizes = sizes
-            self._changes = partition_changes(max(map(read_metadata_batches, self._folders), key=rank_of_log))
+            self._changes = partition_changes(max(map(read_whole_batches, self._folders), key=rank_of_log))
         return self._changes
 
     def partitions(self) -> dict[str, PartitionState]:

@@ -84,11 +84,17 @@ def events_of(record: ServersRecord, programs: Iterable[Program]) -> dict[int, E
     names = {program.name for program in programs}
     processes = {process for process in {event.process for event in record.events} if host_of(process) in names}
     return {
-        index: event
+        index: without_update(event)
         for index, event in enumerate(record.events)
         if event.process in processes or (event.process, event.kind) == (OPERATOR, "finds-committed")
-        if not (event.kind == "gets" and UPDATE.fullmatch(event.words[2]))
     }
+
+
+def without_update(event: Event) -> Event:
+    """Compaction may remove an update at any time, so getting one shows only the position of its consumer."""
+    if event.kind == "gets" and UPDATE.fullmatch(event.words[2]):
+        return event._replace(kind="position", words=event.words[:2])
+    return event
 
 
 def add_symptoms(record: ServersRecord, symptoms: Iterable[Symptom], indexes: Sequence[int]) -> None:

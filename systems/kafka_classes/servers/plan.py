@@ -133,8 +133,8 @@ class StepDrawer:
         self._choices = choices
         self._script = script
         # Kafka promises nothing if min.insync.replicas replicas lose records. So only n1 ever loses its power.
-        may_lose_power = min(script.min_isr, len(script.topics["a"][0])) > 1
-        faults = [fault for fault in FAULTS if fault != "cut power" or may_lose_power]
+        self._may_lose_power = min(script.min_isr, len(script.topics["a"][0])) > 1
+        faults = [fault for fault in FAULTS if fault != "cut power" or self._may_lose_power]
         self._faults = [choices.pick(faults, "kind of fault") for _ in range(choices.between(1, 3, "kinds of fault"))]
         kinds = [choices.pick(OPERATIONS, "kind of operation") for _ in range(choices.choose(3, "kinds of operation"))]
         self._operations = [action for kind in kinds for action in kind]
@@ -180,7 +180,7 @@ class StepDrawer:
         kinds = (*OPERATIONS[1], *self._operations)
         for broker in draw_brokers(choices, self._script.broker_ids, 2):
             yield Step("await response", subject=choices.pick(self._apis, "request"), ms=WAIT_MS_MAX // 4)
-            yield Step(choices.pick(OUTAGES, "outage"), f"n{broker}", ms=choices.pick((8000, 5000), "absence"))
+            yield self._draw_outage(f"n{broker}", (8000, 5000))
             yield from self._draw_operations(kinds, choices.between(0, 1, "operations at once"))
             yield Step("await change", ms=2 * WAIT_MS_MAX)
             yield from self._draw_operations(kinds, choices.between(1, 3, "operations"))
@@ -202,7 +202,12 @@ class StepDrawer:
                 yield from self._draw_operations((*OPERATIONS[0] * 3, *self._operations), 1)
         yield Step("release", host, METADATA_FETCH)
         yield Step("await response", subject="Produce", peer=host, ms=WAIT_MS_MAX // 4)
-        yield Step(choices.pick(OUTAGES, "outage"), host, ms=choices.pick((4000, 1000), "absence"))
+        yield self._draw_outage(host, (4000, 1000))
+
+    def _draw_outage(self, host: str, durations_ms: Sequence[int]) -> Step:
+        action = self._choices.pick(OUTAGES, "outage")
+        loses_power = self._may_lose_power and (action, host) == ("kill", "n1")
+        return Step("cut power" if loses_power else action, host, ms=self._choices.pick(durations_ms, "absence"))
 
     def _draw_operations(self, kinds: Sequence[Action], count: int) -> Iterator[Step]:
         for _ in range(count):

@@ -7,10 +7,10 @@ from itertools import combinations
 from typing import Final
 
 from logproof.checkers.results.violation import Property
-from logproof.model.log.records.batch import CorruptBatch
+from logproof.model.log.records.batch import CorruptBatch, read_header
 from logproof.systems.kafka_classes.clients.plan import GROUP
 from logproof.systems.kafka_classes.servers.cluster import OPERATOR, Cluster
-from logproof.systems.kafka_classes.servers.files import NO_LEADER, PartitionState, read_replica
+from logproof.systems.kafka_classes.servers.files import NO_LEADER, PartitionState, read_replica, read_whole_batches
 from logproof.systems.kafka_classes.servers.record import ServersRecord, Stored
 
 HAVE_LEADERS: Final = Property(
@@ -96,7 +96,7 @@ class Recovery:
     def _absent_servers(self) -> list[str]:
         is_up = {}
         for _, host, kind, words in self._cluster.events:
-            if kind in ("starts", "exit") or (kind == "fault:" and words[0] == "stop"):
+            if kind in ("starts", "exit", "killed") or (kind == "fault:" and words[0] == "stop"):
                 is_up[host] = False
             elif kind == "output" and "Kafka Server started" in words[0]:
                 is_up[host] = True
@@ -127,7 +127,15 @@ class Recovery:
             return ["a leader that lists no offsets"]
         self._record.log_starts = {name: int(start) for name, start, _, _ in found}
         self._ends = {name: int(end) for name, _, _, end in found}
-        return [f"offset {stable} of {name}, which ends at {end}" for name, _, stable, end in found if stable != end]
+        ends = {name: max(end, self._log_end_offset(name)) for name, end in self._ends.items()}
+        stuck = ((name, stable) for name, _, stable, _ in found if int(stable) < ends[name])
+        return [f"offset {stable} of {name}, which ends at {ends[name]}" for name, stable in stuck]
+
+    def _log_end_offset(self, name: str) -> int:
+        """With a full ISR, the high watermark must reach the end of the leader's log. Otherwise, this is 0."""
+        state = self._cluster.metadata.partitions()[name]
+        batches = read_whole_batches(self._cluster.world.folder / f"n{state.leader}" / name)
+        return read_header(batches[-1]).next_offset if batches and set(state.isr) == set(state.replicas) else 0
 
     def _unread_partitions(self) -> list[str]:
         found = self._cluster.ask("read", self._ends)

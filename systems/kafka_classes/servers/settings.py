@@ -25,6 +25,7 @@ OF_SERVERS: Final = {
     "broker.session.timeout.ms": 3000,
     "replica.lag.time.max.ms": 4000,
     "replica.socket.timeout.ms": 4000,
+    "controller.socket.timeout.ms": 4000,
     "request.timeout.ms": 4000,
     "socket.connection.setup.timeout.ms": 2000,
     "socket.connection.setup.timeout.max.ms": 4000,

@@ -51,6 +51,7 @@ def test_the_spec_of_the_log_and_the_history_agree(lines, action, anomaly):
     ("lines", "action"),
     [
         (f"{READ}; [|p processed]; p requests-commit a 1", "member_send_commit"),
+        ("p assigned 1 a; p position a 0; p requests-commit a [1|0]", "member_send_commit"),
         (OUTDATED, "coordinator_answer_fetch"),
         (f"{COMMITTED}; p killed; q assigned 2 a; q gets a [4 z|1 y]", "coordinator_answer_fetch"),
         (f"{COMMITTED}; [p stored a 1|]; operator finds-committed a 0", "coordinator_answer_fetch"),

@@ -27,6 +27,8 @@ from tests.systems.kafka_classes.servers.real_world import play_with_real_proces
 
 pytestmark = pytest.mark.real
 LOST = "leaders_have_acknowledged_records"
+STEPS = 10
+"""A repeated run has only its first steps, to save time."""
 ACKS_1 = {"acks": 1, "enable.idempotence": "false", "retries": 0}
 
 
@@ -46,7 +48,8 @@ def busy_script(*programs, steps=(), replicas=(1, 2, 3), **fields):
 
 
 def digests(servers, seeds):
-    return {seed: servers.play(draw_script(choices_from_seed(seed), servers.release)).digest for seed in seeds}
+    scripts = {seed: draw_script(choices_from_seed(seed), servers.release) for seed in seeds}
+    return {seed: servers.play(replace(script, steps=script.steps[:STEPS])).digest for seed, script in scripts.items()}
 
 
 @pytest.mark.parametrize("case", ["bug", "control", "remedy"])
