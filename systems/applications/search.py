@@ -359,6 +359,8 @@ class Searcher:
         scripts = planner.plan()
         if baseline.takes_new_partition:
             scripts.append(ADD_PARTITION)
+        if self.search.task.may_repeat_only_after_failure:
+            scripts.sort(key=lambda script: not is_orderly(script.rounds[0]))
         if not self.application.port and self.application.feed is None:
             return scripts
         return [script for script in scripts if kind_of(script.rounds[0]) != "two instances"]
