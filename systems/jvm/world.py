@@ -95,6 +95,10 @@ class World:
     def send(self, command: Command, name: str, value: object = "") -> None:
         self._add(command, name, value)
 
+    def lift_rate_limit(self, api_key: int) -> None:
+        """Let the requests with a key pass at any rate. Link.java slows down the others."""
+        self._add("lift limit", api_key)
+
     def run_until(self, ms: int) -> list[Notice]:
         """Let time pass. The world stops earlier after an exit, or if a watch matches."""
         self._add("run", ms)

@@ -18,11 +18,13 @@ from logproof.systems.kafka_classes.servers.settings import FIRST_WITH_FEATURES
 FATAL_LATE_COMMIT: Final = "fatal-late-commit"
 PARTITION: Final = re.compile(r"\b(?:a|b|out|__consumer_offsets|__transaction_state)-\d+")
 ROLE_CHANGE: Final = re.compile(r"\b(Leader|Follower) (\S+) .*starts at leader epoch")
-OF_TRANSACTIONS: Final = frozenset({
-    "transactions_are_whole", "aborted_transactions_are_invisible", "no_transaction_hangs", "inputs_are_copied_once",
-    "inputs_are_not_passed_over", "groups_catch_up",
+OF_WRONG_MARKERS: Final = frozenset({
+    "transactions_are_whole", "aborted_transactions_are_invisible", "inputs_are_copied_once",
+    "inputs_are_not_passed_over",
 })  # fmt: skip
-"""What a missing or misplaced marker violates."""
+"""What a marker violates that ends another transaction than its own."""
+OF_TRANSACTIONS: Final = OF_WRONG_MARKERS | {"no_transaction_hangs", "groups_catch_up"}
+"""What a missing marker violates."""
 OF_LOSSES: Final = OF_TRANSACTIONS | {
     "leaders_have_acknowledged_records", "keys_keep_their_last_values", "polls_return_the_log", "polls_skip_nothing",
     "polls_leave_out_aborted_records", "polls_repeat_nothing", "commits_cover_processed_records",
@@ -74,6 +76,12 @@ def removed_replicas(record: ServersRecord) -> Iterator[str]:
         if state.leader in earlier:
             yield state.name
         removed[state.name] = {broker for broker in state.elr if broker in earlier or broker not in state.replicas}
+
+
+def only_removed_candidates(record: ServersRecord) -> Iterator[str]:
+    """In the end, the ELR has only brokers that are no replicas. The controller waits for these for ever."""
+    last_states = {state.name: state for state in record.changes}
+    return (name for name, state in last_states.items() if state.elr and set(state.elr).isdisjoint(state.replicas))
 
 
 def deleted_divergences(record: ServersRecord) -> Iterator[str]:
@@ -137,20 +145,24 @@ def is_fatal_late_commit(record: ServersRecord, symptom: Symptom) -> bool:
 class KnownFault(NamedTuple):
     """The partitions that show the cause of a finding, and the properties that it can violate."""
 
+    finding: str
     partitions: Callable[[ServersRecord], Iterator[str]]
     properties: frozenset[str]
 
 
-FINDINGS_OF_SERVERS: Final = {
-    "skipped-marker": KnownFault(skipped_markers, OF_TRANSACTIONS | {"writers_recover"}),
-    "removed-replica": KnownFault(removed_replicas, OF_LOSSES),
-    "delayed-marker": KnownFault(delayed_markers, OF_TRANSACTIONS - {"no_transaction_hangs", "groups_catch_up"}),
-    "returning-leader": KnownFault(returning_leaders, OF_LOSSES),
-    "forgotten-expansion": KnownFault(forgotten_expansions, OF_LOSSES),
-    "deleted-divergence": KnownFault(
-        deleted_divergences, OF_TRANSACTIONS | {"leaders_have_acknowledged_records", "replicas_get_in_sync"}
+KNOWN_FAULTS: Final = (
+    KnownFault("skipped-marker", skipped_markers, OF_TRANSACTIONS | {"writers_recover"}),
+    KnownFault("removed-replica", removed_replicas, OF_LOSSES),
+    KnownFault("removed-replica", only_removed_candidates, frozenset({"partitions_get_leaders"})),
+    KnownFault("delayed-marker", delayed_markers, OF_WRONG_MARKERS),
+    KnownFault("returning-leader", returning_leaders, OF_LOSSES),
+    KnownFault("forgotten-expansion", forgotten_expansions, OF_LOSSES),
+    KnownFault(
+        "deleted-divergence",
+        deleted_divergences,
+        OF_TRANSACTIONS | {"leaders_have_acknowledged_records", "replicas_get_in_sync"},
     ),
-}
+)
 
 
 def partitions_behind(record: ServersRecord, symptom: Symptom) -> set[str]:
@@ -173,8 +185,8 @@ def explain(record: ServersRecord) -> list[Symptom]:
     for symptom in sorted(record.symptoms, key=lambda symptom: symptom.events):
         name = symptom.violation.property
         partitions = partitions_behind(record, symptom)
-        fitting = (finding for finding, fault in FINDINGS_OF_SERVERS.items() if name in fault.properties)
-        causes = (finding for finding in fitting if partitions & set(FINDINGS_OF_SERVERS[finding].partitions(record)))
+        fitting = (fault for fault in KNOWN_FAULTS if name in fault.properties)
+        causes = (fault.finding for fault in fitting if partitions.intersection(fault.partitions(record)))
         finding = symptom.finding or next(causes, None)
         finding = FATAL_LATE_COMMIT if is_fatal_late_commit(record, symptom) else finding
         if finding or not is_excused(record, name, partitions):
@@ -184,7 +196,7 @@ def explain(record: ServersRecord) -> list[Symptom]:
 
 def is_excused(record: ServersRecord, name: str, partitions: set[str]) -> bool:
     has_lost_last_replica = name in OF_LOSSES and partitions.intersection(lost_last_replicas(record))
-    has_late_end = name in FINDINGS_OF_SERVERS["delayed-marker"].properties and abandoned_at(record, "EndTxn")
+    has_late_end = name in OF_WRONG_MARKERS and abandoned_at(record, "EndTxn")
     return excuses(ANOTHER_REPLICA_SURVIVES, has_lost_last_replica) or excuses(
         OLD_TRANSACTIONS_END_IN_TIME, has_late_end
     )

@@ -110,7 +110,7 @@ def draw_programs(choices: Choices, families: Sequence[Family], release: tuple[i
     if not is_modern:
         assignor = f"org.apache.kafka.clients.consumer.{choices.pick(ASSIGNORS, 'assignor')}"
         of_group = {"session.timeout.ms": 4000, "heartbeat.interval.ms": 500, "partition.assignment.strategy": assignor}
-    of_transactions = {"workload.abort": 3, "transaction.timeout.ms": choices.pick((10_000, 4000), "timeout")}
+    of_transactions = {"workload.abort": 2, "transaction.timeout.ms": choices.pick((10_000, 4000), "timeout")}
     programs = []
     for number, family in enumerate(families):
         settings: dict[str, int | float | str] = {"request.timeout.ms": choices.pick((3000, 10_000), "patience")}
@@ -169,7 +169,7 @@ class StepDrawer:
     def _draw_late_requests(self) -> Iterator[Step]:
         """Requests arrive after their senders have given up and tried again."""
         api = self._choices.pick(self._late_apis, "late request")
-        for _ in range(3):
+        for _ in range(6):
             yield Step("hold request", subject=api, ms=self._choices.between(2000, 8000, "delay"))
             yield Step("await hold", ms=WAIT_MS_MAX)
             yield Step("reset connections", "sender")
@@ -205,7 +205,7 @@ class StepDrawer:
         yield self._draw_outage(host, (4000, 1000))
 
     def _draw_outage(self, host: str, durations_ms: Sequence[int]) -> Step:
-        action = self._choices.pick(OUTAGES, "outage")
+        action = self._choices.pick(OUTAGES if self._script.brokers > 1 else OUTAGES[:2], "outage")
         loses_power = self._may_lose_power and (action, host) == ("kill", "n1")
         return Step("cut power" if loses_power else action, host, ms=self._choices.pick(durations_ms, "absence"))
 

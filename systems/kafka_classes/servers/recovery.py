@@ -12,6 +12,7 @@ from logproof.systems.kafka_classes.clients.plan import GROUP
 from logproof.systems.kafka_classes.servers.cluster import OPERATOR, Cluster
 from logproof.systems.kafka_classes.servers.files import NO_LEADER, PartitionState, read_replica, read_whole_batches
 from logproof.systems.kafka_classes.servers.record import ServersRecord, Stored
+from logproof.systems.kafka_classes.servers.script import API_KEYS
 
 HAVE_LEADERS: Final = Property(
     "REP-8.leader", "partitions_get_leaders", "after the faults, each partition has a leader", "convergence"
@@ -70,6 +71,7 @@ class Recovery:
         cluster = self._cluster
         cluster.note("", "the faults are over")
         cluster.is_calm = True
+        cluster.world.lift_rate_limit(API_KEYS["Fetch"])  # or a follower with small fetches may never catch up
         for name, program in cluster.programs.items():
             cluster.world.send("input", name, "calm")
             if program.is_scripted:
@@ -79,7 +81,9 @@ class Recovery:
     def _await(self, rule: Property, pending: Callable[[], Sequence[str]], problem: str) -> bool:
         has_ended = self._cluster.wait(lambda: not pending(), PATIENCE_MS, POLL_MS)
         left = () if has_ended else pending()
-        self._record.require(rule, not left, f"for {PATIENCE_MS // 1000} s, {problem} {'; '.join(left)}")
+        rule.count()
+        for item in left:  # each may have another cause
+            self._record.require(rule, holds=False, found=f"for {PATIENCE_MS // 1000} s, {problem} {item}")
         return not left
 
     def _stop(self, programs: Iterable[str]) -> None:

@@ -63,6 +63,7 @@ OF_CLIENTS: Final = {
     "workload.pause.ms": 700,
     "workload.calm.ms": 1 << 62,
     "workload.growing": 1,
+    "workload.stays.open": 1,
 }
 OF_MEMBERS: Final = {
     "group.id": GROUP,

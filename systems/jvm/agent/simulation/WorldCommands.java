@@ -55,6 +55,7 @@ public final class WorldCommands {
                 world.end();
                 respond(HexFormat.of().formatHex(world.traffic.digest()));
             }
+            case "lift limit" -> world.unlimitedKeys.add(Integer.valueOf(words[1]));
             case "watch", "hold" ->
                 world.watches.add(new World.Watch(words[1], words[0].equals("hold"), Pattern.compile(words[2])));
             case "release" -> {

@@ -43,6 +43,9 @@ class TransactionalWriter extends Writer {
         boolean isCommitting = false;
         try {
             content.run();
+            if (!option("stays.open").isEmpty()) { // or most aborts would come before any record is written
+                pause();
+            }
             if (!happens("abort")) {
                 isCommitting = true;
                 emit("commits");

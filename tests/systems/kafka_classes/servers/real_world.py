@@ -65,6 +65,9 @@ class RealWorld:
         elif (command, value) not in (("calm", ""), ("kill at write", 0)):
             self._processes[name].send_signal(SIGNALS[command])
 
+    def lift_rate_limit(self, _api_key):
+        """The real network has none."""
+
     def run_until(self, ms):
         notices = []
         with suppress(Empty):

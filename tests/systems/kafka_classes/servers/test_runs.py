@@ -17,6 +17,7 @@ from logproof.reproductions.apache_kafka.simulated import MOMENT, PRODUCER, awai
 from logproof.reproductions.rounds import Round
 from logproof.systems.kafka_classes.jvm import DriverError
 from logproof.systems.kafka_classes.servers import recovery
+from logproof.systems.kafka_classes.servers.known_faults import explain
 from logproof.systems.kafka_classes.servers.part import SavedScript, ScriptCase, play_and_judge
 from logproof.systems.kafka_classes.servers.plan import draw_script
 from logproof.systems.kafka_classes.servers.runner import Servers
@@ -132,6 +133,20 @@ def test_a_transaction_without_its_marker_hangs(servers, monkeypatch):
     steps += *simulated.end_transaction(commits=True), MOMENT
     script = script_with(steps, simulated.TRANSACTIONAL, replicas=(1,))
     assert violated(servers, script) == {"no_transaction_hangs": "skipped-marker"}
+
+
+@pytest.mark.parametrize("processes", ["simulated", "real_processes"])
+def test_a_removed_replica_in_the_elr_leaves_a_partition_without_a_leader(servers, tmp_path, processes):
+    steps = [*write(), Step("stop", "n4"), Step("sleep", ms=3000), *simulated.operate("reassign", 1, 3, 4)]
+    steps += await_isr(1, 2, 3), Step("stop", "n2"), await_isr(1, 3), *simulated.operate("cancel reassignment")
+    script = script_with([*steps, await_isr(1), Step("kill", "n1"), await_leader()], PRODUCER, replicas=(1, 2))
+    if processes == "simulated":
+        record = servers.play(script)
+    else:
+        record = play_with_real_processes(servers.build, script, tmp_path)
+    (symptom,) = explain(record)
+    assert (symptom.violation.property, symptom.finding) == ("partitions_get_leaders", "removed-replica")
+    assert str(record.changes[-1]) == "a-0 has no leader, replicas [1, 2], ISR [], ELR [3]"
 
 
 def test_a_replica_that_lacks_a_record_differs(servers, monkeypatch):
