@@ -32,7 +32,7 @@ from logproof.checkers.assignors.groups import (
     groups_with_static_members,
 )
 from logproof.checkers.assignors.injected_bugs import BUGS, AssignorBug, with_faults_as_errors
-from logproof.checkers.assignors.large_groups import OWNERSHIP, SHAPES, broken_promises
+from logproof.checkers.assignors.large_groups import OWNERSHIP, SHAPES, Shape, broken_promises
 from logproof.checkers.assignors.player import Player
 from logproof.checkers.assignors.promises import GUARANTEES_OF_RULES, RULES, Rebalance, Rule, revoked_first, rules_for
 from logproof.checkers.assignors.refutation_case import cases_in
@@ -41,6 +41,7 @@ from logproof.checkers.assignors.search import Search
 from logproof.checkers.assignors.subject import Subject, Traits
 from logproof.checkers.evidence.check import CheckOutcome, Evidence, GuaranteeCheck
 from logproof.checkers.results.verdict import worst
+from logproof.checkers.simulator.exceptions import violation_from
 from logproof.model.group.assignors import by_sets
 from logproof.model.group.assignors.assignment import Assignment, Group
 from logproof.model.group.assignors.catalogue import CATALOGUE, Assignor
@@ -174,10 +175,20 @@ def try_large_groups(name: str) -> CheckOutcome:
     """Give an assignor a few groups with hundreds of members and thousands of partitions."""
     for shape in SHAPES:
         assign = CATALOGUE[name].assign if shape.has_racks else partial(assign_by_sets, partial(by_sets.assign, name))
-        for label, fault in broken_promises(name, assign, shape):
+        for label, fault in faults_in_large_group(name, assign, shape):
             problem = f"{label}: {shorten(fault, FAULT_CHARACTERS_MAX)} ({shape})"
             return CheckOutcome("violated", "", problem, breaks=label.partition(" ")[0])
     return CheckOutcome("holds", f"holds for {'; '.join(map(str, SHAPES))}", figures={"groups": 2 * len(SHAPES)})
+
+
+def faults_in_large_group(name: str, assign: Assignor, shape: Shape) -> Iterator[tuple[str, str]]:
+    """The broken promises. An assignor that raises an exception leaves all partitions without an owner."""
+    try:
+        yield from broken_promises(name, assign, shape)
+    except Exception as error:
+        if (violation := violation_from(error)) is None:
+            raise
+        yield "ASSIGN-1", violation.found
 
 
 def assign_as_groups_do(assign: Assignor, group: Group) -> Assignment:

@@ -53,6 +53,7 @@ from logproof.specs.language.nearest_names import hint_for
 
 if TYPE_CHECKING:
     from logproof.checkers.evidence.edits.advice import Advice
+    from logproof.reports.fuzzer_failure import Explanation
 
 RESULTS: Final = "results"
 """The folder of the kept results, in that of the compiled specs."""
@@ -151,7 +152,7 @@ def verify_reference(arguments: Namespace, ids: frozenset[str]) -> int:
         checks, left_out = select_checks(arguments.ids, arguments.effort)
         checks = changes.aim(checks, has_extra_seeds=arguments.effort != "quick")
         results += results_of(checks, kept, deadline, arguments)
-    results = with_stories(results, deadline, changes.functions, failures_folder(arguments))
+    results = with_stories(results, deadline, changes, failures_folder(arguments))
     warn_of_cache(kept)
 
     omitted = left_out_evidence(left_out) if arguments.effort == "quick" else ()
@@ -256,7 +257,7 @@ def failures_folder(arguments: Namespace) -> Path:
     return UPLOADED_FAILURES if arguments.format == "github" else results_folder().with_name(FAILURES)
 
 
-def with_stories(results: Sequence[Result], deadline: float, changed: Collection[str], folder: Path) -> list[Result]:
+def with_stories(results: Sequence[Result], deadline: float, changes: ModelChanges, folder: Path) -> list[Result]:
     """Shrink, describe and save the easiest run that violates each property, while there is time."""
     explained = list(results)
     seeds = {place: result.outcome.failing_seed for place, result in enumerate(results) if result.outcome.failing_seed}
@@ -267,15 +268,28 @@ def with_stories(results: Sequence[Result], deadline: float, changed: Collection
         sites: tuple[Site, ...] = ()
         command = seed.command
         if cause_of(result) not in causes and len(causes) < STORIES_MAX and now() < deadline:
-            from logproof.reports.fuzzer_failure import explain_seed  # noqa: PLC0415 - --help starts without
-
-            story, command, sites = explain_seed(seed, folder / f"{seed.fuzzer}-{seed.seed}.json", changed)
+            story, command, sites = explain(result, changes, folder, deadline)
             if causes and len(story) > FURTHER_STORY_LINES_MAX:
                 story = []
             causes.add(cause_of(result))
         outcome = replace(result.outcome, story=tuple(story), sites=sites)
         explained[place] = Result(replace(result.check, command=command), outcome, result.seconds)
     return explained
+
+
+def explain(result: Result, changes: ModelChanges, folder: Path, deadline: float) -> Explanation:
+    """The story of a failing seed. It names the changed functions, unless the old code fails in the same way."""
+    from logproof.checkers.evidence.edits import old_code  # noqa: PLC0415 - --help starts without
+    from logproof.reports.fuzzer_failure import explain_seed  # noqa: PLC0415
+
+    seed = result.outcome.failing_seed
+    assert seed is not None
+    path = folder / f"{seed.fuzzer}-{seed.seed}.json"
+    _, rule = result.outcome.violated or ("", "")
+    if not old_code.old_code_violates(changes, seed.fuzzer, seed.seed, rule, deadline):
+        return explain_seed(seed, path, changes.functions)
+    explanation = explain_seed(seed, path, changed=())
+    return explanation._replace(story=[old_code.OLDER_FAULT, *explanation.story])
 
 
 def warn_of_cache(kept: KeptResults) -> None:

@@ -17,8 +17,8 @@ TITLES: Final = {"fails": "fails", "untested": "untested", "not_tried": "not tri
 
 
 def advice_lines(advice: Advice | None, *, is_verbose: bool) -> Iterator[str]:
-    """A paragraph for each note, and one on what the runs for the advice were."""
-    if advice is None:
+    """A paragraph for each note. Without notes it says nothing, since a run that passes is no reason for trust."""
+    if advice is None or not advice.notes:
         return
     yield ""
     yield "Advice on the edit of model/ (it changes no verdict):"
@@ -26,11 +26,5 @@ def advice_lines(advice: Advice | None, *, is_verbose: bool) -> Iterator[str]:
     paragraphs = [f"{note.file}:{note.line}: {TITLES[note.kind]}: {note.message}" for note in shown]
     if len(shown) < len(advice.notes):
         paragraphs.append(f"--verbose shows {quantity(len(advice.notes) - len(shown), 'more note')}.")
-    if advice.runs:
-        has_gaps = any(note.kind == "untested" for note in advice.notes)
-        ending = "." if has_gaps else ", with each outcome of its new conditions, `min`, `max` and slices."
-        paragraphs.append(f"The changed code was watched in {quantity(advice.runs, 'run')}{ending}")
-    if advice.passed_limits:
-        paragraphs.append(f"Runs have passed with small values of `{'`, `'.join(advice.passed_limits)}`.")
-    for paragraph in paragraphs or ["It has no function and no large constant to try."]:
+    for paragraph in paragraphs:
         yield from indented(printable(paragraph), indent=2, width=text_width())

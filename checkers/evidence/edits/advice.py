@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import dataclass, field
+from dataclasses import dataclass
+from itertools import chain
 from math import inf
 from typing import Final, Literal
 
@@ -50,22 +51,8 @@ class Advice(msgspec.Struct, frozen=True):
     """All notes on an edit."""
 
     notes: list[Note]
-    runs: int
-    """How many runs with the real constants have called a changed function."""
-    passed_limits: list[str]
-    """The constants whose small values have all passed."""
     is_complete: bool
     """False if a process has ended early, so that another try may say more."""
-
-
-@dataclass(slots=True)
-class Shrinking:
-    """What came of the small values of one limit."""
-
-    limit: Limit
-    notes: list[Note] = field(default_factory=list)
-    passed: dict[int, set[Mark]] = field(default_factory=dict)
-    """The values with which no run has failed, each with the outcomes of its runs."""
 
 
 def note_at(span: Span, kind: Kind, message: str) -> Note:
@@ -98,46 +85,45 @@ class Adviser:
             plain = self.run(Task(sources, probes=self.probes, shares=shares, budget=self.budget.for_outcomes))
         if plain.error:
             note = note_at(self.probes[0].span, "not_tried", f"the runs for this advice have ended: {plain.error}")
-            return Advice([note], runs=0, passed_limits=[], is_complete=False)
+            return Advice([note], is_complete=False)
 
         missing = missing_marks(self.probes, plain.marks)
         lines_with_gaps = {self.probes[probe].span[:2] for probe, _ in missing}
         limits.sort(key=lambda limit: (limit.span[:2] not in lines_with_gaps, -limit.value))
         tried = limits[: self.budget.limits_max]
         with ThreadPoolExecutor(processes) as threads:
-            shrinkings = list(threads.map(lambda limit: self.shrink(limit, plain.shares, missing), tried))
+            notes_on_limits = list(threads.map(lambda limit: self.shrink(limit, plain.shares, missing), tried))
 
-        notes = [note_at(self.probes[0].span, "fails", describe(failure)) for failure in plain.failures[:1]]
-        notes += (note for shrinking in shrinkings for note in shrinking.notes)
-        notes += (self.note_on_gap(mark, shrinkings) for mark in missing)
+        notes = [self.note_on_failure(failure) for failure in plain.failures[:1]]
+        notes += chain.from_iterable(notes_on_limits)
+        notes += (self.note_on_gap(mark) for mark in missing)
         for limit in limits[len(tried) :]:
             message = f"`{limit.text}` was not made small, since this budget tries {quantity(len(tried), 'constant')}"
             notes.append(note_at(limit.span, "not_tried", message))
-        passed = [shrinking.limit.text for shrinking in shrinkings if not shrinking.notes]
-        return Advice(notes, plain.reaching_runs, passed, is_complete=not self.has_run_out_of_time)
+        return Advice(notes, is_complete=not self.has_run_out_of_time)
 
     def run(self, task: Task) -> Findings:
         findings = run_in_new_process(task, None if self.deadline == inf else max(self.deadline - now(), 0))
         self.has_run_out_of_time |= now() >= self.deadline
         return findings
 
-    def note_on_gap(self, mark: Mark, shrinkings: Sequence[Shrinking]) -> Note:
+    def note_on_failure(self, failure: Failure) -> Note:
+        old = self.run(Task(self.edit.replaced_sources, repeated=[failure]))
+        remark = ". The old code fails that run too" if old.failures else ""
+        return note_at(self.probes[0].span, "fails", describe(failure) + remark)
+
+    def note_on_gap(self, mark: Mark) -> Note:
         probe = self.probes[mark[0]]
         gap = "is never reached" if mark[1] == REACHED else probe.outcomes[mark[1]]
-        remarks = (
-            f"; with {small} in place of `{shrinking.limit.text}`, runs have had that outcome, and have passed"
-            for shrinking in shrinkings
-            for small, marks in shrinking.passed.items()
-            if mark in marks and not shrinking.notes
-        )
-        return note_at(probe.span, "untested", f"`{probe.text}` {gap}{next(remarks, '')}")
+        return note_at(probe.span, "untested", f"`{probe.text}` {gap}")
 
-    def shrink(self, limit: Limit, shares: dict[str, float], missing: list[Mark]) -> Shrinking:
+    def shrink(self, limit: Limit, shares: dict[str, float], missing: list[Mark]) -> list[Note]:
         """Try the small values of a limit, up to the first with which the edit fails and the old code passes."""
-        shrinking = Shrinking(limit)
+        notes = list[Note]()
+        has_passed = False
         for text in limit.unreadable_declarations:
             message = f"`# smallest: {text}` must have a whole number, such as `# smallest: 61`"
-            shrinking.notes.append(note_at(limit.span, "not_tried", message))
+            notes.append(note_at(limit.span, "not_tried", message))
         reasons = list[str]()
         for small in limit.small_values:
             files = {span.file for span in (*limit.new_sources, *(probe.span for probe in self.probes))}
@@ -145,27 +131,27 @@ class Adviser:
             constants = [(span, small) for span in limit.new_sources]
             found = self.run(Task(sources, constants, self.probes, shares, self.budget.for_a_small_value, missing))
             if not (found.error or found.failures):
-                shrinking.passed[small] = found.marks
+                has_passed = True
             elif failure := next(self.failures_of_the_edit(limit, small, found.failures), None):
                 message = (
                     f"with {small} in place of `{limit.text}`, {describe(failure)}. The old code passes that run. "
                     f"If {small} is no legal value, declare the smallest one with `# smallest: N` beside the constant"
                 )
-                return Shrinking(limit, [note_at(limit.span, "fails", message)])
+                return [note_at(limit.span, "fails", message)]
             else:
                 reasons.append(f"with {small}, {found.error or 'the old code fails too'}")
-        if reasons and not shrinking.passed:
+        if reasons and not has_passed:
             message = f"small values of `{limit.text}` show nothing: {'; '.join(reasons)}"
-            shrinking.notes.append(note_at(limit.span, "not_tried", message))
-        return shrinking
+            notes.append(note_at(limit.span, "not_tried", message))
+        return notes
 
     def failures_of_the_edit(self, limit: Limit, small: int, failures: list[Failure]) -> Iterator[Failure]:
         """The runs that the old code passes, with the same small value wherever it has the limit."""
         if not failures:
             return
-        old_sources = self.edit.old.sources
-        differing = {file for file, source in old_sources.items() if self.edit.new.sources.get(file) != source}
-        sources = {file: old_sources[file] for file in differing | {span.file for span in limit.old_sources}}
+        sources = self.edit.replaced_sources | {
+            span.file: self.edit.old.sources[span.file] for span in limit.old_sources
+        }
         old = self.run(Task(sources, [(span, small) for span in limit.old_sources], repeated=failures))
         if not old.error:
             failed_too = {failure.fuzzer for failure in old.failures}

@@ -88,6 +88,11 @@ class Edit:
         self.added = [each for file in self.files for each in self.new.definitions_not_in(self.old, file)]
         """The new form of each definition that has changed or is new."""
 
+    @property
+    def replaced_sources(self) -> dict[str, bytes]:
+        """The old version of each file that has changed or is gone."""
+        return {file: source for file, source in self.old.sources.items() if self.new.sources.get(file) != source}
+
     def is_new(self, file: str, node: ast.expr | ast.stmt) -> bool:
         """Whether the edit has written a node. One that it has only moved or indented is not new."""
         return self.is_in_changed_lines(file, node) and self._surplus[ast.dump(node)] > 0

@@ -56,8 +56,6 @@ class Findings(msgspec.Struct):
 
     marks: set[Mark] = set()
     failures: list[Failure] = []
-    reaching_runs: int = 0
-    """How many runs have called a changed function."""
     shares: dict[str, float] = {}
     """Those of the task, corrected by its runs."""
     error: str = ""
@@ -109,7 +107,6 @@ def search(task: Task, candidates: list[Candidate], marks: set[Mark]) -> Finding
         if failures := list(failures_of(candidate.entry, seed)):
             findings.failures += failures
             turns.candidates.remove(candidate)
-        findings.reaching_runs += bool(marks)
         if not marks <= findings.marks:
             findings.marks |= marks
             missing = missing_marks(task.probes, findings.marks)

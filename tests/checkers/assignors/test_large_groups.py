@@ -1,11 +1,14 @@
 """The checks of our assignors take the path of real groups, and find faults that need size."""
 
+import ast
+
 import pytest
 
 from logproof.checkers.evidence.assignors import try_assignor, try_large_groups
 from logproof.model.group.assignors import by_sets
 from logproof.model.group.assignors.assignment import Assignment
 from logproof.model.group.partitions import partitions_of, set_of
+from tests.mutation.mutants import functions_of, install, restore, source_of
 
 
 @pytest.mark.slow
@@ -32,3 +35,16 @@ def test_an_assignment_that_forgets_the_last_members_is_found(monkeypatch):
 def test_small_groups_take_the_same_path(monkeypatch):
     monkeypatch.setattr(by_sets, "set_of", lambda _: 0)
     assert try_assignor("server-range").verdict == "violated"
+
+
+def test_an_assertion_that_fails_in_a_large_group_is_a_violation_with_its_place():
+    file = "group/assignors/assignment.py"
+    tree = ast.parse(source_of(file))
+    functions_of(tree)["Assignment.of"].body.insert(1, ast.parse("assert False, 'too many'").body[0])
+    before = install(file, tree)
+    try:
+        outcome = try_large_groups("roundrobin")
+    finally:
+        restore(before)
+    assert (outcome.verdict, outcome.breaks) == ("violated", "ASSIGN-1")
+    assert f"AssertionError in Assignment.of (model/{file}:" in outcome.problem

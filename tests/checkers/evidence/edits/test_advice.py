@@ -7,13 +7,15 @@ import pytest
 
 from logproof.checkers.evidence.edits.advice import Advice, Adviser, Budget, Note
 from logproof.checkers.evidence.edits.edit import Edit
+from logproof.checkers.evidence.edits.old_code import old_code_violates
 from logproof.checkers.evidence.edits.probes import probes_of
 from logproof.checkers.evidence.edits.runs import Task, run_in_new_process
 from logproof.checkers.evidence.results import git_revisions, model_changes
-from logproof.checkers.host.cache_key.source_tree import paths_by_name
+from logproof.checkers.host.cache_key.source_tree import Copy, paths_by_name
 from logproof.checkers.results.verdict import UserError
 from logproof.cli import verify
 from logproof.cli.main import main
+from logproof.reports.evidence.advice import advice_lines
 
 FILE = "model/share/coordinator.py"
 CONDITION = "if offset > start)"
@@ -45,8 +47,7 @@ def test_a_wrong_limit_that_no_run_reaches_is_named_and_fails_when_it_is_small()
 def test_a_right_limit_passes_when_it_is_small():
     found = advice_after("if offset > start + 10**9 or offset > start)")
     assert [note.kind for note in found.notes] == ["untested"]
-    assert found.notes[0].message.endswith("with 2 in place of `10 ** 9`, runs have had that outcome, and have passed")
-    assert found.passed_limits == ["10 ** 9"]
+    assert found.notes[0].message == "`offset > start + 10 ** 9` is never true"
 
 
 @pytest.mark.slow
@@ -78,7 +79,7 @@ def test_verify_shows_the_advice_on_the_edit_since_a_revision_and_keeps_its_exit
 
     def advise(adviser, *_):
         calls.append([definition.name for definition in adviser.edit.added])
-        return Advice([Note("fails", FILE, 50, "100% wrong")], runs=3, passed_limits=[], is_complete=True)
+        return Advice([Note("fails", FILE, 50, "100% wrong")], is_complete=True)
 
     monkeypatch.setattr(verify, "results_folder", lambda: tmp_path)
     monkeypatch.setattr(model_changes, "model_at", {"main": with_condition("if start < offset)"), "HEAD": MODEL}.get)
@@ -114,3 +115,15 @@ def test_the_model_of_a_revision_comes_from_git(monkeypatch, tmp_path):
     for revision in "mian", "--list", "":
         with pytest.raises(UserError, match=f"--since {revision}: git finds no model/"):
             git_revisions.model_at(revision)
+
+
+def test_advice_without_a_note_reassures_nobody():
+    assert list(advice_lines(Advice([], is_complete=True), is_verbose=True)) == []
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("old", "fails"), [("if False)", True), ("if start < offset)", False)])
+def test_a_failing_seed_is_tried_on_the_old_code(monkeypatch, tmp_path, old, fails):
+    monkeypatch.setattr(model_changes, "model_at", {"main": with_condition(old)}.get)
+    changes = model_changes.ModelChanges(tmp_path, {name: Copy(source, "") for name, source in MODEL.items()}, "main")
+    assert old_code_violates(changes, "share-state", 0, "confirmed_records_stay_done") == fails

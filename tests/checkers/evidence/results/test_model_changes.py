@@ -115,3 +115,14 @@ def test_a_first_seed_that_never_ends_is_interrupted(tmp_path, monkeypatch):
     changes = changes_after(tmp_path, SOURCE.replace("return 1", "return 3"))
     monkeypatch.setitem(FUZZERS, "producer", replace(FUZZERS["producer"], run=run_for_ever))
     assert find_first_violation(changes, frozenset({"CLI-1"}), seconds_max=0.1) is None
+
+
+@pytest.mark.slow
+def test_the_fuzzer_of_an_edited_component_runs_first_even_with_an_empty_cache(tmp_path, monkeypatch):
+    changes = ModelChanges(tmp_path, {})
+    changes.functions = {"model/cluster/controller.py:Controller.reassign"}
+    elections = FUZZERS["elections"]
+    faulty = replace(elections, run=lambda choices, _: elections.run(choices, elections.control))
+    monkeypatch.setitem(FUZZERS, "elections", faulty)
+    failure = find_first_violation(changes, frozenset({"REP-7"}), seconds_max=600)
+    assert failure.outcome.failing_seed.fuzzer == "elections"
