@@ -84,7 +84,7 @@ class LogClients:
         writer.now += 10
         first_ms = writer.now - self.domains.pick(range(60), "delay in ms", 0, min(writer.now, INT32_MAX))
         records = [
-            Record(offset, first_ms + 3 * (offset % 2), self.draw_key(), b"value%d" % writer.now)
+            Record(offset, first_ms + 3 * (offset % 2), self.draw_key(), self.draw_value())
             for offset in range(self.domains.pick(range(1, 4), "records", 1, self.records_max))
         ]
         if choices.happens("a tombstone", once_in=4):
@@ -97,7 +97,11 @@ class LogClients:
 
     def draw_key(self) -> bytes:
         key = self.domains.pick(KEYS, "key", 0, 255)
-        return key if isinstance(key, bytes) else b"key%d" % key
+        return self.domains.compacted_key(key, length_max=6) if isinstance(key, bytes) else b"key%d" % key
+
+    def draw_value(self) -> bytes | None:
+        usual = b"value%d" % self.subject.writer.now
+        return self.domains.payload(usual, "value", len(usual))
 
     def next_producer_fields(self, producer_id: int) -> Producer:
         """The epoch and sequence number of a producer's next batch. An unknown one may begin at any sequence number."""

@@ -100,6 +100,21 @@ class Domains:
         """One of the usual values, or any number from `low` to `high`."""
         return self.number(self.choices.pick(usual, what), what, low, high)
 
+    def payload(self, usual: bytes | None, what: str, length_max: int) -> bytes | None:
+        """A key or a value of a record: the usual one, or an empty, a null, a binary or a long one.
+
+        There are few of them, so that equal keys meet. The long ones differ only in their last byte.
+        """
+        if not self._leaves_the_usual(what):
+            return usual
+        long_ones = (last_byte.rjust(length_max, b"x") for last_byte in (b"1", b"2"))
+        return self.choices.pick((b"", None, b"\0", b"\xff", *long_ones), f"kind of any {what}")
+
+    def compacted_key(self, usual: bytes, length_max: int) -> bytes:
+        """Like `payload`, for a topic that refuses records without a key."""
+        key = self.payload(usual, "key", length_max)
+        return usual if key is None else key
+
     def settings(self, usual: S, bounds: Bounds) -> S:
         """The usual settings, in which each field that has bounds is drawn like a `number`."""
         return replace(usual, **{name: self.number(getattr(usual, name), name, *bounds[name]) for name in bounds})

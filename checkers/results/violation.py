@@ -60,14 +60,16 @@ class Violation:
     """The nodes without which the system does not converge."""
     clause: str = field(default="", compare=False, kw_only=True)
     """The clause that the property checks, such as OFF-1.fenced. It follows from the property, so no file has it."""
+    supports: str = field(default="", compare=False, kw_only=True)
+    """As in `Property`. No file has it either."""
 
     def __str__(self) -> str:
         place = f" at {self.place}" if str(self.place) else ""
         return f"{self.guarantee} ({self.property}){place}: {self.found}"
 
     def as_json(self) -> dict[str, object]:
-        """All fields but the clause."""
-        return {name: value for name, value in asdict(self).items() if name != "clause"}
+        """All fields but those that follow from the property."""
+        return {name: value for name, value in asdict(self).items() if name not in ("clause", "supports")}
 
 
 @dataclass(frozen=True, slots=True)
@@ -90,6 +92,9 @@ class Property:
     """The assumptions under which it holds. A case that breaks one is skipped, and its run counts as excused."""
     control: str = field(default="", compare=False, kw_only=True)
     """An injectable bug whose saved run violates it."""
+    supports: str = field(default="", compare=False, kw_only=True)
+    """For a rule that is too narrow to be evidence: the clause that its violation endangers, such as GRP-5.owned, or
+    else the setting of Kafka that it keeps, such as retention.ms."""
 
     def __post_init__(self) -> None:
         object.__setattr__(self, "clause", self.guarantee)
@@ -102,7 +107,7 @@ class Property:
 
     def about(self, guarantee: str) -> Property:
         """A copy of this property, for the rules on which another guarantee or clause rests."""
-        return replace(self, guarantee=guarantee)
+        return replace(self, guarantee=guarantee, supports="")
 
     def violated(self, found: str, place: Place = NOWHERE) -> Violation:
         """A violation of it."""
@@ -114,6 +119,7 @@ class Property:
             found=found,
             check=self.check,
             clause=self.clause,
+            supports=self.supports,
         )
 
     def count(self, cases: int = 1) -> None:

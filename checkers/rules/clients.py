@@ -10,7 +10,7 @@ BATCHES_KEEP_THEIR_ORDER = Property(
     "CLI-1.order", "batches_keep_their_order", "records are first sent in their order, to the leader"
 )
 BROKEN_CONNECTIONS_STAY_BROKEN = Property(
-    "CLI-1", "broken_connections_stay_broken", "a new connection has no request of the old one"
+    "CLI-1", "broken_connections_stay_broken", "a new connection has no request of the old one", supports="CLI-1.order"
 )
 
 # CLI-2: Retries keep to their backoff and timeout
@@ -34,5 +34,5 @@ RECORDS_HAVE_THEIR_OUTCOME = Property(
     control="failures_not_reported",
 )
 RECORDS_BEYOND_THE_BUFFER_FAIL = Property(
-    "CLI-3", "records_beyond_the_buffer_fail", "a record that can never fit fails at once"
+    "CLI-3", "records_beyond_the_buffer_fail", "a record that can never fit fails at once", supports="CLI-3.buffer"
 )

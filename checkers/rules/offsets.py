@@ -59,7 +59,10 @@ OFFSET_RESPONSES_FOLLOW_COMMITS = Property(
     "OFF-1.kept", "responses_follow_commits", "confirmed offsets are committed in the log", "service"
 )
 OFFSET_RESPONSES_AWAIT_THE_LOG = Property(
-    "OFF-1", "responses_leave_at_their_commits", "a response leaves just when all before it is committed"
+    "OFF-1",
+    "responses_leave_at_their_commits",
+    "a response leaves just when all before it is committed",
+    supports="OFF-1.kept",
 )
 
 # OFF-2: At-least-once and at-most-once delivery
@@ -80,13 +83,19 @@ GROUPS_POLL_EVERY_RECORD = Property(
     unless=(TOPICS_STAY, RESET_TO_EARLIEST, GROUP_STAYS, NO_LATE_HEARTBEAT),
 )
 MEMBERS_COMMIT_AT_THEIR_INTERVAL = Property(
-    "OFF-2", "members_commit_at_their_interval", "a member commits what it has processed, in time"
+    "OFF-2",
+    "members_commit_at_their_interval",
+    "a member commits what it has processed, in time",
+    supports="auto.commit.interval.ms",
 )
 MEMBERS_COMMIT_WHAT_THEY_PROCESS = Property(
-    "OFF-2", "members_commit_what_they_process", "a member commits soon, and before a handover"
+    "OFF-2", "members_commit_what_they_process", "a member commits soon, and before a handover", supports="OFF-2.next"
 )
 MEMBERS_PAUSE_WHAT_THEY_GIVE_UP = Property(
-    "OFF-2", "members_pause_what_they_give_up", "a poll has the records of just the partitions that stay"
+    "OFF-2",
+    "members_pause_what_they_give_up",
+    "a poll has the records of just the partitions that stay",
+    supports="OFF-2.next",
 )
 
 # OFF-3: Offsets expire only when due
@@ -98,7 +107,9 @@ CONSUMER_GROUPS_KNOW_WHEN_EMPTIED = Property(
     "OFF-3", "consumer_groups_know_when_emptied", "retention counts from when the last member has gone"
 )
 JUST_OLD_OFFSETS_EXPIRE = Property(
-    "OFF-3", "just_old_offsets_expire", "offsets and unused groups go at the first check that they may"
+    "OFF-3",
+    "just_old_offsets_expire",
+    "an offset expires no sooner than its retention, and at a check after twice that and 200 ms",
 )
 OFFSETS_STAY = Property("OFF-3", "offsets_stay", "only old offsets without subscribers expire", "service")
 OLD_OFFSETS_GO = Property("OFF-3", "old_offsets_go", "the old offsets of an empty group expire", "convergence")
@@ -123,32 +134,44 @@ READERS_SKIP_NO_RECORD = Property(
     control="position_not_validated",
 )
 POSITIONS_KNOW_THEIR_LEADER = Property(
-    "OFF-4", "clients_wait_for_what_they_need", "a client has one request for each thing that it lacks"
+    "OFF-4",
+    "clients_wait_for_what_they_need",
+    "a client has one request for each thing that it lacks",
+    supports="LOG-1.read",
 )
-CONSUMERS_GO_ON = Property("OFF-4", "consumers_go_on", "a position without a request waits for metadata or for a timer")
+CONSUMERS_GO_ON = Property(
+    "OFF-4", "consumers_go_on", "a position without a request waits for metadata or for a timer", supports="LOG-1.read"
+)
 EPOCHS_END_WHERE_TOLD = Property(
-    "OFF-4", "epochs_end_where_told", "OffsetForLeaderEpoch follows the leader's log", "service"
+    "OFF-4", "epochs_end_where_told", "OffsetForLeaderEpoch follows the leader's log", "service", supports="OFF-4.skip"
 )
 FETCHES_KEEP_THEIR_LIMIT = Property(
-    "OFF-4", "fetches_keep_their_limit", "only a first batch may exceed the limit", "service"
+    "OFF-4",
+    "fetches_keep_their_limit",
+    "only a first batch may exceed the limit",
+    "service",
+    supports="max.partition.fetch.bytes",
 )
 MEMBERS_BEGIN_AT_COMMITTED_OFFSETS = Property(
-    "OFF-4", "members_begin_at_committed_offsets", "a member fetches the offsets that it lacks"
+    "OFF-4", "members_begin_at_committed_offsets", "a member fetches the offsets that it lacks", supports="OFF-4.skip"
 )
 PARTITIONS_ARE_KEPT_APART = Property(
-    "OFF-4", "partitions_are_kept_apart", "a poll or a response moves only its own partitions"
+    "OFF-4", "partitions_are_kept_apart", "a poll or a response moves only its own partitions", supports="OFF-4.skip"
 )
 POSITIONS_HAVE_THEIR_EPOCH = Property(
-    "OFF-4", "positions_have_their_epoch", "a position has the epoch of a record before it"
+    "OFF-4", "positions_have_their_epoch", "a position has the epoch of a record before it", supports="OFF-4.skip"
 )
 QUERIES_GO_TO_THEIR_REPLICA = Property(
-    "OFF-4", "queries_go_to_their_replica", "a consumer asks the leader, or the follower that it names"
+    "OFF-4",
+    "queries_go_to_their_replica",
+    "a consumer asks the leader, or the follower that it names",
+    supports="LOG-1.read",
 )
 
 # OFF-5: Offsets are deleted with their topic
 
 DELETIONS_ARE_CHECKED_AT_ONCE = Property(
-    "OFF-5", "deletions_are_checked_at_once", "the offsets of a deleted topic go without delay"
+    "OFF-5", "deletions_are_checked_at_once", "the offsets of a deleted topic go within 200 ms"
 )
 OFFSETS_GO_WITH_THEIR_TOPIC = Property(
     "OFF-5",

@@ -19,9 +19,6 @@ EQUAL_KEYS_SHARE_A_PARTITION = Property(
 PARTITIONERS_SWITCH_WHEN_DUE = Property(
     "PART-2.sticky", "partitioners_switch_when_due", "a partitioner stays until its batch is complete"
 )
-SHORT_QUEUES_ARE_PREFERRED = Property(
-    "PART-2", "short_queues_are_preferred", "a partition is as likely as its queue is short"
-)
 
 # PART-4: Replicas are spread over brokers and racks
 
@@ -35,7 +32,10 @@ LEADERS_AND_FOLLOWERS_TAKE_TURNS = Property(
     "PART-4.even", "leaders_and_followers_take_turns", "brokers and racks get their turns evenly"
 )
 IMPOSSIBLE_PLACEMENTS_ARE_REFUSED = Property(
-    "PART-4", "impossible_placements_are_refused", "a placement is refused just if there is none"
+    "PART-4",
+    "impossible_placements_are_refused",
+    "a placement is refused just if there is none",
+    supports="PART-4.apart",
 )
 REASSIGNMENTS_COMPLETE = Property(
     "PART-4",
@@ -43,13 +43,17 @@ REASSIGNMENTS_COMPLETE = Property(
     "a partition gets to its new replicas",
     "convergence",
     unless=(REPLICAS_SURVIVE,),
+    supports="PART-4.apart",
 )
 REPLICAS_MOVE_WHEN_IN_SYNC = Property(
-    "PART-4", "replicas_move_when_in_sync", "old replicas go once the new ones are in sync", "service"
+    "PART-4", "replicas_move_when_in_sync", "old replicas go once the new ones are in sync", "service", supports="REP-1"
 )
 
 # ASSIGN-3: Sticky assignors move no more than needed
 
 EAGER_MEMBERS_TELL_WHAT_THEY_HAD = Property(
-    "ASSIGN-3", "eager_members_tell_what_they_had", "a JoinGroup has the member's last assignment"
+    "ASSIGN-3",
+    "eager_members_tell_what_they_had",
+    "a JoinGroup has the member's last assignment",
+    supports="ASSIGN-3.simple",
 )

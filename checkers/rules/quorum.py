@@ -44,24 +44,31 @@ COMMITTED_ENTRIES_STAY = Property(
     "QUO-2.disk", "committed_entries_stay", "what is committed is on a majority, and never changes"
 )
 CONTROLLERS_HAVE_THEIR_LOG = Property(
-    "QUO-2", "controllers_have_their_log", "the metadata of a controller follows from its log"
+    "QUO-2", "controllers_have_their_log", "the metadata of a controller follows from its log", supports="QUO-2.same"
 )
 CONTROLLERS_RESPOND_AFTER_THE_COMMIT = Property(
-    "QUO-2", "controllers_respond_after_the_commit", "a response waits for all that was written"
+    "QUO-2", "controllers_respond_after_the_commit", "a response waits for all that was written", supports="QUO-2.disk"
 )
 DECISIONS_COUNT_ONCE = Property(
-    "QUO-2", "decisions_count_once", "each committed decision takes effect once, in the order of the log"
+    "QUO-2",
+    "decisions_count_once",
+    "each committed decision takes effect once, in the order of the log",
+    supports="QUO-2.same",
 )
-MEMORY_IS_THE_LOG = Property("QUO-2", "memory_is_the_log", "each node has the metadata that it has read", "service")
+MEMORY_IS_THE_LOG = Property(
+    "QUO-2", "memory_is_the_log", "each node has the metadata that it has read", "service", supports="QUO-2.same"
+)
 METADATA_IS_THE_LOG = Property(
-    "QUO-2", "metadata_is_the_log", "a broker describes the metadata that it has read", "service"
+    "QUO-2", "metadata_is_the_log", "a broker describes the metadata that it has read", "service", supports="QUO-2.same"
 )
-NOTHING_ELSE_CHANGES = Property("QUO-2", "nothing_else_changes", "topics change only as somebody has asked", "service")
+NOTHING_ELSE_CHANGES = Property(
+    "QUO-2", "nothing_else_changes", "topics change only as somebody has asked", "service", supports="QUO-2.same"
+)
 CONTROLLER_REFUSALS_HAVE_CAUSES = Property(
-    "QUO-2", "refusals_have_causes", "an error fits the state of the topic", "service"
+    "QUO-2", "refusals_have_causes", "an error fits the state of the topic", "service", supports="QUO-2.same"
 )
 TOPIC_RESPONSES_FOLLOW_COMMITS = Property(
-    "QUO-2", "responses_follow_commits", "a change is confirmed once it is committed", "service"
+    "QUO-2", "responses_follow_commits", "a change is confirmed once it is committed", "service", supports="QUO-2.disk"
 )
 
 # QUO-3: A partitioned voter deposes no leader
@@ -76,10 +83,10 @@ LEADERS_NEED_A_MAJORITY = Property(
     "QUO-3.resigns", "leaders_need_a_majority", "a leader gets more time only when a majority has fetched"
 )
 ROLES_FOLLOW_THE_RULES = Property(
-    "QUO-3", "roles_follow_the_rules", "each event leads to the role and the epoch of KIP-996"
+    "QUO-3", "roles_follow_the_rules", "each event leads to the role and the epoch of KIP-996", supports="QUO-3.stays"
 )
 TIMERS_FOLLOW_THE_RULES = Property(
-    "QUO-3", "timers_follow_the_rules", "each role has its time limit, and a timer for it"
+    "QUO-3", "timers_follow_the_rules", "each role has its time limit, and a timer for it", supports="QUO-3.stays"
 )
 
 # QUO-4: Majorities overlap when voters change

@@ -18,7 +18,7 @@ from logproof.specs.catalogue.assumptions import (
 # GRP-1: One member owns a partition
 
 HEARTBEATS_GET_WHAT_IS_FREE = Property(
-    "GRP-1.owner", "heartbeats_get_what_is_free", "a member gets all of its target that nobody else has"
+    "GRP-1.owner", "heartbeats_get_what_is_free", "a member gets only partitions of its target that nobody else has"
 )
 OWNERS_READ_ALONE = Property(
     "GRP-1.owner",
@@ -28,25 +28,38 @@ OWNERS_READ_ALONE = Property(
     control="old_assignment_applied",
 )
 CLASSIC_RESPONSES_ARE_DUE = Property(
-    "GRP-1", "classic_responses_are_due", "each request gets its one response, as soon as it can"
+    "GRP-1",
+    "classic_responses_are_due",
+    "each request gets its one response, as soon as it can",
+    supports="GRP-1.owner",
 )
 COORDINATORS_KEEP_TO_THE_SPEC = Property(
-    "GRP-1", "coordinators_keep_to_the_spec", "each step of a coordinator is one that the spec allows", "service"
+    "GRP-1",
+    "coordinators_keep_to_the_spec",
+    "each step of a coordinator is one that the spec allows",
+    "service",
+    supports="GRP-1.owner",
 )
 MEMBER_IDS_ARE_NOT_USED_AGAIN = Property(
-    "GRP-1", "member_ids_are_not_used_again", "a member that has left joins with another id"
+    "GRP-1", "member_ids_are_not_used_again", "a member that has left joins with another id", supports="GRP-1.fenced"
 )
 MEMBERS_NAME_WHAT_THEY_HAVE = Property(
-    "GRP-1", "members_name_what_they_have", "a request has the member's generation and partitions"
+    "GRP-1",
+    "members_name_what_they_have",
+    "a request has the member's generation and partitions",
+    supports="GRP-1.owner",
 )
 MEMBERS_OWN_WHAT_THEY_SUBSCRIBE_TO = Property(
-    "GRP-1", "members_own_what_they_subscribe_to", "a member gets only partitions of its own topics"
+    "GRP-1",
+    "members_own_what_they_subscribe_to",
+    "a member gets only partitions of its own topics",
+    supports="GRP-1.owner",
 )
 MEMBERS_READ_WHAT_THEY_WERE_GIVEN = Property(
-    "GRP-1", "members_read_what_they_were_given", "a member reads only what is assigned to it"
+    "GRP-1", "members_read_what_they_were_given", "a member reads only what is assigned to it", supports="GRP-1.owner"
 )
 REQUESTS_DO_NOT_OVERTAKE = Property(
-    "GRP-1", "requests_do_not_overtake", "a member has one join or last commit under way"
+    "GRP-1", "requests_do_not_overtake", "a member has one join or last commit under way", supports="GRP-1.owner"
 )
 
 # GRP-2: Members revoke what their protocol requires
@@ -68,10 +81,10 @@ MEMBERS_REVOKE_WHAT_MOVES = Property(
     control="named_partitions_taken_for_all",
 )
 EPOCHS_FOLLOW_CHANGES = Property(
-    "GRP-2", "epochs_follow_changes", "a group gets a new epoch if its members or topics change"
+    "GRP-2", "epochs_follow_changes", "a group gets a new epoch if its members or topics change", supports="GRP-5.owned"
 )
 MEMBERS_JOIN_WITH_WHAT_THEY_OWN = Property(
-    "GRP-2", "members_join_with_what_they_own", "a JoinGroup claims all that the member owns"
+    "GRP-2", "members_join_with_what_they_own", "a JoinGroup claims all that the member owns", supports="GRP-1.owner"
 )
 
 # GRP-3: Static members keep their partitions
@@ -89,7 +102,10 @@ STATIC_MEMBERS_KEEP_THEIR_PLACE = Property(
     control="abandoned_join_replaces_member",
 )
 STATIC_MEMBERS_STAY_OR_END = Property(
-    "GRP-3", "static_members_stay_or_end", "a static member ends if replaced; a classic one never leaves"
+    "GRP-3",
+    "static_members_stay_or_end",
+    "a static member ends if replaced; a classic one never leaves",
+    supports="GRP-3.unique",
 )
 
 # GRP-4: A coordinator's fail-over loses nothing
@@ -104,7 +120,11 @@ COORDINATORS_FOLLOW_LEADERS = Property(
     "GRP-4", "coordinators_follow_leaders", "the leader of each epoch has its own coordinator"
 )
 GROUP_KEEPS_ITS_SIZE = Property(
-    "GRP-4", "group_keeps_its_size", "no more members join than group.max.size", control="member_ids_not_checked"
+    "GRP-4",
+    "group_keeps_its_size",
+    "no more members join than group.max.size",
+    control="member_ids_not_checked",
+    supports="group.max.size",
 )
 GROUP_RECORDS_ARE_READ_ALIKE = Property(
     "GRP-4", "group_records_are_read_alike", "two readers read the same, or both refuse"
@@ -149,6 +169,12 @@ PARTITIONS_HAVE_OWNERS = Property(
     unless=(REPLICAS_SURVIVE,),
     control="owners_known_by_epoch",
 )
+FREE_PARTITIONS_ARE_HANDED_OUT = Property(
+    "GRP-5",
+    "free_partitions_are_handed_out",
+    "within four heartbeats, a member gets a free partition of its target",
+    supports="GRP-5.owned",
+)
 TARGETS_ARE_COMPLETE = Property(
     "GRP-5.owned", "targets_are_complete", "each partition that a member reads is in one target"
 )
@@ -161,69 +187,118 @@ GROUPS_CATCH_UP = Property(
     control="new_commit_with_each_poll",
 )
 CLASSIC_TIMEOUTS_ARE_KEPT = Property(
-    "GRP-5", "classic_timers_are_exact", "sessions and rebalances end at their timeouts"
+    "GRP-5",
+    "classic_timers_are_exact",
+    "sessions and rebalances end within twice their timeouts and 200 ms",
+    supports="GRP-5.owned",
 )
 MEMBERS_REQUEST_WHAT_THEY_NEED = Property(
-    "GRP-5", "clients_wait_for_what_they_need", "a client has one request for each thing that it lacks"
+    "GRP-5",
+    "clients_wait_for_what_they_need",
+    "a client has one request for each thing that it lacks",
+    supports="GRP-5.owned",
 )
 CONSUMER_TIMEOUTS_ARE_KEPT = Property(
-    "GRP-5", "consumer_timers_are_exact", "sessions and revocations end at their timeouts"
+    "GRP-5",
+    "consumer_timers_are_exact",
+    "sessions and revocations end within twice their timeouts and 200 ms",
+    supports="GRP-5.owned",
 )
 COORDINATORS_ARE_FOUND = Property(
-    "GRP-5", "coordinators_are_found", "a broker names the coordinator, or has its topic created"
+    "GRP-5",
+    "coordinators_are_found",
+    "a broker names the coordinator, or has its topic created",
+    supports="GRP-5.owned",
 )
 EMPTY_GROUPS_TAKE_ANY_MEMBER = Property(
-    "GRP-5", "empty_groups_take_any_member", "an empty group takes members of either protocol"
+    "GRP-5", "empty_groups_take_any_member", "an empty group takes members of either protocol", supports="GRP-5.owned"
 )
 HEARTBEATS_NEED_POLLS = Property(
-    "GRP-5", "heartbeats_need_polls", "a member leaves when it has not polled for max.poll.interval.ms"
+    "GRP-5",
+    "heartbeats_need_polls",
+    "a member leaves when it has not polled for max.poll.interval.ms",
+    supports="max.poll.interval.ms",
 )
-LATE_MEMBERS_GO = Property("GRP-5", "late_members_go", "a member goes when its time is up", "convergence")
-MEMBERS_HAVE_DEADLINES = Property("GRP-5", "members_have_deadlines", "a member has the time that its timeouts give it")
+LATE_MEMBERS_GO = Property(
+    "GRP-5", "late_members_go", "a member goes when its time is up", "convergence", supports="GRP-5.owned"
+)
+MEMBERS_HAVE_DEADLINES = Property(
+    "GRP-5", "members_have_deadlines", "a member has the time that its timeouts give it", supports="GRP-5.owned"
+)
 MEMBERS_LEAVE_AT_ONCE = Property(
-    "GRP-5", "members_leave_at_once", "nobody waits for a member that has left", "convergence"
+    "GRP-5", "members_leave_at_once", "nobody waits for a member that has left", "convergence", supports="GRP-5.owned"
 )
 MEMBERS_LOOK_FOR_COORDINATORS = Property(
-    "GRP-5", "members_look_for_coordinators", "a member soon looks for one that is gone"
+    "GRP-5", "members_look_for_coordinators", "a member soon looks for one that is gone", supports="GRP-5.owned"
 )
 MEMBERS_SEND_HEARTBEATS_OR_LEAVE = Property(
-    "GRP-5", "members_send_heartbeats_or_leave", "a member leaves just if its application hangs"
+    "GRP-5", "members_send_heartbeats_or_leave", "a member leaves just if its application hangs", supports="GRP-5.owned"
 )
-MEMBERS_SETTLE = Property("GRP-5", "members_settle", "without errors, a member soon does what it was told")
+MEMBERS_SETTLE = Property(
+    "GRP-5", "members_settle", "without errors, a member soon does what it was told", supports="GRP-5.owned"
+)
 PARTITIONS_GO_TO_MEMBERS = Property(
     "GRP-5",
     "partitions_go_to_members",
     "a generation assigns partitions only to its members",
     control="replaced_without_rebalance",
+    supports="GRP-5.owned",
 )
 COMMITTED_REQUESTS_ARE_ANSWERED = Property(
-    "GRP-5", "responses_leave_at_their_commits", "a response leaves just when all before it is committed"
+    "GRP-5",
+    "responses_leave_at_their_commits",
+    "a response leaves just when all before it is committed",
+    supports="GRP-5.owned",
 )
 GROUP_REQUESTS_HAVE_A_COORDINATOR = Property(
-    "GRP-5", "responses_leave_when_due", "a request gets one response, when it is due and no sooner"
+    "GRP-5",
+    "responses_leave_when_due",
+    "a request gets one response, when it is due and no sooner",
+    supports="GRP-5.owned",
 )
 RESPONSES_WAIT_ONLY_FOR_COMMITS = Property(
-    "GRP-5", "responses_wait_only_for_commits", "a coordinator keeps nothing to itself", "service"
+    "GRP-5",
+    "responses_wait_only_for_commits",
+    "a coordinator keeps nothing to itself",
+    "service",
+    supports="GRP-5.owned",
 )
-REVOCATIONS_END = Property("GRP-5", "revocations_end", "a member commits or gives up partitions, within its timeout")
+REVOCATIONS_END = Property(
+    "GRP-5", "revocations_end", "a member commits or gives up partitions, within its timeout", supports="GRP-5.owned"
+)
 CLASSIC_MEMBERS_STAY_OR_GO = Property(
-    "GRP-5", "classic_members_stay_or_go", "a member goes just if it leaves, is replaced or times out"
+    "GRP-5",
+    "classic_members_stay_or_go",
+    "a member goes just if it leaves, is replaced or times out",
+    supports="GRP-5.owned",
 )
 CONSUMERS_STAY_OR_GO = Property(
-    "GRP-5", "consumers_stay_or_go", "a member goes just if it leaves, is replaced or times out"
+    "GRP-5", "consumers_stay_or_go", "a member goes just if it leaves, is replaced or times out", supports="GRP-5.owned"
 )
 MEMBERS_HAVE_THEIR_TIMEOUTS = Property(
-    "GRP-5", "members_have_their_timeouts", "a member has the timeouts with which it has joined", "service"
+    "GRP-5",
+    "members_have_their_timeouts",
+    "a member has the timeouts with which it has joined",
+    "service",
+    supports="session.timeout.ms",
 )
 MEMBERS_KEEP_THEIR_SESSIONS = Property(
-    "GRP-5", "members_keep_their_sessions", "a coordinator removes only a member whose time is up"
+    "GRP-5",
+    "members_keep_their_sessions",
+    "a coordinator removes only a member whose time is up",
+    supports="session.timeout.ms",
 )
-SESSIONS_BEGIN_ANEW = Property("GRP-5", "sessions_begin_anew", "a new coordinator gives each member a whole session")
+SESSIONS_BEGIN_ANEW = Property(
+    "GRP-5",
+    "sessions_begin_anew",
+    "a new coordinator gives each member a whole session, and at most two and 200 ms",
+    supports="session.timeout.ms",
+)
 
 # GRP-6: Share groups deliver until acknowledged
 
 FREE_RECORDS_ARE_ACQUIRED = Property(
-    "GRP-6.all", "free_records_are_acquired", "a member gets the first records that are free"
+    "GRP-6.all", "free_records_are_acquired", "a member gets only free records, and no free record is passed over"
 )
 SHARE_GROUPS_SKIP_NO_RECORD = Property(
     "GRP-6.all",
@@ -257,25 +332,44 @@ ACQUIRED_RECORDS_ARE_COMMITTED = Property(
     "members get only committed records",
     "clients",
     unless=(CLEAN_ELECTIONS, TOPICS_STAY),
+    supports="REP-2.safe",
 )
 SHARE_MEMBERS_REQUEST_WHAT_THEY_NEED = Property(
-    "GRP-6", "clients_wait_for_what_they_need", "a client has one request for each thing that it lacks"
+    "GRP-6",
+    "clients_wait_for_what_they_need",
+    "a client has one request for each thing that it lacks",
+    supports="GRP-6.all",
 )
 FORMER_LEADERS_ARE_FENCED = Property(
-    "GRP-6", "former_leaders_are_fenced", "a share coordinator refuses older leader epochs", "service"
+    "GRP-6",
+    "former_leaders_are_fenced",
+    "a share coordinator refuses older leader epochs",
+    "service",
+    supports="GRP-6.final",
 )
 MEMBERS_GET_THEIR_BATCHES = Property(
-    "GRP-6", "members_get_their_batches", "a member gets the batches that it has acquired", "service"
+    "GRP-6",
+    "members_get_their_batches",
+    "a member gets the batches that it has acquired",
+    "service",
+    supports="GRP-6.all",
 )
 SHARE_STATES_MATCH_THE_LOG = Property(
-    "GRP-6", "memory_is_the_log", "a coordinator has the states that its log has", "service"
+    "GRP-6", "memory_is_the_log", "a coordinator has the states that its log has", "service", supports="GRP-6.final"
 )
 ONLY_THE_LEADER_STORES_A_STATE = Property(
-    "GRP-6", "only_the_leader_stores_a_state", "a coordinator serves just the newest leader"
+    "GRP-6", "only_the_leader_stores_a_state", "a coordinator serves just the newest leader", supports="GRP-6.final"
 )
 SHARE_RESPONSES_FOLLOW_COMMITS = Property(
-    "GRP-6", "responses_follow_commits", "what a leader is told is committed in the log", "service"
+    "GRP-6",
+    "responses_follow_commits",
+    "what a leader is told is committed in the log",
+    "service",
+    supports="GRP-6.final",
 )
 SHARES_FOLLOW_LEADERS = Property(
-    "GRP-6", "shares_follow_leaders", "only the leader of an epoch has its state of a share group"
+    "GRP-6",
+    "shares_follow_leaders",
+    "only the leader of an epoch has its state of a share group",
+    supports="GRP-6.final",
 )

@@ -54,10 +54,17 @@ FETCHES_END_AT_THE_HIGH_WATERMARK = Property(
     control="fetch_beyond_high_watermark",
 )
 FETCHES_FOLLOW_THEIR_REPLICA = Property(
-    "REP-2", "fetches_follow_their_replica", "a fetch gets what its broker has, or the right refusal"
+    "REP-2",
+    "fetches_follow_their_replica",
+    "a fetch gets what its broker has, or the right refusal",
+    supports="REP-2.safe",
 )
 FETCHES_TELL_THE_RANGE = Property(
-    "REP-2", "fetches_tell_the_range", "a fetch response has the log start and the high watermark", "service"
+    "REP-2",
+    "fetches_tell_the_range",
+    "a fetch response has the log start and the high watermark",
+    "service",
+    supports="REP-2.safe",
 )
 
 # REP-3: The whole ISR has what a leader exposes
@@ -118,18 +125,32 @@ FENCED_BROKERS_ARE_NOT_IN_SYNC = Property(
 FENCED_BROKERS_JOIN_NO_ISR = Property(
     "REP-5.fenced", "fenced_brokers_join_no_isr", "no fenced broker joins an ISR (KIP-841), or stays in one"
 )
-CLIENTS_KEEP_THE_NEWEST_LEADERS = Property("REP-5", "clients_keep_the_newest_leaders", "old metadata changes no leader")
+CLIENTS_KEEP_THE_NEWEST_LEADERS = Property(
+    "REP-5", "clients_keep_the_newest_leaders", "old metadata changes no leader", supports="REP-5.leader"
+)
 RESTARTED_FOLLOWERS_JOIN_NO_ISR = Property(
-    "REP-5", "restarted_followers_join_no_isr", "a follower joins the ISR only in the session that has fetched"
+    "REP-5",
+    "restarted_followers_join_no_isr",
+    "a follower joins the ISR only in the session that has fetched",
+    supports="REP-5.isr",
 )
 BROKERS_REPORT_THEIR_METADATA = Property(
-    "REP-5", "brokers_report_their_metadata", "a response to Metadata has what the broker has last read"
+    "REP-5",
+    "brokers_report_their_metadata",
+    "a response to Metadata has what the broker has last read",
+    supports="REP-5.leader",
 )
 ROLES_FOLLOW_THE_METADATA = Property(
-    "REP-5", "roles_follow_the_metadata", "a broker has just the replicas and roles that it has read of"
+    "REP-5",
+    "roles_follow_the_metadata",
+    "a broker has just the replicas and roles that it has read of",
+    supports="REP-5.leader",
 )
 SESSIONS_LAST = Property(
-    "REP-5", "sessions_last", "a controller fences only a broker that it has not heard for a session"
+    "REP-5",
+    "sessions_last",
+    "a controller fences only a broker that it has not heard for a session",
+    supports="broker.session.timeout.ms",
 )
 
 # REP-6: Nothing commits below min.insync.replicas
@@ -144,7 +165,10 @@ TOO_FEW_CRASHES_LOSE_NOTHING = Property(
     "REP-6.loss", "too_few_crashes_lose_nothing", "fewer crashes than min.insync.replicas lose no acknowledged record"
 )
 REASSIGNMENTS_KEEP_THE_ISR = Property(
-    "REP-6", "reassignments_keep_the_isr", "a reassignment does not take the ISR below min.insync.replicas"
+    "REP-6",
+    "reassignments_keep_the_isr",
+    "a reassignment does not take the ISR below min.insync.replicas",
+    supports="REP-6.loss",
 )
 
 # REP-7: One leader in each epoch
@@ -204,33 +228,46 @@ ISRS_GROW_BACK = Property(
     unless=(REPLICAS_SURVIVE,),
 )
 ALL_THAT_WAITS_IS_WOKEN = Property(
-    "REP-8", "all_that_waits_is_woken", "whatever waits has a timer, or a message under way"
+    "REP-8", "all_that_waits_is_woken", "whatever waits has a timer, or a message under way", supports="REP-8.writes"
 )
 BROKERS_ARE_UNFENCED_IN_TIME = Property(
-    "REP-8", "brokers_are_unfenced_in_time", "a broker is unfenced once it has read its registration"
+    "REP-8",
+    "brokers_are_unfenced_in_time",
+    "a broker is unfenced once it has read its registration",
+    supports="REP-8.leader",
 )
 DEPOSED_CONTROLLERS_SAY_SO = Property(
-    "REP-8", "deposed_controllers_say_so", "a controller that knows less refuses nothing for good"
+    "REP-8", "deposed_controllers_say_so", "a controller that knows less refuses nothing for good", supports="REP-8.isr"
 )
 FOLLOWERS_GET_THEIR_TIME = Property(
-    "REP-8", "followers_get_their_time", "a follower leaves the ISR if and only if it lags for long"
+    "REP-8",
+    "followers_get_their_time",
+    "a follower leaves the ISR if and only if it lags for long",
+    supports="replica.lag.time.max.ms",
 )
 HEALTHY_CLUSTERS_SERVE = Property(
-    "REP-8", "healthy_clusters_serve", "without faults, the cluster serves its users", "convergence"
+    "REP-8",
+    "healthy_clusters_serve",
+    "without faults, the cluster serves its users",
+    "convergence",
+    supports="REP-8.writes",
 )
 NODES_RAISE_NO_EXCEPTION = Property(
-    "REP-8", "nodes_raise_no_exception", "a node handles each event without an exception"
+    "REP-8", "nodes_raise_no_exception", "a node handles each event without an exception", supports="REP-8.writes"
 )
-REASSIGNMENTS_END_AT_ONCE = Property("REP-8", "reassignments_end_at_once", "a reassignment completes as soon as it may")
+REASSIGNMENTS_END_AT_ONCE = Property(
+    "REP-8", "reassignments_end_at_once", "a reassignment completes as soon as it may", supports="REP-8.isr"
+)
 REASSIGNMENTS_REACH_THEIR_TARGET = Property(
     "REP-8",
     "reassignments_reach_their_target",
     "a reassignment ends with the replicas last asked for",
     unless=(REPLICAS_SURVIVE,),
     control="reassignment_keeps_old_lists",
+    supports="REP-8.isr",
 )
 REGULAR_WORK_GOES_ON = Property(
-    "REP-8", "regular_work_goes_on", "a node has a timer for its regular work", "convergence"
+    "REP-8", "regular_work_goes_on", "a node has a timer for its regular work", "convergence", supports="REP-8.writes"
 )
 REPLICAS_CATCH_UP = Property(
     "REP-8",
@@ -238,30 +275,46 @@ REPLICAS_CATCH_UP = Property(
     "all replicas get the same log and high watermark",
     "convergence",
     unless=(REPLICAS_SURVIVE,),
+    supports="REP-8.isr",
 )
 REQUESTS_ARE_ANSWERED = Property(
-    "REP-8", "requests_are_answered", "a running broker responds to each request once", "service"
+    "REP-8",
+    "requests_are_answered",
+    "a running broker responds to each request once",
+    "service",
+    supports="REP-8.writes",
 )
 RESPONSES_LEAVE_WHEN_DUE = Property(
-    "REP-8", "responses_leave_when_due", "a request gets one response, when it is due and no sooner"
+    "REP-8",
+    "responses_leave_when_due",
+    "a request gets one response, when it is due and no sooner",
+    supports="REP-8.writes",
 )
 SCHEDULE_IS_FOLLOWED = Property(
-    "REP-8", "schedule_is_followed", "the cluster takes each step that the spec allows", "schedule"
+    "REP-8",
+    "schedule_is_followed",
+    "the cluster takes each step that the spec allows",
+    "schedule",
+    supports="REP-8.writes",
 )
 SESSIONS_FOLLOW_HEARTBEATS = Property(
-    "REP-8", "sessions_follow_heartbeats", "a broker is fenced just while it is silent or shuts down"
-)
-SHUTDOWNS_WAIT_FOR_THE_OTHERS = Property(
-    "REP-8", "shutdowns_wait_for_the_others", "a broker stops once no other takes it for a leader"
+    "REP-8",
+    "sessions_follow_heartbeats",
+    "a broker is fenced just while it is silent or shuts down",
+    supports="broker.session.timeout.ms",
 )
 THE_CONTROLLER_DECIDES = Property(
     "REP-8",
     "the_controller_decides",
     "the controller throws no exception at a valid request",
     control="directory_index_is_stale",
+    supports="REP-8.leader",
 )
 THE_ISR_FOLLOWS_THE_FETCHES = Property(
-    "REP-8", "the_isr_follows_the_fetches", "a leader asks for another ISR as soon as it may"
+    "REP-8",
+    "the_isr_follows_the_fetches",
+    "a leader drops a follower that has lagged for twice the longest lag and 200 ms",
+    supports="replica.lag.time.max.ms",
 )
 
 # REP-9: What an unclean election may lose
@@ -279,5 +332,8 @@ UNCLEAN_LEADERS_HAVE_A_TRUE_ISR = Property(
     control="unclean_election_fills_isr",
 )
 UNCLEAN_ELECTIONS_ARE_DUE = Property(
-    "REP-9", "unclean_elections_are_due", "a partition that allows it gets any live replica as leader"
+    "REP-9",
+    "unclean_elections_are_due",
+    "a partition that allows it gets any live replica as leader",
+    supports="unclean.leader.election.enable",
 )

@@ -34,7 +34,9 @@ def describe_violation(violation: Violation, *, is_brief: bool = False) -> Itera
 
 def describe_promise(violation: Violation, *, is_brief: bool) -> tuple[str, str]:
     """A label and a text for what is violated: one of several clauses with its id, or else the whole guarantee."""
-    clause = CLAUSES.get(violation.clause)
+    clause = CLAUSES.get(violation.supports or violation.clause)
+    if clause is None and violation.supports:
+        return "setting", violation.supports
     if clause is not None and clause.id != violation.guarantee:
         return "clause", clause.id if is_brief else f"{clause.id}: {clause.sentence}"
     return "guarantee", "" if is_brief else GUARANTEES[violation.guarantee].statement

@@ -53,6 +53,14 @@ def comparisons(node):
         yield node, changed(node, func=ast.Name(OPPOSITES[node.func.id], ast.Load()))
 
 
+def missing_values(node):
+    """An empty value or 0 is taken for a missing one: `x is None` becomes `not x`."""
+    match node:
+        case ast.Compare(ops=[ast.Is() | ast.IsNot() as operator], comparators=[ast.Constant(value=None)]):
+            is_empty = ast.UnaryOp(ast.Not(), node.left)
+            yield node, is_empty if isinstance(operator, ast.Is) else ast.UnaryOp(ast.Not(), is_empty)
+
+
 def off_by_one(node):
     """A sum, a difference or the step of a counter is one too large or too small."""
     if isinstance(node, ast.BinOp) and isinstance(node.op, ast.Add | ast.Sub):
@@ -116,7 +124,13 @@ def inner_scopes(function):
     return scopes
 
 
-OF_NODES = {"condition": conditions, "comparison": comparisons, "off by one": off_by_one, "drop": dropped_statements}
+OF_NODES = {
+    "condition": conditions,
+    "comparison": comparisons,
+    "off by one": off_by_one,
+    "drop": dropped_statements,
+    "missing value": missing_values,
+}
 
 
 def mutations(function):

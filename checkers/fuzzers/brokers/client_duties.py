@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from typing import Final
 
-from logproof.checkers.fuzzers.brokers.duties import PROMPTLY_MS, Duties
+from logproof.checkers.fuzzers.brokers.duties import Duties
 from logproof.checkers.results.conventions import SLACK
+from logproof.checkers.results.time_bounds import GRACE_MS, longest_ms
 from logproof.checkers.rules.clients import CLIENTS_REQUEST_WHAT_THEY_NEED
 from logproof.checkers.rules.offsets import POSITIONS_KNOW_THEIR_LEADER
 from logproof.checkers.rules.rebalancing import (
@@ -66,7 +67,7 @@ class ClientDuties:
         )
         if not requests:
             wait_ms = METADATA_BACKOFF_MAX_MS if client.metadata.is_needed else client.metadata_max_age_ms
-            self.require_wake(client, self.agenda.now + wait_ms)
+            self.require_wake(client, self.agenda.now + longest_ms(wait_ms))
 
     def check_timeouts(self, client: NetworkClient) -> None:
         for correlation_id in awaited(client, protocol.Request):
@@ -109,10 +110,10 @@ class ClientDuties:
         number = consumer.number
         settings = member.settings
         self.require_soon(events.Poll(number))
-        self.require_soon(events.SendMemberHeartbeat(number), within_ms=settings.heartbeat_interval_ms)
+        self.require_soon(events.SendMemberHeartbeat(number), within_ms=settings.session_timeout_ms)
         MEMBERS_REQUEST_WHAT_THEY_NEED.require_equal("what its member has yet to send", member.requests, [])
         if member.needs_coordinator and not awaited(consumer, protocol.FindCoordinatorRequest):
-            self.require_wake(consumer, self.agenda.now + SLACK * settings.retry_backoff_ms)
+            self.require_wake(consumer, self.agenda.now + SLACK * settings.retry_backoff_ms + GRACE_MS)
         under_way = awaited(consumer, protocol.GroupRequest)
         for correlation_id in member.awaited:
             MEMBERS_REQUEST_WHAT_THEY_NEED.require(
@@ -156,7 +157,7 @@ class ClientDuties:
             if any(end_offset <= coordinator.log.high_watermark for end_offset, _, _ in coordinator.waiting):
                 self.require_wake(service.client, AT_ONCE)
             elif not coordinator.is_loaded:
-                self.require_wake(service.client, self.agenda.now + PROMPTLY_MS)
+                self.require_wake(service.client, self.agenda.now + GRACE_MS)
         for (_, partition), share in service.shares.items():
             leader = broker.replicas[partition].state.current_leader
             SHARES_FOLLOW_LEADERS.require_equal("the leader of a share", (broker.number, share.leader_epoch), leader)

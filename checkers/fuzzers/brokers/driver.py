@@ -154,7 +154,8 @@ class BrokersDriver:
     def choose_replica(self, topic: str = "t") -> tuple[int, int]:
         """The first partition of a topic (0 if the topic is missing), and a broker, which is mostly its leader."""
         metadata = self.cluster.metadata
-        partition = metadata.topics.get(topic, (0,))[0]
+        partitions = metadata.topics.get(topic, (0,))
+        partition = partitions[-1] if self.choices.happens("the newest partition", once_in=3) else partitions[0]
         leader = metadata.partitions[partition].leader if partition in metadata.partitions else None
         if leader is None or self.choices.happens("any broker", once_in=4):
             return partition, self.choices.pick(BROKERS, "broker")
@@ -171,9 +172,10 @@ class BrokersDriver:
 
     def produce(self) -> None:
         partition, broker = self.choose_replica()
-        keys = self.choices.pick(((b"a",), (b"b",), (b"a", b"b")), "keys")
+        usual_keys = self.choices.pick(((b"a",), (b"b",), (b"a", b"b")), "keys")
+        keys = [self.domains.compacted_key(key, length_max=4) for key in usual_keys]
         count = self.domains.number(len(keys), "records of a batch", high=RECORDS_MAX)
-        values = self.scale.padding(once_in=8), *[b""] * count
+        values = self.scale.padding(once_in=8), *[self.domains.payload(b"", "value", length_max=4)] * count
         batch = encode(
             Batch(
                 0,

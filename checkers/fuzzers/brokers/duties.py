@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from logproof.checkers.fuzzers.brokers.agenda import Agenda
 from logproof.checkers.results.conventions import SLACK
+from logproof.checkers.results.time_bounds import GRACE_MS, longest_ms
 from logproof.checkers.rules.log import FILES_FOLLOW_THEIR_REPLICAS, FILES_HAVE_THEIR_SETTINGS
 from logproof.checkers.rules.rebalancing import COORDINATORS_FOLLOW_LEADERS
 from logproof.checkers.rules.replication import (
@@ -23,9 +24,6 @@ from logproof.model.cluster.replica import Replica
 from logproof.model.cluster.storage import DiskStorage
 from logproof.model.events import NEVER, Event
 from logproof.model.protocol import OFFSETS_TOPIC, Error
-
-PROMPTLY_MS = 10
-"""How long a broker may put off work that it could do at once."""
 
 
 class Duties:
@@ -45,11 +43,12 @@ class Duties:
         number = broker.number
         self.check_roles(broker)
         if number in self.cluster.metadata.shutting_down:
-            self.require_soon(events.EndShutdown(number), within_ms=self.settings.broker_session_timeout_ms)
+            self.require_soon(events.EndShutdown(number), within_ms=longest_ms(self.settings.broker_session_timeout_ms))
         if broker.has_stopped:
             self.require_soon(events.Repair(number), within_ms=SLACK * self.settings.repair_ms)
             return
-        self.require_soon(events.SendHeartbeat(number), within_ms=self.settings.broker_heartbeat_interval_ms)
+        silence_ms_max = max(self.settings.broker_heartbeat_interval_ms, self.settings.broker_session_timeout_ms)
+        self.require_soon(events.SendHeartbeat(number), within_ms=silence_ms_max)
         self.require_soon(events.CheckLogs(number), within_ms=SLACK * self.settings.log_cleanup_interval_ms)
         if broker.metadata_offset < len(self.cluster.log):
             reads = (events.ReadMetadata(number, count + 1) for count in range(len(self.cluster.log)))
@@ -91,7 +90,7 @@ class Duties:
         ids = partition.id, leader.number
         committable = [end for end in leader.log.ends if leader.high_watermark < end <= leader.next_high_watermark()]
         ALL_THAT_WAITS_IS_WOKEN.require_equal("the ends of the batches that could be committed", committable, [])
-        self.require_soon(events.CheckIsr(*ids), within_ms=self.settings.replica_lag_time_max_ms)
+        self.require_soon(events.CheckIsr(*ids), within_ms=longest_ms(self.settings.replica_lag_time_max_ms))
         if leader.pending is not None and leader.state.partition_epoch == partition.state.partition_epoch:
             _, error = partition.requests[leader.number] or (None, None)
             if error is Error.INELIGIBLE_REPLICA:
@@ -103,7 +102,7 @@ class Duties:
         ids = partition.id, follower
         fetch = partition.fetches[follower]
         if fetch is None:
-            self.require_soon(events.Fetch(*ids), within_ms=SLACK * self.settings.replica_fetch_backoff_ms)
+            self.require_soon(events.Fetch(*ids), within_ms=SLACK * self.settings.replica_fetch_backoff_ms + GRACE_MS)
         elif isinstance(fetch, ParkedFetch):
             self.check_parked_fetch(partition, fetch)
         else:
@@ -114,9 +113,9 @@ class Duties:
         leader = partition.replicas[fetch.leader]
         left_ms = fetch.deadline_ms - self.agenda.now
         ALL_THAT_WAITS_IS_WOKEN.require(
-            left_ms <= (self.settings.replica_fetch_wait_max_ms or 0), "a fetch is held back for too long"
+            left_ms <= longest_ms(self.settings.replica_fetch_wait_max_ms or 0), "a fetch is held back for too long"
         )
-        self.require_soon(events.CheckParked(partition.id, fetch.leader), within_ms=left_ms)
+        self.require_soon(events.CheckParked(partition.id, fetch.leader), within_ms=left_ms + GRACE_MS)
         waits_for = fetch.request.leader_epoch, fetch.request.offset
         ALL_THAT_WAITS_IS_WOKEN.require_equal(
             "what a held fetch waits for", waits_for, (leader.state.leader_epoch, leader.log.end_offset)
@@ -133,12 +132,12 @@ class Duties:
         for index, context in contexts.items():
             coordinator = context.coordinator
             if not coordinator.is_active and not coordinator.is_loaded:
-                self.require_soon(events.LoadGroups(broker.number, index, coordinator.epoch), within_ms=PROMPTLY_MS)
+                self.require_soon(events.LoadGroups(broker.number, index, coordinator.epoch), within_ms=GRACE_MS)
             elif coordinator.high_watermark < coordinator.log.high_watermark:
-                self.require_soon(events.UpdateHighWatermark(broker.number, index), within_ms=PROMPTLY_MS)
+                self.require_soon(events.UpdateHighWatermark(broker.number, index), within_ms=GRACE_MS)
             elif coordinator.is_active:
                 left_ms = max(coordinator.next_deadline() - self.agenda.now, 1)
-                self.require_soon(events.CheckGroups(broker.number, index), within_ms=left_ms)
+                self.require_soon(events.CheckGroups(broker.number, index), within_ms=left_ms + GRACE_MS)
 
 
 def check_files(broker: Broker) -> None:

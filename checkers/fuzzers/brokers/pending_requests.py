@@ -8,7 +8,11 @@ from __future__ import annotations
 from dataclasses import dataclass
 from itertools import accumulate
 
+from msgspec import structs
+
 from logproof.checkers.refinement.services.records.writes import bytes_max
+from logproof.checkers.results.conventions import note_convention
+from logproof.checkers.results.time_bounds import longest_ms
 from logproof.checkers.results.violation import Property
 from logproof.checkers.rules.log import DELETIONS_ARE_CONFIRMED_WHEN_DUE
 from logproof.checkers.rules.rebalancing import GROUP_REQUESTS_HAVE_A_COORDINATOR
@@ -48,7 +52,7 @@ def read_replica(leader: Replica, rack: int | None, offset: int) -> int | None:
     return rack if offset in range(progress.log_start_offset, progress.log_end_offset + 1) else None
 
 
-def fetch_result(broker: Broker, request: protocol.FetchRequest) -> Fetched:
+def fetch_result(broker: Broker, request: protocol.FetchRequest, batches_max: int) -> Fetched:
     """What a broker must respond now to a fetch of one partition."""
     (part,) = request.partitions
     if error := access_error(broker, part.partition, part.current_leader_epoch, may_follow=True):
@@ -65,7 +69,7 @@ def fetch_result(broker: Broker, request: protocol.FetchRequest) -> Fetched:
     readable = range(part.fetch_offset, high_watermark)
     batches = [batch.data for batch in replica.log.batches if batch.header.last_offset in readable]
     fitting = sum(size <= part.partition_max_bytes for size in accumulate(map(len, batches)))
-    count = min(max(fitting, 1), broker.context.fetch_batches_max)  # the first batch may have any size
+    count = min(max(fitting, 1), batches_max)  # the first batch may have any size
     return Fetched(Error.NONE, b"".join(batches[:count]), high_watermark, start_offset)
 
 
@@ -123,10 +127,12 @@ class PendingRequest:
         """Check the response that the last event has sent, or else that the request may still wait."""
         request = self.request
         RESPONSES_LEAVE_WHEN_DUE.require(
-            now <= self.deadline_ms, f"a {type(request).__name__} waits beyond its timeout"
+            now - self.sent_ms <= longest_ms(self.deadline_ms - self.sent_ms),
+            f"a {type(request).__name__} waits beyond its timeout",
         )
         if isinstance(request, protocol.FetchRequest):
-            self.check_fetch(request.partitions[0].fetch_offset, fetch_result(self.broker, request), response, now)
+            usual = fetch_result(self.broker, request, self.broker.context.fetch_batches_max)
+            self.check_fetch(request.partitions[0].fetch_offset, usual, response, now)
         elif isinstance(request, protocol.ProduceRequest | protocol.DeleteRecordsRequest):
             self.check_write(response, now)
         elif isinstance(request, protocol.GroupRequest) and response is None:
@@ -146,15 +152,28 @@ class PendingRequest:
             # A replica that is moved away first learns of its next epoch.
             is_moved = (result.error, expected.error) == (Error.FENCED_LEADER_EPOCH, Error.NOT_LEADER_OR_FOLLOWER)
             if self.is_new or not is_moved:
-                FETCHES_FOLLOW_THEIR_REPLICA.require_equal("the result of a fetch", result, expected)
+                self.check_fetched(result, expected)
             is_behind = offset < expected.high_watermark  # compaction may have removed all that lies between
-            RESPONSES_LEAVE_WHEN_DUE.require(
-                has_news or is_behind or now == self.deadline_ms, "a fetch without news does not wait"
-            )
+            is_early = not (has_news or is_behind or now >= self.deadline_ms)
+            note_convention("whether a fetch without news ends early", is_early, usual=False)
         else:
             RESPONSES_LEAVE_WHEN_DUE.require(
-                not (has_news if self.is_new else must_wake), "a fetch waits although there is news for it"
+                not (must_wake or (self.is_new and expected.error)), "a fetch waits although there is news for it"
             )
+
+    def check_fetched(self, result: Fetched, usual: Fetched) -> None:
+        """A broker may return any number of the next batches, and may serve a consumer of another rack itself."""
+        assert isinstance(self.request, protocol.FetchRequest)
+        note_convention("the result of a fetch", result, usual)
+        request = self.request
+        if result.preferred_read_replica is None:
+            request = structs.replace(request, rack_id=None)
+        (part,) = request.partitions
+        returned = structs.replace(part, partition_max_bytes=min(part.partition_max_bytes, len(result.records)))
+        expected = fetch_result(self.broker, structs.replace(request, partitions=(returned,)), batches_max=NEVER)
+        if result.current_leader == protocol.NO_HINT:  # the hint only saves a request for metadata
+            expected = structs.replace(expected, current_leader=protocol.NO_HINT)
+        FETCHES_FOLLOW_THEIR_REPLICA.require_equal("the result of a fetch", result, expected)
 
     def write_result(self) -> Error | None:
         """The expected error code of a Produce or a DeleteRecords, or None while it must wait."""
@@ -179,7 +198,7 @@ class PendingRequest:
         kind = type(self.request).__name__
         if isinstance(response, protocol.ProduceResponse | protocol.OffsetsResponse):
             error = response.partitions[0].error
-            has_timed_out = error is Error.REQUEST_TIMED_OUT and now == self.deadline_ms
+            has_timed_out = error is Error.REQUEST_TIMED_OUT and now >= self.deadline_ms
             rule = self.rule_of_response(error)
             rule.require(error is expected or has_timed_out, f"a {kind} gets {error.name}")
         elif not (isinstance(self.request, protocol.DeleteRecordsRequest) and self.broker.metadata.fenced):

@@ -5,10 +5,11 @@ Source: KIP-631 (sessions and controlled shutdown), KIP-455 (reassignments), KIP
 
 from __future__ import annotations
 
+from logproof.checkers.results.conventions import note_convention
+from logproof.checkers.results.time_bounds import Timeout, longest_ms
 from logproof.checkers.rules.replication import (
     REASSIGNMENTS_END_AT_ONCE,
     SESSIONS_FOLLOW_HEARTBEATS,
-    SHUTDOWNS_WAIT_FOR_THE_OTHERS,
     THE_ISR_FOLLOWS_THE_FETCHES,
     UNCLEAN_ELECTIONS_ARE_DUE,
 )
@@ -51,7 +52,11 @@ class Reactions:
     def check_sessions(self, before: Metadata, now: int) -> None:
         metadata = self.cluster.metadata
         timeout_ms = self.cluster.settings.broker_session_timeout_ms
-        silent = {broker for broker, heard_ms in self.heard_ms.items() if now - heard_ms > timeout_ms}
+        silent = {
+            broker
+            for broker, heard_ms in self.heard_ms.items()
+            if Timeout.begin(heard_ms, timeout_ms).is_over(now, has_ended=broker in metadata.fenced)
+        }
         SESSIONS_FOLLOW_HEARTBEATS.require_equal(
             "the fenced brokers", sorted(metadata.fenced), sorted(before.fenced | silent)
         )
@@ -69,12 +74,12 @@ class Reactions:
         leaders = {replica.state.leader for broker in unfenced for replica in broker.replicas.values()}
         has_restarted = self.cluster.metadata.broker_epochs[number] > before.broker_epochs[number]
         may_stop = number in before.shutting_down and number not in leaders
-        SHUTDOWNS_WAIT_FOR_THE_OTHERS.require_equal("whether it has restarted", has_restarted, may_stop)
+        note_convention("whether a broker that shuts down has restarted", has_restarted, may_stop)
 
     def check_shrinking(self, event: events.CheckIsr, now: int) -> None:
         leader = self.cluster.partitions[event.partition].replicas[event.leader]
         if leader.leads and leader.pending is None:
-            lag_ms = self.cluster.settings.replica_lag_time_max_ms
+            lag_ms = longest_ms(self.cluster.settings.replica_lag_time_max_ms)
             for follower in sorted(leader.state.isr - {leader.number}):
                 THE_ISR_FOLLOWS_THE_FETCHES.require(
                     leader.is_caught_up(follower, now, lag_ms), f"follower {follower} lags, and stays"
@@ -87,6 +92,6 @@ class Reactions:
             return
         leader = partition.leader_in(fetch.request.leader_epoch)
         if leader is not None and leader.pending is None and fetch.request.offset == leader.log.end_offset:
-            THE_ISR_FOLLOWS_THE_FETCHES.require(
-                event.follower in leader.state.isr, f"follower {event.follower} has all, and stays outside"
+            note_convention(
+                "whether a follower that has all is in the ISR", event.follower in leader.state.isr, usual=True
             )

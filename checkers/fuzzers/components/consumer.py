@@ -200,7 +200,9 @@ class ConsumerDriver:
             producer = self.choices.pick(self.producer_ids, "producer")
             is_transactional = producer != self.producer_ids[0]
             count = self.domains.number(self.batch_records, "records of a batch", high=16)
-            records = [Record(offset + number, 0, b"k", b"%d" % self.now) for number in range(count)]
+            key = self.domains.payload(b"k", "key", length_max=300)
+            value = self.domains.payload(b"%d" % self.now, "value", length_max=300)
+            records = [Record(offset + number, 0, key, value) for number in range(count)]
             is_marker = producer in will_abort and self.choices.flag("a marker")
             if is_marker:
                 outcome = ControlType.ABORT if will_abort.pop(producer) else ControlType.COMMIT

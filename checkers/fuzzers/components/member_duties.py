@@ -10,6 +10,7 @@ from functools import reduce
 from operator import or_
 
 from logproof.checkers.results.conventions import SLACK, note_convention
+from logproof.checkers.results.time_bounds import GRACE_MS, longest_ms
 from logproof.checkers.rules.offsets import (
     MEMBERS_BEGIN_AT_COMMITTED_OFFSETS,
     MEMBERS_COMMIT_AT_THEIR_INTERVAL,
@@ -108,9 +109,9 @@ class MemberDuties:
         buffered = set_of(partition for partition, position in member.positions.items() if position.buffer)
         polled = set_of(records.partition for records in member.poll(now))
         staying = member.owned & ~member.revoking
-        MEMBERS_PAUSE_WHAT_THEY_GIVE_UP.require_equal(
-            "the partitions with records", polled, buffered & staying & set_of(member.positions)
-        )
+        readable = buffered & staying & set_of(member.positions)
+        MEMBERS_PAUSE_WHAT_THEY_GIVE_UP.require(not polled & ~readable, "it polls a partition that it gives up")
+        note_convention("the partitions with records", polled, readable)
         self.check_commits([processed[partition] for partition in sorted(member.positions)], now)
         missing = staying & ~set_of(member.positions)
         may_fetch = now >= member.retry_ms and not self.awaits(protocol.OffsetFetchRequest)
@@ -128,7 +129,9 @@ class MemberDuties:
         is_awaiting = self.awaits(protocol.OffsetCommitRequest)
         if member.revoking:
             REVOCATIONS_END.require(is_awaiting or sent, "it has paused partitions, and no commit is under way")
-            REVOCATIONS_END.require(is_awaiting or not self.is_revocation_overdue(), "it commits beyond its timeout")
+            revoking_ms = 0 if self.revoking_since_ms is None else now - self.revoking_since_ms
+            is_in_time = revoking_ms < longest_ms(member.settings.max_poll_interval_ms)
+            REVOCATIONS_END.require(is_awaiting or is_in_time, "it commits beyond its timeout")
             # The step that begins a revocation may commit although an older commit is under way.
             began_in_earlier_step = self.revoking_since_ms is not None
             is_repetition = sent and is_awaiting and began_in_earlier_step
@@ -151,7 +154,7 @@ class MemberDuties:
             self.commit_due_ms = None
             return
         if self.commit_due_ms is None:
-            self.commit_due_ms = now + settings.auto_commit_interval_ms
+            self.commit_due_ms = now + longest_ms(settings.auto_commit_interval_ms)
         may_wait = now < self.commit_due_ms or self.awaits(protocol.OffsetCommitRequest)
         MEMBERS_COMMIT_AT_THEIR_INTERVAL.require(may_wait, f"it has not committed {unsent} for auto.commit.interval.ms")
 
@@ -160,12 +163,13 @@ class MemberDuties:
     def heartbeat(self, now: int) -> None:
         member = self.member
         has_hung = now - self.polled_ms > member.settings.max_poll_interval_ms
+        must_leave = now - self.polled_ms > longest_ms(member.settings.max_poll_interval_ms)
         if isinstance(member, ConsumerProtocolMember):
-            leaves = has_hung and member.generation != protocol.JOINS
+            leaves = must_leave and member.generation != protocol.JOINS
             must_send = not member.has_left and (leaves or not self.awaits(ConsumerGroupHeartbeatRequest))
         else:
             assert isinstance(member, ClassicMember)
-            leaves = has_hung
+            leaves = must_leave
             is_member = member.stage in (Stage.SYNCING, Stage.ASSIGNED, Stage.STABLE) and member.refusal is None
             must_send = is_member and not self.awaits(protocol.HeartbeatRequest)
         is_due = must_send and not member.is_closed
@@ -176,7 +180,7 @@ class MemberDuties:
         MEMBERS_SEND_HEARTBEATS_OR_LEAVE.require(
             does_leave or not (is_due and leaves), "it stays although its application hangs"
         )
-        note_convention("the number of its requests", len(member.requests), int(is_due))
+        note_convention("the number of its requests", len(member.requests), int(is_due or does_leave))
 
     # -- responses
 
@@ -199,7 +203,9 @@ class MemberDuties:
         if must_look and response is not None:
             backoff_ms = member.retry_ms - now
             usual_ms = member.settings.retry_backoff_ms
-            MEMBERS_LOOK_FOR_COORDINATORS.require(backoff_ms <= SLACK * usual_ms, f"it backs off for {backoff_ms} ms")
+            MEMBERS_LOOK_FOR_COORDINATORS.require(
+                backoff_ms <= SLACK * usual_ms + GRACE_MS, f"it backs off for {backoff_ms} ms"
+            )
             note_convention("its backoff", backoff_ms, usual_ms)
         error = Error.NETWORK_EXCEPTION if response is None else response.error
         if isinstance(request, protocol.OffsetCommitRequest):

@@ -16,12 +16,12 @@ from logproof.checkers.fuzzers.components.faulty_parts import (
     RACKS_IGNORED,
 )
 from logproof.checkers.fuzzers.components.harness import Harness
+from logproof.checkers.results.conventions import note_convention
 from logproof.checkers.rules.partitioning import (
     IMPOSSIBLE_PLACEMENTS_ARE_REFUSED,
     LEADERS_AND_FOLLOWERS_TAKE_TURNS,
     PARTITIONERS_SWITCH_WHEN_DUE,
     REPLICAS_ARE_APART,
-    SHORT_QUEUES_ARE_PREFERRED,
 )
 from logproof.model.client.partitioner import StickyBatches, StickyBytes, load_table, next_partition
 from logproof.model.cluster import replica_placement
@@ -113,6 +113,11 @@ class PlacementDriver:
         placed = replica_placement.place_in_rounds(brokers, 2 * count, self.replication_factor, rounds)
         self.check_spread(placed, knows_racks=False)
         LEADERS_AND_FOLLOWERS_TAKE_TURNS.require_equal("the number of partitions", len(placed), 2 * count)
+        all_replicas = [broker for replicas in placed for broker in replicas]
+        leaders = [replicas[0] for replicas in placed]
+        LEADERS_AND_FOLLOWERS_TAKE_TURNS.require(is_even(leaders, brokers), f"the leaders are {leaders}")
+        if rounds.first_partition % count == 0:
+            LEADERS_AND_FOLLOWERS_TAKE_TURNS.require(is_even(all_replicas, brokers), f"the replicas are {placed}")
         shift = rounds.shift
         for partition, replicas in enumerate(placed, rounds.first_partition):
             if partition and partition % count == 0:
@@ -120,9 +125,7 @@ class PlacementDriver:
             leader_index = (partition + rounds.start) % count
             leader, *others = brokers[leader_index:] + brokers[:leader_index]
             followers = [others[(shift + number) % len(others)] for number in range(self.replication_factor - 1)]
-            LEADERS_AND_FOLLOWERS_TAKE_TURNS.require_equal(
-                f"partition {partition} of {rounds}", replicas, [leader, *followers]
-            )
+            note_convention(f"partition {partition} of {rounds}", replicas, [leader, *followers])
 
     def place_over_racks(self) -> None:
         racks = dict.fromkeys(self.racks, "a") if self.ignores_racks else self.racks
@@ -174,4 +177,7 @@ class PlacementDriver:
         expected = Counter(weights) or Counter(available)
         random_numbers = iter(range(2 * expected.total()))
         chosen = Counter(next_partition(table, available, random_numbers.__next__) for _ in range(2 * expected.total()))
-        SHORT_QUEUES_ARE_PREFERRED.require_equal("the partitions for all random numbers", chosen, expected + expected)
+        PARTITIONERS_SWITCH_WHEN_DUE.require(
+            chosen.keys() <= set(available), f"it takes the partitions {sorted(chosen)}"
+        )
+        note_convention("the partitions for all random numbers", chosen, expected + expected)

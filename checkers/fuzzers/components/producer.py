@@ -91,6 +91,8 @@ class ProducerDriver:
         self.duties = ProducerDuties(self.producer)
         self.tickets = 0
         """How many records the application has sent. A record's ticket is its number."""
+        self.keys: list[bytes | None] = []
+        """The key of each ticket."""
         self.journal = ProducerStates(self.producer)
         self.leaders = [Leader(broker=0, epoch=scale.first("leader epoch", INT32) - 1)] * self.partitions
         self.all_sent: list[Sending] = []
@@ -149,6 +151,8 @@ class ProducerDriver:
                 tickets == sorted(tickets) and (is_new or self.was_sent(tickets)), f"it sends {tickets}"
             )
             self.last_sent[sent.partition] = max(self.last_sent[sent.partition], tickets[-1])
+            keys = [record.key for record in batch.records(sent.batch.data)]
+            BATCHES_KEEP_THEIR_ORDER.require_equal("the keys", keys, [self.keys[ticket] for ticket in tickets])
             self.all_sent.append(sent)
         in_flight = Counter(request.broker for request in self.producer.requests.values())
         busiest = max(in_flight.values(), default=0)
@@ -174,7 +178,9 @@ class ProducerDriver:
         self.wait(duration_ms=1)
 
     def send_record(self, partition: int) -> None:
-        self.producer.send(partition, self.tickets, Record(0, self.now, None, b"%d" % self.tickets))
+        key = self.domains.payload(None, "key", length_max=8 if self.burst else 300)
+        self.keys.append(key)
+        self.producer.send(partition, self.tickets, Record(0, self.now, key, b"%d" % self.tickets))
         self.tickets += 1
 
     def wait(self, duration_ms: int | None = None) -> None:

@@ -9,6 +9,7 @@ from collections import Counter
 from typing import Final
 
 from logproof.checkers.results.conventions import note_convention
+from logproof.checkers.results.time_bounds import longest_ms
 from logproof.checkers.rules.clients import (
     BATCHES_ARE_RETRIED_AS_CONFIGURED,
     BROKEN_CONNECTIONS_STAY_BROKEN,
@@ -104,10 +105,13 @@ class ProducerDuties:
             "whether it retries", is_queued, response.error not in NOT_RETRIED and failures < settings.retries
         )
         if is_queued:
-            expected_ms = backoff_ms(
-                failures + 1, settings.retry_backoff_ms, settings.retry_backoff_max_ms, JITTER_DRAW
-            )
-            BATCHES_ARE_RETRIED_AS_CONFIGURED.require_equal("the backoff", batch.retry_ms - now, expected_ms)
+            first_ms = settings.retry_backoff_ms
+            usual_ms = backoff_ms(failures + 1, first_ms, settings.retry_backoff_max_ms, JITTER_DRAW)
+            actual_ms = batch.retry_ms - now
+            note_convention("the backoff", actual_ms, usual_ms)
+            shortest_ms = 0 if is_outdated else usual_ms // 2  # a batch may go to a new leader at once (KIP-951)
+            problem = f"it backs off for {actual_ms} ms, where its settings give {usual_ms} ms"
+            BATCHES_ARE_RETRIED_AS_CONFIGURED.require(shortest_ms <= actual_ms <= longest_ms(usual_ms), problem)
 
     def disconnect(self, broker: int, now: int) -> None:
         other_requests = [number for number, request in self.producer.requests.items() if request.broker != broker]

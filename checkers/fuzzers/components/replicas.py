@@ -17,6 +17,7 @@ from logproof.checkers.fuzzers.components.harness import Harness
 from logproof.checkers.refinement.clients.consumer_states import visible_records
 from logproof.checkers.refinement.services.records.producers import SEQUENCES, Producers
 from logproof.checkers.results.excuses import broken_if
+from logproof.checkers.results.time_bounds import longest_ms
 from logproof.checkers.rules.log import (
     COMPACTION_LEAVES_THE_LAST_VALUES,
     FILES_TAKE_EVERY_CHANGE,
@@ -224,13 +225,18 @@ class ReplicasDriver:
             sequence = (latest[-1].base_sequence + latest[-1].record_count) % SEQUENCES
         value = b"%d" % self.now
         count = self.domains.number(one_of(1, 1, 2), "records of a batch", high=self.records_max)
-        pairs = [(one_of(b"a", b"b", b"c", b"d"), one_of(value, value, None)) for _ in range(count)]
+        pairs = [self.draw_key_and_value(value) for _ in range(count)]
         padding = self.scale.padding(once_in=100)
         self.announce(f"{self.now} ms: producer {number} writes {pairs}")
         if padding:
             pairs[0] = pairs[0][0], value + padding
         new_records = [Record(offset, self.now, *pair) for offset, pair in enumerate(pairs)]
         return Batch(0, new_records, producer=Producer(number, epoch, sequence), is_transactional=is_transactional)
+
+    def draw_key_and_value(self, usual_value: bytes) -> tuple[bytes, bytes | None]:
+        one_of = self.choices.one_of
+        key = self.domains.compacted_key(one_of(b"a", b"b", b"c", b"d"), length_max=2)
+        return key, self.domains.payload(one_of(usual_value, usual_value, None), "value", len(usual_value))
 
     def write(self) -> None:
         for _ in range(self.domains.number(self.choices.between(1, 3, "batches"), "batches", high=8)):
@@ -404,7 +410,9 @@ class ReplicasDriver:
         committed = batches_before(replica.high_watermark, replica.log.batches)
         if self.topic.retention_ms is not None:
             age_ms = max((self.now - batch.header.max_timestamp for batch in committed), default=0)
-            REPLICAS_REMOVE_WHAT_IS_DUE.require(age_ms <= self.topic.retention_ms, f"a batch of {age_ms} ms is left")
+            REPLICAS_REMOVE_WHAT_IS_DUE.require(
+                age_ms <= longest_ms(self.topic.retention_ms), f"a batch of {age_ms} ms is left"
+            )
         else:
             lag_ms = self.topic.min_compaction_lag_ms
 

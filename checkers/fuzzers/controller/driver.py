@@ -18,8 +18,9 @@ from logproof.checkers.fuzzers.components.harness import Harness
 from logproof.checkers.fuzzers.controller import calls
 from logproof.checkers.fuzzers.controller.brokers import Broker
 from logproof.checkers.fuzzers.controller.calls import ControllerUnderTest
-from logproof.checkers.fuzzers.controller.reference import ReferenceController
+from logproof.checkers.fuzzers.controller.reference import TOPIC, ReferenceController
 from logproof.checkers.fuzzers.controller.world import World
+from logproof.model.protocol import OFFSETS_TOPIC, TRANSACTIONS_TOPIC
 
 BROKERS: Final = 4
 BROKERS_MAX: Final = 8
@@ -33,6 +34,19 @@ DETAILS: Final = BROKERS * 2 * 3 * len(TARGETS)
 HEALING_ROUNDS: Final = 3
 
 
+def draw_reference(harness: Harness) -> ReferenceController:
+    """The reference with the harness's bug. Its topic may be an internal one, and may have grown."""
+    others = harness.scale.count("partitions", 0, above=1024)
+    topic = harness.choices.pick((TOPIC, TOPIC, OFFSETS_TOPIC, TRANSACTIONS_TOPIC), "name of the topic")
+    adds_partitions = bool(harness.choices.choose(4, "partitions are added"))
+    if topic != TOPIC:
+        harness.announce(f"topic t stands for {topic}")
+    if adds_partitions:
+        harness.announce("a topic is created with one partition, and any other one is added to it")
+    bugs = filter(None, [harness.bug])
+    return ReferenceController(*bugs, other_partitions=others, topic=topic, adds_partitions=adds_partitions)
+
+
 class ElectionsDriver:
     """Each event is a method that takes a broker, a partition and a number, and returns whether it was possible."""
 
@@ -40,9 +54,9 @@ class ElectionsDriver:
         """Without another controller, it drives the reference with the harness's bug."""
         self.choices = harness.choices
         self.announce = harness.announce
+        self.is_reference = controller is None
         if controller is None:
-            others = harness.scale.count("partitions", 0, above=1024)
-            controller = ReferenceController(*filter(None, [harness.bug]), other_partitions=others)
+            controller = draw_reference(harness)
         self.domains = harness.domains
         self.broker_count = self.domains.number(BROKERS, "brokers", low=BROKERS, high=BROKERS_MAX)
         self.world = World(controller, self.broker_count, harness.announce)
@@ -73,7 +87,7 @@ class ElectionsDriver:
                 if not has_pursued and (candidate := world.find_incomplete_candidate()):
                     has_pursued = True
                     self.leave_only(candidate)
-        if ElectionsDriver.switch_elr not in left_out:
+        if ElectionsDriver.switch_elr not in left_out or (self.is_reference and choices.flag("a last switch")):
             self.disable_elr_in_use()
         self.crash_too_few_candidates()
         self.heal()
@@ -100,7 +114,10 @@ class ElectionsDriver:
         If the controller keeps these members, that shows when one has lost its records, or after a snapshot.
         """
         world = self.world
-        partition = next((partition for partition in world.state.partitions if partition.elr), None)
+        partitions = world.state.partitions
+        if self.is_reference and not self.choices.happens("the first ELR", once_in=4):
+            partitions = partitions[::-1]
+        partition = next((partition for partition in partitions if partition.elr), None)
         if partition is None or not world.state.has_elr or not self.choices.flag("the ELR is switched off at last"):
             return
         member = world.brokers[min(partition.elr)]

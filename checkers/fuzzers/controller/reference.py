@@ -23,8 +23,15 @@ CONTROLLER_BUGS: Final = tuple(field.name for field in fields(ControllerSwitches
 class ReferenceController:
     """Our controller, with some injected bugs."""
 
-    def __init__(self, *bugs: str, other_partitions: int = 0) -> None:
-        """The brokers also have `other_partitions` of an older topic, which its state leaves out."""
+    def __init__(
+        self, *bugs: str, other_partitions: int = 0, topic: str = TOPIC, adds_partitions: bool = False
+    ) -> None:
+        """The brokers also have `other_partitions` of an older topic, which its state leaves out.
+
+        With `adds_partitions`, a topic is created with one partition, and gets the others by CreatePartitions.
+        """
+        self.topic = topic
+        self.adds_partitions = adds_partitions
         self.other_partitions = other_partitions
         self.bugs = ControllerSwitches(**dict.fromkeys(bugs, True))
         self.begin(brokers=0)
@@ -48,7 +55,7 @@ class ReferenceController:
             return self.state(decision)
         self.metadata.replay(decision or ())
         if isinstance(call, calls.CreateTopic):
-            self.topics.append(self.metadata.topics[TOPIC])
+            self.topics.append(self.metadata.topics[self.topic])
         return self.state(Error.NONE)
 
     def decide(self, call: calls.AnyCall) -> Records | Error | None:  # noqa: C901, PLR0911, PLR0912 - a case for each call
@@ -79,20 +86,28 @@ class ReferenceController:
                 election = Election.UNCLEAN if is_unclean else Election.PREFERRED
                 return controller.elect_on_request(self.topics[-1][partition], election)
             case calls.Configure(min_isr, allows_unclean):
-                topic = self.metadata.topic(TOPIC)
+                topic = self.metadata.topic(self.topic)
                 wanted = replace(topic, min_insync_replicas=min_isr, unclean_leader_election_enable=allows_unclean)
                 return controller.alter_configs(wanted)
             case calls.SwitchElr(is_enabled):
                 return controller.switch_elr(is_enabled=is_enabled)
             case calls.CreateTopic(assignment, min_isr):
-                return controller.create_topic(Topic(TOPIC, len(assignment), len(assignment[0]), min_isr), assignment)
+                return self.create_topic(assignment, min_isr)
             case calls.DeleteTopic():
-                return controller.delete_topic(TOPIC)
+                return controller.delete_topic(self.topic)
             case calls.FailOver():
                 self.load_snapshot()
             case calls.Begin(brokers):
                 self.begin(brokers)
         return None
+
+    def create_topic(self, assignment: tuple[calls.Replicas, ...], min_isr: int) -> Records | Error:
+        first = assignment[:1] if self.adds_partitions else assignment
+        records = self.controller.create_topic(Topic(self.topic, len(first), len(first[0]), min_isr), first)
+        if isinstance(records, Error) or first == assignment:
+            return records
+        self.metadata.replay(records)
+        return self.controller.create_partitions(self.topic, len(assignment), assignment[1:])
 
     def load_snapshot(self) -> None:
         """Forget what only bugs leave behind, and a snapshot does not have: stale indexes, and a disabled ELR."""
@@ -103,7 +118,7 @@ class ReferenceController:
 
     def state(self, error: Error, exception: str | None = None) -> calls.State:
         metadata = self.metadata
-        states = [metadata.partitions[partition] for partition in metadata.topics.get(TOPIC, ())]
+        states = [metadata.partitions[partition] for partition in metadata.topics.get(self.topic, ())]
         return calls.State(
             error.name,
             exception,

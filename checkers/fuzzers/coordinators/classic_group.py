@@ -10,7 +10,7 @@ from msgspec import structs
 
 from logproof.checkers.environment.scale import INT32, INT64
 from logproof.checkers.fuzzers.components.harness import Harness
-from logproof.checkers.fuzzers.coordinators.expected_classic_group import ExpectedClassicGroup
+from logproof.checkers.fuzzers.coordinators.expected_classic_group import ExpectedClassicGroup, Remaining
 from logproof.checkers.fuzzers.coordinators.stored_records import read_while_compacted
 from logproof.checkers.results.conventions import note_convention
 from logproof.checkers.results.violation import Property
@@ -23,6 +23,7 @@ from logproof.checkers.rules.rebalancing import (
 )
 from logproof.checkers.simulator.bugs import bugs_of
 from logproof.model import protocol
+from logproof.model.events import NEVER
 from logproof.model.group.coordinator.classic_group import ClassicGroup
 from logproof.model.group.coordinator.generations import ClassicGroupObserver, State
 from logproof.model.group.coordinator.outbox import Outbox
@@ -106,10 +107,11 @@ class ClassicGroupDriver:
             "the state", (group.state, group.generation), (expected.state, expected.generation)
         )
         wake_ms = group.next_deadline()
+        timeout = expected.next_timeout()
         CLASSIC_TIMEOUTS_ARE_KEPT.require(
-            wake_ms <= expected.next_deadline_ms(), f"it sleeps through a timeout, until {wake_ms} ms"
+            wake_ms <= timeout.latest_ms, f"it sleeps through a timeout, until {wake_ms} ms"
         )
-        note_convention("the time of the next timeout", wake_ms, expected.next_deadline_ms())
+        note_convention("the time of the next timeout", wake_ms, timeout.usual_ms)
         if expected.state is State.EMPTY:
             CLASSIC_GROUPS_KNOW_WHEN_EMPTIED.require_equal(
                 "since when the group is empty", group.empty_ms, expected.empty_since_ms
@@ -139,6 +141,8 @@ class ClassicGroupDriver:
             )
             return
         self.group.handle(request_id, request, expected.now)
+        has_new_generation = self.group.generation != expected.generation
+        expected.chooses_rebalance = has_new_generation or self.group.state is State.PREPARING_REBALANCE
         expected.chosen_leader = self.group.leader
         if isinstance(request, JoinGroupRequest):
             expected.join(request_id, request, is_cooperative=self.settings.protocol is Protocol.COOPERATIVE)
@@ -195,7 +199,7 @@ class ClassicGroupDriver:
                 self.join_crowd(member_id, member.claim.instance)
         while expected.state is State.PREPARING_REBALANCE:
             if self.domains.is_wide:  # short waits might never reach a long timeout
-                self.wait_until(expected.next_deadline_ms())
+                self.wait_until(NEVER)
             else:
                 self.wait()
         assignments = {member_id: 1 << index for index, member_id in enumerate(expected.members)}
@@ -244,17 +248,26 @@ class ClassicGroupDriver:
             self.send(self.choices.pick(self.past[-REMEMBERED_REQUESTS:], "earlier request"))
 
     def wait(self) -> None:
-        """Time stops at the next timeout, where a timer that is off by one shows."""
-        expected = self.expected
-        self.wait_until(min(expected.now + self.domains.pick((1, 3, 30), "time in ms"), expected.next_deadline_ms()))
+        self.wait_until(self.expected.now + self.domains.pick((1, 3, 30), "time in ms"))
 
     def wait_until(self, end_ms: int) -> None:
+        """Time stops where the group wants to be woken, so a timer that is early by 1 ms shows."""
         expected = self.expected
-        expected.now = max(expected.now, end_ms)
+        self.check_time(min(end_ms, self.group.next_deadline(), expected.next_timeout().latest_ms))
+        latest_ms = expected.next_timeout().latest_ms
+        if self.group.next_deadline() <= expected.now and latest_ms < NEVER:  # it has let its own deadline pass
+            self.check_time(latest_ms)
+
+    def check_time(self, now: int) -> None:
+        expected = self.expected
+        group = self.group
+        expected.now = max(expected.now, now)
         self.announce(f"the time is {expected.now} ms")
-        self.group.check_time(expected.now)
-        expected.chosen_leader = self.group.leader
-        expected.expire()
+        phase_before = group.generation, group.state, group.rebalance_end
+        group.check_time(expected.now)
+        expected.chosen_leader = group.leader
+        is_in_same_phase = phase_before == (group.generation, group.state, group.rebalance_end)
+        expected.expire(Remaining(group.members, group.expected, is_in_same_phase))
 
     def replicate(self) -> None:
         if self.replicating:

@@ -18,13 +18,15 @@ from logproof.checkers.fuzzers.components.harness import Harness
 from logproof.checkers.fuzzers.coordinators.stored_records import read_while_compacted
 from logproof.checkers.refinement.groups.consumer_step import member_may_commit
 from logproof.checkers.refinement.services.groups import is_in_log
-from logproof.checkers.results.conventions import note_convention
+from logproof.checkers.results.conventions import SLACK, note_convention
+from logproof.checkers.results.time_bounds import Timeout
 from logproof.checkers.rules.offsets import CONSUMER_GROUPS_KNOW_WHEN_EMPTIED, MEMBER_EPOCHS_FENCE_OFFSETS
 from logproof.checkers.rules.rebalancing import (
     CONSUMER_GROUPS_ARE_LOADED,
     CONSUMER_TIMEOUTS_ARE_KEPT,
     CONSUMERS_STAY_OR_GO,
     EPOCHS_FOLLOW_CHANGES,
+    FREE_PARTITIONS_ARE_HANDED_OUT,
     HEARTBEATS_GET_WHAT_IS_FREE,
     TARGETS_ARE_COMPLETE,
 )
@@ -44,6 +46,7 @@ STEPS: Final = 100
 REMEMBERED_REQUESTS: Final = 12
 SESSION_MS: Final = 20
 REBALANCE_MS: Final = 12
+NO_TIMEOUT: Final = Timeout.exactly(NEVER)
 REQUEST_ID: Final = RequestId(client=0, correlation_id=0)
 
 
@@ -60,13 +63,14 @@ class ExpectedMember:
     assigned_in: dict[int, int] = field(default_factory=dict)
     """The epoch in which it got each partition."""
     rebalance_timeout_ms: int = REBALANCE_MS
-    session_timeout_ms: int = SESSION_MS
-    heard_ms: int = 0
-    revocation_end_ms: int = NEVER
+    session: Timeout = NO_TIMEOUT
+    revocation: Timeout = NO_TIMEOUT
+    idle_heartbeats: int = 0
+    """How many heartbeats in a row have got none of the partitions that were free for it."""
 
     @property
-    def deadline_ms(self) -> int:
-        return min(self.heard_ms + self.session_timeout_ms, self.revocation_end_ms if self.revoking else NEVER)
+    def timeout(self) -> Timeout:
+        return Timeout.first_of(self.session, self.revocation) if self.revoking else self.session
 
     def may_commit(self, partitions: Iterable[int], epoch: int) -> bool:
         held = {partition: self.assigned_in[partition] for partition in partitions_of(self.assigned | self.revoking)}
@@ -131,8 +135,11 @@ class ConsumerGroupDriver:
             )
             note_convention("whether an epoch has begun", has_new_epoch, self.has_changed)
 
-    def next_deadline_ms(self) -> int:
-        return min((member.deadline_ms for member in self.members.values()), default=NEVER)
+    def next_timeout(self) -> Timeout:
+        return Timeout.first_of(NO_TIMEOUT, *(member.timeout for member in self.members.values()))
+
+    def new_session(self) -> Timeout:
+        return Timeout.begin(self.now, self.settings.session_timeout_ms)
 
     def compare(self) -> None:
         group = self.group
@@ -144,10 +151,11 @@ class ConsumerGroupDriver:
         CONSUMER_GROUPS_ARE_LOADED.require_equal("whether the group is unknown", group.is_unknown, not stored)
         CONSUMERS_STAY_OR_GO.require_equal("the members", sorted(group.members), sorted(self.members))
         wake_ms = group.next_deadline()
+        timeout = self.next_timeout()
         CONSUMER_TIMEOUTS_ARE_KEPT.require(
-            wake_ms <= self.next_deadline_ms(), f"it sleeps through a timeout, until {wake_ms} ms"
+            wake_ms <= timeout.latest_ms, f"it sleeps through a timeout, until {wake_ms} ms"
         )
-        note_convention("the time of the next timeout", wake_ms, self.next_deadline_ms())
+        note_convention("the time of the next timeout", wake_ms, timeout.usual_ms)
         if not self.members:
             CONSUMER_GROUPS_KNOW_WHEN_EMPTIED.require_equal(
                 "since when the group is empty", group.empty_ms, self.empty_since_ms
@@ -166,7 +174,7 @@ class ConsumerGroupDriver:
             self.leave(request)
         elif not error:
             member = self.admit(request)
-            self.reconcile(member, self.group.target.get(request.member_id, 0), request.owned)
+            self.reconcile(request.member_id, request.owned)
             expected = HeartbeatResponse(error, member.epoch, member.assigned)
         HEARTBEATS_GET_WHAT_IS_FREE.require_equal(
             "the responses", self.group.outbox.responses, [(REQUEST_ID, expected)]
@@ -209,31 +217,45 @@ class ConsumerGroupDriver:
                 request.instance_id,
                 request.topics,
                 rebalance_timeout_ms=self.settings.max_poll_interval_ms,
-                session_timeout_ms=self.settings.session_timeout_ms,
             )
             self.has_changed = True
         self.members[request.member_id] = member
         self.has_changed |= member.topics != request.topics
         member.topics = request.topics
         member.rebalance_timeout_ms = request.rebalance_timeout_ms or member.rebalance_timeout_ms
-        member.heard_ms = self.now
+        member.session = self.new_session()
         return member
 
-    def reconcile(self, member: ExpectedMember, target: int, owned: int) -> None:
+    def reconcile(self, member_id: int, owned: int) -> None:
         """A member first gives up what it must. Only then it gets the next epoch, and what is free."""
+        member = self.members[member_id]
+        target = self.group.target.get(member_id, 0)
         is_settled = (member.epoch, member.assigned, member.revoking) == (self.group.epoch, target, 0)
         if is_settled or member.revoking & owned:
             return
         member.previous_epoch = member.epoch
         member.revoking = member.assigned & owned & ~target
         member.assigned &= target
-        member.revocation_end_ms = self.now + member.rebalance_timeout_ms
+        member.revocation = Timeout.begin(self.now, member.rebalance_timeout_ms)
         if not member.revoking:
             free = target & ~sum(other.assigned | other.revoking for other in self.members.values())
             inherited = member.assigned if member.epoch <= 0 else 0  # another process may have had them
             member.epoch = self.group.epoch
-            member.assigned |= free
-            member.assigned_in |= dict.fromkeys(partitions_of(free | inherited), member.epoch)
+            new = self.hand_out(member_id, free)
+            member.assigned |= new
+            member.assigned_in |= dict.fromkeys(partitions_of(new | inherited), member.epoch)
+
+    def hand_out(self, member_id: int, free: int) -> int:
+        """The free partitions that a member gets now. The group chooses them, and may let a few heartbeats pass."""
+        member = self.members[member_id]
+        actual = self.group.members.get(member_id)
+        new = free if actual is None else free & actual.assigned
+        note_convention("the free partitions that a member gets", new, free)
+        member.idle_heartbeats = member.idle_heartbeats + 1 if free and not new else 0
+        FREE_PARTITIONS_ARE_HANDED_OUT.require(
+            member.idle_heartbeats < SLACK, f"member {member_id} gets none of {list(partitions_of(free))}"
+        )
+        return new
 
     def check_target(self, old_target: int | None) -> None:
         """`old_target` has the partitions of all members before the heartbeat, unless the assignor had yet to run."""
@@ -254,6 +276,7 @@ class ConsumerGroupDriver:
             return
         member = self.members[request.member_id]
         member.epoch = LEAVES_FOR_A_WHILE
+        member.session = member.session.or_else(self.new_session())
         member.revoking = 0
         member.assigned_in = dict.fromkeys(member.assigned_in, 0)
 
@@ -327,6 +350,8 @@ class ConsumerGroupDriver:
         else:
             may_commit = instance == member.instance and member.may_commit(partitions, epoch)
             may_fetch = epoch == member.epoch
+            if may_commit:
+                member.session = member.session.or_else(self.new_session())
         MEMBER_EPOCHS_FENCE_OFFSETS.require_equal(
             "whether it may commit", self.group.commit_error(commit, self.now) is None, may_commit
         )
@@ -336,12 +361,19 @@ class ConsumerGroupDriver:
         )
 
     def wait(self) -> None:
-        """Time stops at the next timeout, where a timer that is off by one shows."""
-        self.now = min(self.now + self.domains.pick((1, 3, 30), "time in ms"), self.next_deadline_ms())
-        self.announce(f"the time is {self.now} ms")
-        self.group.check_time(self.now)
-        for member_id in [member_id for member_id, member in self.members.items() if member.deadline_ms <= self.now]:
-            self.remove(member_id)
+        """Time stops where the group wants to be woken, so a timer that is early by 1 ms shows."""
+        end_ms = min(self.now + self.domains.pick((1, 3, 30), "time in ms"), self.group.next_deadline())
+        self.check_time(max(self.now + 1, end_ms))
+        if self.members and self.group.next_deadline() <= self.now:  # it has let its own deadline pass
+            self.check_time(self.next_timeout().latest_ms)
+
+    def check_time(self, now: int) -> None:
+        self.now = now
+        self.announce(f"the time is {now} ms")
+        self.group.check_time(now)
+        for member_id, member in list(self.members.items()):
+            if member.timeout.is_over(now, has_ended=member_id not in self.group.members):
+                self.remove(member_id)
 
     def change_topics(self) -> None:
         usual = self.choices.one_of((0,), (0, 1), (2,))
@@ -361,5 +393,5 @@ class ConsumerGroupDriver:
     def restart_timers(self) -> None:
         self.empty_since_ms = self.now
         for member in self.members.values():
-            member.heard_ms = self.now
-            member.revocation_end_ms = self.now + member.rebalance_timeout_ms
+            member.session = self.new_session()
+            member.revocation = Timeout.begin(self.now, member.rebalance_timeout_ms)

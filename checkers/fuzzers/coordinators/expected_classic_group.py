@@ -5,8 +5,12 @@ Source: KIP-62 (the two timeouts), KIP-134 (the initial delay), KIP-345 (static 
 
 from __future__ import annotations
 
+from collections.abc import Container
 from dataclasses import dataclass, field, replace
+from typing import Final, NamedTuple
 
+from logproof.checkers.results.conventions import note_convention
+from logproof.checkers.results.time_bounds import Timeout
 from logproof.model import protocol
 from logproof.model.events import NEVER
 from logproof.model.group.coordinator.generations import State
@@ -26,6 +30,15 @@ from logproof.model.protocol import (
 )
 
 MemberRequest = protocol.SyncGroupRequest | protocol.HeartbeatRequest | protocol.OffsetCommitRequest
+NO_TIMEOUT: Final = Timeout.exactly(NEVER)
+
+
+class Remaining(NamedTuple):
+    """What the real group still waits for after it has looked at the time."""
+
+    members: Container[int]
+    promised_ids: Container[int]
+    is_in_same_phase: bool
 
 
 @dataclass(slots=True)
@@ -35,16 +48,19 @@ class ExpectedMember:
     claim: ClaimingMember
     session_timeout_ms: int = 0
     rebalance_timeout_ms: int = 0
-    heard_ms: int = 0
+    session: Timeout = NO_TIMEOUT
     assignment: int = 0
     parked: RequestId | None = None
     """Its JoinGroup while the group prepares a rebalance, or its SyncGroup while it completes one."""
     owes_sync: bool = False
 
     @property
-    def session_end_ms(self) -> int:
+    def timeout(self) -> Timeout:
         """When its session ends. It does not while the member waits for a response, and so can't send heartbeats."""
-        return self.heard_ms + self.session_timeout_ms if self.parked is None else NEVER
+        return self.session if self.parked is None else NO_TIMEOUT
+
+    def new_session(self, now: int) -> Timeout:
+        return Timeout.begin(now, self.session_timeout_ms)
 
 
 @dataclass(slots=True)
@@ -59,13 +75,17 @@ class ExpectedClassicGroup:
     leader: int | None = None
     chosen_leader: int | None = None
     """The leader of the real group after the current step. Any member that has joined may lead a new generation."""
+    chooses_rebalance: bool = False
+    """Whether the real group rebalances after the current request. It may do so for any member that joins again."""
     members: dict[int, ExpectedMember] = field(default_factory=dict)
-    promised_ids: dict[int, int] = field(default_factory=dict)
+    promised_ids: dict[int, Timeout] = field(default_factory=dict)
     """Until when each member id is valid that was given out, and has not joined."""
     is_assigned: bool = False
     empty_since_ms: int = 0
-    phase_end_ms: int = NEVER
-    initial_delay_end_ms: int | None = None
+    phase: Timeout = NO_TIMEOUT
+    """The wait for all JoinGroup requests, or for all SyncGroup requests."""
+    first_rebalance: Timeout | None = None
+    """The rebalance timeout of a group that was empty, while it waits for further members."""
     stored: ExpectedClassicGroup | None = None
     """What another coordinator must load."""
     responses: dict[RequestId, Response] = field(default_factory=dict)
@@ -77,9 +97,14 @@ class ExpectedClassicGroup:
     def joined(self) -> list[int]:
         return [member_id for member_id, member in self.members.items() if member.parked is not None]
 
-    def rebalance_end_ms(self) -> int:
+    def rebalance_timeout(self) -> Timeout:
         timeouts = (member.rebalance_timeout_ms for member in self.members.values())
-        return self.now + max(timeouts, default=0)
+        return Timeout.begin(self.now, max(timeouts, default=0))
+
+    def initial_delay(self) -> Timeout:
+        """The wait for further members only saves rebalances, so it may end at any time."""
+        delay = Timeout.begin(self.now, self.settings.group_initial_rebalance_delay_ms)
+        return delay.or_else(Timeout.exactly(self.now))
 
     def refuse_parked(self, member: ExpectedMember, error: Error) -> None:
         if member.parked is not None:
@@ -115,6 +140,9 @@ class ExpectedClassicGroup:
             old_claim = self.members[member_id].claim
             has_news = is_cooperative and (old_claim.generation, old_claim.owned) != (request.generation, request.owned)
             rebalances = has_news or (self.is_assigned and member_id == self.leader)
+            if self.state is not State.PREPARING_REBALANCE:
+                note_convention("whether a known member causes a rebalance", self.chooses_rebalance, rebalances)
+                rebalances |= self.chooses_rebalance
         elif holder is not None:
             self.replace_member(holder, claim)
             rebalances = request.changes_protocol or not self.is_assigned
@@ -124,8 +152,10 @@ class ExpectedClassicGroup:
         member = self.members[member_id]
         must_wait = rebalances or self.state is State.PREPARING_REBALANCE
         if must_wait or not is_known:  # as in Kafka, a JoinGroup that is only repeated changes nothing
-            member.heard_ms = self.now
             member.session_timeout_ms, member.rebalance_timeout_ms = request.timeouts_ms or self.settings.timeouts_ms
+            member.session = member.new_session(self.now)
+        else:
+            member.session = member.session.or_else(member.new_session(self.now))
         if must_wait:
             self.prepare_rebalance()
             member.claim = claim
@@ -156,7 +186,7 @@ class ExpectedClassicGroup:
             self.remove(request.member_id)
         elif error is Error.MEMBER_ID_REQUIRED:
             session_timeout_ms, _ = request.timeouts_ms or self.settings.timeouts_ms
-            self.promised_ids[request.spare] = self.now + session_timeout_ms
+            self.promised_ids[request.spare] = Timeout.begin(self.now, session_timeout_ms)
             self.responses[request_id] = JoinGroupResponse(error, request.spare)
 
     def confirm_join(self, request_id: RequestId, member_id: int) -> None:
@@ -170,9 +200,8 @@ class ExpectedClassicGroup:
     def add_member(self, claim: ClaimingMember) -> None:
         self.promised_ids.pop(claim.member, None)
         self.members[claim.member] = ExpectedMember(claim)
-        if self.initial_delay_end_ms is not None:
-            delay_ms = self.settings.group_initial_rebalance_delay_ms
-            self.phase_end_ms = min(self.now + delay_ms, self.initial_delay_end_ms)
+        if self.first_rebalance is not None:
+            self.phase = Timeout.first_of(self.initial_delay(), self.first_rebalance).or_else(self.phase)
 
     def replace_member(self, old: int, claim: ClaimingMember) -> None:
         member = self.members.pop(old)
@@ -189,17 +218,18 @@ class ExpectedClassicGroup:
             return error
         if request.generation != self.generation:
             return Error.ILLEGAL_GENERATION
-        self.members[request.member_id].heard_ms = self.now
+        member = self.members[request.member_id]
+        member.session = member.new_session(self.now)
         return Error.REBALANCE_IN_PROGRESS if self.state is refused_in else Error.NONE
 
     def commit_error(self, request: protocol.OffsetCommitRequest) -> Error:
         if request.generation == NO_GENERATION and self.state is State.EMPTY:
             return Error.NONE
         member = self.members.get(request.member_id)
-        heard_ms = member.heard_ms if member else 0
+        old_session = member.session if member else NO_TIMEOUT
         error = self.hear(request, refused_in=State.COMPLETING_REBALANCE)
-        if member and error:  # a refused commit renews no session
-            member.heard_ms = heard_ms
+        if member:  # Any commit may renew the session. In the reference, an accepted one does.
+            member.session = old_session.or_else(member.session) if error else member.session.or_else(old_session)
         return error
 
     def sync(self, request_id: RequestId, request: protocol.SyncGroupRequest) -> None:
@@ -223,11 +253,13 @@ class ExpectedClassicGroup:
             if member.parked is not None:
                 self.responses[member.parked] = SyncGroupResponse(Error.NONE, member.assignment)
                 member.parked = None
-                member.heard_ms = self.now
+                member.session = member.new_session(self.now)
 
     def leave(self, member_id: int) -> None:
         if self.promised_ids.pop(member_id, None) is not None and self.state is not State.EMPTY:
-            self.prepare_rebalance()
+            note_convention("whether an unused member id causes a rebalance", self.chooses_rebalance, usual=True)
+            if self.chooses_rebalance:
+                self.prepare_rebalance()
             self.end_join_if_complete()
         self.remove(member_id)
 
@@ -245,18 +277,18 @@ class ExpectedClassicGroup:
             return
         for member in self.members.values():
             if member.parked is not None:
-                member.heard_ms = self.now
+                member.session = member.new_session(self.now)
             self.refuse_parked(member, Error.REBALANCE_IN_PROGRESS)
             member.owes_sync = False
-        self.phase_end_ms = self.rebalance_end_ms()
+        self.phase = self.rebalance_timeout()
         if self.state is State.EMPTY:
-            self.initial_delay_end_ms = self.phase_end_ms
-            self.phase_end_ms = self.now + self.settings.group_initial_rebalance_delay_ms
+            self.first_rebalance = self.phase
+            self.phase = self.initial_delay()
         self.state = State.PREPARING_REBALANCE
         self.is_assigned = False
 
     def end_join_if_complete(self) -> None:
-        awaits_more = self.promised_ids or self.initial_delay_end_ms is not None
+        awaits_more = self.promised_ids or self.first_rebalance is not None
         if self.state is State.PREPARING_REBALANCE and len(self.joined()) == len(self.members) and not awaits_more:
             self.end_join()
 
@@ -266,12 +298,12 @@ class ExpectedClassicGroup:
         for member_id, member in tuple(self.members.items()):
             if member_id not in joined and member.claim.instance is None:
                 del self.members[member_id]
-        self.phase_end_ms = self.rebalance_end_ms()
+        self.phase = self.rebalance_timeout()
         if self.members and not joined:
             return
         self.generations_begun += 1
         self.generation = self.generations_begun
-        self.initial_delay_end_ms = None
+        self.first_rebalance = None
         self.state = State.COMPLETING_REBALANCE if joined else State.EMPTY
         if self.chosen_leader in joined:
             self.leader = self.chosen_leader
@@ -280,30 +312,32 @@ class ExpectedClassicGroup:
         for member_id, member in self.members.items():
             if member.parked is not None:
                 self.confirm_join(member.parked, member_id)
-                self.members[member_id] = replace(member, parked=None, owes_sync=True, heard_ms=self.now)
+                self.members[member_id] = replace(
+                    member, parked=None, owes_sync=True, session=member.new_session(self.now)
+                )
         if not joined:
-            self.phase_end_ms = NEVER
+            self.phase = NO_TIMEOUT
             self.empty_since_ms = self.now
             self.store()
 
     # -- time, and the log
 
-    def next_deadline_ms(self) -> int:
-        sessions = [member.session_end_ms for member in self.members.values()]
-        return min([self.phase_end_ms, *sessions, *self.promised_ids.values()])
+    def next_timeout(self) -> Timeout:
+        sessions = [member.timeout for member in self.members.values()]
+        return Timeout.first_of(self.phase, *sessions, *self.promised_ids.values())
 
-    def expire(self) -> None:
-        if any(end_ms <= self.now for end_ms in self.promised_ids.values()):
-            self.promised_ids = {
-                member_id: end_ms for member_id, end_ms in self.promised_ids.items() if end_ms > self.now
-            }
-            self.end_join_if_complete()
+    def expire(self, real: Remaining) -> None:
+        """End the timeouts that must end now, and those that the real group has ended within their bounds."""
+        for member_id, timeout in list(self.promised_ids.items()):
+            if timeout.is_over(self.now, has_ended=member_id not in real.promised_ids):
+                del self.promised_ids[member_id]
+                self.end_join_if_complete()
         for member_id in tuple(self.members):
-            if self.members[member_id].session_end_ms <= self.now:
+            if self.members[member_id].timeout.is_over(self.now, has_ended=member_id not in real.members):
                 self.remove(member_id)
-        if self.phase_end_ms > self.now:
+        if not self.phase.is_over(self.now, has_ended=not real.is_in_same_phase):
             return
-        self.phase_end_ms = NEVER
+        self.phase = NO_TIMEOUT
         if self.state is State.PREPARING_REBALANCE:
             self.end_join()
             return
@@ -325,7 +359,9 @@ class ExpectedClassicGroup:
         loaded.empty_since_ms = self.stored.empty_since_ms
         for member_id, member in sorted(self.stored.members.items()):
             claim = member.claim._replace(user_data=NO_USER_DATA)
-            loaded.members[member_id] = replace(member, claim=claim, heard_ms=self.now, parked=None, owes_sync=False)
+            loaded.members[member_id] = replace(
+                member, claim=claim, session=member.new_session(self.now), parked=None, owes_sync=False
+            )
             loaded.state = State.STABLE
             loaded.is_assigned = True
         return loaded

@@ -17,6 +17,8 @@ from logproof.checkers.fuzzers.coordinators.group_log import GroupLog
 from logproof.checkers.fuzzers.coordinators.leader_log import LeaderLog
 from logproof.checkers.fuzzers.coordinators.offset_rules import Effect, check_fetch, effect_of, no_effect
 from logproof.checkers.refinement.services.groups import is_in_log
+from logproof.checkers.results.conventions import note_convention
+from logproof.checkers.results.time_bounds import GRACE_MS, Timeout, longest_ms
 from logproof.checkers.rules.offsets import (
     DELETIONS_ARE_CHECKED_AT_ONCE,
     JUST_OLD_OFFSETS_EXPIRE,
@@ -179,7 +181,7 @@ class GroupOffsetsDriver:
         if self.group_id == CONFIGURED_GROUP:
             GROUPS_MATCH_THE_LOG.require_equal("the settings of the group", hosted.settings, self.settings)
         JUST_OLD_OFFSETS_EXPIRE.require(
-            hosted.expiry_check_ms <= self.now + self.settings.offsets_retention_check_interval_ms,
+            hosted.expiry_check_ms <= self.now + longest_ms(self.settings.offsets_retention_check_interval_ms),
             "the next check for expiry is late",
         )
         SESSIONS_BEGIN_ANEW.require(
@@ -322,42 +324,46 @@ class GroupOffsetsDriver:
         if hosted is not None and is_expiry_due and self.log.is_writable:
             self.expire(effect, hosted.group)
             if had_records and not hosted.group.is_unknown:
-                must_go = is_settled and self.is_unused(hosted.group)
-                JUST_OLD_OFFSETS_EXPIRE.require_equal(
-                    "whether the group is removed", not self.stored.values(self.group_id), must_go
-                )
+                self.check_removal(hosted.group, is_settled=is_settled)
         effect.compare(self.stored, self.group_id, JUST_OLD_OFFSETS_EXPIRE)
         wait_ms = self.coordinator.next_deadline() - self.now
-        wait_ms_max = max(RETRY_MS, self.settings.offsets_retention_check_interval_ms)
+        wait_ms_max = longest_ms(max(RETRY_MS, self.settings.offsets_retention_check_interval_ms))
         JUST_OLD_OFFSETS_EXPIRE.require(
             0 < wait_ms <= wait_ms_max, f"the coordinator looks at the time again after {wait_ms} ms"
         )
 
     def expire(self, effect: Effect, group: Group) -> None:
+        """Remove the expected offsets that must expire, and those that the coordinator has expired and may."""
         staged = self.stored.staged_since(self.group_id, self.log.end_offset)
+        remaining = self.stored.offsets(self.group_id)
         for partition, offset in tuple(effect.offsets.items()):
-            is_deleted = partition not in self.metadata.partitions
-            if is_deleted or (partition not in staged and self.is_due(group, partition, offset.committed_ms)):
+            if partition not in self.metadata.partitions:
                 effect.delete(1 << partition)
+            elif partition not in staged and (retention := self.retention_of(group, partition, offset.committed_ms)):
+                has_expired = partition not in remaining
+                note_convention("whether an offset expires", has_expired, self.now > retention.usual_ms)
+                if retention.is_over(self.now, has_ended=has_expired):
+                    effect.delete(1 << partition)
 
-    def is_due(self, group: Group, partition: int, committed_ms: int) -> bool:
+    def retention_of(self, group: Group, partition: int, committed_ms: int) -> Timeout | None:
         """An old offset expires in a group that has long been empty, or in a stable one that does not read it."""
+        retention_ms = self.settings.offsets_retention_ms
         if group.is_empty:
-            return self.now - max(group.empty_ms, committed_ms) > self.settings.offsets_retention_ms
+            return Timeout.begin(max(group.empty_ms, committed_ms), retention_ms)
         is_stable = isinstance(group, ConsumerGroup) or group.state is State.STABLE
         topic = self.metadata.partitions[partition].topic.name
         is_read = any(topic in (member.topics or self.settings.topics) for member in group.members.values())
-        return is_stable and not is_read and self.now - committed_ms > self.settings.offsets_retention_ms
+        return Timeout.begin(committed_ms, retention_ms) if is_stable and not is_read else None
 
-    def is_unused(self, group: Group) -> bool:
+    def check_removal(self, group: Group, *, is_settled: bool) -> None:
+        """A group may go if it has neither members nor offsets. No clause says when it must."""
+        is_removed = not self.stored.values(self.group_id)
         is_kept = self.group_id == CONFIGURED_GROUP and not self.settings.is_removed_when_empty
         has_staged = self.stored.staged_since(self.group_id, self.log.end_offset)
-        return (
-            group.is_empty
-            and self.now - group.empty_ms >= self.settings.offsets_retention_check_interval_ms
-            and not is_kept
-            and not has_staged
-        )
+        is_unused = group.is_empty and not is_kept and not has_staged
+        JUST_OLD_OFFSETS_EXPIRE.require(is_unused or not is_removed, "a group that is in use is removed")
+        is_long_empty = self.now - group.empty_ms >= self.settings.offsets_retention_check_interval_ms
+        note_convention("whether the group is removed", is_removed, is_unused and is_settled and is_long_empty)
 
     def recreate_topic(self) -> None:
         self.announce("a topic is deleted, and created again")
@@ -366,7 +372,7 @@ class GroupOffsetsDriver:
         self.coordinator.check_offsets_soon()
         for hosted in self.coordinator.groups.values():
             DELETIONS_ARE_CHECKED_AT_ONCE.require(
-                hosted.expiry_check_ms <= self.now, f"the offsets stay until {hosted.expiry_check_ms} ms"
+                hosted.expiry_check_ms <= self.now + GRACE_MS, f"the offsets stay until {hosted.expiry_check_ms} ms"
             )
 
     # -- the log
@@ -389,7 +395,8 @@ class GroupOffsetsDriver:
         self.coordinator.commit(self.now)
         if was_active:
             after = [hosted.expiry_check_ms for hosted in self.coordinator.groups.values()]
-            JUST_OLD_OFFSETS_EXPIRE.require_equal("the times of the next checks for expiry", after, before)
+            is_put_off = any(new > old for old, new in zip(before, after, strict=False))
+            JUST_OLD_OFFSETS_EXPIRE.require(not is_put_off, "a commit of the log puts the next check for expiry off")
 
     def change_isr(self) -> None:
         self.announce("too few replicas are in sync")
@@ -431,10 +438,13 @@ class GroupOffsetsDriver:
         )
         for hosted in self.coordinator.groups.values():
             if hosted.group.members:
-                session_end_ms = self.now + self.defaults.session_timeout_ms
-                SESSIONS_BEGIN_ANEW.require_equal(
-                    "the end of the first session", hosted.group.next_deadline(), session_end_ms
-                )
+                self.check_first_session(hosted.group.next_deadline())
+
+    def check_first_session(self, end_ms: int) -> None:
+        session = Timeout.begin(self.now, self.defaults.session_timeout_ms)
+        problem = f"the first session ends at {end_ms} ms, and not from {session.earliest_ms} to {session.latest_ms}"
+        SESSIONS_BEGIN_ANEW.require(session.earliest_ms <= end_ms <= session.latest_ms, problem)
+        note_convention("the end of the first session", end_ms, session.usual_ms)
 
     def expect_loading(self) -> None:
         request = protocol.OffsetFetchRequest(NO_MEMBER, NO_GENERATION, partitions=0b1, group_id=self.group_id)

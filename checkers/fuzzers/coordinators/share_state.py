@@ -5,12 +5,13 @@ Source: KIP-932.
 
 from __future__ import annotations
 
-from itertools import islice
 from typing import Final
 
 from logproof.checkers.environment.scale import INT32
 from logproof.checkers.fuzzers.components.harness import Harness
 from logproof.checkers.fuzzers.coordinators.leader_log import LeaderLog
+from logproof.checkers.results.conventions import note_convention
+from logproof.checkers.results.time_bounds import longest_ms
 from logproof.checkers.rules.rebalancing import (
     CONFIRMED_RECORDS_STAY_DONE,
     FREE_RECORDS_ARE_ACQUIRED,
@@ -46,6 +47,8 @@ class ShareStateDriver:
         self.confirmed = set[int]()
         self.held: dict[Lock, tuple[int, ...]] = {}
         """The offsets of each poll whose lock has not ended."""
+        self.latest_unlock_ms: dict[int, int] = {}
+        """For each offset that was acquired, by when its lock must have ended."""
         self.polls = 0
 
     def run(self) -> None:
@@ -75,10 +78,22 @@ class ShareStateDriver:
         CONFIRMED_RECORDS_STAY_DONE.require_equal(
             "the confirmed offsets that it gets", sorted(self.confirmed.intersection(acquired)), []
         )
-        taken = self.confirmed.union(*self.held.values())
-        free = (offset for offset in self.offsets if offset not in taken)
-        FREE_RECORDS_ARE_ACQUIRED.require_equal("the offsets that it gets", acquired, tuple(islice(free, count)))
+        self.check_acquired(acquired, count)
         self.held[lock] = acquired
+        self.latest_unlock_ms |= dict.fromkeys(acquired, self.now + longest_ms(self.lock_ms))
+
+    def check_acquired(self, acquired: tuple[int, ...], count: int) -> None:
+        taken = self.confirmed.union(*self.held.values())
+        free = [offset for offset in self.offsets if offset not in taken]
+        note_convention("the offsets that it gets", list(acquired), free[:count])
+        FREE_RECORDS_ARE_ACQUIRED.require_equal("the offsets that are not free", sorted(set(acquired) - set(free)), [])
+        FREE_RECORDS_ARE_ACQUIRED.require(len(acquired) <= count, f"it gets {len(acquired)} records")
+        # A leader may limit the records in flight, and may keep a lock for a little longer. It leaves no record out.
+        long_free = [offset for offset in free if self.latest_unlock_ms.get(offset, self.now) <= self.now]
+        oldest = next((offset for offset in self.offsets if offset not in self.confirmed), self.offsets.stop)
+        end = max((oldest, *acquired))
+        skipped = {offset for offset in long_free if offset <= end}.difference(acquired)
+        FREE_RECORDS_ARE_ACQUIRED.require_equal("the free offsets that it does not get", sorted(skipped), [])
 
     def acknowledge(self) -> None:
         if not self.held:
@@ -98,9 +113,10 @@ class ShareStateDriver:
             self.store(self.share.leader_epoch, offsets)
             self.confirmed.update(offsets)
         self.share.release(offsets)
+        self.latest_unlock_ms |= dict.fromkeys(offsets, self.now)
 
     def wait(self) -> None:
-        self.now += self.domains.pick((1, self.lock_ms - 1), "time in ms")
+        self.now += self.domains.pick((1, self.lock_ms - 1, longest_ms(self.lock_ms)), "time in ms")
         self.announce(f"the time is {self.now} ms")
         self.held = {lock: offsets for lock, offsets in self.held.items() if self.now < lock.end_ms}
 
@@ -108,6 +124,7 @@ class ShareStateDriver:
         self.announce("another leader reads the state")
         self.share = SharePartition(self.share.leader_epoch + 1, self.now)
         self.held.clear()
+        self.latest_unlock_ms.clear()
         self.store(self.share.leader_epoch)
 
     def fail_over(self) -> None:

@@ -19,6 +19,7 @@ from logproof.checkers.fuzzers.components.harness import Harness
 from logproof.checkers.fuzzers.coordinators.leader_log import LeaderLog
 from logproof.checkers.refinement.transaction_coordinator import objection_to
 from logproof.checkers.results.conventions import SLACK, note_convention
+from logproof.checkers.results.time_bounds import GRACE_MS, Timeout
 from logproof.checkers.rules.replication import COORDINATORS_WRITE_ONLY_AT_MIN_ISR
 from logproof.checkers.rules.transactions import (
     COORDINATOR_DECIDES_AS_THE_SPEC,
@@ -150,7 +151,7 @@ class TransactionCoordinatorDriver:
         self.coordinator = TransactionCoordinator(next(self.numbers), self.log, self.rules, self.decisions, self.now)
         self.is_loading = True
         self.since_ms = self.now
-        """From when the timeout of the transaction, or the expiration of the id, counts."""
+        """From when the timeout of the transaction, the wait for its next step, or the expiration of the id counts."""
         self.failed_ms: int | None = None
         """When a write or a marker last failed. The coordinator backs off then."""
         self.adopt(records.pop(NAME, DEAD))
@@ -204,17 +205,23 @@ class TransactionCoordinatorDriver:
 
     # -- what the coordinator does by itself
 
-    def due_ms(self, backoffs: int) -> int:
-        """When the coordinator next sends markers, or decides something without a request, if it backs off so long."""
+    def next_work(self) -> Timeout:
+        """When the coordinator next sends markers, or decides something without a request."""
         current = self.current
         awaits_only_markers = self.unconfirmed and not self.unsent
         if self.is_loading or self.write or current.state is State.DEAD or awaits_only_markers:
-            return NEVER
+            return Timeout.exactly(NEVER)
         limit_ms = 0 if current.is_ending else self.settings.transactional_id_expiration_ms
         if current.state is State.ONGOING:
             limit_ms = current.timeout_ms or self.settings.transaction_timeout_ms
-        retry_ms = 0 if self.failed_ms is None else self.failed_ms + backoffs * self.settings.retry_backoff_ms
-        return max(self.since_ms + limit_ms, retry_ms, self.now)
+        earliest_ms, usual_ms, latest_ms = Timeout.begin(self.since_ms, limit_ms)
+        if self.failed_ms is not None:
+            backoff_ms = self.settings.retry_backoff_ms
+            usual_ms = max(usual_ms, self.failed_ms + backoff_ms)
+            latest_ms = max(latest_ms, self.failed_ms + SLACK * backoff_ms + GRACE_MS)
+        if self.unconfirmed:  # it may send one marker after the other
+            latest_ms = NEVER
+        return Timeout(earliest_ms, max(usual_ms, self.now), max(latest_ms, self.now))
 
     def wake_ms(self) -> int:
         """When the coordinator wants to work next."""
@@ -225,12 +232,12 @@ class TransactionCoordinatorDriver:
         """The coordinator may work as soon as something is due, and must when its longest backoff is over."""
         self.coordinator.commit(self.now)
         wake_ms = self.wake_ms()
-        latest_ms = self.due_ms(backoffs=SLACK)
+        earliest_ms, usual_ms, latest_ms = self.next_work()
         TRANSACTION_TIMEOUTS_ARE_KEPT.require(
             wake_ms <= latest_ms, f"it sleeps until {wake_ms} ms, and has work by {latest_ms} ms"
         )
-        note_convention("the time of its next work", wake_ms, self.due_ms(backoffs=1))
-        may_work = self.due_ms(backoffs=0) == self.now
+        note_convention("the time of its next work", wake_ms, usual_ms)
+        may_work = earliest_ms <= self.now
         must_work = latest_ms == self.now
         end_before = self.log.end_offset
         has_unsent_markers = bool(self.unsent)
@@ -240,7 +247,7 @@ class TransactionCoordinatorDriver:
         TRANSACTION_TIMEOUTS_ARE_KEPT.require_equal("what it decides before its time", self.decisions.changes, [])
 
     def take_markers(self, markers: list[tuple[str, protocol.WriteTxnMarkerRequest]], *, are_due: bool) -> None:
-        """Markers may go out in any order, but only for a decision that is committed."""
+        """Markers may go out in any order and in any groups, but only for a decision that is committed."""
         partitions = [marker.partition for _, marker in markers]
         note_convention("the order of the markers", partitions, sorted(partitions))
         MARKERS_REACH_EACH_PARTITION.require_equal("the markers", markers, list(map(self.marker_for, partitions)))
@@ -249,8 +256,9 @@ class TransactionCoordinatorDriver:
         )
         self.unconfirmed += partitions
         self.unsent.difference_update(partitions)
+        note_convention("whether it holds some markers back", bool(partitions and self.unsent), usual=False)
         MARKERS_REACH_EACH_PARTITION.require(
-            not (are_due and self.unsent), f"the partitions {sorted(self.unsent)} get no marker"
+            self.unconfirmed or not (are_due and self.unsent), f"the partitions {sorted(self.unsent)} get no marker"
         )
 
     def marker_for(self, partition: int) -> tuple[str, protocol.WriteTxnMarkerRequest]:
@@ -337,9 +345,14 @@ class TransactionCoordinatorDriver:
             if has_failed:
                 self.unsent.add(partition)
                 self.failed_ms = self.now
+            else:
+                self.since_ms = self.now
 
     def wait(self) -> None:
         end_ms = self.now + self.domains.pick((1, 4, 12, 30), "time in ms")
+        latest_ms = self.next_work().latest_ms
+        if self.wake_ms() == self.now and latest_ms < NEVER:  # it has let its own deadline pass
+            self.now = latest_ms
         self.now = max(min(end_ms, self.wake_ms()), self.now + 1)
         self.log.is_writable = True
         self.announce(f"the time is {self.now} ms, and enough replicas are in sync")

@@ -12,9 +12,12 @@ from logproof.checkers.crash_consistency.expected_compaction import cleanable_en
 from logproof.checkers.crash_consistency.expected_log import ExpectedProducer, aborted_transactions, producers_of
 from logproof.checkers.crash_consistency.recovered_log import comparable_part, contents
 from logproof.checkers.environment.disk.disk import SimulatedDisk
+from logproof.checkers.environment.domains import INT32_MAX
 from logproof.checkers.fuzzers.components.harness import Harness
 from logproof.checkers.fuzzers.storage.expected_cleaning import ExpectedCleaning, remains_of
 from logproof.checkers.fuzzers.storage.producer_states import OTHER_CONTROL_KEY
+from logproof.checkers.results.conventions import note_convention
+from logproof.checkers.results.time_bounds import Timeout
 from logproof.checkers.rules.log import (
     CLEANED_BATCHES_HAVE_THEIR_TIMES,
     CLEANED_BATCHES_TELL_THE_PRODUCERS,
@@ -118,7 +121,8 @@ class CleanerDriver:
         key = one_of(b"a", b"b", b"c", b"d", None)
         if self.crowd and self.choices.flag("a key of the first batch"):
             key = b"%d" % self.choices.choose(self.crowd, "key")
-        value = one_of(b"v", b"v", None)
+        key = self.domains.payload(key, "key", length_max=4)  # `key_prefix` makes it long
+        value = self.domains.payload(one_of(b"v", b"v", None), "value", length_max=4)
         return Record(offset, timestamp, key and self.key_prefix + key, value)
 
     def marker_of(self, producer: ExpectedProducer) -> Batch:
@@ -187,14 +191,26 @@ class CleanerDriver:
         self.announce(f"clean {expected.dirty} at {now} ms with {keys_max} keys; others have cleaned to {elsewhere}")
         cleaner = LogCleaner(self.disk, log, map_keys_max=keys_max)
         cleaner.clean(now, elsewhere)
-        _, self.first_dirty = expected.read_keys()
-        CLEANINGS_REMOVE_ALL_THAT_IS_DUE.require_equal(
-            "the first dirty offset", cleaner.first_dirty_offset, self.first_dirty
-        )
+        self.first_dirty = cleaner.first_dirty_offset
+        expected = self.with_choices_of_cleaner(expected)
         CLEANINGS_REMOVE_ALL_THAT_IS_DUE.require_equal(
             "what is left", list(map(remains_of, contents(log).batches)), list(expected.result())
         )
         self.check_segments(bases)
+
+    def with_choices_of_cleaner(self, usual: ExpectedCleaning) -> ExpectedCleaning:
+        """A cleaning may end after any batch that can be cleaned, and may give tombstones a later horizon."""
+        _, usual_end = usual.read_keys()
+        note_convention("the first dirty offset", self.first_dirty, usual_end)
+        is_progress = usual.dirty.start < self.first_dirty <= usual.dirty.stop
+        problem = f"it has cleaned up to offset {self.first_dirty} of {usual.dirty}"
+        CLEANINGS_REMOVE_ALL_THAT_IS_DUE.require(is_progress or self.first_dirty == usual_end, problem)
+        allowed = Timeout.begin(usual.now, self.config.delete_retention_ms)
+        horizons = (peek_header(data).delete_horizon_ms or 0 for data in contents(self.log).batches)
+        horizon_ms = min(max((allowed.earliest_ms, *horizons)), allowed.latest_ms)
+        note_convention("the new horizon", horizon_ms, allowed.usual_ms)
+        cleaned = range(usual.dirty.start, self.first_dirty)
+        return replace(usual, dirty=cleaned, keys_max=INT32_MAX, new_horizon_ms=horizon_ms)
 
     def check_segments(self, bases_before: list[int]) -> None:
         """One segment may grow beyond the limit by itself."""

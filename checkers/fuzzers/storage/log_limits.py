@@ -13,6 +13,8 @@ from typing import Any, Final
 from logproof.checkers.environment.disk.disk import SimulatedDisk
 from logproof.checkers.fuzzers.components.harness import Harness
 from logproof.checkers.fuzzers.storage.variants import REFUSED, result_or_refusal
+from logproof.checkers.results.conventions import note_convention
+from logproof.checkers.results.time_bounds import longest_ms
 from logproof.checkers.rules.log import (
     COMPLETE_SEGMENTS_ARE_DURABLE,
     FETCHED_BATCHES_CONTINUE_THE_LOG,
@@ -124,7 +126,10 @@ class LogLimitsDriver:
         self.announce(f"{self.now} ms: append a batch with the timestamp {timestamp}")
         active = self.log.segments[-1]
         self.log.append_as_leader(batch_at(0, timestamp), leader_epoch=0, now=self.now)
-        if not self.segments[-1].has_room(timestamp, self.config, self.now):
+        must_roll = not self.segments[-1].has_room(timestamp, self.config, self.now)
+        has_rolled = self.log.segments[-1] is not active  # a log may roll sooner, as with segment.jitter.ms
+        note_convention("whether a segment begins", has_rolled, must_roll)
+        if must_roll or has_rolled:
             self.segments.append(ExpectedSegment(self.segments[-1].end_offset, self.now))
             self.check_durable(active)
         self.segments[-1].timestamps.append(timestamp)
@@ -138,11 +143,11 @@ class LogLimitsDriver:
                 after_crash.get(path) == files.get(path), f"a power failure would change {path}"
             )
 
-    def may_delete(self, first: ExpectedSegment) -> bool:
+    def may_delete(self, first: ExpectedSegment, start_offset: int) -> bool:
         config = self.config
         if not first.timestamps or first.end_offset > self.log.high_watermark:
             return False
-        if len(self.segments) > 1 and first.end_offset <= self.log.log_start_offset:
+        if len(self.segments) > 1 and first.end_offset <= start_offset:
             return True
         other_bytes = BATCH_BYTES * sum(len(segment.timestamps) for segment in self.segments[1:])
         is_surplus = config.retention_bytes is not None and other_bytes >= config.retention_bytes
@@ -153,9 +158,25 @@ class LogLimitsDriver:
     def apply_retention(self) -> None:
         self.log.advance_high_watermark(self.log.log_end_offset - self.domains.pick((0, 1, 4), "lag", 0, STEPS))
         self.announce(f"{self.now} ms: apply retention below {self.log.high_watermark}")
-        while self.may_delete(self.segments[0]):
-            self.segments = self.segments[1:] or [ExpectedSegment(self.segments[0].end_offset, self.now)]
+        start_offset = self.log.log_start_offset
         self.log.apply_retention(self.now)
+        is_first = True
+        while self.may_delete(self.segments[0], start_offset):
+            is_kept = self.log.segments[0].base_offset == self.segments[0].base_offset
+            note_convention("whether a segment stays that is due", is_kept, usual=False)
+            is_overdue = is_first and len(self.segments) > 1 and self.is_long_expired(self.segments[0])
+            if is_kept and not is_overdue:  # a later round may remove it
+                return
+            is_first = False
+            self.segments = self.segments[1:] or [ExpectedSegment(self.segments[0].end_offset, self.now)]
+
+    def is_long_expired(self, first: ExpectedSegment) -> bool:
+        """Whether the log is beyond twice its limit of time or size, so that retention must remove a segment."""
+        config = self.config
+        other_bytes = BATCH_BYTES * sum(len(segment.timestamps) for segment in self.segments[1:])
+        is_surplus = config.retention_bytes is not None and other_bytes > 2 * config.retention_bytes
+        age_ms = self.now - max(first.timestamps)
+        return is_surplus or (config.retention_ms is not None and age_ms > longest_ms(config.retention_ms))
 
     def truncate(self) -> None:
         active = self.segments[-1]

@@ -258,8 +258,8 @@ def is_subscribed(group: Group, partitions: int, metadata: Metadata) -> bool:
 
 def must_accept(group: Group | None, request: GroupRequest, metadata: Metadata) -> bool | None:
     """Whether a group must accept a request or refuse it. None for the requests that its spec checks."""
-    if type(request) is protocol.OffsetCommitRequest:
-        return request.generation < 0 if group is None else may_commit(group, request)
+    if type(request) is protocol.OffsetCommitRequest and group is None and request.generation >= 0:
+        return False
     if isinstance(request, protocol.OffsetDeleteRequest):
         return group is None or not is_subscribed(group, request.partitions, metadata)
     if isinstance(request, protocol.DeleteGroupRequest) and group is not None and group.members:
@@ -499,7 +499,7 @@ class GroupRules:
                 )
             else:
                 retention_ms = hosted.settings.offsets_retention_ms
-                is_expired = old is None or batch.header.max_timestamp - old.committed_ms > retention_ms
+                is_expired = old is None or batch.header.max_timestamp - old.committed_ms >= retention_ms
                 is_staged = any(offset.group_id == decoded.group_id and offset.key == key for offset in before.staged)
                 is_stable = isinstance(hosted.group, ConsumerGroup) or hosted.group.state in (State.STABLE, State.EMPTY)
                 has_cause = is_expired and is_stable and not is_staged

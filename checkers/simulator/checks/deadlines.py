@@ -10,6 +10,7 @@ from collections.abc import Iterator, Sequence
 from itertools import pairwise
 from typing import NamedTuple
 
+from logproof.checkers.results.time_bounds import longest_ms
 from logproof.checkers.results.violation import Place, Violation
 from logproof.checkers.rules.offsets import RETENTION_BEGINS_WHEN_EMPTY
 from logproof.checkers.rules.rebalancing import (
@@ -34,7 +35,7 @@ from logproof.model.transactions.coordinator import decode_records
 from logproof.model.transactions.metadata import State, TransactionMetadata
 
 Group = Generations | ConsumerGroup
-TIMEOUT_MS_MAX = 1 << 31
+TIMEOUT_MS_MAX = longest_ms(1 << 31)
 """A member that had a longer rebalance timeout may have left or changed it, but no request can name more than this."""
 
 
@@ -52,14 +53,14 @@ def mistimed_members(group: Group, now: int) -> Iterator[int]:
                 revocation_end, now + TIMEOUT_MS_MAX
             )
             is_needless = not consumer.pending_revocation and consumer.revocation_end != NEVER
-            if is_endless or is_needless or consumer.session_end > now + group.settings.session_timeout_ms:
+            if is_endless or is_needless or consumer.session_end > now + longest_ms(group.settings.session_timeout_ms):
                 yield number
         return
     for number, member in group.members.items():
         is_awaited = member.must_sync or (group.state is GroupState.PREPARING_REBALANCE and member.join is None)
         is_endless = is_awaited and group.rebalance_end > now + max(group.rebalance_timeout_ms, TIMEOUT_MS_MAX)
         session_timeout_ms, _ = member.timeouts_ms or group.settings.timeouts_ms
-        if is_endless or member.session_end > now + session_timeout_ms:
+        if is_endless or member.session_end > now + longest_ms(session_timeout_ms):
             yield number
 
 
@@ -138,7 +139,9 @@ class GroupDeadlines(GroupObserver):
         if (
             is_heartbeat
             and polled is consumer
-            and HEARTBEATS_NEED_POLLS.fails_if(consumer.now - polled_ms > consumer.settings.max_poll_interval_ms)
+            and HEARTBEATS_NEED_POLLS.fails_if(
+                consumer.now - polled_ms > longest_ms(consumer.settings.max_poll_interval_ms)
+            )
         ):
             problem = f"it sends a heartbeat {consumer.now - polled_ms} ms after its last poll"
             self.check.run.report(

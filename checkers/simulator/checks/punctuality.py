@@ -1,7 +1,8 @@
-"""Where no node pauses and no clock jumps, timers are exact. So a coordinator never has anything that is overdue."""
+"""Where no node pauses and no clock jumps, each timeout of a coordinator ends within the bound of `longest_ms`."""
 
 from __future__ import annotations
 
+from logproof.checkers.results.time_bounds import GRACE_MS, longest_ms
 from logproof.checkers.results.violation import Place
 from logproof.checkers.rules.offsets import OLD_OFFSETS_GO
 from logproof.checkers.rules.rebalancing import LATE_MEMBERS_GO
@@ -40,12 +41,14 @@ class Punctuality(Check):
         if self.active_since_ms.setdefault(coordinator, now) == now:
             return  # a request can arrive between the commit that makes it active and the timer that follows
         for name, entry in coordinator.entries.items():
-            end_ms = entry.since_ms + (entry.current.timeout_ms or coordinator.settings.transaction_timeout_ms)
-            may_end = entry.current.state is State.ONGOING and entry.pending is None and entry.retry_ms < now
+            end_ms = entry.since_ms + longest_ms(
+                entry.current.timeout_ms or coordinator.settings.transaction_timeout_ms
+            )
+            may_end = entry.current.state is State.ONGOING and entry.pending is None and entry.retry_ms + GRACE_MS < now
             if may_end and LATE_TRANSACTIONS_END.fails_if(end_ms < now):
                 place = Place(member=f"transactional id {name}")
                 self.run.report(
-                    LATE_TRANSACTIONS_END.violated(f"it is open {now - end_ms} ms after its timeout", place)
+                    LATE_TRANSACTIONS_END.violated(f"it is open {now - entry.since_ms} ms after it began", place)
                 )
 
     def check_groups(self, coordinator: Coordinator, now: int) -> None:
@@ -63,22 +66,24 @@ class Punctuality(Check):
         """Whether a member has missed a deadline, or has got one that is too late."""
         if not isinstance(group, ConsumerGroup):
             classic = group.members[number]
-            return classic.join is None and classic.sync is None and classic.session_end < now
+            return classic.join is None and classic.sync is None and classic.session_end + GRACE_MS < now
         member = group.members[number]
         timeout_ms = member.rebalance_timeout_ms or group.settings.max_poll_interval_ms
         is_new = bool(member.pending_revocation) and member.revocation_end not in self.revocation_ends
         self.revocation_ends.add(member.revocation_end)
-        if is_new and member.revocation_end > now + timeout_ms:
+        if is_new and member.revocation_end > now + longest_ms(timeout_ms):
             return True
-        return min(member.session_end, member.revocation_end) < now
+        return min(member.session_end, member.revocation_end) + GRACE_MS < now
 
     def check_offsets(self, hosted: HostedGroup, since_ms: int, now: int) -> None:
         settings = hosted.settings
-        one_interval_ago_ms = now - settings.offsets_retention_check_interval_ms
+        one_interval_ago_ms = now - longest_ms(settings.offsets_retention_check_interval_ms)
         if not (since_ms < one_interval_ago_ms and hosted.group.is_empty and hosted.group.empty_ms):
             return
         for partition, offset in hosted.offsets.latest.items():
-            expiry_ms = max(offset.committed_ms, hosted.group.empty_ms) + settings.offsets_retention_ms
+            expiry_ms = max(offset.committed_ms, hosted.group.empty_ms) + longest_ms(settings.offsets_retention_ms)
             if OLD_OFFSETS_GO.fails_if(expiry_ms < one_interval_ago_ms):
-                problem = f"the offset of partition {partition} is there {now - expiry_ms} ms after its retention"
+                problem = (
+                    f"the offset of partition {partition} is there {now - expiry_ms} ms after its longest retention"
+                )
                 self.run.report(OLD_OFFSETS_GO.violated(problem, Place(group=settings.group_id)))

@@ -12,6 +12,8 @@ from collections.abc import Collection, Mapping
 from dataclasses import replace
 from typing import Final, NamedTuple
 
+from logproof.checkers.results.conventions import SLACK
+from logproof.checkers.results.time_bounds import longest_ms
 from logproof.checkers.results.violation import Place, Property, Violation
 from logproof.checkers.rules.queues import NOTHING_DUE_WAITS, REQUESTS_GET_THEIR_TIME
 from logproof.checkers.rules.replication import FOLLOWERS_GET_THEIR_TIME, REGULAR_WORK_GOES_ON
@@ -112,7 +114,7 @@ class Waits(Check):
                     leader,
                     f"it drops broker {follower} after {now - last.caught_up_ms} of {lag_ms} ms",
                 )
-            is_silent = last.offset < leader.log.end_offset and now - last.fetched_ms > lag_ms
+            is_silent = last.offset < leader.log.end_offset and now - last.fetched_ms > longest_ms(lag_ms)
             if (
                 pending is None
                 and is_silent
@@ -144,7 +146,7 @@ class Waits(Check):
             replicas = self.run.cluster.brokers[broker].replicas
             parts = zip(request.partitions, response.partitions, strict=True)
             is_idle = all(is_at_the_end(replicas, request, part, result) for part, result in parts)
-            limit_ms = request.max_wait_ms
+            limit_ms = request.max_wait_ms // SLACK  # the setting is a maximum, but a consumer must not spin
         else:
             return
         waited_ms = self.run.now + self.run.scheduler.clocks.get(broker, 0) - arrived_ms

@@ -16,7 +16,7 @@ from logproof.model.transactions.coordinator import TransactionCoordinator
 
 WITH_CONVENTIONS = (
     "classic-group", "consumer-group", "transaction-coordinator", "group-member", "producer", "transactional-producer",
-    "quorum", "log-crashes",
+    "quorum", "log-crashes", "group-offsets", "share-state", "brokers", "placement", "log-limits", "cleaner",
 )  # fmt: skip
 
 

@@ -1,7 +1,8 @@
-"""Each public operation of a component is called by its fuzzers in the seeds of `verify`, or has a stated reason."""
+"""Each public operation of a component is called by each of its fuzzers in the seeds of `verify`, or has a reason."""
 
 import inspect
 import tomllib
+from collections import defaultdict
 from importlib import import_module
 from pathlib import Path
 
@@ -17,6 +18,9 @@ COMPONENTS = tomllib.loads(Path(__file__).with_name("operations.toml").read_text
 def operations_of(code):
     """The recorded name of each public function of a module, or of each public method and property of a class."""
     file, _, class_name = code.partition(":")
+    if "." in class_name:  # a single method
+        yield f"model/{code}"
+        return
     module = import_module("logproof.model." + file.removesuffix(".py").replace("/", "."))
     if class_name:
         members = inspect.getmembers_static(getattr(module, class_name))
@@ -28,11 +32,10 @@ def operations_of(code):
             yield name_in_model(function.__code__)
 
 
-def calls_of(fuzzers, wanted):
-    """What the fuzzers call with the seeds of `verify`. The runs end as soon as they have called all that is wanted."""
+def calls_of(name, wanted):
+    """What a fuzzer calls with the seeds of `verify`. The runs end as soon as they have called all that is wanted."""
     called = set()
-    runs = sorted((seed, name) for name in fuzzers for seed in range(FUZZERS[name].seeds.default))
-    for seed, name in runs:
+    for seed in range(FUZZERS[name].seeds.default):
         with record_calls() as functions:
             run_seed(FUZZERS[name].with_bug(), seed)
         called |= functions
@@ -59,8 +62,18 @@ def test_each_public_operation_is_called_or_has_a_reason(component):
     reasons = component.get("not_called", {})
     assert {*left_to, *reasons} <= set(map(short, operations)), "an entry names no operation"
     own = {operation for operation in operations if short(operation) not in {*left_to, *reasons}}
-    missing = own - calls_of(component["fuzzers"], own)
-    for fuzzer in set(left_to.values()):
-        left = {operation for operation in operations if left_to.get(short(operation)) == fuzzer}
-        missing |= left - calls_of([fuzzer], left)
-    assert not missing, f"let a fuzzer call these, or give a reason in operations.toml: {sorted(map(short, missing))}"
+    wanted_by_fuzzer = defaultdict(set)
+    for fuzzer in component["fuzzers"]:
+        left_out = set(component.get("without", {}).get(fuzzer, ()))
+        assert left_out <= set(map(short, own)), "an entry names no operation"
+        wanted_by_fuzzer[fuzzer] = {operation for operation in own if short(operation) not in left_out}
+    assert own == set().union(*wanted_by_fuzzer.values()), "all fuzzers leave an operation out"
+    for operation in operations:
+        if short(operation) in left_to:
+            wanted_by_fuzzer[left_to[short(operation)]].add(operation)
+    missing = [
+        f"{fuzzer}: {short(operation)}"
+        for fuzzer, wanted in wanted_by_fuzzer.items()
+        for operation in wanted - calls_of(fuzzer, wanted)
+    ]
+    assert not missing, f"let a fuzzer call these, or give a reason in operations.toml: {sorted(missing)}"

@@ -1,5 +1,7 @@
 """A property declares its assumptions and its control. The skipping, the counting and the stars follow from that."""
 
+import re
+
 import pytest
 
 from logproof.checkers.fuzzers.bugs import all_bugs, further_runs
@@ -9,6 +11,7 @@ from logproof.checkers.rules.assumed import assumptions_of, clauses_assuming, de
 from logproof.checkers.rules.rebalancing import MEMBERS_REVOKE_WHAT_MOVES
 from logproof.cli.simulate.property_names import properties_in
 from logproof.specs.catalogue.assumptions import ASSUMPTIONS, CLEAN_ELECTIONS, TOPICS_STAY
+from logproof.specs.catalogue.guarantees import CLAUSES
 
 RULE = Property("LOG-1.final", "example", "it holds", unless=(CLEAN_ELECTIONS,))
 
@@ -53,3 +56,10 @@ def test_the_controls_are_the_bugs_whose_saved_runs_violate_the_properties():
         bugs_by_property.setdefault((violation.guarantee, violation.property, violation.expected), []).append(bug.name)
     for rule in declared_rules():
         assert rule.control in bugs_by_property.get((rule.guarantee, rule.name, rule.expected), [""]), rule.name
+
+
+def test_each_rule_names_the_clause_or_the_settings_that_a_user_would_call_broken():
+    setting = r"[a-z]+(\.[a-z]+)+"
+    for rule in declared_rules():
+        named = rule.supports or rule.clause
+        assert named in CLAUSES or re.fullmatch(f"{setting}(, {setting})*", named), rule.name

@@ -9,6 +9,7 @@ from collections.abc import Mapping, Sequence
 
 from logproof.checkers.refinement.services.logs import Call, ReplicaLog
 from logproof.checkers.refinement.services.records.context import RecordContext
+from logproof.checkers.results.conventions import note_convention
 from logproof.checkers.rules.log import (
     DELETIONS_MOVE_THE_START,
     DELETIONS_REACH_ALL_REPLICAS,
@@ -17,7 +18,6 @@ from logproof.checkers.rules.log import (
     ONLY_OLD_RECORDS_EXPIRE,
     YOUNG_RECORDS_STAY,
 )
-from logproof.checkers.rules.queues import DELETIONS_ARE_PROMPT
 from logproof.model import protocol
 from logproof.model.cluster.messages import ParkedFetch
 from logproof.model.cluster.replica import Replica
@@ -59,10 +59,9 @@ class RemovalRules:
                 if DELETIONS_MOVE_THE_START.fails_if(log.replica.log.start_offset != expected_start):
                     problem = f"the log starts at {log.replica.log.start_offset}, not at {expected_start}"
                     self.report(DELETIONS_MOVE_THE_START, problem)
-                elif not expected.error and DELETIONS_ARE_PROMPT.fails_if(
-                    any(isinstance(fetch, ParkedFetch) and fetch.leader == call.broker for fetch in fetches)
-                ):
-                    self.report(DELETIONS_ARE_PROMPT, "a leader holds a fetch back after a deletion")
+                elif not expected.error:
+                    is_held = any(isinstance(fetch, ParkedFetch) and fetch.leader == call.broker for fetch in fetches)
+                    note_convention("whether a leader holds a fetch back after a deletion", is_held, usual=False)
 
     def confirm_deletion(self, call: Call[protocol.DeleteRecordsRequest], response: protocol.OffsetsResponse) -> None:
         """A deletion is confirmed once each follower that is not fenced has done it. See `produce` for old results."""

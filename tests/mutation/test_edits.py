@@ -1,0 +1,73 @@
+"""The fuzzers pass the legal changes of `edits.toml`, and catch its bugs. A language model has labelled them.
+
+An edit gets the subjects that reach it: fuzzers of components and seeded trials with the seeds of `verify`, and
+fuzzers of whole clusters with up to two of the seeds of `verify --quick`.
+"""
+
+import ast
+import tomllib
+from functools import cache
+from pathlib import Path
+
+import pytest
+
+from logproof.checkers.evidence.subjects import SUBJECTS
+from logproof.checkers.search.seeds import run_seed, run_seeds
+from logproof.checkers.search.watched_calls import record_calls
+from tests.mutation.mutants import functions_of, install, restore, source_of
+
+EDITS = tomllib.loads(Path(__file__).with_name("edits.toml").read_text())
+CLUSTER_SEEDS_MAX = 2
+
+
+def seeds_of(subject):
+    return range(min(subject.seeds.quick, CLUSTER_SEEDS_MAX) if subject.is_whole_system else subject.seeds.default)
+
+
+@cache
+def calls_of(name):
+    with record_calls() as functions:
+        for seed in seeds_of(SUBJECTS[name])[:4]:
+            run_seed(SUBJECTS[name].with_bug(), seed)
+    return functions
+
+
+def subjects_for(file, edited):
+    """Those that call a changed function, or if no component does, those that call the file. Components come first."""
+    old = functions_of(ast.parse(source_of(file)))
+    changed = {
+        f"model/{file}:{name}" for name, new in functions_of(edited).items() if ast.dump(new) != ast.dump(old[name])
+    }
+    subjects = [subject for name, subject in SUBJECTS.items() if changed & calls_of(name)]
+    if all(subject.is_whole_system for subject in subjects):
+        subjects = [subject for name, subject in SUBJECTS.items() if any(file in call for call in calls_of(name))]
+    assert subjects
+    return sorted(subjects, key=lambda subject: subject.is_whole_system)
+
+
+def first_violation(edit):
+    file = edit["file"].removeprefix("model/")
+    assert source_of(file).count(edit["old"]) == 1, "the model has changed: write the edit anew"
+    edited = ast.parse(source_of(file).replace(edit["old"], edit["new"]))
+    subjects = subjects_for(file, edited)
+    before = install(file, edited)
+    try:
+        for subject in subjects:
+            if failure := run_seeds(subject.with_bug(), seeds_of(subject)).failure:
+                return f"seed {failure.seed} of {subject.name} violates {failure.violation}"
+    finally:
+        restore(before)
+    return None
+
+
+@pytest.mark.deep
+@pytest.mark.parametrize("edit", EDITS["legal"], ids=lambda edit: edit["name"])
+def test_a_legal_change_passes(edit):
+    violation = first_violation(edit)
+    assert violation is None, violation
+
+
+@pytest.mark.deep
+@pytest.mark.parametrize("edit", EDITS["bug"], ids=lambda edit: edit["name"])
+def test_a_rare_bug_is_caught(edit):
+    assert first_violation(edit) is not None, edit["why"]
