@@ -16,6 +16,7 @@ from typing import Any, Final
 
 from logproof.checkers.refinement.groups.single_step import Refused
 from logproof.checkers.refinement.offsets.offset_states import Offset
+from logproof.checkers.results.time_bounds import longest_ms
 from logproof.checkers.results.violation import PropertyViolated
 from logproof.model.group.coordinator.consumer_group import ConsumerGroup
 from logproof.model.group.coordinator.encoding.messages import decode_record
@@ -25,6 +26,7 @@ from logproof.specs.rebalancing.consumer import state
 from logproof.systems.group_coordinator.committers import Committers
 from logproof.systems.group_coordinator.consumer_spec import Heartbeat, Rules
 from logproof.systems.group_coordinator.consumers import GROUP, PARTITIONS, REBALANCE_MS, TOPIC
+from logproof.systems.group_coordinator.delayed_members import ENDLESS_DELAY, DelayedMembers
 from logproof.systems.group_coordinator.kafka_coordinator import KafkaCoordinator, RawRecord, Reply, topic_id
 from logproof.systems.group_coordinator.logged_group import (
     UNFENCED_COMMIT,
@@ -97,6 +99,7 @@ class CheckedCoordinator(KafkaCoordinator):
         partitions = [(TOPIC, number) for number in range(PARTITIONS)]
         rules = Rules(has_assignment_epochs=has_assignment_epochs(self.build))
         self.log = LoggedGroup(GroupNames(GROUP, topics, partitions, members=[], instances=[]), rules)
+        self.delayed = DelayedMembers()
         self.committers = Committers(GroupNames(GROUP, topics, partitions, members=[], instances=[]))
         self.is_not_as_logged = False
         """Whether an empty group of KIP-848 has been seen to differ from its log."""
@@ -145,6 +148,10 @@ class CheckedCoordinator(KafkaCoordinator):
         heartbeat = self.log.read_heartbeat(data, response) if is_heartbeat else None
         records = [record for batch in reply.written for record in batch]
         self.follow(records, heartbeat, response.get("errorMessage"), is_checked=api != "JoinGroup")
+        if heartbeat and self.delayed.is_overdue(
+            heartbeat.member, self.sessions.now_ms, is_put_off=self.log.has_put_off
+        ):
+            self.problems.append(ENDLESS_DELAY)
         if is_heartbeat or (api == "Heartbeat" and (data["memberId"], data["generationId"]) in self.synced):
             self.check_session(data, response["errorCode"])
         return reply
@@ -229,7 +236,7 @@ class CheckedCoordinator(KafkaCoordinator):
             return
         self.cases.awaited_syncs += 1
         start_ms = self.sync_starts.setdefault(group["generation"], self.sessions.now_ms)
-        if self.sessions.now_ms - start_ms > REBALANCE_MS:
+        if self.sessions.now_ms - start_ms > longest_ms(REBALANCE_MS):
             self.problems.append(ENDLESS_SYNC)
 
     def check_commit(self, data: Mapping[str, Any], response: Mapping[str, Any]) -> None:

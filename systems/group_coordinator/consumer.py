@@ -55,6 +55,8 @@ class Consumer:
     """The consumer's last requests, also those of earlier processes."""
     must_send_all_fields: bool = True
     """Whether the consumer's next heartbeat has all fields (KIP-848), so that the response does, too."""
+    reported: tuple[list[int], list[int]] | None = None
+    """What it was assigned and owned when a heartbeat last named its partitions."""
 
     def restart(self) -> None:
         """Begin again as another process."""

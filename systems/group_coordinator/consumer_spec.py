@@ -1,25 +1,25 @@
 """Lets the main spec of KIP-848 judge what Kafka's coordinator has done with one request, or with a timer.
 
 The spec takes its steps from the group before, and must come to the group after and to the same response. Its assignor
-may choose any member for a partition, or none, and an epoch may begin at any time. A heartbeat may also be lost. So a
-coordinator may hand a partition out or take it away later than the reference does, which is noted as a difference.
-That it does so in the end is up to the rule `groups_settle`.
+may choose any member for a partition, or none, and an epoch may begin at any time. The steps of
+`specs.rebalancing.consumer.delays` let a coordinator hand a partition out or take it away later than the reference
+does, which is noted as a difference. `delayed_members` bounds such a delay.
 
 Source: `specs.rebalancing.consumer`.
 """
 
 from __future__ import annotations
 
-from functools import cache, lru_cache
+from functools import cache, lru_cache, partial
 from typing import Any, Final, NamedTuple
 
 from logproof.checkers.refinement.groups.consumer_step import Member, Snapshot, Step, Translation
 from logproof.checkers.refinement.groups.single_step import NO_LIMIT, Refused, SmallSpec
-from logproof.model.group.partitions import PartitionSet
+from logproof.model.group.partitions import PartitionSet, partitions_of
 from logproof.model.protocol import JOINS, LEAVES_FOR_A_WHILE
 from logproof.specs.language import NONE
 from logproof.specs.language.instance import FIXED
-from logproof.specs.rebalancing.consumer import coordinator, properties, protocol, state
+from logproof.specs.rebalancing.consumer import coordinator, delays, state
 
 KAFKA_RULES: Final = "kafka_4_4"
 """The variant of the spec with the rules of the findings rewound-offsets and inherited-commit."""
@@ -27,6 +27,8 @@ COMPARED: Final = "epoch", "joined", "away", "members", "responses"
 OTHER_ASSIGNMENT: Final = "a member gets or loses a partition at a later heartbeat"
 NO_PROGRESS: Final = "a heartbeat leaves a member as it is, though it could advance"
 EXTRA_EPOCH: Final = "an epoch begins though no member, subscription or topic has changed"
+WRONG_LOSS: Final = "a member loses a partition that the target still gives it, or that it has not given up"
+WRONG_GAIN: Final = "a member advances before its revocation has ended, or gets a partition that is not free for it"
 REFUSED_LEAVE: Final = "a member is not allowed to leave"
 
 
@@ -69,11 +71,16 @@ class Change(NamedTuple):
 @cache
 def spec_for(max_size: int, variant: str) -> SmallSpec:
     bounds = {"max_epoch": NO_LIMIT, "commits": 0, "max_size": max_size}
-    return SmallSpec(protocol.SPEC, bounds, COMPARED, variant)
+    return SmallSpec(delays.SPEC, bounds, COMPARED, variant)
 
 
 def member_in(group: Snapshot, number: int) -> Member | None:
     return next((member for member in group.members if member.number == number), None)
+
+
+def has_same_assignment(old: Any, new: Any) -> bool:
+    """Whether two members of the spec's states have the same epoch and partitions."""
+    return (old.epoch, old.assigned, old.pending_revocation) == (new.epoch, new.assigned, new.pending_revocation)
 
 
 @lru_cache(maxsize=4096)  # most heartbeats repeat
@@ -177,52 +184,54 @@ class Explanation:
         s.target = self.reached.target
         if heartbeat.response == state.ASSIGNED:
             s.epoch = min(self.change.target_epoch, latest_epoch)
-            is_fenced = self.states.instance.rebind(coordinator.is_fenced)
-            if not is_fenced(s, index, heartbeat.epoch, s.heartbeats[index].owned):
-                self.allow_delays(index)
-        self.attempt("coordinator_handle_heartbeat", heartbeat.member)
+            self.forget_unsubscribed(index)
+        if heartbeat.response == state.ASSIGNED and self.states.instance.rebind(delays.is_accepted)(s, index):
+            self.note_delays(index)
+            self.move_member(index)
+        else:
+            self.attempt("coordinator_handle_heartbeat", heartbeat.member)
         s.epoch = latest_epoch
 
-    def allow_delays(self, index: int) -> None:
-        """Change the target to what the coordinator has done so far, and ask the spec whether that takes too much."""
-        s = self.expected
-        old = s.members[index]
-        new = self.reached.members[index]
-        request = s.heartbeats[index]
-        rebind = self.states.instance.rebind
-        is_target_current = self.change.after.is_assigned and not self.rules.has_patterns
-        if is_target_current and not rebind(properties.only_what_moves_is_revoked)(s, self.reached):
-            raise Refused("a member loses a partition that the target still gives it")
-        wanted = rebind(coordinator.wanted_of)(s, index, rebind(state.all_partitions)())
-        if new.assigned & ~old.assigned & ~wanted:
-            raise Refused("a member gets a partition that the target does not give it")
-        is_waiting = bool(old.pending_revocation & request.owned)
-        has_same_partitions = old.assigned == new.assigned and old.pending_revocation == new.pending_revocation
-        has_stayed = old.epoch == new.epoch and has_same_partitions
-        available = wanted & (old.assigned | rebind(coordinator.free_partitions)(s, index))
-        if is_target_current and not is_waiting and not new.pending_revocation and new.assigned != available:
-            self.differences.append(OTHER_ASSIGNMENT)
-        if has_stayed and not is_waiting and (old.pending_revocation or old.epoch != s.epoch):
-            self.differences.append(NO_PROGRESS)
-            s.epoch = old.epoch
-        if request.epoch != JOINS:
-            request.epoch = old.epoch  # the spec has accepted the epoch, with the partitions that were named
-        request.owned = request.owned | new.pending_revocation  # a coordinator may wait for more than it must
-        if is_waiting and new.assigned != old.assigned:  # a second revocation begins before the first has ended
-            old.assigned = old.assigned | old.pending_revocation
-            old.pending_revocation = 0
-        self.act_on_result(index, is_waiting=is_waiting)
+    @property
+    def is_target_current(self) -> bool:
+        return self.change.after.is_assigned and not self.rules.has_patterns
 
-    def act_on_result(self, index: int, *, is_waiting: bool) -> None:
+    def forget_unsubscribed(self, index: int) -> None:
+        """The spec has no subscriptions. An outdated target may have partitions that the member no longer reads."""
+        lost = self.expected.members[index].assigned & ~self.reached.members[index].assigned
+        if not self.is_target_current:
+            for partition in partitions_of(int(lost)):
+                self.expected.target[partition] = NONE
+
+    def note_delays(self, index: int) -> None:
         s = self.expected
         old = s.members[index]
         new = self.reached.members[index]
-        for partition in range(self.states.partitions.bound):
-            s.target[partition] = index if (new.assigned >> partition) & 1 else NONE
-        if old.epoch == new.epoch and new.previous_epoch == new.epoch:
-            old.previous_epoch = old.epoch  # the member has advanced within its epoch, which the spec never needs
-            if not is_waiting and not new.pending_revocation:
-                old.pending_revocation = 0
+        if old.pending_revocation & s.heartbeats[index].owned:
+            return
+        rebind = self.states.instance.rebind
+        available = old.assigned | rebind(coordinator.free_partitions)(s, index)
+        wanted = rebind(coordinator.wanted_of)(s, index, available)
+        if self.is_target_current and not new.pending_revocation and new.assigned != wanted:
+            self.differences.append(OTHER_ASSIGNMENT)
+        if has_same_assignment(old, new) and (old.pending_revocation or old.epoch != s.epoch):
+            self.differences.append(NO_PROGRESS)
+
+    def move_member(self, index: int) -> None:
+        """The coordinator's choices are the arguments of the step. Its guards decide whether these are allowed."""
+        old = self.expected.members[index]
+        new = self.reached.members[index]
+        take = partial(self.spec.take, self.states.instance, self.expected)
+        if has_same_assignment(old, new) and old.previous_epoch == new.previous_epoch and old.epoch:
+            take("coordinator_put_off", index)
+            return
+        advances = new.epoch != old.epoch or bool(new.assigned & ~old.assigned)
+        try:
+            take("coordinator_move_in_part", index, new.assigned, new.pending_revocation, advances)
+        except Refused:
+            may_revoke = self.states.instance.rebind(delays.may_revoke)
+            is_loss_allowed = may_revoke(self.expected, index, new.assigned, new.pending_revocation)
+            raise Refused(WRONG_GAIN if is_loss_allowed else WRONG_LOSS) from None
 
     def compare(self) -> None:
         for member in self.change.after.members:

@@ -240,6 +240,9 @@ class Consumers:
             consumer.owned = consumer.assigned
         owned = consumer.owned if epoch > JOINS else []
         topics = [{"topicId": id_text(topic_id(TOPIC)), "partitions": owned}] if owned else []
+        # As the Java consumer does, it names its partitions only when they or its assignment have changed.
+        names_partitions = sends_all_fields or consumer.reported != (consumer.assigned, owned)
+        consumer.reported = consumer.assigned, owned
         data = {
             "memberId": consumer.member,
             "memberEpoch": epoch,
@@ -249,7 +252,7 @@ class Consumers:
             "subscribedTopicNames": [TOPIC] if sends_all_fields else None,
             "subscribedTopicRegex": None,
             "serverAssignor": None,
-            "topicPartitions": None if is_leaving else topics,
+            "topicPartitions": topics if names_partitions and not is_leaving else None,
         }
         self.send(consumer, "ConsumerGroupHeartbeat", version=1, data=data)
         if action == "unsubscribe":

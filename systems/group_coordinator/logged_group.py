@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final
 
-from logproof.checkers.refinement.groups.consumer_step import snapshot_of
+from logproof.checkers.refinement.groups.consumer_step import Snapshot, snapshot_of
 from logproof.checkers.refinement.groups.single_step import Refused
 from logproof.checkers.results.excuses import excuses
 from logproof.model.cluster.observer import GroupObserver
@@ -24,7 +24,16 @@ from logproof.model.group.settings import Settings
 from logproof.model.protocol import JOINS, Error
 from logproof.specs.language.instance import FIXED
 from logproof.specs.rebalancing.consumer import state
-from logproof.systems.group_coordinator.consumer_spec import KAFKA_RULES, Change, Heartbeat, Rules, commit_rule, judge
+from logproof.systems.group_coordinator.consumer_spec import (
+    KAFKA_RULES,
+    NO_PROGRESS,
+    OTHER_ASSIGNMENT,
+    Change,
+    Heartbeat,
+    Rules,
+    commit_rule,
+    judge,
+)
 from logproof.systems.kafka_classes.adapter import numbers_of_version
 from logproof.systems.kafka_classes.assumptions import HEIRS_COMMIT_IN_TIME
 from logproof.systems.kafka_classes.build import KafkaBuild
@@ -64,6 +73,10 @@ def accepted_partitions(response: Data) -> list[tuple[str, int]]:
     return [(topic["name"], result["partitionIndex"]) for topic, result in results if not result["errorCode"]]
 
 
+def held_in(group: Snapshot) -> dict[int, tuple[PartitionSet, PartitionSet]]:
+    return {member.number: (member.assigned, member.pending_revocation) for member in group.members}
+
+
 class LoggedGroup:
     """Its methods raise Refused if the spec does not allow what they are told. They have read the records by then."""
 
@@ -75,6 +88,8 @@ class LoggedGroup:
         self.group = ConsumerGroup(Settings(), Outbox(), GroupObserver())
         self.reported: dict[str, PartitionSet] = {}
         """The last assignment that each member was sent."""
+        self.has_put_off = False
+        """Whether the last heartbeat has left its member as it was, although the member could have moved."""
 
     def number(self, member_id: str) -> int:
         return number_of(self.names.members, member_id)
@@ -99,6 +114,7 @@ class LoggedGroup:
 
     def follow(self, records: Sequence[StoredRecord], heartbeat: Heartbeat | None = None) -> bool:
         """Take what a heartbeat, a timer or another request has written. Returns whether the spec could judge it."""
+        self.has_put_off = False
         before = snapshot_of(self.group)
         is_new = self.group.is_unknown
         self.replay(records)
@@ -111,13 +127,20 @@ class LoggedGroup:
         change = Change(after if is_deleted else before, after, self.group.target_epoch or FIRST_EPOCH, heartbeat)
         for difference in judge(change, self.rules):
             note_difference(difference)
+            self.has_put_off |= difference in {OTHER_ASSIGNMENT, NO_PROGRESS} and held_in(before) == held_in(after)
         return True
+
+    def owned_in(self, request: Data) -> PartitionSet:
+        """A heartbeat without the field `topicPartitions` may own any partition, also one that it was not assigned."""
+        if request["topicPartitions"] is not None or request["memberEpoch"] <= JOINS:
+            return self.partitions_in(request["topicPartitions"] or ())
+        return set_of(range(len(self.names.partitions) + 1))
 
     def read_heartbeat(self, request: Data, response: Data) -> Heartbeat:
         """A response without partitions repeats the last one, unless all was asked for."""
         member_id = request["memberId"]
         epoch = request["memberEpoch"]
-        owned = self.partitions_in(request["topicPartitions"] or ())
+        owned = self.owned_in(request)
         sent = self.number(member_id), self.reader.instance(request["instanceId"]), epoch, owned
         if error := response["errorCode"]:
             return Heartbeat(*sent, state.FENCED if error in FENCING_ERRORS else state.REFUSED)

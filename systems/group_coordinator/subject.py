@@ -24,6 +24,7 @@ from logproof.systems.group_coordinator.checked_coordinator import (
     Cases,
     CheckedCoordinator,
 )
+from logproof.systems.group_coordinator.delayed_members import ENDLESS_DELAY
 from logproof.systems.group_coordinator.logged_group import REFUSED_COMMIT, UNFENCED_COMMIT
 from logproof.systems.group_coordinator.problem_case import ProblemCase
 from logproof.systems.group_coordinator.search import UNSETTLED, CoordinatorViolation, problems_of_run, tell_story
@@ -54,6 +55,7 @@ OFFSET_RULES: Final = {
 RULES_BY_TEXT: Final = {
     **OFFSET_RULES,
     UNSETTLED: SETTLES,
+    ENDLESS_DELAY: SETTLES,
     OTHER_GROUP: GROUPS_MATCH_THE_LOG,
     ENDLESS_SYNC: SYNC_ENDS,
     EARLY_CLASSIC_REMOVAL: KEEPS_MEMBERS,

@@ -30,7 +30,7 @@ STEPS: Final = 100
 REMEMBERED_REQUESTS: Final = 12
 SESSION_SECONDS: Final = 20
 REBALANCE_SECONDS: Final = 12
-GRACE_SECONDS: Final = 2
+GRACE_SECONDS: Final = SESSION_SECONDS + 1
 """A coordinator may remove a member this much later than it could."""
 SETTLING_ROUNDS: Final = 6
 SUBSCRIPTIONS: Final = ("t",), ("t",), ("t",), ("t", "u"), ("u",)

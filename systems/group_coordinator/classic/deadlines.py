@@ -1,6 +1,6 @@
 """Checks that the coordinator removes a member of a classic group when it is dead, and not before.
 
-A timer may end up to `GRACE_MS` late.
+A timer may take twice its time, and `GRACE_MS` more.
 
 Source: KIP-62 (the rebalance timeout), KIP-134 (the first rebalance), KIP-345 (static members), KIP-394.
 """
@@ -11,6 +11,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Final
 
+from logproof.checkers.results.time_bounds import longest_ms
 from logproof.checkers.results.violation import Property
 from logproof.systems.group_coordinator.classic.group import COMPLETING, PREPARING, STABLE, Change, Group
 from logproof.systems.group_coordinator.subject import KEEPS_MEMBERS, SYNC_ENDS
@@ -60,12 +61,12 @@ class Deadlines:
     def renew(self, name: str, session_ms: int) -> None:
         end_ms = self.now_ms + session_ms
         has_synced = name not in self.sessions or self.sessions[name].has_synced
-        self.sessions[name] = Session(end_ms, end_ms, has_synced)
+        self.sessions[name] = Session(end_ms, self.now_ms + longest_ms(session_ms), has_synced)
 
     def may_renew(self, name: str, session_ms: int) -> None:
         session = self.sessions[name]
         session.earliest_end_ms = min(session.earliest_end_ms, self.now_ms + session_ms)
-        session.latest_end_ms = max(session.latest_end_ms, self.now_ms + session_ms)
+        session.latest_end_ms = max(session.latest_end_ms, self.now_ms + longest_ms(session_ms))
 
     def follow(self, change: Change, renewed: Iterable[str]) -> None:
         """`renewed` has the members whose heartbeat or SyncGroup has just got a regular response."""
@@ -99,18 +100,18 @@ class Deadlines:
     def follow_phase(self, change: Change) -> None:
         after = change.after
         timeout_ms = max((change.terms[name].rebalance_ms for name in after.members), default=0)
-        end_ms = self.now_ms + timeout_ms
+        end_ms = self.now_ms + longest_ms(timeout_ms)
         if after.generation != change.before.generation:
             for name in after.members:
                 is_waiting = name == change.member or change.before.members[name].awaits_join
                 (self.renew if is_waiting else self.may_renew)(name, change.terms[name].session_ms)
                 self.sessions[name].has_synced = False
         if after.generation != change.before.generation or after.state == PREPARING != change.before.state:
-            self.earliest_phase_end_ms = end_ms
+            self.earliest_phase_end_ms = self.now_ms + timeout_ms
             self.latest_phase_end_ms = end_ms if change.before.members else end_ms + 2 * FIRST_DELAY_MS
         elif after.state == PREPARING and not any(member.awaits_join for member in change.before.members.values()):
             old_timeout_ms = max((terms.rebalance_ms for terms in change.old_terms.values()), default=0)
-            self.latest_phase_end_ms = max(self.latest_phase_end_ms, end_ms, self.now_ms + old_timeout_ms)
+            self.latest_phase_end_ms = max(self.latest_phase_end_ms, end_ms, self.now_ms + longest_ms(old_timeout_ms))
 
     def check_removals(self, change: Change) -> None:
         is_phase_over = self.now_ms >= self.earliest_phase_end_ms
@@ -130,10 +131,10 @@ class Deadlines:
             late_ms = self.now_ms - self.sessions[name].latest_end_ms
             is_waiting = member.awaits_join or member.awaits_sync
             DEAD_MEMBERS_GO.require(
-                is_waiting or late_ms < GRACE_MS, f"{name} is a member {late_ms} ms after its session"
+                is_waiting or late_ms < GRACE_MS, f"{name} is a member {late_ms} ms after twice its session"
             )
         late_ms = self.now_ms - self.latest_phase_end_ms
-        found = f"the group is in {group.state} {late_ms} ms after its rebalance timeout"
+        found = f"the group is in {group.state} {late_ms} ms after twice its rebalance timeout"
         if group.state == COMPLETING:
             SYNC_ENDS.require(late_ms < GRACE_MS, found)
         elif any(member.awaits_join for member in group.members.values()):

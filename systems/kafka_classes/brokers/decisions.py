@@ -269,11 +269,20 @@ class Decisions:
             not is_busy, f"without any fault, the transaction stays in {self.expected.current.state.name}"
         )
 
+    def fence_follower(self) -> None:
+        """The smaller ISR may come with a new leader epoch, in which the coordinator loads its log again."""
+        cluster = self.cluster
+        old_epoch = cluster.state.partitions[TRANSACTIONS_TOPIC].leader_epoch
+        cluster.fence(self.follower)
+        cluster.read_metadata(self.leader)
+        if cluster.state.partitions[TRANSACTIONS_TOPIC].leader_epoch != old_epoch:
+            cluster.poll(self.leader)
+            self.expected.load(self.describe(), uncommitted=None)
+
     def refuse_write(self) -> None:
         """The follower is out of the ISR during a few steps."""
         self.settle()
-        self.cluster.fence(self.follower)
-        self.cluster.read_metadata(self.leader)
+        self.fence_follower()
         for _ in range(3):
             self.choices.one_of(self.send_any, self.wait)()
         self.cluster.unfence(self.follower)
@@ -310,8 +319,7 @@ class Decisions:
         self.settle()
         if self.expected.current.state in {State.ONGOING, State.DEAD}:
             return
-        self.cluster.fence(self.follower)
-        self.cluster.read_metadata(self.leader)
+        self.fence_follower()
         self.cluster.expire_transactional_ids()
         self.cluster.unfence(self.follower)
         self.settle()

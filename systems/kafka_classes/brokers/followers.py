@@ -8,6 +8,7 @@ from __future__ import annotations
 from typing import Final
 
 from logproof.checkers.environment.choices import Choices
+from logproof.checkers.results.time_bounds import longest_ms
 from logproof.checkers.results.violation import Property
 from logproof.systems.kafka_classes.brokers.aimed_faults import AimedRun
 from logproof.systems.kafka_classes.brokers.batches import draw_batch_size
@@ -21,7 +22,7 @@ OLD_SESSIONS = Property(
     "REP-5", "fetches_of_old_sessions_are_refused", "a leader refuses a fetch from before the restart of its follower"
 )
 LAG_MS_MAX: Final = 30_000
-"""replica.lag.time.max.ms."""
+"""replica.lag.time.max.ms, which `DrivenBroker.java` sets."""
 EPISODES: Final = 4
 
 
@@ -97,7 +98,7 @@ class Followers:
             self.fetch(quick)
         ms = self.choices.pick((LAG_MS_MAX - 1, self.choices.between(0, LAG_MS_MAX - 1, "lag in ms")), "lag")
         self.require_full_isr(ms, f"they have lagged for only {ms} ms")
-        isr = self.isr_after(LAG_MS_MAX * 3 // 2 - ms)
+        isr = self.isr_after(longest_ms(LAG_MS_MAX) - ms)
         LEAVES_ISR.require(slow not in isr, f"broker {slow} stays in the ISR")
         STAYS_IN_ISR.require(quick in isr, f"broker {quick} leaves the ISR, though it has all records")
 

@@ -8,6 +8,7 @@ from typing import Final
 
 from logproof.checkers.environment.choices import Choices
 from logproof.checkers.fuzzers.components.harness import Harness
+from logproof.checkers.results.time_bounds import longest_ms
 from logproof.checkers.results.violation import Property, Violation
 from logproof.checkers.rules.replication import OTHER_LEADER_EPOCHS_ARE_REFUSED
 from logproof.systems.kafka_classes.brokers.aimed_faults import (
@@ -26,7 +27,7 @@ from logproof.systems.kafka_classes.brokers.cluster import (
 )
 from logproof.systems.kafka_classes.brokers.counterexamples import Counterexample, Player
 from logproof.systems.kafka_classes.brokers.decisions import Decisions
-from logproof.systems.kafka_classes.brokers.followers import Followers
+from logproof.systems.kafka_classes.brokers.followers import LAG_MS_MAX, Followers
 from logproof.systems.kafka_classes.brokers.markers import MarkerFaults
 from logproof.systems.kafka_classes.brokers.producer_states import KafkaProducerStates
 from logproof.systems.kafka_classes.brokers.producers import (
@@ -135,9 +136,14 @@ class ReplicationRun(BrokersRun):
         stalled, follower = (broker for broker in BROKERS if broker != leader)
         self.announce(f"broker {stalled} stops fetching, and a producer sends a record to broker {leader}")
         cluster.request(leader, "Produce", value="held")
-        for step in range(2 * STALLED_STEPS):
+        for step in range(4 * STALLED_STEPS):
             if step == STALLED_STEPS:
-                cluster.check_isr(leader)
+                cluster.check_isr(leader, longest_ms(LAG_MS_MAX))
+            if step == 2 * STALLED_STEPS:
+                if "held" in cluster.logs.acknowledged.values():
+                    break
+                cluster.read_metadata(leader)  # the smaller ISR may have come with a new leader epoch
+                cluster.read_metadata(follower)
             cluster.poll(follower, holds_fetches_back=True)
             for message in cluster.state.messages:
                 cluster.deliver(message)

@@ -118,6 +118,7 @@ class DrivenBroker implements AlterPartitionManager {
         File folder = new File(driver.folder, Integer.toString(id));
         config = CONFIGS.computeIfAbsent(folder.getPath(), path -> new KafkaConfig(Map.of(
             "node.id", Integer.toString(id), "process.roles", "broker", "log.dirs", path, "replica.fetch.backoff.ms", "0",
+            "replica.lag.time.max.ms", "30000", // LAG_MS_MAX of the runs, whatever the default of the build is
             "controller.quorum.voters", "3000@controller:9093", "controller.listener.names", "CONTROLLER"), false));
         cache = new KRaftMetadataCache(id, () -> KRaftVersion.KRAFT_VERSION_1);
         var failures = new LogDirFailureChannel(1);
