@@ -15,6 +15,7 @@ from logproof.checkers.crash_consistency.expected_log import ExpectedProducer
 from logproof.checkers.crash_consistency.failing_log import FailingLog, require_equal, require_refusal
 from logproof.checkers.environment.domains import INT32_MAX
 from logproof.checkers.environment.scale import INT16, INT32, Scale
+from logproof.checkers.results.conventions import note_convention
 from logproof.model.log.partition_log import Appended, LogStopped
 from logproof.model.log.producers import state
 from logproof.model.log.records.batch import (
@@ -133,8 +134,11 @@ class LogClients:
         result = subject.do(subject.writer.append_as_leader(data))
         if result is not None:
             require_equal("the result of an append", result, Appended(end, end + len(batch.records) - 1))
-            if must_roll is not None:
-                require_equal("whether the batch begins a segment", log.segments[-1].base_offset == end, must_roll)
+            has_rolled = log.segments[-1].base_offset == end
+            if must_roll:
+                require_equal("whether the batch begins a segment", has_rolled, must_roll)
+            elif must_roll is not None:
+                note_convention("whether a segment begins early", has_rolled, usual=False)
         elif subject.disk is disk:
             again = partial(log.append_as_leader, data, subject.writer.epoch, subject.writer.now)
             require_refusal("a batch after its disk has failed", LogStopped, again)

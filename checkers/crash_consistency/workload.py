@@ -28,6 +28,7 @@ from logproof.checkers.crash_consistency.expected_log import (
 from logproof.checkers.crash_consistency.expected_retention import start_after_retention
 from logproof.checkers.crash_consistency.recovered_log import Recovery, contents
 from logproof.checkers.environment.disk.disk import SimulatedDisk
+from logproof.checkers.results.conventions import note_convention
 from logproof.model.log.compaction.cleaner import LogCleaner
 from logproof.model.log.partition_log import PartitionLog
 from logproof.model.log.records.batch import peek_header, set_offset_and_epoch
@@ -257,13 +258,17 @@ class Writer:
         """Delete the first segments, as the retention settings demand."""
         before = self.expected
         start = start_after_retention(self.log, self.now)
-        # Retention moves the start only to the beginning of a segment, and all earlier segments were flushed.
-        flushed = max(before.flushed_end, start) if start > before.start else before.flushed_end
-        after = replace(before, start=start, flushed_end=flushed)
+
+        def after() -> ExpectedLog:
+            """A pass may leave segments to the next one. The fuzzer `log-limits` requires that it makes progress."""
+            note_convention("the log start offset after retention", self.log.log_start_offset, start)
+            reached = min(max(self.log.log_start_offset, before.start), start)
+            # Retention moves the start only to the beginning of a segment, and all earlier segments were flushed.
+            flushed = max(before.flushed_end, reached) if reached > before.start else before.flushed_end
+            return replace(before, start=reached, flushed_end=flushed)
+
         meanwhile = (AllowedOutcome(before, before.flushed_end, start_min=before.start, start_max=start),)
-        return PendingOperation(
-            lambda: self.log.apply_retention(self.now), meanwhile, lambda: after, safe_end=before.end
-        )
+        return PendingOperation(lambda: self.log.apply_retention(self.now), meanwhile, after, safe_end=before.end)
 
     # ------------------------------------------------------------------------------------------------------- compaction
 

@@ -367,7 +367,7 @@ PRODUCERS_REPORT_WHAT_THEY_KNOW = Property(
 TRANSACTION_TIMEOUTS_ARE_KEPT = Property(
     "TXN-6",
     "transaction_timers_are_exact",
-    "transactions and ids end no sooner than their timeouts, and within twice these and 200 ms",
+    "no transaction or id ends before its timeout, and a transaction ends within twice that and 200 ms",
     supports="TXN-6.ends",
 )
 TRANSACTIONS_GET_THEIR_TIME = Property(

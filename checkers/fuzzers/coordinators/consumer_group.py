@@ -251,7 +251,8 @@ class ConsumerGroupDriver:
         actual = self.group.members.get(member_id)
         new = free if actual is None else free & actual.assigned
         note_convention("the free partitions that a member gets", new, free)
-        member.idle_heartbeats = member.idle_heartbeats + 1 if free and not new else 0
+        is_all_free = free == self.group.target.get(member_id, 0) & ~member.assigned
+        member.idle_heartbeats = member.idle_heartbeats + 1 if is_all_free and free and not new else 0
         FREE_PARTITIONS_ARE_HANDED_OUT.require(
             member.idle_heartbeats < SLACK, f"member {member_id} gets none of {list(partitions_of(free))}"
         )

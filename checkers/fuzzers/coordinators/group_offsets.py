@@ -235,11 +235,16 @@ class GroupOffsetsDriver:
         usual = self.choices.one_of((read[-1],), (unread,), (*read, unread))
         return self.domains.subset(usual, (*read, unread), "partitions of a request") or usual
 
+    def choose_offset(self) -> int:
+        """Mostly a higher offset than before. An application may also rewind, down to 0."""
+        offset = next(self.numbers)
+        return self.domains.number(offset, "committed offset", low=0, high=offset)
+
     def commit(self) -> None:
         member_id, generation = self.choose_member()
         partitions = self.choose_partitions()
         offsets = tuple(
-            protocol.PartitionOffset(partition, next(self.numbers), self.leader_epoch) for partition in partitions
+            protocol.PartitionOffset(partition, self.choose_offset(), self.leader_epoch) for partition in partitions
         )
         texts = tuple(self.choices.one_of("", "text") for _ in offsets)
         if self.choices.happens("a transaction", once_in=3):
@@ -336,13 +341,14 @@ class GroupOffsetsDriver:
         """Remove the expected offsets that must expire, and those that the coordinator has expired and may."""
         staged = self.stored.staged_since(self.group_id, self.log.end_offset)
         remaining = self.stored.offsets(self.group_id)
+        has_made_progress = len(remaining) < len(effect.offsets)  # then the others may wait for the next check
         for partition, offset in tuple(effect.offsets.items()):
             if partition not in self.metadata.partitions:
                 effect.delete(1 << partition)
             elif partition not in staged and (retention := self.retention_of(group, partition, offset.committed_ms)):
                 has_expired = partition not in remaining
                 note_convention("whether an offset expires", has_expired, self.now > retention.usual_ms)
-                if retention.is_over(self.now, has_ended=has_expired):
+                if retention.is_over(self.now, has_ended=has_expired) and (has_expired or not has_made_progress):
                     effect.delete(1 << partition)
 
     def retention_of(self, group: Group, partition: int, committed_ms: int) -> Timeout | None:

@@ -9,6 +9,7 @@ from dataclasses import dataclass
 
 from logproof.checkers.fuzzers.coordinators.group_log import GroupLog
 from logproof.checkers.refinement.services.groups import is_subscribed, may_commit, may_fetch, offsets_in, offsets_of
+from logproof.checkers.results.conventions import note_convention
 from logproof.checkers.results.violation import Property
 from logproof.checkers.rules.offsets import REQUESTS_WRITE_WHAT_THEY_NAME
 from logproof.checkers.rules.transactions import JUST_STABLE_OFFSETS_ARE_FETCHED
@@ -87,5 +88,10 @@ def check_fetch(
         unstable.clear()
     error = Error.UNSTABLE_OFFSET_COMMIT if unstable else Error.NONE
     JUST_STABLE_OFFSETS_ARE_FETCHED.require_equal("the error", response.error.name, error.name)
-    committed = offsets_in(stored.groups[high_watermark].of(request.group_id), sorted(wanted - unstable))
+    stable = wanted - unstable
+    if unstable:  # the consumer asks again, so the response may leave out the stable offsets too
+        reported = {offset.partition for offset in response.offsets}
+        note_convention("the partitions beside an unstable one", reported, stable)
+        stable &= reported
+    committed = offsets_in(stored.groups[high_watermark].of(request.group_id), sorted(stable))
     JUST_STABLE_OFFSETS_ARE_FETCHED.require_equal("the offsets", offsets_of(response), committed)

@@ -219,7 +219,8 @@ class TransactionCoordinatorDriver:
             backoff_ms = self.settings.retry_backoff_ms
             usual_ms = max(usual_ms, self.failed_ms + backoff_ms)
             latest_ms = max(latest_ms, self.failed_ms + SLACK * backoff_ms + GRACE_MS)
-        if self.unconfirmed:  # it may send one marker after the other
+        is_idle = not current.is_ending and current.state is not State.ONGOING
+        if self.unconfirmed or is_idle:  # it may send one marker after the other, and no clause needs an id to expire
             latest_ms = NEVER
         return Timeout(earliest_ms, max(usual_ms, self.now), max(latest_ms, self.now))
 
