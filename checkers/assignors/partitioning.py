@@ -16,6 +16,7 @@ from functools import partial
 import numpy as np
 from numpy.typing import NDArray
 
+from logproof.checkers.environment.domains import Domains
 from logproof.checkers.results.scope import Examined
 from logproof.checkers.search.trial import TrialRun
 from logproof.model.client.partitioner import StickyBytes
@@ -79,8 +80,10 @@ def partition_of_key(key: bytes, partitions: int) -> int:
 
 def wrong_partitions(run: TrialRun, partition_of: Callable[[bytes, int], int] = partition_of_key) -> str:
     """PART-1: a random key that goes to another partition than its murmur2 hash says."""
+    domains = Domains(run.choices, lambda line: run.note(str(line)))
+    length_max = domains.number(KEY_BYTES_MAX, "length of long keys", high=1 << 12)
     for _ in range(KEYS_OF_A_RUN):
-        key = run.choices.some_bytes(KEY_BYTES_MAX, "key")
+        key = domains.non_null_key(run.choices.some_bytes(KEY_BYTES_MAX, "key"), length_max)
         run.note(f"a producer sends the key {key!r}")
         (hashed,) = murmur2_of_many(np.frombuffer(key, np.uint8)[None, :]).tolist()
         for partitions in PARTITION_COUNTS:

@@ -98,7 +98,7 @@ class LogClients:
 
     def draw_key(self) -> bytes:
         key = self.domains.pick(KEYS, "key", 0, 255)
-        return self.domains.compacted_key(key, length_max=6) if isinstance(key, bytes) else b"key%d" % key
+        return self.domains.non_null_key(key, length_max=6) if isinstance(key, bytes) else b"key%d" % key
 
     def draw_value(self) -> bytes | None:
         usual = b"value%d" % self.subject.writer.now

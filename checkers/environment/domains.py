@@ -110,8 +110,8 @@ class Domains:
         long_ones = (last_byte.rjust(length_max, b"x") for last_byte in (b"1", b"2"))
         return self.choices.pick((b"", None, b"\0", b"\xff", *long_ones), f"kind of any {what}")
 
-    def compacted_key(self, usual: bytes, length_max: int) -> bytes:
-        """Like `payload`, for a topic that refuses records without a key."""
+    def non_null_key(self, usual: bytes, length_max: int) -> bytes:
+        """Like `payload`, where a record must have a key, as in a compacted topic."""
         key = self.payload(usual, "key", length_max)
         return usual if key is None else key
 

@@ -173,7 +173,7 @@ class BrokersDriver:
     def produce(self) -> None:
         partition, broker = self.choose_replica()
         usual_keys = self.choices.pick(((b"a",), (b"b",), (b"a", b"b")), "keys")
-        keys = [self.domains.compacted_key(key, length_max=4) for key in usual_keys]
+        keys = [self.domains.non_null_key(key, length_max=4) for key in usual_keys]
         count = self.domains.number(len(keys), "records of a batch", high=RECORDS_MAX)
         values = self.scale.padding(once_in=8), *[self.domains.payload(b"", "value", length_max=4)] * count
         batch = encode(

@@ -235,7 +235,7 @@ class ReplicasDriver:
 
     def draw_key_and_value(self, usual_value: bytes) -> tuple[bytes, bytes | None]:
         one_of = self.choices.one_of
-        key = self.domains.compacted_key(one_of(b"a", b"b", b"c", b"d"), length_max=2)
+        key = self.domains.non_null_key(one_of(b"a", b"b", b"c", b"d"), length_max=2)
         return key, self.domains.payload(one_of(usual_value, usual_value, None), "value", len(usual_value))
 
     def write(self) -> None:

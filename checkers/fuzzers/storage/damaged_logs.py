@@ -213,7 +213,7 @@ class DamagedLogDriver:
     def next_batch(self, number: int) -> Batch:
         timestamp = number + self.choices.between(0, 4, "timestamp")
         count = self.domains.number(self.choices.one_of(1, 2), "records of a batch", high=16)
-        key = self.domains.compacted_key(b"k", length_max=4)
+        key = self.domains.non_null_key(b"k", length_max=4)
         value = self.domains.payload(b"v", "value", length_max=4)
         records = [Record(offset, timestamp, key, value) for offset in range(count)]
         producer_id = self.choices.one_of(None, *self.producer_ids)

@@ -11,8 +11,8 @@ from logproof.model.protocol import Error
 from logproof.systems.group_coordinator.classic.deadlines import Deadlines
 from logproof.systems.group_coordinator.classic.group import STABLE, Change, Group, Terms, read_group
 from logproof.systems.group_coordinator.classic.responses import (
+    MEMBERS_ARE_TOLD_THEIR_GENERATION,
     REPLACED,
-    TOLD,
     check_joined,
     check_request,
     check_synced,
@@ -85,7 +85,9 @@ class CheckedGroup:
         name = request.data["memberId"] or next(
             iter(new_members), self.group.holder_of(request.data.get("groupInstanceId"))
         )
-        TOLD.require(name in after.members, f"the {request.api} is not refused, and its sender is no member")
+        MEMBERS_ARE_TOLD_THEIR_GENERATION.require(
+            name in after.members, f"the {request.api} is not refused, and its sender is no member"
+        )
         return str(name)
 
     def wait(self, ms: int) -> None:
@@ -120,7 +122,7 @@ class CheckedGroup:
             if member is None or not (member.awaits_join if api == "JoinGroup" else member.awaits_sync):
                 del self.waiting[api, name]
                 is_told = waiting_sender not in self.open_requests or (member is None and name != change.replaced)
-                (REPLACED if name == change.replaced else TOLD).require(
+                (REPLACED if name == change.replaced else MEMBERS_ARE_TOLD_THEIR_GENERATION).require(
                     is_told, f"the {api} of {name} gets no response"
                 )
 
