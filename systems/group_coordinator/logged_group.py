@@ -51,6 +51,7 @@ FENCING_ERRORS: Final = {
 }
 UNFENCED_COMMIT: Final = "a commit with an unknown member id or an outdated epoch is accepted"
 REFUSED_COMMIT: Final = "a member can't commit a partition that it has had since the epoch of the commit"
+CURRENT_EPOCH_NEEDED: Final = "a commit needs the current epoch of its member, as before KIP-1251"
 STRICTER_COMMIT: Final = "a member can't commit a partition that it does not have, even at its current epoch"
 Data = Mapping[str, Any]
 
@@ -172,7 +173,9 @@ class LoggedGroup:
             inherited = (member.since.get(number) == 0 for number in partitions_of(member.assigned))
             excuses(HEIRS_COMMIT_IN_TIME, epoch < member.epoch and any(inherited))
         elif epoch > JOINS and all(self.accepts(FIXED, member, epoch, one) for one in named):
-            raise Refused(REFUSED_COMMIT)
+            if epoch == member.epoch:
+                raise Refused(REFUSED_COMMIT)
+            note_difference(CURRENT_EPOCH_NEEDED)
         elif may_commit == named:
             note_difference(STRICTER_COMMIT)
 

@@ -58,3 +58,7 @@ NO_SYNC_TIMEOUT = ablation(
     "G07, KAFKA-12890: a member that sends heartbeats but no SyncGroup stays in the group, which waits for ever.",
     Expect("group_settles", 8, BOUNDS | {"partitions": 1, "instances": 0}),
 )
+ANY_MEMBER_MAY_LEAD = ablation(
+    "any_member_may_lead",
+    "Any member that has joined may lead the next generation. This does no harm, but a search has twice the states.",
+)

@@ -102,6 +102,8 @@ def may_lead(s: State, leader: int) -> bool:
     """Whether a member may lead the next generation. Only an empty group has no leader."""
     if leader == NONE:
         return s.group.members == 0
+    if ablations.ANY_MEMBER_MAY_LEAD:
+        return contains(s.awaiting_join, leader)
     return contains(s.awaiting_join, leader) and (
         leader == s.group.leader or not contains(s.awaiting_join, s.group.leader)
     )
