@@ -111,8 +111,19 @@ def forgotten_expansions(record: ServersRecord) -> Iterator[str]:
             for before, grown in pairwise(states):
                 is_pending = sent_at and before.ms / 1000 <= sent_at[-1] and event.seconds < grown.ms / 1000
                 successors = [state.leader for state in states if state.ms > grown.ms and state.leader != broker]
-                if is_pending and set(successors[:1]) & (set(grown.isr) - set(before.isr)):
+                is_elected = set(successors[:1]) & (set(grown.isr) - set(before.isr))
+                if is_pending and is_elected and next_leader_lacks_record(record, name, event.seconds, grown.ms / 1000):
                     yield name
+
+
+def next_leader_lacks_record(record: ServersRecord, partition: str, since: float, until: float) -> bool:
+    """Whether a record was acknowledged between two times, at an offset that the next leader's log does not reach."""
+    values = {event.words[0] for event in record.events if event.kind == "sends" and event.words[1] == partition}
+    events = (event for event in record.events if event.kind == "acknowledged" and since <= event.seconds <= until)
+    offsets = [int(event.words[1]) for event in events if event.words[0] in values]
+    lines = (event.words[0] for event in record.log_lines(f"Leader {partition} ") if event.seconds > until)
+    start = re.search(r"from offset (\d+)", next(lines, ""))
+    return start is not None and any(offset >= int(start[1]) for offset in offsets)
 
 
 def lost_last_replicas(record: ServersRecord) -> Iterator[str]:

@@ -95,6 +95,7 @@ class Program(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
     def __post_init__(self) -> None:
         require_plain_settings(self.settings)
+        require_known("value of acks", [str(self.settings.get("acks", "all"))], ["1", "-1", "all"])
 
     @property
     def has_group(self) -> bool:
@@ -143,6 +144,10 @@ class Script(msgspec.Struct, frozen=True, forbid_unknown_fields=True, kw_only=Tr
             hosts = (host for host in (step.host, step.peer) if not ROLE.fullmatch(host))
             require_known("host", hosts, [*self.nodes, *names])
             require_known("broker", step.brokers, self.broker_ids)
+            if step.action == "tell":
+                scripted = (program.name for program in self.programs if program.is_scripted)
+                require_known("scripted program", [step.host], scripted)
+                require_known("partition", step.subject.split()[1:], self.partitions)
 
     @property
     def broker_ids(self) -> range:

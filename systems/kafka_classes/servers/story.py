@@ -18,7 +18,7 @@ ALWAYS_TOLD: Final = ("fault", "awaited", "killed", "exit", "uncaught", "error",
 TOLD_REQUESTS: Final = ("AlterPartition", "DeleteRecords")
 HARMFUL_IF_LATE: Final = ("WriteTxnMarkers", "EndTxn", "TxnOffsetCommit", "OffsetCommit", "AlterPartition")
 TOLD_LINES: Final = re.compile(
-    r"^logs error (?!.*(BROKER_HEARTBEAT|but it was missing))|due to timeout|'s state is "
+    r"^logs error (?!.*(BROKER_HEARTBEAT|but it was missing|NotEnoughReplicas))|due to timeout|'s state is "
     r"|Leader \S+ .*starts at leader epoch|Truncating to offset|below high watermark|Couldn't find leader"
     r"|marked as failed|Incremented log start offset"
 )

@@ -11,7 +11,14 @@ final class ScriptedWriter extends Writer {
             callUntilDone("initTransactions", producer::initTransactions);
         }
         emit("ready");
+        boolean isOpen = false;
         for (List<String> command : Programs.commands()) {
+            boolean ends = List.of("commit", "abort").contains(command.get(0));
+            if (ends && !isOpen) { // as after a restart
+                emit("missed:", command.get(0), "without a transaction");
+                continue;
+            }
+            isOpen = command.get(0).equals("begin") || (isOpen && !ends);
             switch (command.get(0)) {
                 case "send" -> sendNewRecord(Programs.partition(command.get(1)));
                 case "begin" -> {

@@ -72,7 +72,7 @@ def test_a_run_violates_a_property_and_its_twin_does_not(lines, log_start, name)
             "forgotten-expansion",
             (
                 "state 1 123 12 -; n1 request AlterPartition to n7; n1 output Skipped the become-leader for a-0; "
-                f"{ACKNOWLEDGED}; state 1 123 123 -; state [3|2] 123 123 -"
+                f"{ACKNOWLEDGED}; state 1 123 123 -; state 3 123 123 -; n3 output Leader a-0 from offset [0|1]"
             ),
         ),
     ],

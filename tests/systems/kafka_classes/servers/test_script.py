@@ -45,6 +45,8 @@ def test_the_servers_run_only_if_they_are_named():
         ({}, {"steps": [{"action": "hold request", "subject": "Fech"}]}, "the API 'Fech' must be one of Produce, "),
         ({}, {"steps": [{"action": "tell", "host": "p0", "subject": "sned"}]}, "at `$.script.steps[0]`"),
         ({}, {"steps": [{"action": "await output", "subject": "a\tb"}]}, "must be printable"),
+        ({}, {"steps": [{"action": "tell", "host": "p0", "subject": "send a-1"}]}, "'a-1' must be one of a-0"),
+        ({}, {"steps": [{"action": "tell", "host": "n1", "subject": "begin"}]}, "'n1' must be one of p0"),
         ({}, {"topics": {"a": [[4]]}}, "the broker 4 must be one of 1, 2, 3"),
         ({}, {"settings": {"metadata.log.dir": "data"}}, "name no file"),
     ],
