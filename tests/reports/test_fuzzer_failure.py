@@ -10,7 +10,9 @@ from math import inf
 
 import pytest
 
+from logproof.checkers.evidence.edits import old_code
 from logproof.checkers.evidence.fuzzing import check_of_seeds
+from logproof.checkers.evidence.results import model_changes
 from logproof.checkers.evidence.results.runner import Result
 from logproof.checkers.results.violation import Property
 from logproof.checkers.rules import rebalancing
@@ -113,9 +115,11 @@ def test_ci_annotates_the_changed_function_and_the_guard_and_saves_the_run_for_u
     results = [Result(check, check.run())]
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("GITHUB_WORKSPACE", str(ROOT))
-    changed = {"model/cluster/replica.py:Replica.next_high_watermark"}
+    monkeypatch.setattr(model_changes, "model_at_last_commit", dict)
+    changes = model_changes.ModelChanges(tmp_path, {})
+    changes.functions = {"model/cluster/replica.py:Replica.next_high_watermark"}
     folder = verify.failures_folder(Namespace(format="github"))
-    annotations = list(annotate(verify.with_stories(results, inf, changed, folder)))
+    annotations = list(annotate(verify.with_stories(results, inf, changes, folder)))
 
     places = [re.match(r"::error file=(.+?),line=(\d+),", annotation).groups() for annotation in annotations]
     function, guard = ((file, (ROOT / file).read_text().splitlines()[int(line) - 1]) for file, line in places)
@@ -124,6 +128,11 @@ def test_ci_annotates_the_changed_function_and_the_guard_and_saves_the_run_for_u
     assert "log_end_offset" in guard[1]
     saved = re.search(r"to reproduce: logproof replay (logproof-failures/\S+\.json)", annotations[0])[1]
     assert logproof("replay", saved)[0] == 1
+
+    monkeypatch.setattr(old_code, "old_code_violates", lambda *_: True)
+    (older,) = verify.with_stories(results, inf, changes, folder)
+    assert older.outcome.story[0].startswith("not caused by the edit")
+    assert not any(line.startswith("changed:") for line in older.outcome.story)
 
 
 @pytest.mark.parametrize("name", ["members_keep_their_sessions", "leader_advance_high_watermark", "one_owner"])

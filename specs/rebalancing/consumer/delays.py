@@ -20,7 +20,7 @@ from logproof.specs.rebalancing.consumer.state import MEMBER, OWNED, PARTITIONS,
 OWNED_PARTITION_RELEASED = ablation(
     "owned_partition_released",
     "A coordinator that moves a member in steps frees a partition that the member's heartbeat still names.",
-    Expect("one_owner", 17, ablations.WITHOUT_COMMITS),
+    Expect("one_owner", 16, ablations.WITHOUT_COMMITS),
 )
 
 

@@ -18,7 +18,7 @@ def test_a_coordinator_may_move_its_members_in_any_steps(bounds):
 @pytest.mark.slow
 def test_no_step_may_free_a_partition_that_its_owner_names():
     found = explore(SPEC, ablations=["owned_partition_released"], commits=0, instances=0).verdict
-    assert (found.broken, len(found.trace.steps)) == ("one_owner", 17)
+    assert (found.broken, len(found.trace.steps)) == ("one_owner", 16)
 
 
 @pytest.mark.parametrize(("moves_every", "is_overdue"), [(10, False), (20, True)])
