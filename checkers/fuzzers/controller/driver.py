@@ -32,13 +32,14 @@ TARGETS: Final = tuple(target for size in (3, 2, 1) for target in permutations(r
 DETAILS: Final = BROKERS * 2 * 3 * len(TARGETS)
 """An event has one number for its details. Its remainders choose a broker, the partition, and a target or a size."""
 HEALING_ROUNDS: Final = 3
+TOPIC_NAMES: Final = TOPIC, OFFSETS_TOPIC, TRANSACTIONS_TOPIC
 
 
 def draw_reference(harness: Harness) -> ReferenceController:
     """The reference with the harness's bug. Its topic may be an internal one, and may have grown."""
     others = harness.scale.count("partitions", 0, above=1024)
-    topic = harness.choices.pick((TOPIC, TOPIC, OFFSETS_TOPIC, TRANSACTIONS_TOPIC), "name of the topic")
-    adds_partitions = bool(harness.choices.choose(4, "partitions are added"))
+    topic = TOPIC_NAMES[harness.choices.in_turn((0, 0, 0, 1, 1, 2, 2), "name of the topic")]
+    adds_partitions = bool(harness.choices.in_turn((0, 1, 1), "partitions are added"))
     if topic != TOPIC:
         harness.announce(f"topic t stands for {topic}")
     if adds_partitions:
