@@ -41,7 +41,6 @@ if TYPE_CHECKING:
     from logproof.checkers.history.check_result import CheckResult
     from logproof.checkers.history.linearizability.plain_class.any_result import AnyResult
     from logproof.checkers.results.verdict import Holds, Unknown, UserError, Violated
-    from logproof.checkers.traces.results import TraceResult
     from logproof.specs.language import (
         NONE,
         Ablation,
@@ -97,6 +96,7 @@ if TYPE_CHECKING:
         take,
         truncate,
     )
+    from logproof.systems.traces.results import TraceResult
     from logproof.testing.application_assertion import assert_app_holds
     from logproof.testing.assignor_assertion import assert_assignor_holds
     from logproof.testing.in_step import assert_in_step
@@ -194,7 +194,7 @@ _MODULES = {
     "Exploration": "logproof.checkers.explore.options",
     "SearchOptions": "logproof.checkers.explore.options",
     "CheckResult": "logproof.checkers.history.check_result",
-    "TraceResult": "logproof.checkers.traces.results",
+    "TraceResult": "logproof.systems.traces.results",
     "Holds": "logproof.checkers.results.verdict",
     "Unknown": "logproof.checkers.results.verdict",
     "UserError": "logproof.checkers.results.verdict",

@@ -22,25 +22,25 @@ from logproof.checkers.history.check_history import CheckOptions
 from logproof.checkers.history.check_recordings import check_recordings
 from logproof.checkers.history.check_result import CheckResult
 from logproof.checkers.history.consistency.hierarchy import LEVELS
+from logproof.checkers.history.events.history import History, Json
 from logproof.checkers.history.formats.json_lines import read_json_lines
 from logproof.checkers.history.formats.method_calls import reading_calls
-from logproof.checkers.history.history import History, Json
 from logproof.checkers.history.linearizability.models.own_model import resolve_model
-from logproof.checkers.history.recordings import ReadOptions, Recordings
+from logproof.checkers.history.reading.recordings import ReadOptions, Recordings
 from logproof.checkers.host.files.atomic_write import refuse_unwritable
 from logproof.checkers.host.files.decompress import UNPACKED_BYTES_MAX
 from logproof.checkers.host.load_spec import instantiate, load_spec
 from logproof.checkers.results.verdict import UserError, Violated
-from logproof.checkers.traces.check import check_logged
-from logproof.checkers.traces.lines import as_logged
-from logproof.checkers.traces.reading.files import read_files, read_steps
-from logproof.checkers.traces.results import TRIES_MAX, TraceOptions, TraceResult
 from logproof.specs.catalogue import NAMES, find_spec
 from logproof.specs.language import Spec
 from logproof.specs.language.instance import FIXED, Instance, variants
 from logproof.specs.language.nearest_names import hint_for
 from logproof.specs.language.properties import properties
 from logproof.specs.language.renamed_properties import current_property
+from logproof.systems.traces.check import check_logged
+from logproof.systems.traces.lines import as_logged
+from logproof.systems.traces.reading.files import read_files, read_steps
+from logproof.systems.traces.results import TRIES_MAX, TraceOptions, TraceResult
 
 Value = TypeVar("Value")
 

@@ -9,8 +9,8 @@ from typing import TypedDict
 
 from logproof.checkers.history.check_history import CheckOptions
 from logproof.checkers.history.check_recordings import Request
-from logproof.checkers.history.completeness import parse_kinds
-from logproof.checkers.history.settings import Isolation, Settings
+from logproof.checkers.history.events.completeness import parse_kinds
+from logproof.checkers.history.logs.settings import Isolation, Settings
 from logproof.checkers.results.verdict import UserError
 
 

@@ -21,9 +21,8 @@ from logproof.checkers.simulator.actions import (
     OnRequest,
     When,
 )
-from logproof.checkers.simulator.checks.check import Check
+from logproof.checkers.simulator.check import Check
 from logproof.checkers.simulator.clusters import cluster_with
-from logproof.checkers.simulator.explanation import explain
 from logproof.checkers.simulator.faults.clients import AbortTransaction, CloseConsumer, DeliverLate, Stall, TakeOver
 from logproof.checkers.simulator.faults.network import (
     DelayRequest,
@@ -44,11 +43,12 @@ from logproof.checkers.simulator.faults.operations import (
     ShutDown,
     TakeSnapshot,
 )
-from logproof.checkers.simulator.messages import Messages
 from logproof.checkers.simulator.run import Role
 from logproof.checkers.simulator.scenario import ALL_CHECKS, WITHOUT_SPECS, Scenario
 from logproof.checkers.simulator.scripted.cluster import ScriptedCluster, start_cluster
+from logproof.checkers.simulator.shrinking.explanation import explain
 from logproof.checkers.simulator.simulation import Simulation
+from logproof.checkers.simulator.statistics.messages import Messages
 from logproof.checkers.simulator.workload import (
     AlterTopic,
     CreateTopic,

@@ -11,8 +11,8 @@ from logproof.checkers.history.accounting.account import Account
 from logproof.checkers.history.accounting.pipelines import Throughput
 from logproof.checkers.history.accounting.table import Balance
 from logproof.checkers.history.check_result import CheckResult
-from logproof.checkers.history.grouping import Evidence
-from logproof.checkers.history.history import Json
+from logproof.checkers.history.events.grouping import Evidence
+from logproof.checkers.history.events.history import Json
 from logproof.checkers.history.labels import format_name, format_value
 from logproof.checkers.results.quantity import quantity
 

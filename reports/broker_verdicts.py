@@ -8,12 +8,12 @@ from dataclasses import replace
 from functools import partial
 from typing import Final
 
-from logproof.checkers.evidence.check import CheckOutcome, Evidence, GuaranteeCheck
-from logproof.checkers.evidence.results.coverage import Coverage
-from logproof.checkers.evidence.results.runner import Result
 from logproof.checkers.results.clauses import IN_PART, judge_clauses
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.verdict import VerdictName
+from logproof.checkers.verify.check import CheckOutcome, Evidence, GuaranteeCheck
+from logproof.checkers.verify.results.coverage import Coverage
+from logproof.checkers.verify.results.runner import Result
 from logproof.specs.catalogue.guarantees import GUARANTEES
 from logproof.systems.blackbox.expected import NOT_CHECKED, PROTOCOL, RANDOM, TRACE, Entry, Expected, missing_entries
 from logproof.systems.blackbox.played import LAST_REQUEST, Played

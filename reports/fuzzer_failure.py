@@ -7,12 +7,12 @@ from collections.abc import Collection, Iterator
 from pathlib import Path
 from typing import Final, NamedTuple
 
-from logproof.checkers.evidence.check import FailingSeed, Site
-from logproof.checkers.evidence.subjects import SUBJECTS
 from logproof.checkers.results.verdict import UserError
 from logproof.checkers.search.report import FailureReport, report_failure
 from logproof.checkers.search.seeds import run_seeds
 from logproof.checkers.simulator.exceptions import origin_of
+from logproof.checkers.verify.check import FailingSeed, Site
+from logproof.checkers.verify.subjects import SUBJECTS
 
 PLACE: Final = re.compile(r"\(((?:specs|model)/[\w/]+\.py):(\d+)\)")
 """How a guard and an exception of the model name their line."""

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from logproof.checkers.history.history import NIL, History
+from logproof.checkers.history.events.history import NIL, History
 
 SECOND = 1_000_000_000
 """One second in the unit of `History.time`."""

@@ -7,8 +7,8 @@ from itertools import islice
 
 import numpy as np
 
-from logproof.checkers.history.grouping import Evidence, Ints
-from logproof.checkers.history.history import NONE, EventType, History, Json, Kind
+from logproof.checkers.history.events.grouping import Evidence, Ints
+from logproof.checkers.history.events.history import NONE, EventType, History, Json, Kind
 
 REFERENCES = ("operations", "writers", "readers", "writer", "reader", "committer", "seen")
 """The fields of evidence that refer to operations."""

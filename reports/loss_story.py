@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
+from logproof.checkers.history.events.history import EventType, History
 from logproof.checkers.history.faults import Fault, faults_of
 from logproof.checkers.history.findings.losses import Losses, LossGroup, LostMessage
-from logproof.checkers.history.history import EventType, History
 from logproof.checkers.history.labels import format_name, format_value
 from logproof.checkers.results.quantity import quantity
 from logproof.reports.history_clock import Clock

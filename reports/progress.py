@@ -16,8 +16,8 @@ from logproof.checkers.results.printable import printable
 from logproof.specs.catalogue.guarantees import GUARANTEES
 
 if TYPE_CHECKING:  # a search needs no checks
-    from logproof.checkers.evidence.check import GuaranteeCheck
-    from logproof.checkers.evidence.results.runner import Result
+    from logproof.checkers.verify.check import GuaranteeCheck
+    from logproof.checkers.verify.results.runner import Result
 
 SECONDS_BETWEEN_LINES = 10.0
 SECONDS_BETWEEN_REDRAWS = 0.2

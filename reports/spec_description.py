@@ -11,12 +11,12 @@ from dataclasses import dataclass, replace
 from types import FunctionType
 from typing import Any
 
-from logproof.checkers.traces.contracts.catalogue import NEEDS_ALL_PARAMETERS, OTHER_ACTIONS, Contract, contract_of
-from logproof.checkers.traces.reads import definition_of
 from logproof.specs.contract_situations import Situation
 from logproof.specs.language import Array, Bag, Bool, ElementOf, Id, Int, Maybe, Nested, OneOf, Record, Seq, SetOf, Spec
 from logproof.specs.language.rebinding import outer_value
 from logproof.specs.language.schema import is_record
+from logproof.systems.traces.contracts.catalogue import NEEDS_ALL_PARAMETERS, OTHER_ACTIONS, Contract, contract_of
+from logproof.systems.traces.reads import definition_of
 
 
 @dataclass(frozen=True, slots=True)

@@ -15,7 +15,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from itertools import takewhile
 
-from logproof.checkers.history.history import NONE, EventType, History
+from logproof.checkers.history.events.history import NONE, EventType, History
 from logproof.checkers.history.labels import format_name, label
 from logproof.checkers.history.linearizability.check import NotLinearizable
 from logproof.checkers.results.printable import printable

@@ -9,13 +9,13 @@ from typing import Any, Final
 from logproof.checkers.results.printable import printable
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.verdict import WORST_FIRST
-from logproof.checkers.traces.contracts.coverage import NO_RULE
-from logproof.checkers.traces.contracts.follower import UNBOUNDED
-from logproof.checkers.traces.results import Mismatch, Row, SpecResult, TraceResult, position_of
-from logproof.checkers.traces.wording import ELEMENTS_MAX, listed
 from logproof.reports.spec_proof import show_bounds
 from logproof.specs.catalogue.guarantees import CLAUSES, GUARANTEES
 from logproof.specs.contract_situations import SITUATIONS
+from logproof.systems.traces.contracts.coverage import NO_RULE
+from logproof.systems.traces.contracts.follower import UNBOUNDED
+from logproof.systems.traces.results import Mismatch, Row, SpecResult, TraceResult, position_of
+from logproof.systems.traces.wording import ELEMENTS_MAX, listed
 
 RECORD_LENGTH_MAX: Final = 14
 

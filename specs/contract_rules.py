@@ -1,7 +1,7 @@
 """The rules of the contracts, by the names that verdicts and files of expected failures have for them.
 
 Most rules are guards of a contract's spec, written as `if CONDITION and enforce(Rule.NAME): return False`. The others
-need a history without bounds, or two contracts. `checkers.traces.contracts` checks those beside the specs.
+need a history without bounds, or two contracts. `systems.traces.contracts` checks those beside the specs.
 """
 
 from __future__ import annotations

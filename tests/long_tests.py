@@ -24,7 +24,7 @@ SOURCES_OF_TESTS = {
     "tests/testing": ("logproof/testing/",),
     "tests/reproductions": ("logproof/reproductions/", "docs/findings/"),
     "tests/guarantees": ("model/", "specs/", "checkers/"),
-    "tests/mutation": ("model/", "checkers/fuzzers/", "checkers/simulator/", "checkers/refinement/"),
+    "tests/mutation": ("model/", "checkers/reference/", "checkers/simulator/", "checkers/oracle/"),
 }
 """The areas of the tests that don't mirror the source. Otherwise `tests/specs/log/` is about `specs/log/`."""
 FAILED_LAST, CHANGED, OTHER = range(3)

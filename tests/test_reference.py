@@ -10,7 +10,7 @@ from logproof.checkers.history.anomalies.allowed import ALLOWED
 from logproof.checkers.history.anomalies.catalogue import EXPLANATIONS, SEVERITY_OF
 from logproof.checkers.history.findings.failure_rule import ON_REQUEST, OTHER_FINDINGS, RANKS
 from logproof.checkers.prove.catalogue import proofs
-from logproof.checkers.rules.assumed import clauses_assuming
+from logproof.checkers.reference.assumed import clauses_assuming
 from logproof.cli.catalogue import COMMANDS, EXAMPLES, ROLES
 from logproof.cli.help_text import roles_of, values_of
 from logproof.cli.main import make_parser, parsers_below

@@ -14,7 +14,7 @@ from functools import cache
 
 import pytest
 
-from logproof.checkers.fuzzers import bugs
+from logproof.checkers.reference import bugs
 from logproof.cli.catalogue import COMMANDS
 from logproof.reports import gallery
 from logproof.specs import catalogue

@@ -32,7 +32,7 @@ OWNERS = {
     ("checkers/environment/event_loop/stalls.py", "time"),
     ("checkers/environment/event_loop/kept_clocks.py", "datetime"),
     *(("checkers/environment/event_loop/replacements.py", name) for name in ("time", "datetime", "random")),
-    ("checkers/traces/logged_values.py", "datetime"),
+    ("systems/traces/logged_values.py", "datetime"),
     ("systems/wire/coders.py", "datetime"),
     ("logproof/reproductions/copying_workers.py", "datetime"),
 }
@@ -43,9 +43,9 @@ RUN_SPECS = {
     "checkers/compiler/translation/source.py",
     "checkers/compiler/translation/overflow.py",
     "checkers/counterexample/conditions.py",
-    "checkers/evidence/edits/rewriting.py",
+    "checkers/verify/edits/rewriting.py",
     "checkers/prove/mining/atoms.py",
-    "checkers/traces/split_properties.py",
+    "systems/traces/split_properties.py",
 }
 """The modules that compile functions of a spec, which Python has run already, or invariants guessed from its fields,
 or another version of the model."""
@@ -167,7 +167,6 @@ def test_tests_are_in_the_same_folders_as_what_they_test() -> None:
     packages |= {package.relative_to("logproof") for package in packages if package.is_relative_to("logproof")}
     with_tests = {file.parent for file in files if file.name.startswith("test_")}
     in_use = {folder for file in files if file.name != "__init__.py" for folder in file.parents}
-    packages |= {"guarantees/parts" / it.relative_to("model") for it in packages if it.parent == Path("model")}
     wrong = [f"there is tests/{folder}, but no {folder}" for folder in with_tests - packages - TESTS_OF_THE_WHOLE]
     wrong += [f"tests/{folder} is empty" for folder in {file.parent for file in files} - in_use]
     assert wrong == [], "\n".join(wrong)

@@ -1,4 +1,4 @@
-"""Records Apache Kafka for each rule of `checkers.evidence.history_rules`: once as it should be, and once as a control.
+"""Records Apache Kafka for each rule of `checkers.verify.history_rules`: once as it should be, and once as a control.
 
     python tools/record_rules.py FOLDER
 
@@ -18,8 +18,8 @@ from functools import partial
 from pathlib import Path
 from typing import Any, Final
 
+from logproof.checkers.history.events.history import Json
 from logproof.checkers.history.formats.json_lines_writer import Completion, Event, Recorder
-from logproof.checkers.history.history import Json
 from logproof.reproductions.rounds import NoVerdict, wait_until
 from logproof.systems.brokers.kafka_cluster import STOP_SECONDS, Broker, KafkaCluster
 from logproof.systems.kafka_client import requests

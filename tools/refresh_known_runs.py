@@ -16,23 +16,23 @@ from functools import partial
 from typing import Final
 
 from logproof.checkers.environment.choices import choices_from_seed
-from logproof.checkers.fuzzers.bugs import SavedBugRun, all_bugs, further_runs
-from logproof.checkers.fuzzers.moves import move_client, next_move
 from logproof.checkers.host.files.atomic_write import write_atomically
+from logproof.checkers.reference.bugs import SavedBugRun, all_bugs, further_runs
+from logproof.checkers.reference.moves import move_client, next_move
+from logproof.checkers.reference.quorum.checks.controllers import Controllers
+from logproof.checkers.reference.replication.checks.replicas import Replicas
 from logproof.checkers.results.violation import Violation
 from logproof.checkers.search.shrinking import SavableCase, shrink_case
 from logproof.checkers.simulator.bugs import PROFILES
-from logproof.checkers.simulator.checks.controllers import Controllers
-from logproof.checkers.simulator.checks.replicas import Replicas
 from logproof.checkers.simulator.options import EVENTS
 from logproof.checkers.simulator.plan import Plan, Replay
 from logproof.checkers.simulator.profiles.faults import draw_faults
 from logproof.checkers.simulator.profiles.workloads import draw_workload
-from logproof.checkers.simulator.repair import CRASHES
 from logproof.checkers.simulator.reproduce import HEALING_EVENTS
 from logproof.checkers.simulator.run import Role
 from logproof.checkers.simulator.scenario import ALL_CHECKS, WITHOUT_SPECS, Scenario
-from logproof.checkers.simulator.shrink import EventsCase
+from logproof.checkers.simulator.shrinking.repair import CRASHES
+from logproof.checkers.simulator.shrinking.shrink import EventsCase
 from logproof.checkers.simulator.simulation import Simulation
 from logproof.model.deployment import System
 from logproof.model.events import Message

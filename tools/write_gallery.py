@@ -7,9 +7,9 @@ from collections.abc import Sequence
 from itertools import chain
 
 from logproof.checkers.counterexample.file_format import from_violation, save
-from logproof.checkers.evidence.model_checking import expected_violations, search_violation
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.verdict import Violated
+from logproof.checkers.verify.model_checking import expected_violations, search_violation
 from logproof.reports.gallery import path_of
 from logproof.specs.catalogue import all_specs, find_spec
 

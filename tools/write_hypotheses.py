@@ -9,9 +9,9 @@ from __future__ import annotations
 
 import sys
 
+from logproof.checkers.assignors.proofs.any_group import proofs as assignors
 from logproof.checkers.prove.catalogue import find_proofs
 from logproof.checkers.prove.every_size.included import ProtocolProof
-from logproof.checkers.prove.proofs.any_group import proofs as assignors
 
 
 def main(names: list[str]) -> int:

@@ -5,7 +5,7 @@ linearizability. All other objects are checked for linearizability only. Another
 request. The messages of logs are also accounted for, group by group (`checkers.history.accounting`).
 
 An operation that no model covers may have changed what later operations return. Then only the history before the first
-such operation is checked. It can be violated, but the verdict is never "holds" (`checkers.history.coverage`). The
+such operation is checked. It can be violated, but the verdict is never "holds" (`models.coverage`). The
 verdict is also never "holds" if no operation succeeded, because then no client learned anything.
 """
 
@@ -18,16 +18,9 @@ import numpy as np
 
 from logproof.checkers.history.anomalies.analysis import Analysis, OtherFiles, analyse
 from logproof.checkers.history.check_result import CheckResult
-from logproof.checkers.history.completeness import declared_kinds
 from logproof.checkers.history.consistency.hierarchy import find_violations
-from logproof.checkers.history.coverage import (
-    find_uncovered_operations,
-    require_methods,
-    unify_register_operations,
-)
-from logproof.checkers.history.final_reads import final_reads
-from logproof.checkers.history.history import NIL, EventType, History, Json, Kind
-from logproof.checkers.history.initial_values import allow_any_initial_value, find_initial_value, set_initial_value
+from logproof.checkers.history.events.completeness import declared_kinds
+from logproof.checkers.history.events.history import NIL, EventType, History, Json, Kind
 from logproof.checkers.history.linearizability.all_cores import find_cores
 from logproof.checkers.history.linearizability.check import STEPS_MAX, Linearizability, check_linearizability
 from logproof.checkers.history.linearizability.models.catalogue import require_model
@@ -39,8 +32,22 @@ from logproof.checkers.history.log_ends import (
     has_only_stale_ends,
     with_ends_of_foreign_logs,
 )
-from logproof.checkers.history.message_ids import identify_by_field
-from logproof.checkers.history.model_choice import (
+from logproof.checkers.history.logs.message_ids import identify_by_field
+from logproof.checkers.history.logs.restarts import separate_restarts
+from logproof.checkers.history.logs.settings import Isolation, Settings
+from logproof.checkers.history.logs.window import without_the_past
+from logproof.checkers.history.models.coverage import (
+    find_uncovered_operations,
+    require_methods,
+    unify_register_operations,
+)
+from logproof.checkers.history.models.final_reads import final_reads
+from logproof.checkers.history.models.initial_values import (
+    allow_any_initial_value,
+    find_initial_value,
+    set_initial_value,
+)
+from logproof.checkers.history.models.model_choice import (
     LOG,
     NO_MODEL,
     OFFSETS,
@@ -52,14 +59,11 @@ from logproof.checkers.history.model_choice import (
     require_operations,
     weaker_model,
 )
-from logproof.checkers.history.own_events import without_own_events
-from logproof.checkers.history.restarts import separate_restarts
+from logproof.checkers.history.reading.own_events import without_own_events
 from logproof.checkers.history.result_anomalies import (
     with_anomalies,
 )
-from logproof.checkers.history.settings import Isolation, Settings
 from logproof.checkers.history.successes import missing_successes
-from logproof.checkers.history.window import without_the_past
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.scope import Examined, NotExamined
 from logproof.checkers.results.verdict import UserError

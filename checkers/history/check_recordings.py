@@ -24,19 +24,23 @@ from logproof.checkers.history.anomalies.analysis import Analysis, OtherFiles
 from logproof.checkers.history.anomalies.groups.across_files import analyse_member, check_across_files
 from logproof.checkers.history.check_history import CheckOptions, check_history
 from logproof.checkers.history.check_result import CheckResult
-from logproof.checkers.history.completeness import declared_kinds
+from logproof.checkers.history.events.completeness import declared_kinds
+from logproof.checkers.history.events.history import NONE, History, Json, Kind
 from logproof.checkers.history.findings.failure_rule import FailureRule, apply_failure_rule
 from logproof.checkers.history.formats.method_calls import (
     reading_calls,
 )
-from logproof.checkers.history.history import NONE, History, Json, Kind
 from logproof.checkers.history.labels import format_value
 from logproof.checkers.history.linearizability.check import Linearizability
-from logproof.checkers.history.message_ids import identify_by_field
-from logproof.checkers.history.model_choice import LOG, NO_MODEL, OFFSETS, applicable_models
-from logproof.checkers.history.own_events import without_own_events
-from logproof.checkers.history.recordings import Recordings
-from logproof.checkers.history.related_files import (
+from logproof.checkers.history.logs.message_ids import identify_by_field
+from logproof.checkers.history.logs.restarts import restarts
+from logproof.checkers.history.logs.settings import Isolation, Settings, isolation_of, subscribes
+from logproof.checkers.history.logs.subscriptions import choices_of_partitions
+from logproof.checkers.history.logs.topics import topic_of
+from logproof.checkers.history.models.model_choice import LOG, NO_MODEL, OFFSETS, applicable_models
+from logproof.checkers.history.reading.own_events import without_own_events
+from logproof.checkers.history.reading.recordings import Recordings
+from logproof.checkers.history.reading.related_files import (
     TOOLS,
     families_of,
     join_anomalies,
@@ -44,12 +48,8 @@ from logproof.checkers.history.related_files import (
     names_in,
     settings_for,
 )
-from logproof.checkers.history.restarts import restarts
 from logproof.checkers.history.result_anomalies import with_polls_without_result
-from logproof.checkers.history.settings import Isolation, Settings, isolation_of, subscribes
-from logproof.checkers.history.subscriptions import choices_of_partitions
 from logproof.checkers.history.tool_output.tool_file import FileOptions, canonical
-from logproof.checkers.history.topics import topic_of
 from logproof.checkers.results.scope import Examined, NotExamined
 from logproof.checkers.results.verdict import UserError
 

@@ -9,18 +9,18 @@ from logproof.checkers.history.accounting.account import Account
 from logproof.checkers.history.accounting.fates import Fates
 from logproof.checkers.history.anomalies.analysis import Analysis
 from logproof.checkers.history.consistency.violations import Inconsistency
-from logproof.checkers.history.coverage import (
-    UncoveredOperations,
-)
-from logproof.checkers.history.final_reads import FinalReads
-from logproof.checkers.history.grouping import Evidence
-from logproof.checkers.history.history import Json
+from logproof.checkers.history.events.grouping import Evidence
+from logproof.checkers.history.events.history import Json
 from logproof.checkers.history.linearizability.all_cores import Cores
 from logproof.checkers.history.linearizability.check import Linearizability
-from logproof.checkers.history.model_choice import (
+from logproof.checkers.history.logs.settings import Settings
+from logproof.checkers.history.models.coverage import (
+    UncoveredOperations,
+)
+from logproof.checkers.history.models.final_reads import FinalReads
+from logproof.checkers.history.models.model_choice import (
     NO_MODEL,
 )
-from logproof.checkers.history.settings import Settings
 from logproof.checkers.results.scope import Conclusion, Examined, NotExamined, Scope
 from logproof.checkers.results.verdict import VerdictName
 

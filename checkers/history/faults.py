@@ -14,7 +14,7 @@ from dataclasses import dataclass, replace
 
 import numpy as np
 
-from logproof.checkers.history.history import NIL, NONE, History, Json
+from logproof.checkers.history.events.history import NIL, NONE, History, Json
 from logproof.checkers.history.labels import format_value
 from logproof.checkers.history.missing_faults import FAULT_BEGINS
 

@@ -15,12 +15,12 @@ import unicodedata
 from collections.abc import Mapping, Sequence
 from itertools import groupby
 
+from logproof.checkers.history.events.history import NIL, NONE, EventType, History, Json, Kind
 from logproof.checkers.history.formats.method_calls import (
     CALL,
     RAW_VALUE,
     without_tags,
 )
-from logproof.checkers.history.history import NIL, NONE, EventType, History, Json, Kind
 from logproof.checkers.results.quantity import quantity
 
 NAME_MAX = 40

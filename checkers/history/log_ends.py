@@ -7,12 +7,12 @@ from dataclasses import replace
 import numpy as np
 
 from logproof.checkers.history.check_result import CheckResult
-from logproof.checkers.history.history import History, Kind
+from logproof.checkers.history.events.history import History, Kind
 from logproof.checkers.history.linearizability.calls import calls_of
 from logproof.checkers.history.linearizability.check import Linearizability
 from logproof.checkers.history.linearizability.log_order import ends_below_records, only_ends_are_stale
 from logproof.checkers.history.linearizability.models.catalogue import MODELS
-from logproof.checkers.history.model_choice import (
+from logproof.checkers.history.models.model_choice import (
     LOG,
 )
 

@@ -6,7 +6,7 @@ from typing import Final
 
 import numpy as np
 
-from logproof.checkers.history.history import NONE, History
+from logproof.checkers.history.events.history import NONE, History
 from logproof.checkers.results.quantity import quantity
 
 FAULTS: Final = "faults"

@@ -11,7 +11,7 @@ from logproof.checkers.history.anomalies.analysis import Analysis
 from logproof.checkers.history.anomalies.catalogue import anomalies_in
 from logproof.checkers.history.anomalies.groups.findings import check_groups
 from logproof.checkers.history.check_result import CheckResult
-from logproof.checkers.history.history import WITHOUT_RESULT
+from logproof.checkers.history.events.history import WITHOUT_RESULT
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.scope import NotExamined
 

@@ -7,9 +7,9 @@ from typing import Final
 
 import numpy as np
 
-from logproof.checkers.history.coverage import NEMESIS
+from logproof.checkers.history.events.history import NONE, EventType, History
 from logproof.checkers.history.faults import faults_of
-from logproof.checkers.history.history import NONE, EventType, History
+from logproof.checkers.history.models.coverage import NEMESIS
 from logproof.checkers.results.quantity import quantity
 
 NAMED_FAULTS_MAX: Final = 3

@@ -34,7 +34,7 @@ PRELOADED: Final = [
     "scipy.sparse.csgraph",
     "z3",
     RECORDING,
-    "logproof.checkers.evidence.results.runner",
+    "logproof.checkers.verify.results.runner",
     "logproof.checkers.explore.liveness.liveness",
     "logproof.checkers.explore.search.trace",
     "logproof.checkers.explore.symmetry.scalarsets",

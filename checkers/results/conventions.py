@@ -1,7 +1,7 @@
 """What the reference happens to do where a guarantee leaves it a choice, such as the order of two messages.
 
 A convention names no guarantee, and no run of `logproof verify` compares it. The regression tests in
-`tests/checkers/fuzzers/test_conventions.py` do, to show a change of behaviour that nobody has intended.
+`tests/checkers/reference/test_conventions.py` do, to show a change of behaviour that nobody has intended.
 """
 
 from __future__ import annotations

@@ -12,8 +12,8 @@ from functools import partial
 from typing import Final, Protocol
 
 from logproof.checkers.simulator.field_types import check_fields
+from logproof.checkers.simulator.network.requests import API_NAMES, api_of
 from logproof.checkers.simulator.rare_states import RareState
-from logproof.checkers.simulator.requests import API_NAMES, api_of
 from logproof.checkers.simulator.run import Role, Run
 from logproof.model.client.events import HandleRequest
 from logproof.model.cluster.partition import Partition

@@ -8,8 +8,8 @@ from traceback import walk_tb
 from types import FrameType
 from typing import Final
 
+from logproof.checkers.reference.replication.rules import NODES_RAISE_NO_EXCEPTION
 from logproof.checkers.results.violation import Violation
-from logproof.checkers.rules.replication import NODES_RAISE_NO_EXCEPTION
 
 MODEL: Final = "logproof.model."
 CHECKERS: Final = "logproof.checkers."

@@ -9,16 +9,16 @@ from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass, replace
 from typing import Final
 
-from logproof.checkers.refinement.quorum_oracle import ENTRIES, EPOCHS
+from logproof.checkers.reference.cluster.checks import convergence
+from logproof.checkers.reference.quorum.mapping.quorum_oracle import ENTRIES, EPOCHS
+from logproof.checkers.reference.quorum.rules import A_MAJORITY_COMMITS, CONTROLLERS_CONVERGE
+from logproof.checkers.reference.replication.rules import HEALTHY_CLUSTERS_SERVE
 from logproof.checkers.results.excuses import Named, broken_if, collect_excuses
 from logproof.checkers.results.violation import Violation, count_examined
-from logproof.checkers.rules.quorum import A_MAJORITY_COMMITS, CONTROLLERS_CONVERGE
-from logproof.checkers.rules.replication import HEALTHY_CLUSTERS_SERVE
-from logproof.checkers.simulator.checks import convergence
-from logproof.checkers.simulator.checks.check import Check
-from logproof.checkers.simulator.links import both_ways, draw_order
+from logproof.checkers.simulator.check import Check
+from logproof.checkers.simulator.network.links import both_ways, draw_order
+from logproof.checkers.simulator.network.scheduler import LATENCY_MS_MAX
 from logproof.checkers.simulator.run import Role, Run
-from logproof.checkers.simulator.scheduler import LATENCY_MS_MAX
 from logproof.model.client.events import CreateTopic, DeleteTopic, GrowTopic, Vanish
 from logproof.model.deployment import OUTSIDE
 from logproof.model.protocol import DeleteTopicsRequest, Error, RequestId, TopicsResponse

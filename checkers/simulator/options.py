@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 from typing import Final, NamedTuple
 
 from logproof.checkers.simulator.bugs import NO_BUGS, Profile, SystemSwitches
-from logproof.checkers.simulator.fault_recipes import FaultRecipe
+from logproof.checkers.simulator.faults.recipes import FaultRecipe
 
 EVENTS: Final = 2000
 """The default number of events that a run has under faults."""

@@ -11,7 +11,7 @@ from typing import Final, NamedTuple
 
 from msgspec import structs
 
-from logproof.checkers.simulator.requests import api_of
+from logproof.checkers.simulator.network.requests import api_of
 from logproof.checkers.simulator.run import Run
 from logproof.model.client.events import ClientEvent, GiveUp, HandleRequest, ReceiveResponse
 from logproof.model.client.network_client import Exchange

@@ -10,8 +10,8 @@ from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.scope import Conclusion, Examined, NotExamined, Scope
 from logproof.checkers.results.verdict import VerdictName
 from logproof.checkers.results.violation import Violation
-from logproof.checkers.simulator.coverage import Coverage
 from logproof.checkers.simulator.plan import Plan
+from logproof.checkers.simulator.statistics.coverage import Coverage
 
 UNCHECKED_SHARE_MAX: Final = 0.5
 """The verdict is unknown if the specs have not followed more than this share of the events, or if more than this share

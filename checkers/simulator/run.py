@@ -9,14 +9,14 @@ from enum import Enum
 from functools import cached_property
 
 from logproof.checkers.environment.choices import Choices
-from logproof.checkers.refinement.groups.follower import GroupFollower
+from logproof.checkers.reference.rebalancing.mapping.follower import GroupFollower
 from logproof.checkers.results.scope import NotExamined
 from logproof.checkers.results.violation import Violation
+from logproof.checkers.simulator.history.ledger import Ledger
 from logproof.checkers.simulator.history.recorder import Recorder
-from logproof.checkers.simulator.ledger import Ledger
-from logproof.checkers.simulator.links import Links
+from logproof.checkers.simulator.network.links import Links
+from logproof.checkers.simulator.network.scheduler import Scheduler
 from logproof.checkers.simulator.rare_states import RareStates
-from logproof.checkers.simulator.scheduler import Scheduler
 from logproof.model.client.events import HandleRequest
 from logproof.model.cluster.cluster import Cluster
 from logproof.model.deployment import Deployment, System

@@ -6,23 +6,29 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from typing import Final
 
+from logproof.checkers.reference.cluster.checks.clients import Clients, Resets, Writes
+from logproof.checkers.reference.cluster.checks.deadlines import Deadlines
+from logproof.checkers.reference.cluster.checks.rules import Rules
+from logproof.checkers.reference.cluster.checks.services import Services
+from logproof.checkers.reference.cluster.checks.specs import (
+    ClientSpecs,
+    GroupSpecs,
+    PartitionSpecs,
+    QuorumSpec,
+    ShareSpecs,
+)
+from logproof.checkers.reference.log.checks.log_specs import LogSpecs
+from logproof.checkers.reference.offsets.checks.offset_specs import OffsetSpecs
+from logproof.checkers.reference.quorum.checks.controllers import Controllers
+from logproof.checkers.reference.rebalancing.checks.groups import Groups
+from logproof.checkers.reference.rebalancing.checks.share_groups import ShareGroups
+from logproof.checkers.reference.replication.checks.replicas import Replicas
+from logproof.checkers.reference.replication.checks.waits import Waits
+from logproof.checkers.reference.transactions.checks.markers import Markers
+from logproof.checkers.reference.transactions.checks.transactions import Transactions
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.simulator.actions import Action
-from logproof.checkers.simulator.checks.check import Check
-from logproof.checkers.simulator.checks.clients import Clients, Resets, Writes
-from logproof.checkers.simulator.checks.controllers import Controllers
-from logproof.checkers.simulator.checks.deadlines import Deadlines
-from logproof.checkers.simulator.checks.groups import Groups
-from logproof.checkers.simulator.checks.log_specs import LogSpecs
-from logproof.checkers.simulator.checks.markers import Markers
-from logproof.checkers.simulator.checks.offset_specs import OffsetSpecs
-from logproof.checkers.simulator.checks.replicas import Replicas
-from logproof.checkers.simulator.checks.rules import Rules
-from logproof.checkers.simulator.checks.services import Services
-from logproof.checkers.simulator.checks.share_groups import ShareGroups
-from logproof.checkers.simulator.checks.specs import ClientSpecs, GroupSpecs, PartitionSpecs, QuorumSpec, ShareSpecs
-from logproof.checkers.simulator.checks.transactions import Transactions
-from logproof.checkers.simulator.checks.waits import Waits
+from logproof.checkers.simulator.check import Check
 from logproof.checkers.simulator.options import EVENTS
 from logproof.model.deployment import System
 from logproof.model.quorum.node import Settings as QuorumSettings

@@ -9,28 +9,28 @@ from functools import partial
 from typing import Final, TypeVar
 
 from logproof.checkers.environment.choices import choices_from_seed
-from logproof.checkers.history.history import History
-from logproof.checkers.refinement.oracle import WrongStep
-from logproof.checkers.refinement.spec_checker import SpecChecker
+from logproof.checkers.history.events.history import History
+from logproof.checkers.oracle.oracle import WrongStep
+from logproof.checkers.oracle.spec_checker import SpecChecker
+from logproof.checkers.reference.rebalancing.checks.groups import Groups
 from logproof.checkers.results.scope import NotExamined
 from logproof.checkers.results.verdict import VerdictName
 from logproof.checkers.results.violation import Violation
 from logproof.checkers.simulator.actions import Action, At
-from logproof.checkers.simulator.checks.check import Check, combine
-from logproof.checkers.simulator.checks.groups import Groups
-from logproof.checkers.simulator.coverage import coverage_of_run
-from logproof.checkers.simulator.disks import storage_of
+from logproof.checkers.simulator.check import Check, combine
 from logproof.checkers.simulator.exceptions import violation_from
+from logproof.checkers.simulator.faults.disks import storage_of
 from logproof.checkers.simulator.healing import ClusterHealing, QuorumHealing
 from logproof.checkers.simulator.history.clients import client_entries, read_all
 from logproof.checkers.simulator.history.recorder import Recorder
 from logproof.checkers.simulator.history.transactions import transaction_entries
-from logproof.checkers.simulator.messages import Messages, messages_of
+from logproof.checkers.simulator.network.scheduler import PROMPT
 from logproof.checkers.simulator.plan import Plan
 from logproof.checkers.simulator.result import Result
 from logproof.checkers.simulator.run import Run
 from logproof.checkers.simulator.scenario import Scenario
-from logproof.checkers.simulator.scheduler import PROMPT
+from logproof.checkers.simulator.statistics.coverage import coverage_of_run
+from logproof.checkers.simulator.statistics.messages import Messages, messages_of
 from logproof.model.cluster.cluster import Cluster
 from logproof.model.cluster.observer import Observer
 from logproof.model.deployment import Deployment, System

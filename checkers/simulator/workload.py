@@ -6,9 +6,9 @@ from dataclasses import dataclass, replace
 from typing import Final
 
 from logproof.checkers.environment.domains import Domains
-from logproof.checkers.refinement.partition_spec import RECORDS
+from logproof.checkers.reference.replication.mapping.partition_spec import RECORDS
 from logproof.checkers.simulator.actions import Action, Leader, believed_leaders
-from logproof.checkers.simulator.links import draw_order
+from logproof.checkers.simulator.network.links import draw_order
 from logproof.checkers.simulator.run import Amount, Run
 from logproof.model.client import events as client_events
 from logproof.model.cluster.events import Produce

@@ -12,13 +12,13 @@ from logproof.api import trace_instances
 from logproof.checkers.host.files.atomic_write import explained_errors
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.verdict import UserError
-from logproof.checkers.traces.check import check_logged
-from logproof.checkers.traces.reading.files import read_files
-from logproof.checkers.traces.results import TraceOptions, TraceResult
 from logproof.reports.trace_verdict import trace_lines
 from logproof.systems.blackbox.expected import NOT_CHECKED, TRACE, Entry, Expected
 from logproof.systems.blackbox.suite import Verdict
 from logproof.systems.faults.node_traces import NodeTrace
+from logproof.systems.traces.check import check_logged
+from logproof.systems.traces.reading.files import read_files
+from logproof.systems.traces.results import TraceOptions, TraceResult
 
 
 class CheckedTraces(NamedTuple):

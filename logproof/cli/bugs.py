@@ -7,8 +7,8 @@ from argparse import ArgumentParser, Namespace
 from dataclasses import asdict
 from typing import Any
 
-from logproof.checkers.evidence.model_checking import ExpectedViolation, options_for
 from logproof.checkers.results.verdict import UserError
+from logproof.checkers.verify.model_checking import ExpectedViolation, options_for
 from logproof.cli.injected_bugs import injected_bugs
 from logproof.cli.report import Report, emit
 from logproof.specs.catalogue import find_spec
@@ -59,7 +59,7 @@ def report_of(wanted: str | None) -> Report:
 
 def report_of_control(name: str) -> Report | None:
     """A control that is built into its check, so that no option injects it. None if there is no such control."""
-    from logproof.checkers.evidence.catalogue import all_checks  # noqa: PLC0415 - slow to import
+    from logproof.checkers.verify.catalogue import all_checks  # noqa: PLC0415 - slow to import
 
     pieces = (
         piece for check in all_checks() for piece in check.evidence if name in piece.catches and piece.kind in "SM"

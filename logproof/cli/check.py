@@ -14,9 +14,9 @@ from logproof.checkers.history.anomalies.catalogue import SEVERITY_OF
 from logproof.checkers.history.check_history import CheckOptions
 from logproof.checkers.history.check_recordings import check_recordings
 from logproof.checkers.history.check_result import CheckResult
-from logproof.checkers.history.completeness import EVENT_KINDS
 from logproof.checkers.history.consistency.hierarchy import LEVELS
-from logproof.checkers.history.detect import AUTO, FORMATS, Progress
+from logproof.checkers.history.events.completeness import EVENT_KINDS
+from logproof.checkers.history.events.history import History, Json
 from logproof.checkers.history.findings.failure_rule import (
     OTHER_FINDINGS,
     Assessment,
@@ -25,16 +25,15 @@ from logproof.checkers.history.findings.failure_rule import (
     parse_failure_rule,
 )
 from logproof.checkers.history.findings.losses import Losses
-from logproof.checkers.history.history import History, Json
 from logproof.checkers.history.linearizability.check import STEPS_MAX
 from logproof.checkers.history.linearizability.models.catalogue import MODELS
 from logproof.checkers.history.linearizability.models.own_model import OwnModel, resolve_model
-from logproof.checkers.history.recordings import ReadOptions, Recordings
-from logproof.checkers.history.settings import Settings
+from logproof.checkers.history.logs.settings import Settings
+from logproof.checkers.history.reading.detect import AUTO, FORMATS, Progress
+from logproof.checkers.history.reading.recordings import ReadOptions, Recordings
 from logproof.checkers.history.severity import SEVERITIES
 from logproof.checkers.host.files.decompress import UNPACKED_BYTES_MAX
 from logproof.checkers.results.verdict import UserError
-from logproof.checkers.traces.results import TRIES_MAX
 from logproof.cli.check_trace import add_trace_arguments, refuse_other_options, refuse_trace_options, run_trace
 from logproof.cli.help_text import Values
 from logproof.cli.model.units import size
@@ -45,6 +44,7 @@ from logproof.reports.history_verdict.json_form import SHOWN_JSON, as_json, loss
 from logproof.reports.history_verdict.progress import read_progress
 from logproof.reports.history_verdict.text import SHOWN, page_headline, remarks, report
 from logproof.specs.catalogue import NAMES
+from logproof.systems.traces.results import TRIES_MAX
 
 CORES_MAX = 12
 """The largest number of contradictions that are searched for each model, for a page or with --verbose."""

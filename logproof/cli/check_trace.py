@@ -7,14 +7,14 @@ from typing import Final
 
 from logproof.api import trace_instances
 from logproof.checkers.results.verdict import UserError
-from logproof.checkers.traces.check import check_logged
-from logproof.checkers.traces.reading.files import read_files
-from logproof.checkers.traces.reading.settings import read_expected_failures
-from logproof.checkers.traces.results import TRIES_MAX, TraceOptions, TraceResult
 from logproof.cli.options import add_list
 from logproof.cli.report import Report, emit
 from logproof.cli.spec_arguments import parse_bound
 from logproof.reports.trace_verdict import trace_json, trace_lines
+from logproof.systems.traces.check import check_logged
+from logproof.systems.traces.reading.files import read_files
+from logproof.systems.traces.reading.settings import read_expected_failures
+from logproof.systems.traces.results import TRIES_MAX, TraceOptions, TraceResult
 
 ONLY_FOR_TRACES: Final = ("hidden", "bug", "require", "expected_failures")
 OPTIONS: Final = frozenset(

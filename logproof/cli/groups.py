@@ -22,13 +22,18 @@ from logproof.cli.options import add_number
 from logproof.cli.report import Report, emit
 from logproof.reports.progress import status_line
 from logproof.specs.catalogue.known_bugs import KNOWN_BUGS
+from logproof.systems.apache_kafka.group_coordinator.checked_coordinator import CheckedCoordinator
+from logproof.systems.apache_kafka.group_coordinator.consumers import PARTITIONS, TOPIC
+from logproof.systems.apache_kafka.group_coordinator.kafka_coordinator import KafkaCoordinator
+from logproof.systems.apache_kafka.group_coordinator.search import (
+    STEPS_OF_A_RUN,
+    UNDISCLOSED,
+    CoordinatorViolation,
+    finding_of,
+)
+from logproof.systems.apache_kafka.group_coordinator.stored_log import Contents, load_folder
+from logproof.systems.apache_kafka.group_coordinator.subject import LOADS, case_in, run_consumers
 from logproof.systems.brokers.kafka_install import VERSION
-from logproof.systems.group_coordinator.checked_coordinator import CheckedCoordinator
-from logproof.systems.group_coordinator.consumers import PARTITIONS, TOPIC
-from logproof.systems.group_coordinator.kafka_coordinator import KafkaCoordinator
-from logproof.systems.group_coordinator.search import STEPS_OF_A_RUN, UNDISCLOSED, CoordinatorViolation, finding_of
-from logproof.systems.group_coordinator.stored_log import Contents, load_folder
-from logproof.systems.group_coordinator.subject import LOADS, case_in, run_consumers
 
 SEEDS = 100
 COLUMNS = ("group", "type", "state", "members", "offsets")

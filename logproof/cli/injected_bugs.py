@@ -27,7 +27,7 @@ def refuse_unknown_bug(name: str | None, known: Collection[str]) -> None:
 
 def injected_bugs() -> Iterator[KnownBug]:
     """Yield the bugs that can be injected, each with the subject of `logproof simulate` that shows it."""
-    from logproof.checkers.evidence.bug_table import injectable_bugs  # noqa: PLC0415 - it imports all fuzzers
+    from logproof.checkers.verify.bug_table import injectable_bugs  # noqa: PLC0415 - it imports all fuzzers
 
     for name, bug in injectable_bugs().items():
         subject = f"fuzzer {bug.fuzzers[0]}"

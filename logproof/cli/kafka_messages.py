@@ -8,7 +8,7 @@ from argparse import Namespace
 from typing import Final
 
 from logproof.checkers.results.printable import printable
-from logproof.systems.kafka_classes.build import KafkaBuild
+from logproof.systems.apache_kafka.classes.build import KafkaBuild
 
 TIME_IS_UP: Final = "the time of --max-seconds is up"
 STOPPED: Final = "--exitfirst has stopped the search"

@@ -8,7 +8,7 @@ from textwrap import fill
 from typing import Any, Final
 
 from logproof.checkers.results.verdict import UserError
-from logproof.checkers.simulator.fault_recipes import FAULT_RECIPES
+from logproof.checkers.simulator.faults.recipes import FAULT_RECIPES
 from logproof.checkers.simulator.scenarios.questions import QUESTIONS
 from logproof.cli.group_settings import possible_settings
 from logproof.cli.options import refuse_unknown

@@ -128,7 +128,7 @@ def run(arguments: Namespace) -> int:
 
 def _recipe_report(result: Recording, recipe: Recipe, arguments: Namespace) -> Report:
     """Whether a recording shows what its recipe promises."""
-    from logproof.checkers.history.detect import read_history  # noqa: PLC0415 - --help starts without
+    from logproof.checkers.history.reading.detect import read_history  # noqa: PLC0415 - --help starts without
     from logproof.cli.recording.recipe_outcome import build_story, check_recording  # noqa: PLC0415
 
     history = read_history(arguments.out)
@@ -173,7 +173,7 @@ def _refuse_real_system(arguments: Namespace, recipe: Recipe | None) -> None:
 
 def _verdict_report(result: Recording, arguments: Namespace) -> Report:
     """The verdict on the recording of a user's cluster, and under which faults it was made."""
-    from logproof.checkers.history.detect import read_history  # noqa: PLC0415 - --help starts without
+    from logproof.checkers.history.reading.detect import read_history  # noqa: PLC0415 - --help starts without
     from logproof.cli.recording.recipe_outcome import describe_verdict  # noqa: PLC0415
 
     verdict, lines = describe_verdict(read_history(arguments.out))

@@ -103,7 +103,7 @@ def find_file(given: Path) -> Path:
         return min(FOLDER.glob(f"*-{name}-*.json"))
     if name.isdecimal():
         raise UserError(f"{name}: there is no such file; to run a seed, use `logproof simulate cluster --seed {name}`")
-    from logproof.checkers.evidence.bug_search import save_run_of  # noqa: PLC0415 - it imports all fuzzers
+    from logproof.checkers.verify.bug_search import save_run_of  # noqa: PLC0415 - it imports all fuzzers
 
     if (found := save_run_of(name)) is not None:
         return found

@@ -5,14 +5,14 @@ from __future__ import annotations
 from argparse import Namespace
 from pathlib import Path
 
-from logproof.checkers.evidence.subjects import SUBJECTS
-from logproof.checkers.fuzzers.catalogue import fuzzer_of
 from logproof.checkers.host.files.json_input import Node
+from logproof.checkers.reference.fuzzers import fuzzer_of
 from logproof.checkers.results.printable import printable
 from logproof.checkers.results.verdict import UserError
 from logproof.checkers.search.saved import SavedChoices, read_choices
 from logproof.checkers.search.story import describe_violation, end_of_story
 from logproof.checkers.search.subject import Subject
+from logproof.checkers.verify.subjects import SUBJECTS
 from logproof.cli.debugger import debug_in_model
 from logproof.cli.report import Report, emit, no_verdict, print_text
 

@@ -10,10 +10,10 @@ from logproof.checkers.results.printable import printable
 from logproof.checkers.results.verdict import UserError
 from logproof.checkers.search.story import describe_violation, end_of_story
 from logproof.cli.report import Report, emit, no_verdict, print_text
-from logproof.systems.kafka_classes.build import VERSION_PATTERN, find_build
-from logproof.systems.kafka_classes.servers.part import play_until_shown, read_saved_script
-from logproof.systems.kafka_classes.servers.runner import Servers
-from logproof.systems.kafka_classes.servers.story import tell
+from logproof.systems.apache_kafka.classes.build import VERSION_PATTERN, find_build
+from logproof.systems.apache_kafka.servers.part import play_until_shown, read_saved_script
+from logproof.systems.apache_kafka.servers.runner import Servers
+from logproof.systems.apache_kafka.servers.story import tell
 
 TIMINGS_TRIED = 5
 

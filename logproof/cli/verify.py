@@ -17,18 +17,18 @@ from typing import TYPE_CHECKING, Final
 
 import msgspec
 
-from logproof.checkers.evidence.check import EFFORTS, Evidence, GuaranteeCheck, Site, simulated
-from logproof.checkers.evidence.results.coverage import Coverage, all_evidence, coverage_of, overall_verdict, verdict_of
-from logproof.checkers.evidence.results.git_revisions import checkout_root, is_run_from_checkout
-from logproof.checkers.evidence.results.kept_results import KeptResults
-from logproof.checkers.evidence.results.main_spec_runs import count_main_spec_runs
-from logproof.checkers.evidence.results.model_changes import ModelChanges
-from logproof.checkers.evidence.results.runner import FollowUp, Resources, Result, run_checks
 from logproof.checkers.host.clock import now
 from logproof.checkers.host.worker_processes import prepare_processes, processors
 from logproof.checkers.results.printable import printable
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.verdict import UserError
+from logproof.checkers.verify.check import EFFORTS, Evidence, GuaranteeCheck, Site, simulated
+from logproof.checkers.verify.results.coverage import Coverage, all_evidence, coverage_of, overall_verdict, verdict_of
+from logproof.checkers.verify.results.git_revisions import checkout_root, is_run_from_checkout
+from logproof.checkers.verify.results.kept_results import KeptResults
+from logproof.checkers.verify.results.main_spec_runs import count_main_spec_runs
+from logproof.checkers.verify.results.model_changes import ModelChanges
+from logproof.checkers.verify.results.runner import FollowUp, Resources, Result, run_checks
 from logproof.cli import broker_options as broker
 from logproof.cli.interruption import on_interrupt
 from logproof.cli.options import (
@@ -52,7 +52,7 @@ from logproof.specs.catalogue.guarantees import AREA_WORDS, AREAS, CORE, CORE_GU
 from logproof.specs.language.nearest_names import hint_for
 
 if TYPE_CHECKING:
-    from logproof.checkers.evidence.edits.advice import Advice
+    from logproof.checkers.verify.edits.advice import Advice
     from logproof.reports.fuzzer_failure import Explanation
 
 RESULTS: Final = "results"
@@ -148,7 +148,7 @@ def verify_reference(arguments: Namespace, ids: frozenset[str]) -> int:
     left_out: list[GuaranteeCheck] = []
     if not (results and arguments.exitfirst):
         if arguments.executor is None and (arguments.fresh or kept.sources.is_new):
-            prepare_processes("logproof.checkers.evidence.preloaded")
+            prepare_processes("logproof.checkers.verify.preloaded")
         checks, left_out = select_checks(arguments.ids, arguments.effort)
         checks = changes.aim(checks, has_extra_seeds=arguments.effort != "quick")
         results += results_of(checks, kept, deadline, arguments)
@@ -177,7 +177,7 @@ def find_advice(
     is_edit = bool(changes.functions or changes.files) and (arguments.since is not None or is_run_from_checkout())
     if not is_edit or any(result.outcome.is_violation for result in results):
         return None
-    from logproof.checkers.evidence.edits.kept_advice import advice_on  # noqa: PLC0415 - most runs have no edit
+    from logproof.checkers.verify.edits.kept_advice import advice_on  # noqa: PLC0415 - most runs have no edit
 
     return advice_on(changes, kept, arguments.effort, deadline, arguments.jobs or processors())
 
@@ -205,7 +205,7 @@ def run_first_seeds(changes: ModelChanges, ids: frozenset[str], deadline: float)
     """After an edit of the model, the first seed that reaches the edit and fails, if there is one."""
     if not changes.needs_first_seeds(ids):
         return []
-    from logproof.checkers.evidence.results.first_seeds import find_first_violation  # noqa: PLC0415 - slow to import
+    from logproof.checkers.verify.results.first_seeds import find_first_violation  # noqa: PLC0415 - slow to import
 
     failure = find_first_violation(changes, ids, FIRST_SEEDS_SHARE * (deadline - now()))
     if failure is None:
@@ -244,7 +244,7 @@ def left_out_evidence(checks: Sequence[GuaranteeCheck]) -> list[Evidence]:
 
 def goal_checks(results: Sequence[Result], effort: str) -> list[GuaranteeCheck]:
     """The check of the goals, if all runs that share them have passed. A quick run has too few for that."""
-    from logproof.checkers.evidence.fuzzing import check_of_goals  # noqa: PLC0415 - --help starts without
+    from logproof.checkers.verify.fuzzing import check_of_goals  # noqa: PLC0415 - --help starts without
 
     goals = [result.outcome.goals for result in results if result.outcome.goals is not None]
     have_passed = all(result.outcome.problem is None for result in results if result.check.may_examine)
@@ -279,7 +279,7 @@ def with_stories(results: Sequence[Result], deadline: float, changes: ModelChang
 
 def explain(result: Result, changes: ModelChanges, folder: Path, deadline: float) -> Explanation:
     """The story of a failing seed. It names the changed functions, unless the old code fails in the same way."""
-    from logproof.checkers.evidence.edits import old_code  # noqa: PLC0415 - --help starts without
+    from logproof.checkers.verify.edits import old_code  # noqa: PLC0415 - --help starts without
     from logproof.reports.fuzzer_failure import explain_seed  # noqa: PLC0415
 
     seed = result.outcome.failing_seed
@@ -329,7 +329,7 @@ def select_checks(names: Sequence[str], effort: str) -> tuple[list[GuaranteeChec
 
     Raises UserError if there are none to run.
     """
-    from logproof.checkers.evidence import catalogue, core  # noqa: PLC0415 - they import all engines
+    from logproof.checkers.verify import catalogue, core  # noqa: PLC0415 - they import all engines
 
     ids = select_guarantees(names)
     other_names = [name for name in names if name.lower() != CORE]

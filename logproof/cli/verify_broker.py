@@ -10,12 +10,12 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from typing import NamedTuple
 
-from logproof.checkers.evidence.results.coverage import Coverage, overall_verdict
-from logproof.checkers.evidence.results.runner import Result
 from logproof.checkers.host.files.atomic_write import explained_errors, write_atomically
 from logproof.checkers.host.files.json_input import Node
 from logproof.checkers.results.printable import printable
 from logproof.checkers.results.verdict import UserError, VerdictName
+from logproof.checkers.verify.results.coverage import Coverage, overall_verdict
+from logproof.checkers.verify.results.runner import Result
 from logproof.cli.broker_options import SCRIPTS
 from logproof.cli.broker_traces import TraceCheck
 from logproof.cli.connection import connection_settings

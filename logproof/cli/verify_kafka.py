@@ -29,13 +29,13 @@ from logproof.reports.gallery import FOLDER
 from logproof.reports.progress import status_line
 from logproof.specs.catalogue.guarantees import GUARANTEES
 from logproof.specs.language.nearest_names import hint_for
+from logproof.systems.apache_kafka.classes.build import VERSION_PATTERN, find_build
+from logproof.systems.apache_kafka.classes.expected import knows_the_clients, read_expected
+from logproof.systems.apache_kafka.classes.jvm import DriverError
+from logproof.systems.apache_kafka.classes.outcomes import Run
+from logproof.systems.apache_kafka.classes.parts import CLIENTS, SERVERS, Part, list_parts
+from logproof.systems.apache_kafka.classes.search import PREFIX, Fault, Search, subject_of
 from logproof.systems.brokers.kafka_install import java
-from logproof.systems.kafka_classes.build import VERSION_PATTERN, find_build
-from logproof.systems.kafka_classes.expected import knows_the_clients, read_expected
-from logproof.systems.kafka_classes.jvm import DriverError
-from logproof.systems.kafka_classes.outcomes import Run
-from logproof.systems.kafka_classes.parts import CLIENTS, SERVERS, Part, list_parts
-from logproof.systems.kafka_classes.search import PREFIX, Fault, Search, subject_of
 
 OPTIONS_OF_OTHER_TARGETS: Final = "start bootstrap nodes in_memory patience command_config strict fresh jobs executor"
 CLIENTS_LEFT_OUT: Final = (

@@ -8,9 +8,9 @@ from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from pathlib import Path
 
-from logproof.checkers.evidence.results.coverage import Coverage
-from logproof.checkers.evidence.results.runner import Result
 from logproof.checkers.host.files.atomic_write import write_atomically
+from logproof.checkers.verify.results.coverage import Coverage
+from logproof.checkers.verify.results.runner import Result
 from logproof.cli.report import Report, emit, shows_text
 from logproof.cli.terminal import print_command
 from logproof.reports.evidence.github import SUMMARY_VARIABLE, annotate, job_summary

@@ -18,7 +18,8 @@ from types import CodeType, ModuleType
 from typing import Any, Final
 
 from logproof.old_names.amendments import AMENDMENTS, BAG_OPERATORS, declare_bag_operators
-from logproof.old_names.tables import DISSOLVED, MEMBERS, MODULES, MOVED, NAMES, PACKAGES, pairs
+from logproof.old_names.moved_modules import DISSOLVED, MOVED
+from logproof.old_names.tables import MEMBERS, MODULES, NAMES, PACKAGES, pairs
 
 _MISSING: Final = object()
 

@@ -12,7 +12,7 @@ import sys
 from contextlib import ExitStack
 from functools import partial
 
-from logproof.checkers.history.history import Json
+from logproof.checkers.history.events.history import Json
 from logproof.reproductions.story import Story, Trial, installed_package
 from logproof.systems.faults.process import Service
 

@@ -16,7 +16,7 @@ from typing import Any, TypeVar
 from xmlrpc.client import ServerProxy
 
 from logproof.checkers.host.clock import now, sleep
-from logproof.checkers.simulator.links import NO_LINKS, cut_off_one
+from logproof.checkers.simulator.network.links import NO_LINKS, cut_off_one
 from logproof.reproductions.rounds import NoVerdict
 from logproof.reproductions.story import Story, Trial, installed_package
 from logproof.systems.faults.process import LOOPBACK

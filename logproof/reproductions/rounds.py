@@ -11,7 +11,7 @@ from typing import Literal, Protocol
 
 from logproof.checkers.history.anomalies.catalogue import EXPLANATIONS
 from logproof.checkers.history.check_result import CheckResult
-from logproof.checkers.history.history import History
+from logproof.checkers.history.events.history import History
 from logproof.checkers.host.clock import now, sleep
 from logproof.reports.history_verdict.explanation import explanation
 from logproof.systems.brokers.kafka_cluster import SETTINGS

@@ -9,7 +9,7 @@ from functools import partial
 from importlib import metadata
 from pathlib import Path
 
-from logproof.checkers.history.detect import read_history
+from logproof.checkers.history.reading.detect import read_history
 from logproof.checkers.results.verdict import UserError
 from logproof.reproductions.rounds import Case, Round, RoundResult, describe_cluster, result_of_history
 from logproof.systems.brokers.kafka_cluster import KafkaCluster, Layout

@@ -14,11 +14,11 @@ from dataclasses import dataclass, field, is_dataclass
 from enum import Enum
 from typing import Any, Literal, NamedTuple
 
+from logproof.checkers.history.events.history import Json
 from logproof.checkers.history.formats.method_calls import (
     encode,
     without_tags,
 )
-from logproof.checkers.history.history import Json
 from logproof.checkers.results.verdict import UserError
 
 Result = Literal["none", "optional", "required"]

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from logproof.checkers.crash_consistency.any_program import Crash, RecordedProgram
 from logproof.checkers.environment.disk.disk import Image
 from logproof.checkers.environment.recorded_files.folder import Change
+from logproof.checkers.reference.log.crash_consistency.any_program import Crash, RecordedProgram
 from logproof.checkers.results.quantity import quantity
 
 BYTES_SHOWN = 60

@@ -10,7 +10,13 @@ from functools import partial
 from pathlib import Path
 from typing import Any, NoReturn
 
-from logproof.checkers.crash_consistency.any_program import (
+from logproof.checkers.environment.disk.disk import Image
+from logproof.checkers.environment.disk.medium import Medium
+from logproof.checkers.environment.recorded_files.calls import without_flushes
+from logproof.checkers.environment.recorded_files.folder import write_folder
+from logproof.checkers.environment.recorded_files.readers import WatchedFolder
+from logproof.checkers.host.awaiting import run_to_end
+from logproof.checkers.reference.log.crash_consistency.any_program import (
     JOURNALED,
     MEDIA,
     Crash,
@@ -21,12 +27,6 @@ from logproof.checkers.crash_consistency.any_program import (
     record_program,
     simple_crashes,
 )
-from logproof.checkers.environment.disk.disk import Image
-from logproof.checkers.environment.disk.medium import Medium
-from logproof.checkers.environment.recorded_files.calls import without_flushes
-from logproof.checkers.environment.recorded_files.folder import write_folder
-from logproof.checkers.environment.recorded_files.readers import WatchedFolder
-from logproof.checkers.host.awaiting import run_to_end
 from logproof.checkers.results.verdict import UserError
 from logproof.testing.crash_message import draw_crash
 from logproof.testing.kept_files import shorten_path

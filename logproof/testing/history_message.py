@@ -12,10 +12,10 @@ import numpy as np
 from logproof.check_request import LogOptions, command_words
 from logproof.checkers.history.anomalies.catalogue import ACCOUNT_ANOMALIES, EXPLANATIONS
 from logproof.checkers.history.check_result import CheckResult
+from logproof.checkers.history.events.history import NONE, EventType, History, Json, Kind
 from logproof.checkers.history.findings.losses import LostMessage
-from logproof.checkers.history.history import NONE, EventType, History, Json, Kind
-from logproof.checkers.history.model_choice import NO_MODEL
-from logproof.checkers.history.producers import has_only_unordered_sends
+from logproof.checkers.history.logs.producers import has_only_unordered_sends
+from logproof.checkers.history.models.model_choice import NO_MODEL
 from logproof.checkers.results.printable import printable
 from logproof.checkers.results.verdict import UserError
 from logproof.reports.account_story import suggestions

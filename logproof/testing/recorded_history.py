@@ -34,8 +34,9 @@ from logproof.checkers.history.anomalies.groups.findings import GROUP_RULES
 from logproof.checkers.history.check_history import CheckOptions
 from logproof.checkers.history.check_recordings import check_recordings
 from logproof.checkers.history.check_result import CheckResult
-from logproof.checkers.history.completeness import declaration, parse_kinds
-from logproof.checkers.history.detect import read_history
+from logproof.checkers.history.events.completeness import declaration, parse_kinds
+from logproof.checkers.history.events.history import History, Json
+from logproof.checkers.history.events.process_names import name_of_process
 from logproof.checkers.history.findings.examined import unexamined
 from logproof.checkers.history.findings.failure_rule import OTHER_FINDINGS, SHORTENED_LOG
 from logproof.checkers.history.formats.json_lines_writer import LINE_FIELDS, Completion, Event, Recorder
@@ -44,11 +45,10 @@ from logproof.checkers.history.formats.method_calls import (
     encode,
     reading_calls,
 )
-from logproof.checkers.history.history import History, Json
 from logproof.checkers.history.linearizability.models.own_model import OwnModel, resolve_model
-from logproof.checkers.history.model_choice import LOG, OFFSETS
-from logproof.checkers.history.process_names import name_of_process
-from logproof.checkers.history.producers import PRODUCER_NAME
+from logproof.checkers.history.logs.producers import PRODUCER_NAME
+from logproof.checkers.history.models.model_choice import LOG, OFFSETS
+from logproof.checkers.history.reading.detect import read_history
 from logproof.checkers.results.printable import printable
 from logproof.checkers.results.verdict import UserError
 from logproof.reports.history_verdict.json_form import doubts

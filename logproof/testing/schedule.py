@@ -7,13 +7,13 @@ from dataclasses import dataclass
 from typing import Any
 
 from logproof.checkers.results.verdict import UserError
-from logproof.checkers.traces.fitting import capacities_of
-from logproof.checkers.traces.limits import Limit, Reached
 from logproof.specs.language import NONE, Record, SeqOf, is_full
 from logproof.specs.language.encoding import Words
 from logproof.specs.language.instance import BoundAction, Instance, Step
 from logproof.specs.language.nearest_names import hint_for
 from logproof.specs.language.schema import Scalar, Shape, Vector
+from logproof.systems.traces.fitting import capacities_of
+from logproof.systems.traces.limits import Limit, Reached
 
 FULL = "a container"
 """Stands among the bounds that were reached for a container that is full."""

@@ -7,7 +7,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from logproof.checkers.traces.results import TraceResult
+    from logproof.systems.traces.results import TraceResult
 
 
 class TraceNotes:

@@ -10,7 +10,7 @@ from logproof.checkers.results.quantity import quantity
 from logproof.reports.paragraphs import indented, text_width
 
 if TYPE_CHECKING:
-    from logproof.checkers.evidence.edits.advice import Advice
+    from logproof.checkers.verify.edits.advice import Advice
 
 NOTES_MAX: Final = 20
 TITLES: Final = {"fails": "fails", "untested": "untested", "not_tried": "not tried"}

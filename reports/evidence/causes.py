@@ -7,8 +7,8 @@ import re
 from functools import partial
 from pathlib import Path
 
-from logproof.checkers.evidence.results.runner import Result
 from logproof.checkers.host.cache_key.code import PACKAGE, folders
+from logproof.checkers.verify.results.runner import Result
 from logproof.specs.catalogue import NAMES, find_spec
 from logproof.specs.language import Eventually, Refinement
 from logproof.specs.language.properties import properties
@@ -49,7 +49,7 @@ def definition_of(name: str) -> Place | None:
         for function in (*spec.actions, *spec.invariants, *spec.step_properties):
             if function.__name__ == name:
                 return Path(function.__code__.co_filename), function.__code__.co_firstlineno
-    for file in sorted(file_of("checkers/rules").glob("*.py")):
+    for file in sorted(file_of("checkers/reference").glob("*/*rules.py")):
         before, found, _ = file.read_text(encoding="utf-8").partition(f'"{name}"')
         if found:
             return file, before.count("\n") + 1

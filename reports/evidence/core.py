@@ -6,11 +6,11 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from logproof.checkers.evidence.results.coverage import Coverage
-from logproof.checkers.evidence.results.runner import Result
+from logproof.checkers.reference.cluster.history_rules import LINEARIZABLE
 from logproof.checkers.results.quantity import quantity
-from logproof.checkers.rules.histories import LINEARIZABLE
-from logproof.checkers.simulator.sizes import CRASHES, NETWORK_PARTITIONS, RUNS
+from logproof.checkers.simulator.statistics.sizes import CRASHES, NETWORK_PARTITIONS, RUNS
+from logproof.checkers.verify.results.coverage import Coverage
+from logproof.checkers.verify.results.runner import Result
 from logproof.reports.evidence.table import REMARK, one_table
 from logproof.reports.evidence.text import describe_problems, summary
 from logproof.reports.paragraphs import indented, text_width

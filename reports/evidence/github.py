@@ -13,11 +13,11 @@ from itertools import chain
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from logproof.checkers.evidence.check import FAILED, UNKNOWN
-from logproof.checkers.evidence.results.coverage import Coverage
-from logproof.checkers.evidence.results.runner import Result
 from logproof.checkers.host.cache_key.code import PARTS
 from logproof.checkers.results.printable import printable, printable_lines
+from logproof.checkers.verify.check import FAILED, UNKNOWN
+from logproof.checkers.verify.results.coverage import Coverage
+from logproof.checkers.verify.results.runner import Result
 from logproof.reports.evidence.advice import TITLES
 from logproof.reports.evidence.causes import cause_of, file_of, place_of
 from logproof.reports.evidence.known_breaks import closing_sentence
@@ -26,7 +26,7 @@ from logproof.reports.evidence.text import QUICK_REMARK, summary
 from logproof.specs.catalogue.guarantees import Kind
 
 if TYPE_CHECKING:
-    from logproof.checkers.evidence.edits.advice import Note
+    from logproof.checkers.verify.edits.advice import Note
 
 SUMMARY_VARIABLE = "GITHUB_STEP_SUMMARY"
 """The environment variable that names the file of the summary."""

@@ -8,19 +8,19 @@ from dataclasses import dataclass, field, replace
 from itertools import filterfalse
 from typing import Any, Final, NamedTuple
 
-from logproof.checkers.evidence.check import CheckOutcome, Evidence, GuaranteeCheck
-from logproof.checkers.evidence.results.coverage import Coverage
-from logproof.checkers.evidence.results.runner import Result
 from logproof.checkers.results.clauses import IN_PART, ClauseVerdict, judge_clauses
 from logproof.checkers.results.printable import printable
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.verdict import VerdictName
+from logproof.checkers.verify.check import CheckOutcome, Evidence, GuaranteeCheck
+from logproof.checkers.verify.results.coverage import Coverage
+from logproof.checkers.verify.results.runner import Result
 from logproof.reports.paragraphs import indented, text_width
 from logproof.specs.catalogue.findings import findings_that_break
 from logproof.specs.catalogue.guarantees import GUARANTEES
-from logproof.systems.kafka_classes.assumptions import ASSUMPTIONS
-from logproof.systems.kafka_classes.build import KafkaBuild
-from logproof.systems.kafka_classes.expected import (
+from logproof.systems.apache_kafka.classes.assumptions import ASSUMPTIONS
+from logproof.systems.apache_kafka.classes.build import KafkaBuild
+from logproof.systems.apache_kafka.classes.expected import (
     ANY_FINDING,
     DIFFERS,
     RARE,
@@ -29,7 +29,7 @@ from logproof.systems.kafka_classes.expected import (
     entry_for_fault,
     entry_for_part,
 )
-from logproof.systems.kafka_classes.search import Fault, Search
+from logproof.systems.apache_kafka.classes.search import Fault, Search
 
 NEW: Final = "NEW"
 """Stands in place of the finding of a violation that none explains."""
@@ -106,7 +106,7 @@ class KafkaVerdicts:
         return "unknown" if has_gap or not self.clauses_of(guarantee).examined else "holds"
 
     def clauses_of(self, guarantee: str) -> ClauseVerdict:
-        """The clauses with cases. Each of their properties has a control in `tests/systems/kafka_classes`."""
+        """The clauses with cases. Each of their properties has a control in `tests/systems/apache_kafka/classes`."""
         return judge_clauses(
             guarantee, {rule.clause for search in self.searches for rule in search.examined(guarantee)}
         )

@@ -8,18 +8,18 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any, Final
 
-from logproof.checkers.evidence.check import CheckOutcome
-from logproof.checkers.evidence.results.runner import Result
 from logproof.checkers.results.printable import printable
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.verdict import VerdictName
+from logproof.checkers.verify.check import CheckOutcome
+from logproof.checkers.verify.results.runner import Result
 from logproof.reports.evidence.kafka_classes import RELIABLE_RUNS, result_of
-from logproof.systems.kafka_classes.build import KafkaBuild
-from logproof.systems.kafka_classes.comparison.observations import Observation, read_observations
-from logproof.systems.kafka_classes.comparison.search import Comparison, Example
-from logproof.systems.kafka_classes.exchanges import describe_fields, describe_value, shorten
-from logproof.systems.kafka_classes.expected import DIFFERS, RARE, Entry, entry_for_part
-from logproof.systems.kafka_classes.recorder import Step
+from logproof.systems.apache_kafka.classes.build import KafkaBuild
+from logproof.systems.apache_kafka.classes.comparison.observations import Observation, read_observations
+from logproof.systems.apache_kafka.classes.comparison.search import Comparison, Example
+from logproof.systems.apache_kafka.classes.exchanges import describe_fields, describe_value, shorten
+from logproof.systems.apache_kafka.classes.expected import DIFFERS, RARE, Entry, entry_for_part
+from logproof.systems.apache_kafka.classes.recorder import Step
 
 STEPS_SHOWN: Final = 40
 LINE_CHARACTERS_MAX: Final = 600

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Final
 
-from logproof.checkers.evidence.results.coverage import Coverage
+from logproof.checkers.verify.results.coverage import Coverage
 from logproof.specs.catalogue.findings import CURRENT_KAFKA, KAFKA, findings_that_break
 
 RELEASE: Final = f"{KAFKA} {CURRENT_KAFKA}"

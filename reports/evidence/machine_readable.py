@@ -11,11 +11,11 @@ from dataclasses import asdict
 from typing import Any
 from xml.etree.ElementTree import Element, SubElement, indent, tostring
 
-from logproof.checkers.evidence.check import Evidence
-from logproof.checkers.evidence.results.clause_specs import specs_of
-from logproof.checkers.evidence.results.coverage import Coverage, verdict_of
-from logproof.checkers.evidence.results.runner import Result
-from logproof.checkers.rules.assumed import clauses_assuming
+from logproof.checkers.reference.assumed import clauses_assuming
+from logproof.checkers.verify.check import Evidence
+from logproof.checkers.verify.results.clause_specs import specs_of
+from logproof.checkers.verify.results.coverage import Coverage, verdict_of
+from logproof.checkers.verify.results.runner import Result
 from logproof.reports.evidence.known_breaks import findings_of
 from logproof.reports.evidence.table import letters_of_clause
 from logproof.specs.catalogue.assumptions import ASSUMPTIONS

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from logproof.checkers.evidence.model_checking import evidence_of
-from logproof.checkers.evidence.results.clause_specs import specs_of
-from logproof.checkers.evidence.results.coverage import Coverage
-from logproof.checkers.evidence.results.main_spec_runs import MainSpecRuns, count_main_spec_runs
-from logproof.checkers.evidence.results.runner import Result
 from logproof.checkers.results.quantity import quantity
+from logproof.checkers.verify.model_checking import evidence_of
+from logproof.checkers.verify.results.clause_specs import specs_of
+from logproof.checkers.verify.results.coverage import Coverage
+from logproof.checkers.verify.results.main_spec_runs import MainSpecRuns, count_main_spec_runs
+from logproof.checkers.verify.results.runner import Result
 from logproof.specs.log import partition_log
 from logproof.specs.replication.kraft import with_clients
 

@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
-from logproof.checkers.evidence.check import Excused
-from logproof.checkers.evidence.results.clause_specs import specs_of
-from logproof.checkers.evidence.results.coverage import Coverage, status_of
-from logproof.checkers.evidence.results.runner import Result
+from logproof.checkers.reference.assumed import clauses_assuming
 from logproof.checkers.results.clauses import IN_PART
 from logproof.checkers.results.quantity import quantity
-from logproof.checkers.rules.assumed import clauses_assuming
+from logproof.checkers.verify.check import Excused
+from logproof.checkers.verify.results.clause_specs import specs_of
+from logproof.checkers.verify.results.coverage import Coverage, status_of
+from logproof.checkers.verify.results.runner import Result
 from logproof.reports.evidence.known_breaks import findings_of
 from logproof.reports.paragraphs import indented, text_width
 from logproof.specs.catalogue.assumptions import ASSUMPTIONS

@@ -6,13 +6,13 @@ from collections import Counter
 from collections.abc import Collection, Iterator, Sequence
 from itertools import groupby
 
-from logproof.checkers.evidence.check import CheckOutcome, Evidence, Excused, GuaranteeCheck
-from logproof.checkers.evidence.results.clause_specs import specs_of
-from logproof.checkers.evidence.results.coverage import SUPPORTING, Coverage, status_of, verdict_of
-from logproof.checkers.evidence.results.runner import Result
+from logproof.checkers.reference.assumed import assumptions_of, clauses_assuming
 from logproof.checkers.results.clauses import IN_PART
 from logproof.checkers.results.quantity import quantity
-from logproof.checkers.rules.assumed import assumptions_of, clauses_assuming
+from logproof.checkers.verify.check import CheckOutcome, Evidence, Excused, GuaranteeCheck
+from logproof.checkers.verify.results.clause_specs import specs_of
+from logproof.checkers.verify.results.coverage import SUPPORTING, Coverage, status_of, verdict_of
+from logproof.checkers.verify.results.runner import Result
 from logproof.reports.evidence.causes import cause_of
 from logproof.reports.evidence.known_breaks import describe_findings, findings_of
 from logproof.reports.evidence.main_specs import describe_main_specs

@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:  # commands that only need the folder start without the engines
-    from logproof.checkers.evidence.model_checking import ExpectedViolation
+    from logproof.checkers.verify.model_checking import ExpectedViolation
 
 FOLDER = Path(__file__).parent
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from logproof.checkers.counterexample.file_format import load
 from logproof.checkers.counterexample.replay import Replayed, replay
-from logproof.checkers.evidence.model_checking import expected_violations
 from logproof.checkers.results.verdict import UserError
+from logproof.checkers.verify.model_checking import expected_violations
 from logproof.reports.gallery import path_of
 from logproof.specs.catalogue import find_spec
 

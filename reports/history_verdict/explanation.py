@@ -6,7 +6,7 @@ import json
 from collections.abc import Iterator
 
 from logproof.checkers.history.check_result import CheckResult
-from logproof.checkers.history.history import History
+from logproof.checkers.history.events.history import History
 from logproof.checkers.history.linearizability.check import Linearizability, NotLinearizable
 from logproof.checkers.results.printable import printable
 from logproof.checkers.results.quantity import quantity

@@ -11,13 +11,13 @@ from logproof.checkers.history.accounting.account import Account
 from logproof.checkers.history.anomalies.analysis import Analysis, analyse
 from logproof.checkers.history.anomalies.metrics import consume_counts, unseen_over_time, worst_realtime_lag
 from logproof.checkers.history.check_result import CheckResult
+from logproof.checkers.history.events.history import History
 from logproof.checkers.history.findings.failure_rule import Assessment
 from logproof.checkers.history.findings.losses import Losses, LostMessage, losses_of
-from logproof.checkers.history.history import History
 from logproof.checkers.history.labels import label
 from logproof.checkers.history.linearizability.all_cores import Cores
 from logproof.checkers.history.linearizability.check import Linearizability, NotLinearizable
-from logproof.checkers.history.model_choice import LOG
+from logproof.checkers.history.models.model_choice import LOG
 from logproof.reports.loss_story import follow
 
 SHOWN_JSON = 32

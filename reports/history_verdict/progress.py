@@ -6,7 +6,7 @@ import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-from logproof.checkers.history.detect import Progress
+from logproof.checkers.history.reading.detect import Progress
 from logproof.checkers.host.clock import now
 from logproof.checkers.results.printable import printable
 

@@ -9,8 +9,9 @@ from dataclasses import replace
 
 from logproof.checkers.history.accounting.account import Account
 from logproof.checkers.history.check_result import CheckResult
+from logproof.checkers.history.events.grouping import Evidence
+from logproof.checkers.history.events.history import History, Json
 from logproof.checkers.history.faults import announced_faults, faults_of
-from logproof.checkers.history.final_reads import FinalReads
 from logproof.checkers.history.findings.failure_rule import (
     ON_REQUEST,
     OTHER_FINDINGS,
@@ -20,10 +21,9 @@ from logproof.checkers.history.findings.failure_rule import (
     HistoryFinding,
 )
 from logproof.checkers.history.findings.losses import Losses
-from logproof.checkers.history.grouping import Evidence
-from logproof.checkers.history.history import History, Json
 from logproof.checkers.history.missing_faults import describe_missing, missing_faults
-from logproof.checkers.history.model_choice import LOG
+from logproof.checkers.history.models.final_reads import FinalReads
+from logproof.checkers.history.models.model_choice import LOG
 from logproof.checkers.history.severity import SEVERITIES
 from logproof.checkers.results.printable import printable
 from logproof.checkers.results.quantity import quantity

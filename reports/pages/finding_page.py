@@ -11,14 +11,14 @@ import numpy as np
 from markdown_it import MarkdownIt
 from markupsafe import Markup
 
-from logproof.checkers.evidence.histories import FOLDER as RECORDED
-from logproof.checkers.evidence.histories import model_in
 from logproof.checkers.history.anomalies.catalogue import EXPLANATIONS
 from logproof.checkers.history.check_history import CheckOptions, check_history
 from logproof.checkers.history.check_result import CheckResult
-from logproof.checkers.history.detect import read_history
-from logproof.checkers.history.history import NONE, EventType, History
+from logproof.checkers.history.events.history import NONE, EventType, History
 from logproof.checkers.history.labels import format_name, label
+from logproof.checkers.history.reading.detect import read_history
+from logproof.checkers.verify.histories import FOLDER as RECORDED
+from logproof.checkers.verify.histories import model_in
 from logproof.reports.gallery.variants import counterexample_of
 from logproof.reports.history_clock import clock_of
 from logproof.reports.involved_operations import operation_at, references

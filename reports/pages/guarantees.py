@@ -6,12 +6,12 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from logproof.checkers.evidence.check import FAILED
-from logproof.checkers.evidence.results.coverage import Coverage, status_of, verdict_of
-from logproof.checkers.evidence.results.runner import Result
 from logproof.checkers.results.clauses import IN_PART
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.verdict import VerdictName
+from logproof.checkers.verify.check import FAILED
+from logproof.checkers.verify.results.coverage import Coverage, status_of, verdict_of
+from logproof.checkers.verify.results.runner import Result
 from logproof.reports.evidence.known_breaks import closing_sentence, describe_findings, findings_of
 from logproof.reports.evidence.table import HEADINGS, by_area, describe_assumption
 from logproof.reports.evidence.table import cell_of as count_clauses

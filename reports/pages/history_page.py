@@ -8,10 +8,10 @@ from dataclasses import dataclass
 import numpy as np
 
 from logproof.checkers.history.check_result import CheckResult
+from logproof.checkers.history.events.grouping import Evidence
+from logproof.checkers.history.events.history import NONE, History, Json
 from logproof.checkers.history.findings.failure_rule import Assessment, HistoryFinding
 from logproof.checkers.history.findings.losses import Losses, lost_acknowledgements
-from logproof.checkers.history.grouping import Evidence
-from logproof.checkers.history.history import NONE, History, Json
 from logproof.checkers.history.labels import format_name, label
 from logproof.checkers.history.severity import SEVERITIES
 from logproof.checkers.results.quantity import quantity

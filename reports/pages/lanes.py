@@ -10,7 +10,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from typing import NamedTuple
 
-from logproof.checkers.history.history import NONE, EventType
+from logproof.checkers.history.events.history import NONE, EventType
 from logproof.checkers.history.labels import format_name, format_value, label
 from logproof.reports.history_clock import Clock, clock_of
 from logproof.reports.timeline import Bar, Timeline, columns_of

@@ -17,8 +17,8 @@ from math import ceil, floor, log10
 import numpy as np
 from numpy.typing import NDArray
 
+from logproof.checkers.history.events.history import NIL, NONE, EventType, History
 from logproof.checkers.history.faults import faults_of
-from logproof.checkers.history.history import NIL, NONE, EventType, History
 from logproof.checkers.history.labels import format_name
 from logproof.reports.history_clock import SECOND, Clock, clock_of
 

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from logproof.checkers.traces.results import Mismatch, Row, TraceResult, position_of
 from logproof.reports.pages.page import render_page
 from logproof.reports.trace_verdict import cause_lines, code_lines, record_text, trace_lines
+from logproof.systems.traces.results import Mismatch, Row, TraceResult, position_of
 
 
 class Cell(NamedTuple):

@@ -1,4 +1,4 @@
-"""The assumptions under which clauses hold. A property names those that excuse its cases; see `checkers.rules`.
+"""The assumptions under which clauses hold. A property names those that excuse its cases; see `checkers.reference`.
 
 `logproof verify` counts the excused runs. If an assumption excuses more than its share, its clauses are unknown. The
 shares leave room above what the seeds give, so that a legal change of the model passes.

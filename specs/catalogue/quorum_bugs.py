@@ -113,7 +113,7 @@ QUORUM_BUGS = (
         ("KAFKA-14154",),
         reason_not_shown=(
             "The specs of replication have one controller, which never fails, and random runs of the cluster hardly "
-            "ever meet the bug. A test plays it step by step: tests/guarantees/parts/cluster/test_controller_quorum.py."
+            "ever meet the bug. A test plays it step by step: tests/model/cluster/test_controller_quorum.py."
         ),
     ),
     KnownBug(

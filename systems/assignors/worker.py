@@ -123,7 +123,7 @@ def prove(assignor: Assignor, request: Request) -> ProofAttempt:
     """What Z3 finds out about a plain function."""
     if not isinstance(assignor, PlainFunction):
         return ProofAttempt()
-    from logproof.checkers.prove.assignor_function.prover import FunctionProver  # noqa: PLC0415 - Z3 loads slowly
+    from logproof.checkers.assignors.proofs.assignor_function.prover import FunctionProver  # noqa: PLC0415 - Z3 loads slowly
 
     prover = FunctionProver(assignor, partial(limit_time, request.seconds), is_cooperative=request.is_cooperative)
     return prover.prove(request.rules, request.factor)

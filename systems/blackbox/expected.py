@@ -20,9 +20,9 @@ from typing import Final, NamedTuple
 from logproof.checkers.host.files.decompress import read_chunks
 from logproof.checkers.results.printable import printable
 from logproof.checkers.results.verdict import UserError
-from logproof.checkers.traces.reading.settings import require_rule
 from logproof.systems.blackbox.oracle import PROPERTIES, VISIBLE
 from logproof.systems.blackbox.steps import Script, Step, faults_of, parse_step, text_of
+from logproof.systems.traces.reading.settings import require_rule
 
 NOT_CHECKED: Final = "not checked"
 RANDOM = "random"

@@ -15,7 +15,7 @@ from pathlib import Path
 
 from logproof.checkers.host.cache_folder import cache_folder
 from logproof.checkers.results.verdict import UserError
-from logproof.systems.jvm.compiler import JAVA_MIN, options_for_jars, run_compiler
+from logproof.systems.apache_kafka.jvm.compiler import JAVA_MIN, options_for_jars, run_compiler
 
 VERSION = "4.4.0"
 """The default version. Several versions can be installed at the same time."""

@@ -10,13 +10,13 @@ from pathlib import Path
 from typing import Any
 
 from logproof.checkers.results.verdict import UserError
-from logproof.checkers.traces.logged_values import as_number
-from logproof.checkers.traces.reading.events import EVENT_KEYS, EventReader, flatten
-from logproof.checkers.traces.reading.files import find_object, is_cut_short
-from logproof.checkers.traces.reading.settings import Settings
 from logproof.specs.language.instance import at
 from logproof.specs.replication.contract import majority
 from logproof.systems.faults.aimed.view import Step
+from logproof.systems.traces.logged_values import as_number
+from logproof.systems.traces.reading.events import EVENT_KEYS, EventReader, flatten
+from logproof.systems.traces.reading.files import find_object, is_cut_short
+from logproof.systems.traces.reading.settings import Settings
 
 HEAD_BYTES = 1 << 12
 LINE_BYTES_MAX = 1 << 20

@@ -17,7 +17,7 @@ from threading import Lock
 from typing import Final
 
 from logproof.checkers.results.verdict import UserError
-from logproof.checkers.simulator.links import NO_LINKS, Links
+from logproof.checkers.simulator.network.links import NO_LINKS, Links
 from logproof.systems.faults.command import PORTS, PORTS_PER_NODE, check_placeholders, fill_in, free_block
 from logproof.systems.faults.node_traces import NodeTrace
 from logproof.systems.faults.nodes import LocalNodes

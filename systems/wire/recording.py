@@ -15,8 +15,8 @@ from collections.abc import Callable, Iterable, Iterator
 from itertools import count
 from typing import Final, NamedTuple
 
+from logproof.checkers.history.events.history import Json
 from logproof.checkers.history.formats.json_lines_writer import Event
-from logproof.checkers.history.history import Json
 from logproof.model.log.records.batch import NO_TIMESTAMP, CorruptBatch, records
 from logproof.model.log.records.record import Record
 from logproof.model.log.validation import split_batches

@@ -16,8 +16,8 @@ from dataclasses import dataclass
 from itertools import groupby
 from typing import Any
 
+from logproof.checkers.history.events.history import Json
 from logproof.checkers.history.formats.json_lines_writer import Completion
-from logproof.checkers.history.history import Json
 from logproof.systems.system import Client, OutcomeUnknown, Record, Refused, Sender, SendResult
 from logproof.systems.workload.schedule import Micro, Operation
 

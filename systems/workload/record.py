@@ -16,9 +16,9 @@ from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import cast
 
-from logproof.checkers.history.completeness import PAUSES, REBALANCES, SEEKS, SENDS, declaration
+from logproof.checkers.history.events.completeness import PAUSES, REBALANCES, SEEKS, SENDS, declaration
+from logproof.checkers.history.events.history import Json
 from logproof.checkers.history.formats.json_lines_writer import Event, Recorder
-from logproof.checkers.history.history import Json
 from logproof.checkers.history.missing_faults import FAULT_BEGINS, FAULTS, MISSING_FAULTS, describe_missing
 from logproof.checkers.host.clock import now
 from logproof.systems.system import OutcomeUnknown, Refused, System, Topics

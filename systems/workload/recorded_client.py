@@ -8,8 +8,8 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 
+from logproof.checkers.history.events.history import Json
 from logproof.checkers.history.formats.json_lines_writer import Event, Recorder
-from logproof.checkers.history.history import Json
 from logproof.checkers.host.clock import now
 from logproof.systems.kafka_client.librdkafka import COMMITTED
 from logproof.systems.system import Client, ClientSettings, Isolation

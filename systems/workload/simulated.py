@@ -15,10 +15,10 @@ from functools import partial
 from operator import attrgetter
 from typing import Final, NamedTuple
 
+from logproof.checkers.reference.transactions.checks.transactions import Transactions
 from logproof.checkers.results.verdict import UserError
 from logproof.checkers.simulator.actions import Action, AnyOf, Coordinator, Every, Leader, OnRequest, When
 from logproof.checkers.simulator.bugs import bugs_of
-from logproof.checkers.simulator.checks.transactions import Transactions
 from logproof.checkers.simulator.faults.clients import AbortTransaction, TakeOver
 from logproof.checkers.simulator.faults.network import Isolate, Network
 from logproof.checkers.simulator.faults.nodes import Kill, Pause

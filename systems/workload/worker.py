@@ -15,8 +15,8 @@ from dataclasses import dataclass, field
 from threading import Event as Flag
 from typing import cast
 
+from logproof.checkers.history.events.history import Json
 from logproof.checkers.history.formats.json_lines_writer import Event, Recorder
-from logproof.checkers.history.history import Json
 from logproof.checkers.host.clock import now
 from logproof.systems.system import Client, ClientSettings, OutcomeUnknown, Rebalance, Refused, System
 from logproof.systems.workload.operations import Outcome, invoke_value, perform

@@ -8,8 +8,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass
 
+from logproof.checkers.history.events.history import Json
 from logproof.checkers.history.formats.json_lines_writer import Event, Recorder
-from logproof.checkers.history.history import Json
 from logproof.systems.system import Client
 from logproof.systems.workload.operations import Outcome, invoke_value, perform
 from logproof.systems.workload.schedule import Operation

@@ -12,7 +12,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from logproof.checkers.history.history import NIL, NONE, Codes, EventType, History, Kind
+from logproof.checkers.history.events.history import NIL, NONE, Codes, EventType, History, Kind
 
 Ints = NDArray[np.int64]
 

@@ -12,7 +12,7 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from logproof.checkers.history.history import EventType, Kind
+from logproof.checkers.history.events.history import EventType, Kind
 from tests.benchmarks.generated_histories import registers, schedule
 from tests.benchmarks.test_linearizability import measured, warm_up
 

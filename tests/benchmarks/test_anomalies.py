@@ -16,8 +16,8 @@ import numpy as np
 import pytest
 
 from logproof.checkers.history.anomalies.catalogue import find_anomalies
-from logproof.checkers.history.history import NIL, History, Kind
-from logproof.checkers.history.settings import Settings
+from logproof.checkers.history.events.history import NIL, History, Kind
+from logproof.checkers.history.logs.settings import Settings
 from tests.checkers.history.anomalies.generated import Shape, generate_history
 
 SIZES = {"1 million": (12_500, 10), "10 million": (125_000, 120)}

@@ -6,8 +6,8 @@ import numpy as np
 import pytest
 from pytest_benchmark.fixture import BenchmarkFixture
 
-from logproof.checkers.history.builder import HistoryBuilder
-from logproof.checkers.history.history import NIL, EventType, History, Kind
+from logproof.checkers.history.events.builder import HistoryBuilder
+from logproof.checkers.history.events.history import NIL, EventType, History, Kind
 from tests.checkers.history.consistency.strongest import strongest_levels
 
 ROWS = 1_000_000

@@ -10,8 +10,8 @@ from statistics import geometric_mean
 
 import pytest
 
-from logproof.checkers.fuzzers.bugs import fuzzers_for
-from logproof.checkers.fuzzers.catalogue import FUZZERS, is_of_cluster
+from logproof.checkers.reference.bugs import fuzzers_for
+from logproof.checkers.reference.fuzzers import FUZZERS, is_of_cluster
 from logproof.checkers.search.seeds import run_seeds
 from logproof.checkers.simulator.bugs import PARTS
 from tests.mutation.runner import cpu_seconds

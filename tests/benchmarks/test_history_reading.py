@@ -20,7 +20,7 @@ PROCESSES, KEYS = 20, 100
 READ = """
 import re, resource, sys
 from pathlib import Path
-from logproof.checkers.history.detect import read_history
+from logproof.checkers.history.reading.detect import read_history
 history = read_history(Path(sys.argv[1]))
 used = resource.getrusage(resource.RUSAGE_SELF)
 memory = re.search(r"VmHWM:\\s*(\\d+) kB", Path("/proc/self/status").read_text())

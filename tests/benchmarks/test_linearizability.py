@@ -15,7 +15,7 @@ import numpy as np
 import pytest
 
 from logproof.checkers.explore.search.memory import peak_rss_bytes
-from logproof.checkers.history.history import NIL, EventType, History, Kind
+from logproof.checkers.history.events.history import NIL, EventType, History, Kind
 from logproof.checkers.history.linearizability.check import Linearizability, check_linearizability
 from tests.benchmarks.generated_histories import logs, registers, schedule
 from tests.checkers.history.histories import events, history_from

@@ -9,13 +9,13 @@ from statistics import median
 
 import pytest
 
-from logproof.systems.kafka_classes.servers.part import play_and_judge
-from logproof.systems.kafka_classes.servers.runner import Servers
-from logproof.systems.kafka_classes.servers.script import Program, Step
+from logproof.systems.apache_kafka.servers.part import play_and_judge
+from logproof.systems.apache_kafka.servers.runner import Servers
+from logproof.systems.apache_kafka.servers.script import Program, Step
 from tests.benchmarks.test_wire import usage_of
-from tests.systems.kafka_classes.conftest import kafka_build  # noqa: F401 - a fixture
-from tests.systems.kafka_classes.servers.real_world import play_with_real_processes
-from tests.systems.kafka_classes.servers.test_runs import busy_script
+from tests.systems.apache_kafka.classes.conftest import kafka_build  # noqa: F401 - a fixture
+from tests.systems.apache_kafka.servers.real_world import play_with_real_processes
+from tests.systems.apache_kafka.servers.test_runs import busy_script
 
 WARM_UP_RUNS = 3
 QUARTER = Step("sleep", ms=15_000)

@@ -7,8 +7,8 @@ import pytest
 from hypothesis import HealthCheck, Phase, find, settings
 from hypothesis.errors import NoSuchExample
 
-from logproof.checkers.fuzzers.bugs import fuzzers_for
-from logproof.checkers.fuzzers.catalogue import FUZZERS, is_of_cluster
+from logproof.checkers.reference.bugs import fuzzers_for
+from logproof.checkers.reference.fuzzers import FUZZERS, is_of_cluster
 from logproof.checkers.search.choice_case import shrink
 from logproof.checkers.search.hypothesis_choices import runs_of
 from logproof.checkers.search.seeds import run_seeds

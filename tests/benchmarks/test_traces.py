@@ -4,7 +4,7 @@ import pytest
 
 import logproof
 from logproof.checkers.host.clock import thread_seconds
-from tests.checkers.traces import long_traces
+from tests.systems.traces import long_traces
 
 TRACES = {"replication": long_traces.of_replication, "isr_contract": long_traces.of_isr_contract}
 

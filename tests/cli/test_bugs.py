@@ -7,8 +7,8 @@ import re
 
 import pytest
 
-from logproof.checkers.evidence.subjects import SUBJECTS
 from logproof.checkers.simulator.bugs import PARTS, bug_names
+from logproof.checkers.verify.subjects import SUBJECTS
 from logproof.specs.catalogue import all_specs, find_spec
 from logproof.specs.catalogue.known_bugs import KNOWN_BUGS
 from logproof.specs.language.instance import variants
@@ -78,7 +78,7 @@ def test_a_bug_that_no_command_shows_says_why() -> None:
     assert all(bool(bug.demonstrated_by or bug.simulated_by) != bool(bug.reason_not_shown) for bug in KNOWN_BUGS)
     text = run_command("bugs", "K13")[1]
     assert "No command shows it yet. The specs of replication have one controller" in text
-    assert text.endswith("tests/guarantees/parts/cluster/test_controller_quorum.py.")
+    assert text.endswith("tests/model/cluster/test_controller_quorum.py.")
 
 
 def test_bugs_are_listed_as_text_and_as_json() -> None:

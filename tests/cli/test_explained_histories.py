@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from logproof.checkers.evidence.histories import FOLDER as RECORDED
+from logproof.checkers.verify.histories import FOLDER as RECORDED
 from logproof.cli.main import main
 from tests.checkers.history.histories import before_account, events
 from tests.command_line import logproof

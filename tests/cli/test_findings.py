@@ -7,8 +7,8 @@ import re
 
 import pytest
 
-from logproof.checkers.evidence.histories import FOLDER
 from logproof.checkers.results.verdict import EXIT_CODES
+from logproof.checkers.verify.histories import FOLDER
 from logproof.cli.recording.reproduction import verdict_of
 from logproof.reproductions.apache_kafka.catalogue import REPRODUCTIONS
 from logproof.reproductions.rounds import RoundResult

@@ -7,10 +7,10 @@ from __future__ import annotations
 
 import pytest
 
-from logproof.checkers.evidence.bug_table import of_switches
 from logproof.checkers.simulator.bugs import NO_BUGS, PARTS, bug_names
 from logproof.checkers.simulator.options import EVENTS
 from logproof.checkers.simulator.saved.file import known_run
+from logproof.checkers.verify.bug_table import of_switches
 from logproof.cli.simulate import bugs
 from tests.command_line import logproof, logproof_json
 

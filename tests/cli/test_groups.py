@@ -10,7 +10,7 @@ import pytest
 
 from logproof.cli import groups
 from logproof.cli.groups import contents_lines
-from logproof.systems.group_coordinator.stored_log import Contents, IncompleteBatch, Unreadable
+from logproof.systems.apache_kafka.group_coordinator.stored_log import Contents, IncompleteBatch, Unreadable
 from tests.command_line import logproof
 
 GROUPS = (

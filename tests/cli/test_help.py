@@ -19,7 +19,7 @@ from tests.released.promises import HERE as RELEASED
 from tests.systems.audit.settings.test_files import SOUND
 from tests.tree import ROOT
 
-RECORDED = ROOT / "checkers" / "evidence" / "recorded"
+RECORDED = ROOT / "checkers" / "verify" / "recorded"
 ENGINES = (
     "logproof.systems.audit.settings.audit.audit_settings",
     "logproof.checkers.simulator.scenarios.recording.record",

@@ -92,7 +92,7 @@ RUN_ELSEWHERE = {
     *(f"record kafka --recipe {name}" for name in RECIPES if not RECIPES[name].bug),  # test_apache_kafka.py
     "verify --deep",  # tests/guarantees/test_deep_areas.py, one area at a time
     "replay logproof-scripts/kafka-controller-raised-min-isr-leaders_have_acknowledged_records.json --kafka ~/kafka",
-    "app --simulate --input in --output out -- java -cp 'app.jar:lib/*' Worker",  # tests/systems/jvm, as is the next
+    "app --simulate --input in --output out -- java -cp 'app.jar:lib/*' Worker",  # tested in `jvm`, as is the next
     "app --simulate --input in --output out -- java -jar app.jar --spring.kafka.bootstrap-servers={bootstrap}",
     "prove",  # `logproof verify` has the same proofs
     "simulate rebalance --recipe protocols --set members=3",  # tests/cli/test_group_recipes.py

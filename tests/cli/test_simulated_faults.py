@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from logproof.checkers.simulator.fault_recipes import FAULT_RECIPES
+from logproof.checkers.simulator.faults.recipes import FAULT_RECIPES
 from tests.command_line import logproof, logproof_json
 
 COMMAND = "simulate", "cluster", "--events", 300

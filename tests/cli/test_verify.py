@@ -11,13 +11,13 @@ from xml.etree.ElementTree import fromstring
 
 import pytest
 
-from logproof.checkers.evidence import catalogue
-from logproof.checkers.evidence.check import CheckOutcome, Effort, Evidence, Examination, GuaranteeCheck
-from logproof.checkers.evidence.core import CORE_FUZZERS
-from logproof.checkers.evidence.model_checking import evidence_of, expected_violations, fixed_check, violation_check
-from logproof.checkers.evidence.results.coverage import refuted_evidence
-from logproof.checkers.evidence.results.runner import Result, run_one
 from logproof.checkers.prove.catalogue import proofs
+from logproof.checkers.verify import catalogue
+from logproof.checkers.verify.check import CheckOutcome, Effort, Evidence, Examination, GuaranteeCheck
+from logproof.checkers.verify.core import CORE_FUZZERS
+from logproof.checkers.verify.model_checking import evidence_of, expected_violations, fixed_check, violation_check
+from logproof.checkers.verify.results.coverage import refuted_evidence
+from logproof.checkers.verify.results.runner import Result, run_one
 from logproof.cli import verify
 from logproof.cli.main import main
 from logproof.specs.catalogue import NAMES, find_spec

@@ -4,7 +4,7 @@ from collections import Counter
 
 import pytest
 
-from logproof.checkers.evidence.catalogue import all_checks
+from logproof.checkers.verify.catalogue import all_checks
 from logproof.specs.catalogue.guarantees import GUARANTEES
 
 CHECKS = tuple(check for check in all_checks() if check.effort != "deep")

@@ -5,7 +5,7 @@ from dataclasses import dataclass
 
 import pytest
 
-from logproof.checkers.evidence.fuzzing import check_of_seeds
+from logproof.checkers.verify.fuzzing import check_of_seeds
 from logproof.specs.catalogue.guarantees import guarantee_id
 from tests.guarantees.cases import CHECKS
 

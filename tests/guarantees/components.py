@@ -7,7 +7,7 @@ from hypothesis import event, given
 from hypothesis import strategies as st
 from hypothesis.control import current_build_context
 
-from logproof.checkers.fuzzers.catalogue import FUZZERS, is_of_cluster
+from logproof.checkers.reference.fuzzers import FUZZERS, is_of_cluster
 from logproof.checkers.search.hypothesis_choices import DrawnRun, runs_of
 from logproof.checkers.search.saved import save
 from logproof.testing.kept_files import shorten_path

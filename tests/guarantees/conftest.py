@@ -7,14 +7,14 @@ import pytest
 from hypothesis.statistics import collector, describe_statistics
 
 from logproof.checkers.counterexample.file_format import from_violation, save
-from logproof.checkers.evidence.model_checking import evidence_of, search_violation
 from logproof.checkers.explore.options import SearchOptions
 from logproof.checkers.results.verdict import Violated
 from logproof.checkers.search.story import describe_violation
 from logproof.checkers.simulator.saved import file as saved_run
-from logproof.checkers.simulator.shrink import shrink
+from logproof.checkers.simulator.shrinking.shrink import shrink
 from logproof.checkers.simulator.story import build_story
 from logproof.checkers.simulator.story.text import story_lines
+from logproof.checkers.verify.model_checking import evidence_of, search_violation
 from logproof.reports.counterexample import draw
 from logproof.specs.catalogue import NAMES, find_spec
 from logproof.specs.language.instance import at

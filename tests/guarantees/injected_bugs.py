@@ -6,9 +6,9 @@ from functools import cache
 
 import pytest
 
-from logproof.checkers.evidence.bug_table import injectable_bugs
-from logproof.checkers.evidence.model_checking import ExpectedViolation, expected_violations
 from logproof.checkers.simulator.bugs import PROFILES
+from logproof.checkers.verify.bug_table import injectable_bugs
+from logproof.checkers.verify.model_checking import ExpectedViolation, expected_violations
 from logproof.specs.catalogue import all_specs, find_spec
 from logproof.specs.catalogue.known_bugs import KNOWN_BUGS
 

@@ -9,7 +9,7 @@ from hypothesis import settings
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, initialize, precondition, rule, run_state_machine_as_test
 
-from logproof.checkers.fuzzers.catalogue import CLUSTER_GUARANTEES
+from logproof.checkers.reference.fuzzers import CLUSTER_GUARANTEES
 from logproof.checkers.simulator.bugs import NO_BUGS, bugs_of
 from logproof.checkers.simulator.options import RunOptions, Size
 from logproof.checkers.simulator.profiles import draw_scenario

@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 from hypothesis import settings
 
-from logproof.checkers.evidence.results.kept_results import KeptResults
-from logproof.checkers.evidence.results.model_changes import ModelChanges
+from logproof.checkers.verify.results.kept_results import KeptResults
+from logproof.checkers.verify.results.model_changes import ModelChanges
 from logproof.cli.verify import results_folder
 from logproof.specs.catalogue.guarantees import GUARANTEES
 from logproof.testing.kept_files import shorten_path
@@ -154,7 +154,7 @@ def pytest_sessionfinish(session):
         session.exitstatus = session.exitstatus or pytest.ExitCode.TESTS_FAILED
     shared = [properties[GOALS] for properties in map(properties_of, reports) if GOALS in properties]
     if shared and len(shared) == shared[0]["tests"]:
-        from logproof.checkers.evidence.fuzzing import Goals, check_of_goals  # noqa: PLC0415 - it imports the cluster
+        from logproof.checkers.verify.fuzzing import Goals, check_of_goals  # noqa: PLC0415 - it imports the cluster
 
         outcome = check_of_goals([Goals(*each["goals"]) for each in shared]).run()
         session.config.stash[GOALS_OUTCOME] = outcome

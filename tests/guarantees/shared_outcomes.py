@@ -6,8 +6,8 @@ from multiprocessing.reduction import ForkingPickler
 
 import msgspec
 
-from logproof.checkers.evidence.check import CheckOutcome
 from logproof.checkers.host.files.atomic_write import write_atomically
+from logproof.checkers.verify.check import CheckOutcome
 
 
 def outcome_of(check, folder):

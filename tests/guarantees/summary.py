@@ -9,11 +9,11 @@ from functools import cache
 
 import msgspec
 
-from logproof.checkers.evidence.check import CheckOutcome
-from logproof.checkers.evidence.results.coverage import coverage_of, status_of
-from logproof.checkers.evidence.results.runner import Result
 from logproof.checkers.results.clauses import IN_PART
 from logproof.checkers.results.quantity import quantity
+from logproof.checkers.verify.check import CheckOutcome
+from logproof.checkers.verify.results.coverage import coverage_of, status_of
+from logproof.checkers.verify.results.runner import Result
 from logproof.cli.verify import left_out_evidence
 from logproof.reports.evidence.known_breaks import describe_findings, describe_subject
 from logproof.reports.evidence.table import clause_lines, describe_assumption

@@ -3,8 +3,8 @@
 import msgspec
 import pytest
 
-from logproof.checkers.evidence.catalogue import SLOW, engine_checks
-from logproof.checkers.evidence.check import CheckOutcome
+from logproof.checkers.verify.catalogue import SLOW, engine_checks
+from logproof.checkers.verify.check import CheckOutcome
 from logproof.specs.catalogue.guarantees import GUARANTEES
 from tests.command_line import logproof
 from tests.guarantees.cases import CHECKS

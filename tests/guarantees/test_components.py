@@ -7,7 +7,7 @@ pytest tests/guarantees/test_components.py --hypothesis-profile long    # many m
 import pytest
 from hypothesis import find, settings
 
-from logproof.checkers.fuzzers.catalogue import FUZZERS
+from logproof.checkers.reference.fuzzers import FUZZERS
 from logproof.checkers.search.hypothesis_choices import runs_of
 from tests.guarantees.components import drive_components
 

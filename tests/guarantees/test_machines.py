@@ -3,7 +3,7 @@
 import pytest
 from hypothesis import Phase
 
-from logproof.checkers.simulator.shrink import shrink
+from logproof.checkers.simulator.shrinking.shrink import shrink
 from tests.guarantees.machines import Transactions, run_machine
 from tests.guarantees.test_log import Log
 from tests.guarantees.test_offsets import Offsets

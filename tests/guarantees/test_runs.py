@@ -10,13 +10,13 @@ from typing import get_args
 
 import pytest
 
-from logproof.checkers.evidence.bug_search import search_for
-from logproof.checkers.evidence.fuzzing import check_of_seeds, seeds_of
-from logproof.checkers.fuzzers.catalogue import CLUSTER_GUARANTEES, FUZZERS
+from logproof.checkers.reference.fuzzers import CLUSTER_GUARANTEES, FUZZERS
 from logproof.checkers.search.report import report_failure
 from logproof.checkers.simulator.bugs import Profile
 from logproof.checkers.simulator.options import RunOptions
 from logproof.checkers.simulator.profiles import draw_scenario
+from logproof.checkers.verify.bug_search import search_for
+from logproof.checkers.verify.fuzzing import check_of_seeds, seeds_of
 from logproof.model.group.assignors.catalogue import CATALOGUE
 from logproof.testing.pytest_plugin import kept_file
 from tests.guarantees.cases import CHECKS, case_of, is_in_gate

@@ -5,7 +5,7 @@ from functools import partial
 import pytest
 from hypothesis import Phase, settings
 
-from logproof.checkers.fuzzers.bugs import all_bugs, further_runs
+from logproof.checkers.reference.bugs import all_bugs, further_runs
 from logproof.checkers.simulator.scripted import cluster as scripted
 from logproof.simulator import cluster_with
 from logproof.specs.catalogue.guarantees import CORE_GUARANTEES, GUARANTEES, guarantee_id

@@ -3,7 +3,7 @@
 from itertools import count
 
 from logproof.checkers.environment.choices import first_alternatives
-from logproof.checkers.simulator.scheduler import Scheduler
+from logproof.checkers.simulator.network.scheduler import Scheduler
 from logproof.model.cluster.events import Elect
 from logproof.model.cluster.settings import Settings
 from logproof.model.deployment import OUTSIDE, Deployment, System

@@ -7,7 +7,7 @@ from random import Random  # noqa: TID251 - it gets a seed
 
 import pytest
 
-from logproof.checkers.simulator.disks import storage_of
+from logproof.checkers.simulator.faults.disks import storage_of
 from logproof.model.client import events as client
 from logproof.model.client.fetcher import ConsumerSettings
 from logproof.model.client.settings import ProducerSettings

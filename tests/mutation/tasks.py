@@ -4,11 +4,11 @@ from collections.abc import Callable
 from functools import partial
 from typing import NamedTuple
 
-from logproof.checkers.evidence.catalogue import all_checks
-from logproof.checkers.evidence.fuzzing import fuzz
-from logproof.checkers.evidence.seeded_trial import run_seeded_trial
-from logproof.checkers.evidence.subjects import SUBJECTS
 from logproof.checkers.search.seeds import run_seeds
+from logproof.checkers.verify.catalogue import all_checks
+from logproof.checkers.verify.fuzzing import fuzz
+from logproof.checkers.verify.seeded_trial import run_seeded_trial
+from logproof.checkers.verify.subjects import SUBJECTS
 
 
 class Task(NamedTuple):

@@ -5,8 +5,8 @@ from itertools import count, islice
 
 import pytest
 
-from logproof.checkers.fuzzers.catalogue import FUZZERS
-from logproof.checkers.fuzzers.cluster.applications import profile_of
+from logproof.checkers.reference.cluster.fuzzers.applications import profile_of
+from logproof.checkers.reference.fuzzers import FUZZERS
 from logproof.checkers.search.seeds import run_seeds
 from logproof.checkers.simulator.options import RunOptions
 from logproof.checkers.simulator.profiles import simulate

@@ -12,9 +12,9 @@ from pathlib import Path
 
 import pytest
 
-from logproof.checkers.evidence.subjects import SUBJECTS
 from logproof.checkers.search.seeds import run_seed, run_seeds
 from logproof.checkers.search.watched_calls import record_calls
+from logproof.checkers.verify.subjects import SUBJECTS
 from tests.mutation.mutants import functions_of, install, restore, source_of
 
 EDITS = tomllib.loads(Path(__file__).with_name("edits.toml").read_text())

@@ -20,7 +20,7 @@ from logproof import Ablation, Spec
 from logproof.checkers.host.load_spec import load_spec
 from logproof.checkers.search.subject import Subject
 from logproof.cli.main import main
-from logproof.old_names import modules, tables
+from logproof.old_names import modules, moved_modules, tables
 from logproof.specs.catalogue import find_spec
 from logproof.specs.language.properties import properties
 from logproof.specs.language.renamed_properties import current_property
@@ -46,7 +46,7 @@ def test_every_entry_of_the_tables_leads_somewhere() -> None:
 
 
 def test_a_module_that_has_moved_is_todays_module(monkeypatch, capsys):
-    for old, new in tables.MOVED.items():
+    for old, new in moved_modules.MOVED.items():
         assert import_module(f"logproof.{old}") is import_module(f"logproof.{new}")
     assert resolve_name("logproof.reports.cli.main:main") is resolve_name("reports.cli.main:main") is main
     assert not modules.exists("logproof.reports.cli.nothing")
@@ -201,4 +201,4 @@ def test_a_module_of_release_0_5_is_found_under_its_old_name(old, new):
 
 def test_names_of_release_0_5_that_have_moved_to_another_module_are_still_in_their_old_one():
     assert import_module("logproof.specs.catalogue").properties is properties
-    assert import_module("logproof.checkers.fuzzers.fuzzer").Fuzzer is Subject
+    assert import_module("logproof.checkers.reference.fuzzer").Fuzzer is Subject

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from logproof.checkers.history.history import History
+from logproof.checkers.history.events.history import History
 from logproof.reports.timeline import Timeline
 from tests.checkers.history.histories import events, history_from
 

@@ -10,12 +10,12 @@ from math import inf
 
 import pytest
 
-from logproof.checkers.evidence.edits import old_code
-from logproof.checkers.evidence.fuzzing import check_of_seeds
-from logproof.checkers.evidence.results import model_changes
-from logproof.checkers.evidence.results.runner import Result
+from logproof.checkers.reference.rebalancing import rules as rebalancing
 from logproof.checkers.results.violation import Property
-from logproof.checkers.rules import rebalancing
+from logproof.checkers.verify.edits import old_code
+from logproof.checkers.verify.fuzzing import check_of_seeds
+from logproof.checkers.verify.results import model_changes
+from logproof.checkers.verify.results.runner import Result
 from logproof.cli import verify
 from logproof.reports.evidence.causes import definition_of
 from logproof.reports.evidence.github import annotate

@@ -6,7 +6,7 @@ import pytest
 
 from logproof.checkers.counterexample.file_format import load
 from logproof.checkers.counterexample.replay import Replayed, replay
-from logproof.checkers.evidence.model_checking import ExpectedViolation, expected_violations
+from logproof.checkers.verify.model_checking import ExpectedViolation, expected_violations
 from logproof.reports.counterexample import draw
 from logproof.reports.gallery import FOLDER, path_of
 from logproof.specs.catalogue import all_specs

@@ -1,6 +1,6 @@
 """Beside its verdicts on the reference, `verify` names the findings in which Apache Kafka breaks a guarantee."""
 
-from logproof.checkers.evidence.results.coverage import Coverage, coverage_of
+from logproof.checkers.verify.results.coverage import Coverage, coverage_of
 from logproof.reports.evidence.github import job_summary
 from logproof.reports.evidence.machine_readable import as_json
 from logproof.reports.evidence.text import report

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from logproof.checkers.evidence.check import CheckOutcome, GuaranteeCheck
-from logproof.checkers.evidence.results.runner import Result
 from logproof.checkers.explore.options import Progress
+from logproof.checkers.verify.check import CheckOutcome, GuaranteeCheck
+from logproof.checkers.verify.results.runner import Result
 from logproof.reports.progress import SILENCE_MAX, CheckProgress, progress_line
 
 

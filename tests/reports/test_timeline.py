@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from logproof.checkers.history.history import EventType
+from logproof.checkers.history.events.history import EventType
 from logproof.reports.counterexample import Look
 from logproof.reports.timeline import draw_timeline
 from tests.reports.example_timelines import hostile, log, nothing, register

@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from logproof.checkers.evidence.histories import FOLDER
 from logproof.checkers.history.formats.json_lines_writer import Event, Recorder
+from logproof.checkers.verify.histories import FOLDER
 from logproof.reproductions.apache_kafka.catalogue import REPRODUCTIONS
 from logproof.reproductions.apache_kafka.clients.overlooked_truncation import record_end, record_reads
 from logproof.reproductions.apache_kafka.coordinators import partition_of

@@ -4,13 +4,13 @@ from dataclasses import replace
 
 import pytest
 
-from logproof.checkers.evidence import larger_bounds
-from logproof.checkers.evidence.model_checking import safety_properties
 from logproof.checkers.explore.explore import explore
 from logproof.checkers.explore.liveness.liveness import check_liveness
 from logproof.checkers.explore.options import SearchOptions
 from logproof.checkers.prove.every_size.small_sizes import is_overflow
 from logproof.checkers.results.verdict import Holds, Unknown, Violated, worst_verdict
+from logproof.checkers.verify import larger_bounds
+from logproof.checkers.verify.model_checking import safety_properties
 from logproof.specs.catalogue import NAMES, find_spec
 from logproof.specs.language.instance import at
 

@@ -14,7 +14,7 @@ from typing import Any, NoReturn
 import pytest
 
 from logproof import check_history
-from logproof.checkers.history.detect import read_history
+from logproof.checkers.history.reading.detect import read_history
 from logproof.checkers.results.verdict import UserError
 from logproof.cli import record, systems
 from logproof.cli.main import parse

@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from logproof.checkers.crash_consistency import any_program
+from logproof.checkers.reference.log.crash_consistency import any_program
 from logproof.checkers.results.verdict import UserError
 from logproof.model.log.config import LogConfig
 from logproof.model.log.disk.file_disk import FileDisk

@@ -5,7 +5,7 @@ from hypothesis import Phase, settings
 
 import logproof
 from logproof.testing.notes import take_notes
-from tests.checkers.traces.toys import LEASE, MAIL
+from tests.systems.traces.toys import LEASE, MAIL
 
 
 class Refused(Exception):

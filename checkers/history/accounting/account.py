@@ -21,12 +21,12 @@ from logproof.checkers.history.accounting.placement import (
     separate_lifetimes,
 )
 from logproof.checkers.history.accounting.table import Balance, balances_of
-from logproof.checkers.history.grouping import (
+from logproof.checkers.history.events.grouping import (
     Evidence,
     chain_findings,
 )
-from logproof.checkers.history.open_transactions import HANGING
-from logproof.checkers.history.settings import Settings
+from logproof.checkers.history.logs.open_transactions import HANGING
+from logproof.checkers.history.logs.settings import Settings
 from logproof.checkers.results.scope import NotExamined
 from logproof.checkers.results.verdict import UserError
 

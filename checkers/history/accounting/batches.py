@@ -12,9 +12,9 @@ from typing import NamedTuple
 import numpy as np
 
 from logproof.checkers.history.accounting.ledger import BATCH_COLUMNS, Ledger, Offsets
-from logproof.checkers.history.batch_order import sequence_goes_back
-from logproof.checkers.history.grouping import Bools, Evidence, Findings, Ints, last_in_groups
-from logproof.checkers.history.history import NONE
+from logproof.checkers.history.events.grouping import Bools, Evidence, Findings, Ints, last_in_groups
+from logproof.checkers.history.events.history import NONE
+from logproof.checkers.history.logs.batch_order import sequence_goes_back
 from logproof.checkers.results.scope import NotExamined
 
 COPY, LOG, BASE, LAST, EPOCH, CRC, PRODUCER, PRODUCER_EPOCH, SEQUENCE, TIME, PLACE = range(BATCH_COLUMNS)

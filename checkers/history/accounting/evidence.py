@@ -12,7 +12,7 @@ from logproof.checkers.history.accounting.ledger import LINE_BITS, UNKNOWN
 from logproof.checkers.history.accounting.moves import Moves
 from logproof.checkers.history.accounting.ranges import Ranges
 from logproof.checkers.history.accounting.runs import has_listener, is_seek
-from logproof.checkers.history.grouping import (
+from logproof.checkers.history.events.grouping import (
     Bools,
     Evidence,
     Findings,
@@ -21,7 +21,7 @@ from logproof.checkers.history.grouping import (
     descending_order,
     number_pairs,
 )
-from logproof.checkers.history.history import NONE, Json
+from logproof.checkers.history.events.history import NONE, Json
 
 VALUES_MAX = 32
 """The largest number of values or offsets that one piece of evidence lists."""

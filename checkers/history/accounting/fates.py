@@ -21,9 +21,9 @@ from logproof.checkers.history.accounting.moves import Readers
 from logproof.checkers.history.accounting.payloads import Payloads, find_payloads
 from logproof.checkers.history.accounting.ranges import union
 from logproof.checkers.history.accounting.skips import Skips
-from logproof.checkers.history.grouping import Bools, Ints, first_in_groups, is_group_start, last_in_groups
-from logproof.checkers.history.history import NONE
-from logproof.checkers.history.settings import Settings
+from logproof.checkers.history.events.grouping import Bools, Ints, first_in_groups, is_group_start, last_in_groups
+from logproof.checkers.history.events.history import NONE
+from logproof.checkers.history.logs.settings import Settings
 
 
 class Fates:

@@ -34,8 +34,8 @@ from logproof.checkers.history.accounting.ledger import (
     marks_of,
     records_of,
 )
-from logproof.checkers.history.event_fields import observation_rows, string_field
-from logproof.checkers.history.grouping import (
+from logproof.checkers.history.events.event_fields import observation_rows, string_field
+from logproof.checkers.history.events.grouping import (
     Bools,
     DistinctPairs,
     Ints,
@@ -44,13 +44,13 @@ from logproof.checkers.history.grouping import (
     last_in_groups,
     number_pairs,
 )
-from logproof.checkers.history.history import INTERNED, NIL, NONE, Codes, EventType, History, Json, Kind
-from logproof.checkers.history.message_ids import OFFSET
-from logproof.checkers.history.outcomes import Outcomes, outcomes, rows_at_outcomes
-from logproof.checkers.history.process_names import continued_client
-from logproof.checkers.history.producers import pipelined_sends
-from logproof.checkers.history.settings import Settings, subscribes
-from logproof.checkers.history.subscriptions import (
+from logproof.checkers.history.events.history import INTERNED, NIL, NONE, Codes, EventType, History, Json, Kind
+from logproof.checkers.history.events.outcomes import Outcomes, outcomes, rows_at_outcomes
+from logproof.checkers.history.events.process_names import continued_client
+from logproof.checkers.history.logs.message_ids import OFFSET
+from logproof.checkers.history.logs.producers import pipelined_sends
+from logproof.checkers.history.logs.settings import Settings, subscribes
+from logproof.checkers.history.logs.subscriptions import (
     ASSIGNING,
     choices_of_partitions,
     events_of,
@@ -60,7 +60,7 @@ from logproof.checkers.history.subscriptions import (
     seek_rows,
     seeks_to_beginning,
 )
-from logproof.checkers.history.topics import compacted_topics, log_starts, topic_of
+from logproof.checkers.history.logs.topics import compacted_topics, log_starts, topic_of
 
 REBALANCING = ("assigned", "revoked")
 STATUS_OF_SEND = {

@@ -13,7 +13,7 @@ from logproof.checkers.history.accounting import repeats
 from logproof.checkers.history.accounting.fates import Fates
 from logproof.checkers.history.accounting.ledger import Marks, Offsets, Status
 from logproof.checkers.history.accounting.runs import is_seek
-from logproof.checkers.history.grouping import (
+from logproof.checkers.history.events.grouping import (
     Bools,
     Columns,
     Evidence,
@@ -22,7 +22,7 @@ from logproof.checkers.history.grouping import (
     count_in,
     descending_order,
 )
-from logproof.checkers.history.history import NONE
+from logproof.checkers.history.events.history import NONE
 
 ONE_OFFSET = "the marker of a transaction, compaction, or a lost message"
 MANY_OFFSETS = (

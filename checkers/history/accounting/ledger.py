@@ -16,9 +16,9 @@ import msgspec
 import numpy as np
 from numpy.typing import NDArray
 
-from logproof.checkers.history.grouping import Bools, Columns, Ints
-from logproof.checkers.history.history import NIL, Json
-from logproof.checkers.history.open_transactions import OpenTransaction
+from logproof.checkers.history.events.grouping import Bools, Columns, Ints
+from logproof.checkers.history.events.history import NIL, Json
+from logproof.checkers.history.logs.open_transactions import OpenTransaction
 from logproof.checkers.results.scope import NotExamined
 from logproof.checkers.results.verdict import UserError
 
@@ -146,7 +146,7 @@ class Source:
     contents: str = ""
     """How many messages it has, and at which offsets."""
     complete: frozenset[str] = frozenset()
-    """The kinds of event that it has completely; see `checkers.history.completeness`."""
+    """The kinds of event that it has completely; see `checkers.history.events.completeness`."""
 
 
 @dataclass(frozen=True, eq=False)

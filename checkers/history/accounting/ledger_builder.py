@@ -28,9 +28,9 @@ from logproof.checkers.history.accounting.ledger import (
     marks_of,
     records_of,
 )
-from logproof.checkers.history.grouping import Ints, last_in_groups, number_tuples
-from logproof.checkers.history.history import NIL, NONE, History, Json
-from logproof.checkers.history.open_transactions import OpenTransaction
+from logproof.checkers.history.events.grouping import Ints, last_in_groups, number_tuples
+from logproof.checkers.history.events.history import NIL, NONE, History, Json
+from logproof.checkers.history.logs.open_transactions import OpenTransaction
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.scope import NotExamined
 

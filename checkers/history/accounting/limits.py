@@ -11,9 +11,9 @@ from logproof.checkers.history.accounting.fates import Fates
 from logproof.checkers.history.accounting.ledger import LINE_BITS, UNKNOWN, Status
 from logproof.checkers.history.accounting.ranges import Ranges
 from logproof.checkers.history.accounting.resumptions import skipped_on_resuming
-from logproof.checkers.history.grouping import count_in, first_in_groups, last_in_groups, number_tuples
-from logproof.checkers.history.history import NONE
-from logproof.checkers.history.open_transactions import HANGING, OPEN
+from logproof.checkers.history.events.grouping import count_in, first_in_groups, last_in_groups, number_tuples
+from logproof.checkers.history.events.history import NONE
+from logproof.checkers.history.logs.open_transactions import HANGING, OPEN
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.scope import NotExamined
 

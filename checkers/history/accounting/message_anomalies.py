@@ -17,8 +17,14 @@ from logproof.checkers.history.accounting.evidence import VALUES_MAX, describe, 
 from logproof.checkers.history.accounting.fates import Fates
 from logproof.checkers.history.accounting.ledger import Offsets, Status
 from logproof.checkers.history.accounting.payloads import pipeline_outputs
-from logproof.checkers.history.grouping import Evidence, Findings, descending_order, first_in_groups, rank_in_groups
-from logproof.checkers.history.history import NONE
+from logproof.checkers.history.events.grouping import (
+    Evidence,
+    Findings,
+    descending_order,
+    first_in_groups,
+    rank_in_groups,
+)
+from logproof.checkers.history.events.history import NONE
 
 
 def inconsistent_offsets(fates: Fates) -> Sequence[Evidence]:

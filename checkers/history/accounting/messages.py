@@ -18,8 +18,15 @@ from numpy.typing import NDArray
 
 from logproof.checkers.history.accounting.ledger import UNKNOWN, Ledger, Status
 from logproof.checkers.history.accounting.ranges import Ranges
-from logproof.checkers.history.grouping import Bools, Ints, count_in, first_in_groups, last_in_groups, number_pairs
-from logproof.checkers.history.history import NIL, NONE
+from logproof.checkers.history.events.grouping import (
+    Bools,
+    Ints,
+    count_in,
+    first_in_groups,
+    last_in_groups,
+    number_pairs,
+)
+from logproof.checkers.history.events.history import NIL, NONE
 
 CELLS_MAX = 2.0**62
 """Below this sum of the spans of their offsets, the logs can be laid end to end within an int64."""

@@ -34,9 +34,9 @@ from logproof.checkers.history.accounting.messages import Messages, number_messa
 from logproof.checkers.history.accounting.ranges import Ranges, union
 from logproof.checkers.history.accounting.removal import find_removal
 from logproof.checkers.history.accounting.runs import Runs, find_runs, run_before
-from logproof.checkers.history.grouping import Bools, Columns, Ints, is_group_start
-from logproof.checkers.history.history import NONE
-from logproof.checkers.history.settings import Settings
+from logproof.checkers.history.events.grouping import Bools, Columns, Ints, is_group_start
+from logproof.checkers.history.events.history import NONE
+from logproof.checkers.history.logs.settings import Settings
 
 
 @dataclass(frozen=True, eq=False)

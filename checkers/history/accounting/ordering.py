@@ -30,8 +30,8 @@ from logproof.checkers.history.accounting.fates import Fates
 from logproof.checkers.history.accounting.ledger import LINE_MASK, UNKNOWN, Marks, Offsets, Records, Reset, Status
 from logproof.checkers.history.accounting.payloads import has_all_sends
 from logproof.checkers.history.accounting.runs import has_listener, last_assignment_line
-from logproof.checkers.history.completeness import SEEKS
-from logproof.checkers.history.grouping import (
+from logproof.checkers.history.events.completeness import SEEKS
+from logproof.checkers.history.events.grouping import (
     Bools,
     Columns,
     Evidence,
@@ -43,7 +43,7 @@ from logproof.checkers.history.grouping import (
     number_tuples,
     sort_order,
 )
-from logproof.checkers.history.history import NONE
+from logproof.checkers.history.events.history import NONE
 
 
 @dataclass(frozen=True, eq=False)

@@ -16,9 +16,9 @@ import numpy as np
 
 from logproof.checkers.history.accounting.ledger import LINE_BITS, UNKNOWN, Ledger, Offsets, Status
 from logproof.checkers.history.accounting.messages import Messages
-from logproof.checkers.history.grouping import Bools, Ints, first_in_groups, last_in_groups, number_tuples
-from logproof.checkers.history.history import NONE
-from logproof.checkers.history.settings import Settings, parse_pipeline
+from logproof.checkers.history.events.grouping import Bools, Ints, first_in_groups, last_in_groups, number_tuples
+from logproof.checkers.history.events.history import NONE
+from logproof.checkers.history.logs.settings import Settings, parse_pipeline
 
 
 class EqualCopies(NamedTuple):

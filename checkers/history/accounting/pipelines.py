@@ -17,9 +17,16 @@ from logproof.checkers.history.accounting.evidence import VALUES_MAX, describe
 from logproof.checkers.history.accounting.fates import Fates
 from logproof.checkers.history.accounting.ledger import UNKNOWN, Status
 from logproof.checkers.history.accounting.ranges import union
-from logproof.checkers.history.grouping import Bools, Evidence, Ints, group_starts, is_group_start, rank_in_groups
-from logproof.checkers.history.history import NONE
-from logproof.checkers.history.settings import parse_pipeline
+from logproof.checkers.history.events.grouping import (
+    Bools,
+    Evidence,
+    Ints,
+    group_starts,
+    is_group_start,
+    rank_in_groups,
+)
+from logproof.checkers.history.events.history import NONE
+from logproof.checkers.history.logs.settings import parse_pipeline
 from logproof.checkers.results.verdict import UserError
 
 EXACTLY_ONCE = "exactly-once"

@@ -8,8 +8,8 @@ from dataclasses import replace
 import numpy as np
 
 from logproof.checkers.history.accounting.ledger import UNKNOWN, Ledger, Marks, Offsets, Records, Status
-from logproof.checkers.history.grouping import Bools, Ints, is_group_start, number_tuples, rank_in_groups
-from logproof.checkers.history.history import NIL
+from logproof.checkers.history.events.grouping import Bools, Ints, is_group_start, number_tuples, rank_in_groups
+from logproof.checkers.history.events.history import NIL
 
 SHOWN_LOGS_MAX = 5
 

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from logproof.checkers.history.grouping import Bools, Ints
+from logproof.checkers.history.events.grouping import Bools, Ints
 
 
 @dataclass(frozen=True, eq=False)

@@ -24,9 +24,9 @@ from logproof.checkers.history.accounting.ledger import (
 )
 from logproof.checkers.history.accounting.messages import Messages
 from logproof.checkers.history.accounting.ranges import union
-from logproof.checkers.history.grouping import Bools, Ints, last_before, last_in_groups, number_tuples
-from logproof.checkers.history.history import NONE
-from logproof.checkers.history.settings import Settings
+from logproof.checkers.history.events.grouping import Bools, Ints, last_before, last_in_groups, number_tuples
+from logproof.checkers.history.events.history import NONE
+from logproof.checkers.history.logs.settings import Settings
 from logproof.checkers.results.verdict import UserError
 
 

@@ -11,8 +11,15 @@ import numpy as np
 from logproof.checkers.history.accounting.evidence import VALUES_MAX, describe
 from logproof.checkers.history.accounting.fates import Fates
 from logproof.checkers.history.accounting.ledger import LINE_BITS, LINE_MASK, NULL, Marks, Offsets, digest
-from logproof.checkers.history.grouping import Evidence, Findings, Ints, descending_order, last_before, number_tuples
-from logproof.checkers.history.history import NONE
+from logproof.checkers.history.events.grouping import (
+    Evidence,
+    Findings,
+    Ints,
+    descending_order,
+    last_before,
+    number_tuples,
+)
+from logproof.checkers.history.events.history import NONE
 
 
 def starts_and_commits(fates: Fates) -> tuple[Ints, Ints]:

@@ -13,8 +13,8 @@ from logproof.checkers.history.accounting.ledger import LINE_MASK, Offsets, Rese
 from logproof.checkers.history.accounting.moves import Moves
 from logproof.checkers.history.accounting.ranges import NO_RANGES, Ranges
 from logproof.checkers.history.accounting.repeats import last_commit_before
-from logproof.checkers.history.grouping import Bools, Ints
-from logproof.checkers.history.history import NONE
+from logproof.checkers.history.events.grouping import Bools, Ints
+from logproof.checkers.history.events.history import NONE
 
 
 def skipped_on_resuming(fates: Fates) -> Ranges:

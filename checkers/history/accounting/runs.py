@@ -14,9 +14,9 @@ from numpy.typing import NDArray
 
 from logproof.checkers.history.accounting.ledger import LINE_MASK, Ledger, Marks, Offsets, Reset, Status
 from logproof.checkers.history.accounting.messages import Messages
-from logproof.checkers.history.completeness import REBALANCES
-from logproof.checkers.history.grouping import Bools, Ints, is_group_start, last_before, sort_order
-from logproof.checkers.history.history import NONE
+from logproof.checkers.history.events.completeness import REBALANCES
+from logproof.checkers.history.events.grouping import Bools, Ints, is_group_start, last_before, sort_order
+from logproof.checkers.history.events.history import NONE
 
 
 @dataclass(frozen=True, eq=False)

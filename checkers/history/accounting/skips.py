@@ -28,7 +28,7 @@ from logproof.checkers.history.accounting.ledger import (
 )
 from logproof.checkers.history.accounting.moves import Moves, Readers
 from logproof.checkers.history.accounting.ranges import NO_RANGES, Ranges, union
-from logproof.checkers.history.history import NONE
+from logproof.checkers.history.events.history import NONE
 
 
 class Skips:

@@ -10,8 +10,8 @@ import numpy as np
 from logproof.checkers.history.accounting.fates import Fates
 from logproof.checkers.history.accounting.ledger import Status
 from logproof.checkers.history.accounting.ranges import Ranges, union
-from logproof.checkers.history.grouping import Bools, Ints, number_pairs
-from logproof.checkers.history.history import NONE
+from logproof.checkers.history.events.grouping import Bools, Ints, number_pairs
+from logproof.checkers.history.events.history import NONE
 
 Cells = Counter[tuple[int, str]]
 """A count for each group and topic."""

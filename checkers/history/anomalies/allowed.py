@@ -12,8 +12,8 @@ from dataclasses import dataclass
 
 from logproof.checkers.history.accounting.evidence import gravest_ignored_seeks
 from logproof.checkers.history.accounting.ordering import Order
-from logproof.checkers.history.completeness import REBALANCES, SEEKS, undeclared
-from logproof.checkers.history.settings import Settings
+from logproof.checkers.history.events.completeness import REBALANCES, SEEKS, undeclared
+from logproof.checkers.history.logs.settings import Settings
 
 
 @dataclass(frozen=True, slots=True)

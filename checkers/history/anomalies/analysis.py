@@ -29,7 +29,7 @@ from logproof.checkers.history.accounting.from_history import ledger_of
 from logproof.checkers.history.accounting.ledger import LINE_BITS
 from logproof.checkers.history.accounting.ordering import Order
 from logproof.checkers.history.anomalies.identity import foreign_keys, identify
-from logproof.checkers.history.grouping import (
+from logproof.checkers.history.events.grouping import (
     Bools,
     DistinctPairs,
     Ints,
@@ -38,9 +38,9 @@ from logproof.checkers.history.grouping import (
     number_pairs,
     number_tuples,
 )
-from logproof.checkers.history.history import NIL, NONE, EventType, History, Json, Kind
-from logproof.checkers.history.outcomes import outcomes, rows_at_outcomes
-from logproof.checkers.history.settings import Settings
+from logproof.checkers.history.events.history import NIL, NONE, EventType, History, Json, Kind
+from logproof.checkers.history.events.outcomes import outcomes, rows_at_outcomes
+from logproof.checkers.history.logs.settings import Settings
 
 Computed = TypeVar("Computed")
 

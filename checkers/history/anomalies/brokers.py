@@ -17,10 +17,10 @@ import numpy as np
 from numpy.typing import NDArray
 
 from logproof.checkers.history.anomalies.analysis import Analysis
-from logproof.checkers.history.batch_order import SEQUENCE_MAX
-from logproof.checkers.history.event_fields import int_field_column, observation_rows
-from logproof.checkers.history.grouping import Bools, Evidence, Findings, Ints, first_in_groups, number_pairs
-from logproof.checkers.history.history import NIL, NONE, Json
+from logproof.checkers.history.events.event_fields import int_field_column, observation_rows
+from logproof.checkers.history.events.grouping import Bools, Evidence, Findings, Ints, first_in_groups, number_pairs
+from logproof.checkers.history.events.history import NIL, NONE, Json
+from logproof.checkers.history.logs.batch_order import SEQUENCE_MAX
 
 SEQUENCE_COUNT = SEQUENCE_MAX + 1
 FIELDS = ("producer_id", "producer_epoch", "base_sequence", "leader_epoch")

@@ -19,9 +19,9 @@ from logproof.checkers.history.anomalies.groups.owners import two_owners
 from logproof.checkers.history.anomalies.groups.regressions import committed_offset_regression
 from logproof.checkers.history.anomalies.transactions import precommitted_read, torn_transaction
 from logproof.checkers.history.anomalies.zombies import zombie_write
-from logproof.checkers.history.grouping import Evidence
-from logproof.checkers.history.history import History
-from logproof.checkers.history.settings import Settings
+from logproof.checkers.history.events.grouping import Evidence
+from logproof.checkers.history.events.history import History
+from logproof.checkers.history.logs.settings import Settings
 from logproof.checkers.history.severity import Severity
 from logproof.specs.catalogue.guarantees import guarantee_id
 

@@ -23,9 +23,9 @@ import numpy as np
 
 from logproof.checkers.history.anomalies.analysis import Analysis
 from logproof.checkers.history.anomalies.dependency_graph import Edge, Graph, dependency_graph
-from logproof.checkers.history.grouping import Bools, Evidence, Findings, Ints
-from logproof.checkers.history.history import NONE, Json
-from logproof.checkers.history.strong_components import strong_components
+from logproof.checkers.history.events.grouping import Bools, Evidence, Findings, Ints
+from logproof.checkers.history.events.history import NONE, Json
+from logproof.checkers.history.events.strong_components import strong_components
 
 STEPS_MAX = 200_000
 """The number of steps after which the search for a shorter cycle in a component ends."""

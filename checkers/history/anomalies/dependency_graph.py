@@ -24,8 +24,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from logproof.checkers.history.anomalies.analysis import Analysis
-from logproof.checkers.history.grouping import Bools, Columns, Ints, highest_in_pairs, sort_order
-from logproof.checkers.history.history import NONE, EventType
+from logproof.checkers.history.events.grouping import Bools, Columns, Ints, highest_in_pairs, sort_order
+from logproof.checkers.history.events.history import NONE, EventType
 
 
 class Edge(IntEnum):

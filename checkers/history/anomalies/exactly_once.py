@@ -16,10 +16,10 @@ from __future__ import annotations
 import numpy as np
 
 from logproof.checkers.history.anomalies.analysis import Analysis
-from logproof.checkers.history.event_fields import events_with_field, string_field
-from logproof.checkers.history.grouping import Evidence, Ints, number_pairs
-from logproof.checkers.history.history import NIL, NONE, Codes, EventType, Kind
-from logproof.checkers.history.outcomes import rows_at_outcomes
+from logproof.checkers.history.events.event_fields import events_with_field, string_field
+from logproof.checkers.history.events.grouping import Evidence, Ints, number_pairs
+from logproof.checkers.history.events.history import NIL, NONE, Codes, EventType, Kind
+from logproof.checkers.history.events.outcomes import rows_at_outcomes
 
 COMMITTERS_MAX = 32
 """The largest number of transactions with a certain commit that are listed."""

@@ -11,10 +11,10 @@ from collections.abc import Collection
 
 import numpy as np
 
-from logproof.checkers.history.grouping import Bools, DistinctPairs, Ints, last_in_groups, number_pairs
-from logproof.checkers.history.history import NIL, NONE, History, Kind
-from logproof.checkers.history.settings import Settings, parse_pipeline
-from logproof.checkers.history.topics import topic_of
+from logproof.checkers.history.events.grouping import Bools, DistinctPairs, Ints, last_in_groups, number_pairs
+from logproof.checkers.history.events.history import NIL, NONE, History, Kind
+from logproof.checkers.history.logs.settings import Settings, parse_pipeline
+from logproof.checkers.history.logs.topics import topic_of
 
 
 def foreign_keys(history: History, settings: Settings, foreign_topics: Collection[str] = ()) -> Bools:

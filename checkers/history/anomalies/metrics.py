@@ -12,7 +12,7 @@ from dataclasses import dataclass
 import numpy as np
 
 from logproof.checkers.history.anomalies.analysis import Analysis, MessageRefs
-from logproof.checkers.history.grouping import (
+from logproof.checkers.history.events.grouping import (
     HighestInPairs,
     Ints,
     first_in_groups,
@@ -20,8 +20,8 @@ from logproof.checkers.history.grouping import (
     highest_in_pairs,
     number_pairs,
 )
-from logproof.checkers.history.history import NIL, NONE, EventType, Json, Kind
-from logproof.checkers.history.outcomes import rows_at_outcomes
+from logproof.checkers.history.events.history import NIL, NONE, EventType, Json, Kind
+from logproof.checkers.history.events.outcomes import rows_at_outcomes
 
 NOTHING = -1
 """The offset of a consumer that has polled nothing yet."""

@@ -23,7 +23,7 @@ import numpy as np
 from logproof.checkers.history.accounting.ledger import LINE_BITS, LINE_MASK
 from logproof.checkers.history.accounting.ranges import NO_RANGES, Ranges, union
 from logproof.checkers.history.anomalies.analysis import Analysis
-from logproof.checkers.history.grouping import (
+from logproof.checkers.history.events.grouping import (
     Columns,
     Evidence,
     Findings,
@@ -33,8 +33,8 @@ from logproof.checkers.history.grouping import (
     number_pairs,
     number_tuples,
 )
-from logproof.checkers.history.history import NIL, NONE, Json
-from logproof.checkers.history.subscriptions import events_of
+from logproof.checkers.history.events.history import NIL, NONE, Json
+from logproof.checkers.history.logs.subscriptions import events_of
 
 
 @dataclass(frozen=True, eq=False)

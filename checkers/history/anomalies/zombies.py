@@ -13,9 +13,9 @@ import numpy as np
 
 from logproof.checkers.history.anomalies.analysis import Analysis
 from logproof.checkers.history.anomalies.groups.model import model_of
-from logproof.checkers.history.event_fields import events_with_field, int_field, string_field
-from logproof.checkers.history.grouping import Evidence
-from logproof.checkers.history.history import NONE, EventType, History, Kind
+from logproof.checkers.history.events.event_fields import events_with_field, int_field, string_field
+from logproof.checkers.history.events.grouping import Evidence
+from logproof.checkers.history.events.history import NONE, EventType, History, Kind
 
 Fence = tuple[int, int]
 """The highest epoch or generation that is fenced, and the event that fenced it."""

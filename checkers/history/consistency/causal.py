@@ -23,7 +23,7 @@ from logproof.checkers.history.consistency.graph import Graph
 from logproof.checkers.history.consistency.observations import ObservedLogs
 from logproof.checkers.history.consistency.precedence import Order, contradiction, session_order
 from logproof.checkers.history.consistency.violations import Inconsistency
-from logproof.checkers.history.history import NONE
+from logproof.checkers.history.events.history import NONE
 
 LEVEL = "causal"
 

@@ -6,8 +6,8 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from logproof.checkers.history.grouping import Bools, Ints, is_group_start
-from logproof.checkers.history.history import NONE
+from logproof.checkers.history.events.grouping import Bools, Ints, is_group_start
+from logproof.checkers.history.events.history import NONE
 
 __all__ = ["Bools", "EarliestTable", "Ints", "highest_before"]
 

@@ -17,7 +17,7 @@ from typing import Final, NamedTuple
 
 import numpy as np
 
-from logproof.checkers.history.history import EventType, History, Json, Kind
+from logproof.checkers.history.events.history import EventType, History, Json, Kind
 from logproof.checkers.results.verdict import UserError
 from logproof.model.theory.clocks import Event, vector_table
 

@@ -8,8 +8,8 @@ import numpy as np
 
 from logproof.checkers.history.consistency.columns import Bools, Ints
 from logproof.checkers.history.consistency.observations import Entries, Gaps, ObservedLogs, Reads, Records, Sends
-from logproof.checkers.history.grouping import number_tuples
-from logproof.checkers.history.history import NIL, NONE, EventType, History, Kind
+from logproof.checkers.history.events.grouping import number_tuples
+from logproof.checkers.history.events.history import NIL, NONE, EventType, History, Kind
 
 
 def observe_logs(history: History) -> ObservedLogs:

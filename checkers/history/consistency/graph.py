@@ -12,7 +12,7 @@ from dataclasses import dataclass
 import numpy as np
 
 from logproof.checkers.history.consistency.columns import Bools, Ints
-from logproof.checkers.history.strong_components import strong_components
+from logproof.checkers.history.events.strong_components import strong_components
 
 ON_NO_CYCLE = -1
 STARTS_TRIED = 1024

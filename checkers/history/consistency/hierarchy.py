@@ -25,7 +25,7 @@ from logproof.checkers.history.consistency.observations import ObservedLogs
 from logproof.checkers.history.consistency.prefix import prefix
 from logproof.checkers.history.consistency.single_log import single_log
 from logproof.checkers.history.consistency.violations import Inconsistency
-from logproof.checkers.history.history import History
+from logproof.checkers.history.events.history import History
 from logproof.checkers.results.verdict import UserError
 
 

@@ -27,7 +27,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from logproof.checkers.history.consistency.columns import Bools, Ints
-from logproof.checkers.history.history import History
+from logproof.checkers.history.events.history import History
 
 
 @dataclass(frozen=True, eq=False, slots=True)

@@ -27,7 +27,7 @@ from logproof.checkers.history.consistency.columns import Bools, Ints
 from logproof.checkers.history.consistency.graph import Graph
 from logproof.checkers.history.consistency.observations import ObservedLogs
 from logproof.checkers.history.consistency.violations import Inconsistency, format_entry, format_operation, writer_event
-from logproof.checkers.history.history import NONE, EventType
+from logproof.checkers.history.events.history import NONE, EventType
 
 
 @dataclass(frozen=True, eq=False, slots=True)

@@ -28,8 +28,8 @@ import numpy as np
 from logproof.checkers.history.consistency.columns import Bools, EarliestTable, Ints, highest_before
 from logproof.checkers.history.consistency.observations import ObservedLogs
 from logproof.checkers.history.consistency.violations import Inconsistency, format_entry, format_operation
-from logproof.checkers.history.grouping import number_tuples
-from logproof.checkers.history.history import NONE, EventType
+from logproof.checkers.history.events.grouping import number_tuples
+from logproof.checkers.history.events.history import NONE, EventType
 
 READ_YOUR_WRITES = "read_your_writes"
 MONOTONIC_READS = "monotonic_reads"

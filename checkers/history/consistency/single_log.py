@@ -17,8 +17,8 @@ import numpy as np
 from logproof.checkers.history.consistency.columns import Ints
 from logproof.checkers.history.consistency.observations import ObservedLogs
 from logproof.checkers.history.consistency.violations import Inconsistency, format_entry, format_operation
-from logproof.checkers.history.grouping import is_group_start, number_tuples
-from logproof.checkers.history.history import NONE, EventType
+from logproof.checkers.history.events.grouping import is_group_start, number_tuples
+from logproof.checkers.history.events.history import NONE, EventType
 from logproof.checkers.history.labels import format_value
 
 LEVEL = "one_log"

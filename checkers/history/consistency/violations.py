@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from logproof.checkers.history.consistency.observations import ObservedLogs
-from logproof.checkers.history.history import NONE, Json
+from logproof.checkers.history.events.history import NONE, Json
 from logproof.checkers.history.labels import format_name, label
 
 

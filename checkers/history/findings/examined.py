@@ -17,9 +17,9 @@ from logproof.checkers.history.accounting.payloads import has_all_sends
 from logproof.checkers.history.anomalies.analysis import Analysis
 from logproof.checkers.history.anomalies.groups.model import model_of
 from logproof.checkers.history.check_result import CheckResult
-from logproof.checkers.history.completeness import PROCESSING
-from logproof.checkers.history.history import Kind
-from logproof.checkers.history.subscriptions import events_of
+from logproof.checkers.history.events.completeness import PROCESSING
+from logproof.checkers.history.events.history import Kind
+from logproof.checkers.history.logs.subscriptions import events_of
 from logproof.checkers.results.scope import NotExamined
 
 

@@ -16,7 +16,7 @@ from dataclasses import dataclass
 from logproof.checkers.history.anomalies.catalogue import EXPLANATIONS, SEVERITY_OF
 from logproof.checkers.history.check_result import CheckResult
 from logproof.checkers.history.findings.examined import unexamined
-from logproof.checkers.history.model_choice import LOG
+from logproof.checkers.history.models.model_choice import LOG
 from logproof.checkers.history.severity import SEVERITIES, Severity
 from logproof.checkers.results.scope import Conclusion, NotExamined, Scope
 from logproof.checkers.results.verdict import UserError, VerdictName

@@ -14,9 +14,9 @@ import numpy as np
 from logproof.checkers.history.accounting.account import Account
 from logproof.checkers.history.accounting.evidence import value_of
 from logproof.checkers.history.accounting.fates import Fates
+from logproof.checkers.history.events.grouping import Ints
+from logproof.checkers.history.events.history import NONE, History, Json
 from logproof.checkers.history.faults import Fault, faults_of
-from logproof.checkers.history.grouping import Ints
-from logproof.checkers.history.history import NONE, History, Json
 
 
 @dataclass(frozen=True, slots=True)

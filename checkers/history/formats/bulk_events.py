@@ -21,10 +21,10 @@ import msgspec
 import numpy as np
 from numpy.typing import NDArray
 
-from logproof.checkers.history.builder import EventColumns, HistoryBuilder, RowColumns, int_column
+from logproof.checkers.history.events.builder import EventColumns, HistoryBuilder, RowColumns, int_column
+from logproof.checkers.history.events.history import INTERNED, NIL, NONE, EventType, Kind
 from logproof.checkers.history.formats.events import merge_with_invokes
 from logproof.checkers.history.formats.field_values import FieldEncoder
-from logproof.checkers.history.history import INTERNED, NIL, NONE, EventType, Kind
 
 NO_INDEX = -1
 """Stands for a missing index. A line can't contain this number."""

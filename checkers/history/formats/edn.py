@@ -21,7 +21,7 @@ from dataclasses import dataclass, field
 from math import isfinite
 from typing import NoReturn
 
-from logproof.checkers.history.history import Json
+from logproof.checkers.history.events.history import Json
 from logproof.checkers.host.files.decompress import EVENT_BYTES_MAX
 from logproof.checkers.host.files.json_input import NESTING_MAX, first_repeated, shorten_value
 from logproof.checkers.results.verdict import UserError

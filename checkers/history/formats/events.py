@@ -10,16 +10,22 @@ from typing import Any, NoReturn
 
 import numpy as np
 
-from logproof.checkers.history.builder import CompletionPairs, EventColumns, HistoryBuilder, RowColumns, int_column
-from logproof.checkers.history.completeness import DECLARATION, is_declaration, parse_kinds
+from logproof.checkers.history.events.builder import (
+    CompletionPairs,
+    EventColumns,
+    HistoryBuilder,
+    RowColumns,
+    int_column,
+)
+from logproof.checkers.history.events.completeness import DECLARATION, is_declaration, parse_kinds
+from logproof.checkers.history.events.grouping import Ints
+from logproof.checkers.history.events.history import INTERNED, NIL, NONE, WITHOUT_RESULT, EventType, Json, Kind
 from logproof.checkers.history.formats.field_values import FieldEncoder, without_fraction
 from logproof.checkers.history.formats.method_calls import (
     RAW_VALUE,
     READS_CALLS,
 )
 from logproof.checkers.history.formats.operations import EventContent, Operations, has_offset, is_list_transaction
-from logproof.checkers.history.grouping import Ints
-from logproof.checkers.history.history import INTERNED, NIL, NONE, WITHOUT_RESULT, EventType, Json, Kind
 from logproof.checkers.host.files.json_input import MAX_INTEGER, shorten_value
 from logproof.checkers.results.verdict import UserError
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any, NoReturn
 
-from logproof.checkers.history.builder import HistoryBuilder
-from logproof.checkers.history.history import NIL, Json
+from logproof.checkers.history.events.builder import HistoryBuilder
+from logproof.checkers.history.events.history import NIL, Json
 from logproof.checkers.host.files.json_input import MAX_INTEGER, shorten_value
 from logproof.checkers.results.verdict import UserError
 

@@ -13,13 +13,13 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 
+from logproof.checkers.history.events.history import Json
 from logproof.checkers.history.formats.events import OBJECT_FUNCTIONS
 from logproof.checkers.history.formats.field_values import as_key
 from logproof.checkers.history.formats.method_calls import (
     CALL,
     READS_CALLS,
 )
-from logproof.checkers.history.history import Json
 
 READ_FUNCTIONS = ("read", "get", "dequeue", "drain")
 Event = dict[str, Json]

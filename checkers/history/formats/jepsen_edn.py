@@ -12,12 +12,12 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from logproof.checkers.history.builder import HistoryBuilder
+from logproof.checkers.history.events.builder import HistoryBuilder
+from logproof.checkers.history.events.history import History, Json
 from logproof.checkers.history.formats.edn import EdnReader
 from logproof.checkers.history.formats.events import Events
 from logproof.checkers.history.formats.field_values import FieldEncoder
 from logproof.checkers.history.formats.independent_keys import IndependentKeys
-from logproof.checkers.history.history import History, Json
 from logproof.checkers.host.files.json_input import shorten_value
 from logproof.checkers.results.verdict import UserError
 

@@ -9,10 +9,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 from pathlib import Path
 
+from logproof.checkers.history.events.history import History, Json
 from logproof.checkers.history.formats.edn import EdnReader
 from logproof.checkers.history.formats.jepsen_edn import JepsenEvents
 from logproof.checkers.history.formats.jepsen_text import events_of_text
-from logproof.checkers.history.history import History, Json
 from logproof.checkers.host.files.decompress import read_chunks
 from logproof.checkers.results.verdict import UserError
 

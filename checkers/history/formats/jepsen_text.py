@@ -20,9 +20,9 @@ from collections.abc import Iterable, Iterator
 
 import msgspec
 
+from logproof.checkers.history.events.history import History, Json
 from logproof.checkers.history.formats.edn import OPENERS, TOKEN, EdnReader
 from logproof.checkers.history.formats.jepsen_edn import JepsenEvents
-from logproof.checkers.history.history import History, Json
 from logproof.checkers.host.files.decompress import numbered_lines
 from logproof.checkers.host.files.json_input import shorten_value
 from logproof.checkers.results.verdict import UserError

@@ -15,14 +15,14 @@ from typing import NoReturn
 
 import msgspec
 
-from logproof.checkers.history.builder import HistoryBuilder
+from logproof.checkers.history.events.builder import HistoryBuilder
+from logproof.checkers.history.events.history import History, Json
 from logproof.checkers.history.formats.bulk_events import BulkEvents
 from logproof.checkers.history.formats.events import Events
 from logproof.checkers.history.formats.field_values import FieldEncoder
 from logproof.checkers.history.formats.independent_keys import IndependentKeys
 from logproof.checkers.history.formats.json_objects import JsonObjects
 from logproof.checkers.history.formats.skipped_lines import SkippedLines
-from logproof.checkers.history.history import History, Json
 from logproof.checkers.host.files.decompress import whole_lines
 from logproof.checkers.host.files.json_input import NESTING_MAX, first_repeated, shorten_value
 from logproof.checkers.results.verdict import UserError

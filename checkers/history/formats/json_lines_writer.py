@@ -22,7 +22,7 @@ from threading import Lock
 from types import TracebackType
 from typing import Literal, Self
 
-from logproof.checkers.history.history import Json
+from logproof.checkers.history.events.history import Json
 from logproof.checkers.host.clock import now
 from logproof.checkers.host.files.atomic_write import is_replaceable
 from logproof.checkers.results.verdict import UserError

@@ -16,7 +16,7 @@ from functools import cache
 from math import isfinite
 from typing import Any, Final
 
-from logproof.checkers.history.history import Json
+from logproof.checkers.history.events.history import Json
 
 CALL: Final = "call_v1"
 """Histories have no header, so the name has the version. Users' own events may have a field `call`."""

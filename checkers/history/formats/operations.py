@@ -10,8 +10,8 @@ from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from typing import Any, TypeGuard
 
+from logproof.checkers.history.events.history import NIL, NONE, EventType, Json, Kind
 from logproof.checkers.history.formats.field_values import FieldEncoder, as_key, without_fraction
-from logproof.checkers.history.history import NIL, NONE, EventType, Json, Kind
 from logproof.checkers.host.files.json_input import MAX_INTEGER
 
 

@@ -23,12 +23,12 @@ from typing import Any, NamedTuple, NoReturn
 
 import msgspec
 
-from logproof.checkers.history.builder import HistoryBuilder
+from logproof.checkers.history.events.builder import HistoryBuilder
+from logproof.checkers.history.events.history import History, Json
 from logproof.checkers.history.formats.events import Events
 from logproof.checkers.history.formats.field_values import FieldEncoder, without_fraction
 from logproof.checkers.history.formats.json_objects import JsonObjects, first_objects
 from logproof.checkers.history.formats.skipped_lines import SkippedLines
-from logproof.checkers.history.history import History, Json
 from logproof.checkers.host.files.decompress import START_BYTES, numbered_lines, peek
 from logproof.checkers.host.files.json_input import MAX_INTEGER, shorten_value
 from logproof.checkers.results.verdict import UserError

@@ -18,7 +18,7 @@ from dataclasses import dataclass, replace
 import numpy as np
 from numpy.typing import NDArray
 
-from logproof.checkers.history.history import NONE, History, Json, Kind
+from logproof.checkers.history.events.history import NONE, History, Json, Kind
 from logproof.checkers.history.linearizability.check import (
     EXPLANATION_STEPS_MAX,
     LOG_MODEL,

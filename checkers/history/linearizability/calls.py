@@ -15,10 +15,10 @@ from typing import Any, NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
+from logproof.checkers.history.events.history import NIL, NONE, EventType, History, Kind
+from logproof.checkers.history.events.outcomes import begins_of_reported_commits
 from logproof.checkers.history.formats.events import INPUT_KINDS
-from logproof.checkers.history.history import NIL, NONE, EventType, History, Kind
 from logproof.checkers.history.linearizability.wing_gong_lowe.preparation import OPEN
-from logproof.checkers.history.outcomes import begins_of_reported_commits
 
 INPUT_KINDS_AND_COMMIT = np.array([*INPUT_KINDS, Kind.COMMIT], np.int8)
 """Kinds of calls whose value is known from the invocation on. The value of a commit is its generation."""

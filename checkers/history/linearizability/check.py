@@ -18,7 +18,7 @@ from itertools import pairwise
 
 import numpy as np
 
-from logproof.checkers.history.history import History, Json, Kind
+from logproof.checkers.history.events.history import History, Json, Kind
 from logproof.checkers.history.linearizability.budget import Budget
 from logproof.checkers.history.linearizability.calls import Calls
 from logproof.checkers.history.linearizability.explanation import Explanation, explain

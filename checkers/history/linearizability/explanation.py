@@ -8,7 +8,7 @@ from dataclasses import dataclass, replace
 import numpy as np
 from numpy.typing import NDArray
 
-from logproof.checkers.history.history import NIL, History, Kind
+from logproof.checkers.history.events.history import NIL, History, Kind
 from logproof.checkers.history.labels import format_name
 from logproof.checkers.history.linearizability.budget import Budget
 from logproof.checkers.history.linearizability.calls import Calls, pair_columns

@@ -35,8 +35,8 @@ from enum import StrEnum
 
 import numpy as np
 
-from logproof.checkers.history.grouping import Bools, Ints, number_tuples, rank_in_groups
-from logproof.checkers.history.history import NIL, Kind
+from logproof.checkers.history.events.grouping import Bools, Ints, number_tuples, rank_in_groups
+from logproof.checkers.history.events.history import NIL, Kind
 from logproof.checkers.history.linearizability.calls import Calls
 from logproof.checkers.history.linearizability.wing_gong_lowe.preparation import OPEN
 

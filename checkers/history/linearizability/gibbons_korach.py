@@ -16,8 +16,8 @@ from dataclasses import dataclass
 import numpy as np
 from numpy.typing import NDArray
 
-from logproof.checkers.history.grouping import Ints, is_group_start
-from logproof.checkers.history.history import NIL
+from logproof.checkers.history.events.grouping import Ints, is_group_start
+from logproof.checkers.history.events.history import NIL
 from logproof.checkers.history.linearizability.calls import Calls
 from logproof.checkers.history.linearizability.wing_gong_lowe.preparation import OPEN
 

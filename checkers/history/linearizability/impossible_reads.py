@@ -14,7 +14,7 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from logproof.checkers.history.grouping import Bools, Ints, is_group_start
+from logproof.checkers.history.events.grouping import Bools, Ints, is_group_start
 from logproof.checkers.history.linearizability.minimal_core import INITIAL_CONTENT
 from logproof.checkers.history.linearizability.wing_gong_lowe.encoding import Encoded
 from logproof.checkers.history.linearizability.wing_gong_lowe.kernel import NOTHING

@@ -19,8 +19,8 @@ from dataclasses import dataclass, replace
 import numpy as np
 from numpy.typing import NDArray
 
-from logproof.checkers.history.grouping import Ints, is_group_start, number_tuples, rank_in_groups
-from logproof.checkers.history.history import NIL, Kind
+from logproof.checkers.history.events.grouping import Ints, is_group_start, number_tuples, rank_in_groups
+from logproof.checkers.history.events.history import NIL, Kind
 from logproof.checkers.history.linearizability.calls import Calls, pair_columns
 from logproof.checkers.history.linearizability.wing_gong_lowe.preparation import OPEN
 

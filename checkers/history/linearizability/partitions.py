@@ -14,8 +14,8 @@ from dataclasses import dataclass, replace
 import numpy as np
 from numpy.typing import NDArray
 
-from logproof.checkers.history.grouping import Bools
-from logproof.checkers.history.history import History, Json, Kind
+from logproof.checkers.history.events.grouping import Bools
+from logproof.checkers.history.events.history import History, Json, Kind
 from logproof.checkers.history.linearizability import version_order as versions
 from logproof.checkers.history.linearizability.budget import Budget
 from logproof.checkers.history.linearizability.calls import Calls

@@ -8,7 +8,7 @@ from functools import partial
 import numpy as np
 from numpy.typing import NDArray
 
-from logproof.checkers.history.history import History, Kind
+from logproof.checkers.history.events.history import History, Kind
 from logproof.checkers.history.linearizability.calls import Calls
 from logproof.checkers.history.linearizability.fifo_order import Discipline, check_queue_order
 from logproof.checkers.history.linearizability.gibbons_korach import find_zones

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from logproof.checkers.history.history import Json
+from logproof.checkers.history.events.history import Json
 from logproof.checkers.history.labels import format_value
 from logproof.checkers.results.verdict import VerdictName
 

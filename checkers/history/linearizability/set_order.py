@@ -18,8 +18,8 @@ from dataclasses import dataclass, field
 import numpy as np
 from numpy.typing import NDArray
 
-from logproof.checkers.history.grouping import Bools
-from logproof.checkers.history.history import History, Json, Kind
+from logproof.checkers.history.events.grouping import Bools
+from logproof.checkers.history.events.history import History, Json, Kind
 from logproof.checkers.history.labels import format_value
 from logproof.checkers.history.linearizability.calls import Calls
 from logproof.checkers.history.linearizability.explanation import Explanation, last_call

@@ -15,8 +15,8 @@ from dataclasses import replace
 import numpy as np
 from numpy.typing import NDArray
 
-from logproof.checkers.history.grouping import Bools
-from logproof.checkers.history.history import NIL, Kind
+from logproof.checkers.history.events.grouping import Bools
+from logproof.checkers.history.events.history import NIL, Kind
 from logproof.checkers.history.linearizability.calls import Calls, pair_columns
 from logproof.checkers.history.linearizability.wing_gong_lowe.preparation import OPEN
 

@@ -18,8 +18,8 @@ from collections.abc import Iterable, Iterator
 from itertools import pairwise
 from typing import Any, NamedTuple
 
+from logproof.checkers.history.events.history import NONE
 from logproof.checkers.history.formats.skipped_lines import FAULT, is_chatter
-from logproof.checkers.history.history import NONE
 from logproof.checkers.history.tool_output.export_columns import parse_headers
 from logproof.checkers.history.tool_output.json_records import exact
 from logproof.checkers.history.tool_output.tool_file import BATCH_ROWS, NOT_PRINTED, Batch, ToolFile, canonical

@@ -14,8 +14,8 @@ from dataclasses import replace
 import numpy as np
 
 from logproof.checkers.history.accounting.ledger import Marks, Records, Status, digest, records_of
+from logproof.checkers.history.events.history import NIL
 from logproof.checkers.history.formats.skipped_lines import is_chatter
-from logproof.checkers.history.history import NIL
 from logproof.checkers.history.tool_output.console_consumer import END_OF_RUN
 from logproof.checkers.history.tool_output.tool_file import ToolFile, canonical
 from logproof.checkers.host.files.decompress import numbered_lines

@@ -26,9 +26,9 @@ import numpy as np
 
 from logproof.checkers.history.accounting.ledger import UNKNOWN, Marks, Records, Status, records_of
 from logproof.checkers.history.accounting.ledger_builder import DumpGap
-from logproof.checkers.history.batch_order import leader_epoch_goes_back
-from logproof.checkers.history.history import NONE
-from logproof.checkers.history.open_transactions import OpenTransaction
+from logproof.checkers.history.events.history import NONE
+from logproof.checkers.history.logs.batch_order import leader_epoch_goes_back
+from logproof.checkers.history.logs.open_transactions import OpenTransaction
 from logproof.checkers.history.tool_output.json_records import exact
 from logproof.checkers.history.tool_output.tool_file import BATCH_ROWS, NOT_PRINTED, Batch, Span, ToolFile
 from logproof.checkers.host.files.decompress import numbered_lines

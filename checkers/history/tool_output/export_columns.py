@@ -9,8 +9,8 @@ from typing import Any
 
 import msgspec
 
+from logproof.checkers.history.events.history import NONE, Json
 from logproof.checkers.history.formats.field_values import without_fraction
-from logproof.checkers.history.history import NONE, Json
 from logproof.checkers.history.tool_output.tool_file import ToolFile
 from logproof.checkers.host.files.json_input import shorten_value
 

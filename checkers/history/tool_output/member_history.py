@@ -10,8 +10,8 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from logproof.checkers.history.builder import HistoryBuilder
-from logproof.checkers.history.history import NONE, EventType, History, Json, Kind
+from logproof.checkers.history.events.builder import HistoryBuilder
+from logproof.checkers.history.events.history import NONE, EventType, History, Json, Kind
 
 
 @dataclass(slots=True)

@@ -15,7 +15,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from logproof.checkers.history.accounting.ledger import Records
-from logproof.checkers.history.builder import int_column
+from logproof.checkers.history.events.builder import int_column
 from logproof.checkers.history.tool_output.tool_file import ToolFile
 from logproof.checkers.results.scope import NotExamined
 

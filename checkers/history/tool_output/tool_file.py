@@ -33,11 +33,11 @@ from logproof.checkers.history.accounting.ledger import (
     text_of,
 )
 from logproof.checkers.history.accounting.ledger_builder import LedgerBuilder, Summary
-from logproof.checkers.history.builder import int_column
+from logproof.checkers.history.events.builder import int_column
+from logproof.checkers.history.events.grouping import Ints, number_pairs
+from logproof.checkers.history.events.history import NIL, NONE, Json
 from logproof.checkers.history.formats.skipped_lines import Kind, SkippedLines
-from logproof.checkers.history.grouping import Ints, number_pairs
-from logproof.checkers.history.history import NIL, NONE, Json
-from logproof.checkers.history.message_ids import OFFSET, find_id, lacks_id
+from logproof.checkers.history.logs.message_ids import OFFSET, find_id, lacks_id
 from logproof.checkers.host.files.json_input import MAX_INTEGER
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.verdict import UserError

@@ -30,10 +30,10 @@ from logproof.checkers.history.accounting.ledger import (
     marks_of,
     records_of,
 )
-from logproof.checkers.history.builder import int_column
+from logproof.checkers.history.events.builder import int_column
+from logproof.checkers.history.events.grouping import Ints
+from logproof.checkers.history.events.history import NIL, NONE, Json
 from logproof.checkers.history.formats.json_objects import first_objects
-from logproof.checkers.history.grouping import Ints
-from logproof.checkers.history.history import NIL, NONE, Json
 from logproof.checkers.history.tool_output.json_records import decode_blocks, decode_objects
 from logproof.checkers.history.tool_output.member_history import MemberHistory
 from logproof.checkers.history.tool_output.rising_numbers import RisingNumbers

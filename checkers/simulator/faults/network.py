@@ -8,9 +8,9 @@ from functools import partial
 from typing import Literal
 
 from logproof.checkers.simulator.actions import Action, Target, name_nodes, nodes_of, show
-from logproof.checkers.simulator.links import SHAPES, Links, draw_order
+from logproof.checkers.simulator.network.links import SHAPES, Links, draw_order
+from logproof.checkers.simulator.network.scheduler import FATES, LATENCY_MS_MAX, LOST, REPEATED
 from logproof.checkers.simulator.run import Amount, Role, Run
-from logproof.checkers.simulator.scheduler import FATES, LATENCY_MS_MAX, LOST, REPEATED
 from logproof.model.client.events import GiveUp, ReceiveResponse
 from logproof.model.events import Event
 

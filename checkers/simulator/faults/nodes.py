@@ -12,7 +12,7 @@ from functools import partial
 from typing import Final, Literal
 
 from logproof.checkers.simulator.actions import Action, Target, name_nodes, nodes_among, nodes_of
-from logproof.checkers.simulator.disks import CRASHES, DISK_FAULTS
+from logproof.checkers.simulator.faults.disks import CRASHES, DISK_FAULTS
 from logproof.checkers.simulator.run import Amount, Role, Run
 from logproof.model.client.events import RestartClient
 from logproof.model.cluster import events

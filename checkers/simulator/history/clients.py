@@ -13,10 +13,10 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
+from logproof.checkers.history.events.history import Json
 from logproof.checkers.history.formats.json_lines_writer import Completion, Event
-from logproof.checkers.history.history import Json
+from logproof.checkers.simulator.history.ledger import Ledger, read_log
 from logproof.checkers.simulator.history.recorder import Entry
-from logproof.checkers.simulator.ledger import Ledger, read_log
 from logproof.model.client.applications import Delivered, Polled, Sent
 from logproof.model.client.fetcher import Records
 from logproof.model.client.producer_batch import SendOutcome

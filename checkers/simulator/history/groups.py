@@ -15,10 +15,10 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Callable, Collection
 
+from logproof.checkers.history.events.history import Json
 from logproof.checkers.history.formats.json_lines_writer import Completion, Event
-from logproof.checkers.history.history import Json
+from logproof.checkers.simulator.history.ledger import Ledger
 from logproof.checkers.simulator.history.recorder import Recorder
-from logproof.checkers.simulator.ledger import Ledger
 from logproof.model.client.fetcher import ConsumedRecord, Records
 from logproof.model.client.group_member import GroupMember
 from logproof.model.cluster.observer import GroupObserver

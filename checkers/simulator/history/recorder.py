@@ -6,11 +6,11 @@ from collections.abc import Iterable, Iterator
 from operator import itemgetter
 from typing import Final
 
-from logproof.checkers.history.builder import HistoryBuilder
+from logproof.checkers.history.events.builder import HistoryBuilder
+from logproof.checkers.history.events.history import History, Json
 from logproof.checkers.history.formats.events import Events
 from logproof.checkers.history.formats.field_values import FieldEncoder
 from logproof.checkers.history.formats.json_lines_writer import Event, line_of
-from logproof.checkers.history.history import History, Json
 from logproof.checkers.history.missing_faults import FAULTS
 
 NANOSECONDS_PER_MS: Final = 1_000_000

@@ -8,11 +8,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 
+from logproof.checkers.history.events.history import Json
 from logproof.checkers.history.formats.json_lines_writer import Completion, Event
-from logproof.checkers.history.history import Json
 from logproof.checkers.simulator.history.clients import NEXT_PROCESS, client_entries, read_all
+from logproof.checkers.simulator.history.ledger import Ledger
 from logproof.checkers.simulator.history.recorder import Entry
-from logproof.checkers.simulator.ledger import Ledger
 from logproof.model.client.applications import Polled
 from logproof.model.client.processor import Attempt, Supervisor
 from logproof.model.client.producer_batch import SendOutcome

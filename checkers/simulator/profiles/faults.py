@@ -16,7 +16,6 @@ from logproof.checkers.simulator.actions import (
     OnRequest,
     OnState,
 )
-from logproof.checkers.simulator.fault_recipes import FaultRecipe
 from logproof.checkers.simulator.faults.clients import AbortTransaction, CloseConsumer, DeliverLate, Stall, TakeOver
 from logproof.checkers.simulator.faults.network import (
     DelayRequest,
@@ -37,10 +36,11 @@ from logproof.checkers.simulator.faults.operations import (
     ShutDown,
     TakeSnapshot,
 )
-from logproof.checkers.simulator.links import SHAPES
+from logproof.checkers.simulator.faults.recipes import FaultRecipe
+from logproof.checkers.simulator.network.links import SHAPES
+from logproof.checkers.simulator.network.scheduler import FATES
 from logproof.checkers.simulator.rare_states import RareState
 from logproof.checkers.simulator.run import Role
-from logproof.checkers.simulator.scheduler import FATES
 from logproof.model.client.transactional_producer import Phase
 from logproof.model.deployment import System
 from logproof.model.events import CLIENT

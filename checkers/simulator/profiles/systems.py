@@ -9,9 +9,9 @@ from dataclasses import replace
 from typing import Final, Literal
 
 from logproof.checkers.environment.choices import Choices
-from logproof.checkers.refinement.quorum_oracle import FETCH_SIZE
+from logproof.checkers.reference.quorum.mapping.quorum_oracle import FETCH_SIZE
 from logproof.checkers.simulator.bugs import NO_BUGS, Profile, SystemSwitches, version_for
-from logproof.checkers.simulator.disks import draw_disk
+from logproof.checkers.simulator.faults.disks import draw_disk
 from logproof.checkers.simulator.options import RunOptions
 from logproof.model.client.fetcher import ConsumerSettings
 from logproof.model.client.settings import ProducerSettings

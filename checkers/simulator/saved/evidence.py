@@ -17,18 +17,19 @@ from logproof.checkers.counterexample.faults import FAULT_ERRORS
 from logproof.checkers.counterexample.file_format import Change, changes, fields_of, read_integers, read_step
 from logproof.checkers.counterexample.offsets_migration import rename_in_step
 from logproof.checkers.counterexample.validation import TraceBuilder
-from logproof.checkers.history.settings import Settings as HistorySettings
+from logproof.checkers.history.logs.settings import Settings as HistorySettings
 from logproof.checkers.host.files.json_input import Node
-from logproof.checkers.refinement import quorum_oracle
-from logproof.checkers.refinement.clients import consumer_states, log_states, producer_states
-from logproof.checkers.refinement.groups import classic_oracle, consumer_oracle, follower, share_states
-from logproof.checkers.refinement.offsets import offset_states
-from logproof.checkers.refinement.oracle import FAULT, NOT_ALLOWED, safety_properties
-from logproof.checkers.refinement.partition_spec import bounds_of
-from logproof.checkers.refinement.spec_checker import FOUND, SpecChecker
+from logproof.checkers.oracle.oracle import FAULT, NOT_ALLOWED, safety_properties
+from logproof.checkers.oracle.spec_checker import FOUND, SpecChecker
+from logproof.checkers.reference.cluster.checks.anomalies import find_anomalies
+from logproof.checkers.reference.log.mapping import log_states
+from logproof.checkers.reference.offsets.mapping import consumer_states, offset_states
+from logproof.checkers.reference.quorum.mapping import quorum_oracle
+from logproof.checkers.reference.rebalancing.mapping import classic_oracle, consumer_oracle, follower, share_states
+from logproof.checkers.reference.replication.mapping.partition_spec import bounds_of
+from logproof.checkers.reference.transactions.mapping import producer_states
 from logproof.checkers.results.verdict import Trace, TraceStep, UserError, Violated
 from logproof.checkers.results.violation import Violation
-from logproof.checkers.simulator.checks.anomalies import find_anomalies
 from logproof.checkers.simulator.history.recorder import build_history
 from logproof.checkers.simulator.reproduce import Failure, Stage
 from logproof.checkers.simulator.saved.settings import FETCH_SIZE_MAX, REPLICAS_MAX, read

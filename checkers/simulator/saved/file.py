@@ -21,9 +21,9 @@ from typing import Final, NamedTuple, get_args
 from logproof.checkers.counterexample import file_format
 from logproof.checkers.host.files.atomic_write import write_atomically
 from logproof.checkers.host.files.json_input import Node, read_json
+from logproof.checkers.reference.cluster.checks.brokers_alone import BROKER_CHECKS
 from logproof.checkers.results.violation import CheckKind
 from logproof.checkers.simulator.bugs import KNOWN_RUNS
-from logproof.checkers.simulator.checks.brokers_alone import BROKER_CHECKS
 from logproof.checkers.simulator.plan import Plan, Replay
 from logproof.checkers.simulator.reproduce import HEALING_EVENTS, Failure, Search, Stage, checks_for
 from logproof.checkers.simulator.saved import first_cluster

@@ -11,7 +11,7 @@ from contextlib import suppress
 from typing import Any, Final
 
 from logproof.checkers.host.files.json_input import Node
-from logproof.checkers.refinement.cluster_events import batches_until
+from logproof.checkers.reference.replication.mapping.cluster_events import batches_until
 from logproof.checkers.simulator.plan import Plan
 from logproof.checkers.simulator.run import Run
 from logproof.checkers.simulator.saved.events import IMPOSSIBLE, kinds

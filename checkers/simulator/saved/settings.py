@@ -13,7 +13,7 @@ from types import UnionType
 from typing import Any, Final, Literal, get_args, get_origin, get_type_hints
 
 from logproof.checkers.host.files.json_input import Node
-from logproof.checkers.refinement.quorum_oracle import FETCH_SIZE, NODES
+from logproof.checkers.reference.quorum.mapping.quorum_oracle import FETCH_SIZE, NODES
 from logproof.model.client.fetcher import ConsumerSettings
 from logproof.model.client.settings import ProducerSettings
 from logproof.model.cluster.settings import DiskSettings, Settings

@@ -15,15 +15,15 @@ from functools import partial
 from itertools import accumulate
 from typing import Final
 
+from logproof.checkers.reference.cluster.checks.clients import acknowledged
 from logproof.checkers.simulator.actions import Action
-from logproof.checkers.simulator.checks.clients import acknowledged
 from logproof.checkers.simulator.faults.network import Isolate
 from logproof.checkers.simulator.faults.nodes import Kill
-from logproof.checkers.simulator.ledger import read_log
+from logproof.checkers.simulator.history.ledger import read_log
+from logproof.checkers.simulator.network.scheduler import PROMPT
 from logproof.checkers.simulator.run import Role
 from logproof.checkers.simulator.scenario import Scenario
 from logproof.checkers.simulator.scenarios.setups import Harm, Setup
-from logproof.checkers.simulator.scheduler import PROMPT
 from logproof.checkers.simulator.simulation import Simulation
 from logproof.model.client.events import HandleRequest, Send
 from logproof.model.client.settings import ProducerSettings

@@ -14,7 +14,7 @@ from dataclasses import replace
 from typing import Final
 
 from logproof.checkers.simulator.actions import Action, At, Every, Leader
-from logproof.checkers.simulator.checks.check import Check
+from logproof.checkers.simulator.check import Check
 from logproof.checkers.simulator.faults.clients import CloseConsumer, Stall
 from logproof.checkers.simulator.faults.network import Network
 from logproof.checkers.simulator.faults.nodes import Kill, Pause, Stop

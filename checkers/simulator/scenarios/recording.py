@@ -16,10 +16,10 @@ from typing import Final
 from logproof.checkers.history.formats.json_lines_writer import Event
 from logproof.checkers.history.missing_faults import FAULT_BEGINS, MISSING_FAULTS, describe_missing
 from logproof.checkers.simulator.actions import RETRY_MS, Action, Leader, When, name_nodes, nodes_of
-from logproof.checkers.simulator.checks.check import Check, combine
+from logproof.checkers.simulator.check import Check, combine
 from logproof.checkers.simulator.history.groups import COORDINATOR, PRODUCER, GroupHistory
 from logproof.checkers.simulator.history.recorder import Recorder
-from logproof.checkers.simulator.links import both_ways
+from logproof.checkers.simulator.network.links import both_ways
 from logproof.checkers.simulator.run import Role, Run
 from logproof.checkers.simulator.scenario import Scenario
 from logproof.checkers.simulator.scenarios.questions import name_of

@@ -11,11 +11,11 @@ from typing import Any, Final, Self, TypeVar
 from logproof.checkers.search.story import describe_violation
 from logproof.checkers.simulator.actions import Action, Coordinator
 from logproof.checkers.simulator.clusters import cluster_with
-from logproof.checkers.simulator.explanation import explain
 from logproof.checkers.simulator.scenario import ALL_CHECKS, Scenario
 from logproof.checkers.simulator.scripted.held_requests import HeldRequest, hold_request
 from logproof.checkers.simulator.scripted.views import GroupView, PartitionView, ReplicaView, Revocation
 from logproof.checkers.simulator.scripted.witness import Witness
+from logproof.checkers.simulator.shrinking.explanation import explain
 from logproof.checkers.simulator.simulation import Simulation
 from logproof.checkers.simulator.workload import Send
 from logproof.model.client import events as client_events

@@ -6,7 +6,7 @@ from abc import ABC, abstractmethod
 from contextlib import suppress
 from typing import Any, Final
 
-from logproof.checkers.simulator.requests import API_NAMES, api_of
+from logproof.checkers.simulator.network.requests import API_NAMES, api_of
 from logproof.checkers.simulator.scripted.witness import Witness
 from logproof.checkers.simulator.simulation import Simulation
 from logproof.model.client.events import HandleRequest

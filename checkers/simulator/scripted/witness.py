@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from logproof.checkers.simulator.checks.check import Check
+from logproof.checkers.simulator.check import Check
 from logproof.checkers.simulator.run import Run
 from logproof.checkers.simulator.scripted.views import Revocation
 from logproof.model.client.group_member import GroupMember

@@ -7,7 +7,7 @@ from typing import Any, Final, NamedTuple
 
 from msgspec.structs import asdict
 
-from logproof.checkers.simulator.requests import api_of
+from logproof.checkers.simulator.network.requests import api_of
 from logproof.checkers.simulator.run import Run
 from logproof.checkers.simulator.story.messages import (
     describe_batches,

@@ -9,7 +9,7 @@ from typing import Any, Final
 from msgspec import Struct
 from msgspec.structs import asdict
 
-from logproof.checkers.simulator.requests import api_of
+from logproof.checkers.simulator.network.requests import api_of
 from logproof.checkers.simulator.run import Run
 from logproof.model import protocol
 from logproof.model.group.partitions import partitions_of

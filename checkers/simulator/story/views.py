@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from logproof.checkers.results.violation import Place
-from logproof.checkers.simulator.ledger import records_of
+from logproof.checkers.simulator.history.ledger import records_of
 from logproof.checkers.simulator.run import Run
 from logproof.model.client.group_member import GroupMember
 from logproof.model.cluster.partition import Partition

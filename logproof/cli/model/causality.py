@@ -5,7 +5,7 @@ from __future__ import annotations
 from argparse import Namespace
 
 from logproof.checkers.history.consistency.early_effects import Message, causality_of
-from logproof.checkers.history.detect import read_history
+from logproof.checkers.history.reading.detect import read_history
 from logproof.checkers.results.verdict import UserError
 from logproof.cli.model.tables import Column, Table, print_tables
 

@@ -7,10 +7,10 @@ from dataclasses import dataclass
 
 from logproof.checkers.history.check_history import CheckOptions, check_history
 from logproof.checkers.history.check_result import CheckResult
+from logproof.checkers.history.events.history import NONE, History
 from logproof.checkers.history.findings.failure_rule import Assessment, FailureRule, apply_failure_rule
-from logproof.checkers.history.history import NONE, History
+from logproof.checkers.history.logs.settings import settings_of
 from logproof.checkers.history.missing_faults import missing_faults
-from logproof.checkers.history.settings import settings_of
 from logproof.checkers.results.verdict import VerdictName
 from logproof.reports.history_verdict.json_form import losses_in
 from logproof.reports.history_verdict.text import describe_losses, format_evidence, report, verdict_line

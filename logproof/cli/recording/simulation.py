@@ -13,9 +13,9 @@ from collections.abc import Mapping
 from dataclasses import fields, replace
 from typing import Final, cast
 
-from logproof.checkers.history.completeness import PAUSES, SENDS, declaration
+from logproof.checkers.history.events.completeness import PAUSES, SENDS, declaration
+from logproof.checkers.history.events.history import Json
 from logproof.checkers.history.formats.json_lines_writer import Event
-from logproof.checkers.history.history import Json
 from logproof.checkers.history.missing_faults import FAULT_BEGINS, FAULTS, MISSING_FAULTS
 from logproof.checkers.host.clock import now
 from logproof.checkers.host.files.atomic_write import refuse_unwritable, write_atomically

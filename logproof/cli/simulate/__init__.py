@@ -8,7 +8,7 @@ from functools import partial
 from importlib import import_module
 from typing import Final, NamedTuple
 
-from logproof.checkers.simulator.fault_recipes import FAULT_RECIPES
+from logproof.checkers.simulator.faults.recipes import FAULT_RECIPES
 from logproof.checkers.simulator.options import EVENTS, SHRINK_BUDGET
 from logproof.checkers.simulator.scenarios.questions import QUESTIONS
 from logproof.cli.group_settings import possible_settings

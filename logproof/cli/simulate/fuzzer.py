@@ -6,8 +6,6 @@ import sys
 from argparse import Namespace
 from collections.abc import Iterator
 
-from logproof.checkers.evidence.fuzzing import outcome_of
-from logproof.checkers.evidence.subjects import SUBJECTS
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.scope import NotExamined
 from logproof.checkers.results.verdict import UserError
@@ -15,6 +13,8 @@ from logproof.checkers.search.report import FailureReport, report_failure
 from logproof.checkers.search.seeds import FailingRun, Totals, run_seeds, share_seeds
 from logproof.checkers.search.subject import Outcome, Subject
 from logproof.checkers.search.workers import Workers
+from logproof.checkers.verify.fuzzing import outcome_of
+from logproof.checkers.verify.subjects import SUBJECTS
 from logproof.cli.injected_bugs import refuse_unknown_bug
 from logproof.cli.options import refuse_unknown
 from logproof.cli.report import Report, emit, print_text

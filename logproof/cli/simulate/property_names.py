@@ -8,12 +8,20 @@ from typing import Final
 
 from logproof.checkers.history.anomalies.catalogue import SEVERITY_OF
 from logproof.checkers.history.findings.failure_rule import OTHER_FINDINGS
-from logproof.checkers.refinement.spec_checker import CHANGES_ARE_STEPS
+from logproof.checkers.oracle.spec_checker import CHANGES_ARE_STEPS
+from logproof.checkers.reference.cluster.history_rules import LINEARIZABLE
 from logproof.checkers.results.violation import Property
-from logproof.checkers.rules.histories import LINEARIZABLE
 from logproof.specs.catalogue.followed import FOLLOWED_SPECS
 
-CLUSTER_CODE: Final = "logproof.checkers.simulator", "logproof.checkers.refinement", "logproof.checkers.fuzzers.cluster"
+AREAS: Final = "log", "offsets", "quorum", "rebalancing", "replication", "transactions"
+CLUSTER_CODE: Final = (
+    "logproof.checkers.simulator",
+    "logproof.checkers.oracle",
+    "logproof.checkers.reference.cluster.checks",
+    "logproof.checkers.reference.cluster.fuzzers",
+    *(f"logproof.checkers.reference.{area}.{part}" for area in AREAS for part in ("checks", "mapping")),
+)
+"""The packages whose properties a run of the whole cluster can violate."""
 
 
 def properties_in(*packages: str) -> set[Property]:

@@ -17,7 +17,7 @@ from logproof.checkers.simulator.options import EVENTS
 from logproof.checkers.simulator.plan import Plan
 from logproof.checkers.simulator.reproduce import Failure
 from logproof.checkers.simulator.saved.file import Origin, save
-from logproof.checkers.simulator.shrink import shrink
+from logproof.checkers.simulator.shrinking.shrink import shrink
 from logproof.checkers.simulator.story import Story, build_story
 from logproof.checkers.simulator.story.text import story_lines
 from logproof.cli.report import print_text

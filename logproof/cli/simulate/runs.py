@@ -15,8 +15,8 @@ from functools import cache, partial
 from typing import Final, NamedTuple
 
 from logproof.checkers.environment.choices import Choices
-from logproof.checkers.fuzzers.cluster.applications import run_with_options
 from logproof.checkers.host.clock import now
+from logproof.checkers.reference.cluster.fuzzers.applications import run_with_options
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.verdict import UserError
 from logproof.checkers.search.seeds import Totals, share_seeds

@@ -12,9 +12,9 @@ from functools import partial
 from pathlib import Path
 
 from logproof.checkers.history.check_history import CheckOptions, check_history
-from logproof.checkers.history.detect import read_history
 from logproof.checkers.history.formats.json_lines_writer import Recorder
-from logproof.checkers.history.settings import settings_of
+from logproof.checkers.history.logs.settings import settings_of
+from logproof.checkers.history.reading.detect import read_history
 from logproof.checkers.results.verdict import UserError
 from logproof.reproductions.apache_kafka.stage import Stage
 from logproof.reproductions.rounds import Case, Round, RoundResult, describe_cluster, result_of_history

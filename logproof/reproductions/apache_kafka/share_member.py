@@ -12,8 +12,8 @@ from collections.abc import Callable, Collection, Sequence
 from contextlib import suppress
 from typing import Literal
 
+from logproof.checkers.history.events.history import Json
 from logproof.checkers.history.formats.json_lines_writer import Completion, Event, Recorder
-from logproof.checkers.history.history import Json
 from logproof.checkers.host.clock import now
 from logproof.systems.kafka_client.library import Endpoint, Foreign, library
 from logproof.systems.system import format_key

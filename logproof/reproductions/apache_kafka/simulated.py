@@ -15,13 +15,13 @@ from msgspec.structs import replace
 
 from logproof.checkers.host.files.atomic_write import write_atomically
 from logproof.reproductions.rounds import Case, NoVerdict, Round, RoundResult
-from logproof.systems.kafka_classes.build import find_build
-from logproof.systems.kafka_classes.clients.history import history_of
-from logproof.systems.kafka_classes.servers.judge import events_of, whole_logs
-from logproof.systems.kafka_classes.servers.part import play_and_judge
-from logproof.systems.kafka_classes.servers.runner import Servers
-from logproof.systems.kafka_classes.servers.script import METADATA_FETCH, Action, Program, Script, Step
-from logproof.systems.kafka_classes.servers.story import line_of, relevant_events
+from logproof.systems.apache_kafka.classes.build import find_build
+from logproof.systems.apache_kafka.clients.history import history_of
+from logproof.systems.apache_kafka.servers.judge import events_of, whole_logs
+from logproof.systems.apache_kafka.servers.part import play_and_judge
+from logproof.systems.apache_kafka.servers.runner import Servers
+from logproof.systems.apache_kafka.servers.script import METADATA_FETCH, Action, Program, Script, Step
+from logproof.systems.apache_kafka.servers.story import line_of, relevant_events
 
 PARTITION: Final = "a-0"
 WAIT_MS: Final = 30_000

@@ -11,8 +11,8 @@ from concurrent.futures import Future, wait
 from dataclasses import replace
 from threading import Thread
 
+from logproof.checkers.history.events.history import Json
 from logproof.checkers.history.formats.json_lines_writer import Event, Recorder
-from logproof.checkers.history.history import Json
 from logproof.reproductions.apache_kafka.share_member import ShareMember
 from logproof.reproductions.rounds import Case, NoVerdict
 from logproof.systems.brokers.kafka_cluster import Broker, KafkaCluster

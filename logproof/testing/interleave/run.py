@@ -35,7 +35,7 @@ from logproof.testing.recorded_history import NothingExamined, RecordedHistory
 from logproof.testing.trace_notes import TraceNotes
 
 if TYPE_CHECKING:
-    from logproof.checkers.traces.lines import Line
+    from logproof.systems.traces.lines import Line
     from logproof.testing.nodes.faults import Faults
     from logproof.testing.recorded_trace import RecordedTrace
 

@@ -14,7 +14,7 @@ from logproof.checkers.environment.choices import Choices
 from logproof.checkers.environment.event_loop.loop import VirtualLoop
 from logproof.checkers.environment.event_loop.network import END, LATENCY_MIN, RESET, Send
 from logproof.checkers.simulator.faults.network import Network
-from logproof.checkers.simulator.scheduler import LATENCY_MS_MAX
+from logproof.checkers.simulator.network.scheduler import LATENCY_MS_MAX
 from logproof.systems.faults.aimed.runner import Cut
 from logproof.testing.nodes.process import Process, is_crashing, process_of
 

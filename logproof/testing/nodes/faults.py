@@ -16,7 +16,7 @@ from logproof.checkers.results.verdict import UserError
 from logproof.checkers.simulator.actions import RETRY_MS, Action, AnyOf, At, Every, Leader, Target, When
 from logproof.checkers.simulator.faults.network import EVERYBODY, Isolate, Network, SplitNetwork
 from logproof.checkers.simulator.faults.nodes import Kill, Loss, Pause
-from logproof.checkers.simulator.links import SHAPES, draw_order
+from logproof.checkers.simulator.network.links import SHAPES, draw_order
 from logproof.checkers.simulator.run import Amount, Role
 from logproof.specs.contract_situations import Situation
 from logproof.systems.faults.aimed.runner import Cut, End, Runner

@@ -10,10 +10,10 @@ from collections import Counter
 from collections.abc import Callable
 from typing import Final, NamedTuple
 
-from logproof.checkers.simulator.links import both_ways
-from logproof.checkers.traces.ids import name_of
+from logproof.checkers.simulator.network.links import both_ways
 from logproof.systems.faults.aimed.runner import LONGEST_FAULT_PERIODS, Cut, End, Plan, Runner, Wait, Waiting, rest
 from logproof.systems.faults.aimed.view import Step
+from logproof.systems.traces.ids import name_of
 from logproof.testing.nodes.connections import Hold, Message
 
 WORD: Final = re.compile(rb"(?<![\w-])[A-Za-z_]{3,}(?![\w-])")

@@ -16,11 +16,6 @@ from logproof.checkers.results.printable import printable
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.verdict import UserError
 from logproof.checkers.simulator.actions import Action
-from logproof.checkers.traces.check import check_logged
-from logproof.checkers.traces.lines import Line
-from logproof.checkers.traces.reading.files import LoggedTrace, read_files
-from logproof.checkers.traces.results import TraceOptions, TraceResult
-from logproof.checkers.traces.wording import listed
 from logproof.reports.trace_verdict import counts_text, trace_lines
 from logproof.specs.contract_rules import Rule
 from logproof.specs.contract_situations import Situation
@@ -30,6 +25,11 @@ from logproof.systems.faults.command import NODES_MAX
 from logproof.systems.faults.nodes import can_cut_links
 from logproof.systems.faults.proxied_nodes import Command, ProcessNode, ProxiedNodes
 from logproof.systems.faults.schedule import Schedule, require_supported, usual_faults
+from logproof.systems.traces.check import check_logged
+from logproof.systems.traces.lines import Line
+from logproof.systems.traces.reading.files import LoggedTrace, read_files
+from logproof.systems.traces.results import TraceOptions, TraceResult
+from logproof.systems.traces.wording import listed
 from logproof.testing import notes
 from logproof.testing.kept_files import shorten_path
 from logproof.testing.processes.clients import Clients, NoProgress, Read, Send

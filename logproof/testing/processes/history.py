@@ -12,7 +12,7 @@ import msgspec
 
 from logproof.checkers.host.clock import machine_clocks_ns
 from logproof.checkers.results.verdict import UserError
-from logproof.checkers.traces.reading.files import LoggedTrace
+from logproof.systems.traces.reading.files import LoggedTrace
 
 Records = Sequence[tuple[int, str]]
 """Offsets with their records, in the order in which they were read."""

@@ -9,8 +9,8 @@ from operator import attrgetter
 from pathlib import Path
 from typing import Final, NamedTuple
 
-from logproof.checkers.traces.lines import Line
 from logproof.systems.faults.schedule import Moment
+from logproof.systems.traces.lines import Line
 from logproof.testing.processes.history import Clock
 
 FREQUENT_ACTIONS: Final = {"send", "acknowledge", "read", "seek", "append", "advance_high_watermark", "assign_offset"}

@@ -6,10 +6,10 @@ from collections.abc import Sequence
 from operator import attrgetter
 from typing import NamedTuple
 
-from logproof.checkers.traces.contracts.beginning import Beginning
-from logproof.checkers.traces.contracts.replica_logs import REPLICA_ACTIONS, ReplicaLogs
-from logproof.checkers.traces.ids import name_of
-from logproof.checkers.traces.lines import Line
+from logproof.systems.traces.contracts.beginning import Beginning
+from logproof.systems.traces.contracts.replica_logs import REPLICA_ACTIONS, ReplicaLogs
+from logproof.systems.traces.ids import name_of
+from logproof.systems.traces.lines import Line
 
 
 class Unread(NamedTuple):

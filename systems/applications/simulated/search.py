@@ -23,6 +23,7 @@ from logproof.checkers.search.saved import to_json
 from logproof.checkers.search.scripts import choices_from_script, script_of
 from logproof.checkers.search.seeds import FailingRun, run_seeds
 from logproof.checkers.search.subject import Outcome, Subject
+from logproof.systems.apache_kafka.jvm.command import is_java
 from logproof.systems.applications.application import Application, Task
 from logproof.systems.applications.baseline import LATEST_OFFSET_NOTE, SKIPPED_PARTITION
 from logproof.systems.applications.causes import cause_of
@@ -38,7 +39,6 @@ from logproof.systems.applications.simulated.schedules import ROUNDS, TIMING, TI
 from logproof.systems.applications.simulated.trials import Run, Trials
 from logproof.systems.applications.simulated.workers import play_ahead
 from logproof.systems.applications.trial import TrialResult
-from logproof.systems.jvm.command import is_java
 
 SEEDS = 300
 DEEP_SEEDS = 3_000

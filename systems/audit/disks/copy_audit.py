@@ -7,7 +7,7 @@ from pathlib import Path
 
 import numpy as np
 
-from logproof.checkers.history.batch_order import leader_epoch_goes_back
+from logproof.checkers.history.logs.batch_order import leader_epoch_goes_back
 from logproof.checkers.host.files.regular_file import open_regular, read_regular
 from logproof.model.log.disk.checkpoints import LOG_START, RECOVERY_POINT, parse_lines
 from logproof.model.log.disk.file_names import DELETED, LOG, OFFSET_MAX, SNAPSHOT, SWAP

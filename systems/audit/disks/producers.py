@@ -12,8 +12,8 @@ from typing import Any, Final, NamedTuple
 import numpy as np
 
 from logproof.checkers.compiler.llvm.kernel import machine_code
-from logproof.checkers.history.batch_order import sequence_goes_back
-from logproof.checkers.history.open_transactions import classify
+from logproof.checkers.history.logs.batch_order import sequence_goes_back
+from logproof.checkers.history.logs.open_transactions import classify
 from logproof.model.log.records.header import APPEND_TIME_BIT, CONTROL_BIT, TRANSACTIONAL_BIT
 from logproof.model.log.records.varint import INT32_MAX
 from logproof.systems.audit.disks.copies import Copy

@@ -15,7 +15,7 @@ from itertools import product
 from statistics import median
 from typing import Final
 
-from logproof.checkers.simulator.links import both_ways, draw_order
+from logproof.checkers.simulator.network.links import both_ways, draw_order
 from logproof.systems.faults.aimed.runner import LONGEST_FAULT_PERIODS, Cut, End, Plan, Runner, Wait, Waiting, rest
 
 ELECTIONS_TO_WAIT: Final = 2.5

@@ -7,7 +7,7 @@ from functools import partial
 from typing import Final, NamedTuple, Protocol, TypeVar
 
 from logproof.checkers.environment.choices import Choices
-from logproof.checkers.simulator.links import NO_LINKS, Links, draw_order
+from logproof.checkers.simulator.network.links import NO_LINKS, Links, draw_order
 from logproof.systems.faults.aimed.view import View
 
 T = TypeVar("T")

@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Mapping
 from typing import Any, Final, NamedTuple
 
-from logproof.checkers.traces.contracts.replica_logs import LOG_ACTIONS
+from logproof.systems.traces.contracts.replica_logs import LOG_ACTIONS
 
 OF_REPLICAS: Final = frozenset({*LOG_ACTIONS, "become_leader", "step_down", "advance_high_watermark"})
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from logproof.checkers.assignors.exhaustive import PROMISES
-from logproof.checkers.prove.proofs.assignor_bugs import BrokenAssignor
+from logproof.checkers.assignors.proofs.assignor_bugs import BrokenAssignor
 from logproof.model.group.assignors.assignment import Group
 
 

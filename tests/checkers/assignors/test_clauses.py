@@ -4,12 +4,12 @@ import pytest
 
 from logproof.checkers.assignors.clauses import SCOPES
 from logproof.checkers.assignors.injected_bugs import last_partitions_dropped, owners_ignored
+from logproof.checkers.assignors.proofs.any_group.claims import NO_TIES
+from logproof.checkers.assignors.proofs.any_group.proofs import PLANS
+from logproof.checkers.assignors.proofs.any_group.subjects import SUBJECTS
 from logproof.checkers.assignors.quality import has_equal_subscriptions, ownership_faults
-from logproof.checkers.evidence.assignors import try_clause, try_control
 from logproof.checkers.prove.catalogue import proofs
-from logproof.checkers.prove.proofs.any_group.claims import NO_TIES
-from logproof.checkers.prove.proofs.any_group.proofs import PLANS
-from logproof.checkers.prove.proofs.any_group.subjects import SUBJECTS
+from logproof.checkers.verify.assignors import try_clause, try_control
 from logproof.model.group.assignors.assignment import Group, Member, Topic
 from logproof.model.group.assignors.catalogue import CATALOGUE
 from logproof.specs.catalogue.guarantees import CLAUSES

@@ -17,8 +17,8 @@ from logproof.checkers.assignors.groups import (
     members_of,
 )
 from logproof.checkers.assignors.injected_bugs import void_claims_are_kept
-from logproof.checkers.evidence.assignors import try_assignor
-from logproof.checkers.prove.proofs.assignor_bugs import INJECTED_BUGS, BrokenAssignor
+from logproof.checkers.assignors.proofs.assignor_bugs import INJECTED_BUGS, BrokenAssignor
+from logproof.checkers.verify.assignors import try_assignor
 from logproof.model.group.assignors.assignment import AssignorFault, Group, Member, Topic, TopicPartition
 from logproof.model.group.assignors.catalogue import ASSIGNORS
 from logproof.model.group.assignors.sticky import assign_sticky
@@ -64,7 +64,7 @@ def test_every_small_group_with_claims_keeps_every_promise(assignor: str, *, equ
 
 
 def test_cooperative_gives_a_partition_before_its_owner_gives_it_up() -> None:
-    """Apache Kafka 4.0.0 does so, too, where subscriptions differ; see `checkers.prove.proofs.assignors`."""
+    """Apache Kafka 4.0.0 does so, too, where subscriptions differ; see `checkers.assignors.proofs.small_groups`."""
     promise = {"ASSIGN-5": PROMISES["cooperative-sticky"]["ASSIGN-5"]}
     tried = try_all(ASSIGNORS["cooperative-sticky"], promise, groups_with_claims(SMALL, equal=False))
     assert "ASSIGN-5: t0-0 goes to a, while b has not given it up (t0:1 t1:1; a wants t0 t0-0; b wants t1 t0-0)" == str(
@@ -192,6 +192,6 @@ def test_members_have_letters_for_names_in_hash_order() -> None:
 
 def test_a_search_without_groups_is_no_pass(monkeypatch):
     for family in "every_group", "groups_with_static_members":
-        monkeypatch.setattr(f"logproof.checkers.evidence.assignors.{family}", lambda _: ())
+        monkeypatch.setattr(f"logproof.checkers.verify.assignors.{family}", lambda _: ())
     outcome = try_assignor("range")
     assert (outcome.verdict, outcome.exit_code) == ("unknown", 2)

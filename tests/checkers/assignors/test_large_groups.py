@@ -4,7 +4,7 @@ import ast
 
 import pytest
 
-from logproof.checkers.evidence.assignors import try_assignor, try_large_groups
+from logproof.checkers.verify.assignors import try_assignor, try_large_groups
 from logproof.model.group.assignors import by_sets
 from logproof.model.group.assignors.assignment import Assignment
 from logproof.model.group.partitions import partitions_of, set_of

@@ -5,8 +5,8 @@ from __future__ import annotations
 import json
 from typing import Any
 
+from logproof.checkers.history.events.history import NIL, NONE, History, Json, Kind
 from logproof.checkers.history.formats.json_lines import read_json_lines
-from logproof.checkers.history.history import NIL, NONE, History, Json, Kind
 
 
 def history_from(*lines: dict[str, Any] | str, name: str = "history") -> History:

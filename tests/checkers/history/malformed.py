@@ -10,8 +10,8 @@ from dataclasses import dataclass
 import numpy as np
 import zstandard
 
-from logproof.checkers.history.detect import READERS, detect_format
-from logproof.checkers.history.history import INTERNED, NIL, NONE, EventType, History, Kind
+from logproof.checkers.history.events.history import INTERNED, NIL, NONE, EventType, History, Kind
+from logproof.checkers.history.reading.detect import READERS, detect_format
 from logproof.checkers.host.files.decompress import decompress
 from logproof.checkers.results.verdict import UserError
 

@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from logproof.checkers.evidence.histories import MINIMAL, anomaly_evidence, check_recording, load_recordings
+from logproof.checkers.verify.histories import MINIMAL, anomaly_evidence, check_recording, load_recordings
 from logproof.specs.catalogue.guarantees import GUARANTEES
 from tests.checkers.history.anomalies.calls import Event, call
 from tests.checkers.history.anomalies.test_minimal import CASES, minimal

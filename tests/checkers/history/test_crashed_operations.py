@@ -9,9 +9,9 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from logproof.checkers.history.detect import read_history
 from logproof.checkers.history.linearizability.check import check_linearizability
 from logproof.checkers.history.linearizability.wing_gong_lowe.transition import overwrites
+from logproof.checkers.history.reading.detect import read_history
 from logproof.specs.language.instance import at
 from logproof.specs.sequential import bag, counter, key_value, mutex, queue, register
 from logproof.specs.sequential import committed_offset as offsets

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from logproof.checkers.history.history import INTERNED
+from logproof.checkers.history.events.history import INTERNED
 from tests.command_line import logproof
 
 

@@ -9,8 +9,8 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from logproof.checkers.history.detect import READERS, read_history
 from logproof.checkers.history.formats import json_lines
+from logproof.checkers.history.reading.detect import READERS, read_history
 from logproof.checkers.results.verdict import UserError
 from tests.checkers.history.malformed import TEXTS, TOKENS, Edit, apply_edits, check, pack, read_bytes
 

@@ -9,10 +9,10 @@ from typing import Any
 import pytest
 
 from logproof.checkers.history.check_history import CheckOptions, check_history
+from logproof.checkers.history.events.history import History
 from logproof.checkers.history.findings.failure_rule import FailureRule, apply_failure_rule
 from logproof.checkers.history.formats.json_lines import read_json_lines
-from logproof.checkers.history.history import History
-from logproof.checkers.history.settings import settings_of
+from logproof.checkers.history.logs.settings import settings_of
 from logproof.checkers.results.verdict import UserError
 from logproof.cli import check
 from logproof.cli.main import parse

@@ -9,9 +9,9 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from logproof.checkers.history import builder as module
-from logproof.checkers.history.builder import EventColumns, HistoryBuilder, RowColumns
-from logproof.checkers.history.history import INTERNED, NIL, NONE, Codes, EventType, Kind
+from logproof.checkers.history.events import builder as module
+from logproof.checkers.history.events.builder import EventColumns, HistoryBuilder, RowColumns
+from logproof.checkers.history.events.history import INTERNED, NIL, NONE, Codes, EventType, Kind
 from logproof.checkers.results.verdict import UserError
 from tests.checkers.history.histories import content
 

@@ -7,8 +7,8 @@ from typing import Any
 
 import pytest
 
-from logproof.checkers.history.builder import HistoryBuilder
-from logproof.checkers.history.history import EventType, Kind
+from logproof.checkers.history.events.builder import HistoryBuilder
+from logproof.checkers.history.events.history import EventType, Kind
 from logproof.checkers.history.labels import NAME_MAX, format_name, format_value, label
 from tests.checkers.history.histories import events, history_from
 

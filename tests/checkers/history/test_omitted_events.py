@@ -10,7 +10,7 @@ import pytest
 
 from logproof.checkers.history.check_history import CheckOptions, check_history
 from logproof.checkers.history.findings.failure_rule import apply_failure_rule, parse_failure_rule
-from logproof.checkers.history.settings import settings_of
+from logproof.checkers.history.logs.settings import settings_of
 from logproof.checkers.simulator.history.recorder import build_history
 from logproof.cli.recording.group import record_requested_group
 from logproof.model.client.fetcher import Fetcher

@@ -9,8 +9,8 @@ from typing import Any
 
 import pytest
 
-from logproof.checkers.history.detect import READERS, detect_format
 from logproof.checkers.history.linearizability.check import check_linearizability
+from logproof.checkers.history.reading.detect import READERS, detect_format
 from tests.checkers.history.linearizability.test_check import VERDICTS, many
 from tests.checkers.history.small_histories import KINDS, NEVER, Operation, events_of, is_linearizable
 

@@ -4,11 +4,11 @@ from dataclasses import replace
 
 import pytest
 
-from logproof.checkers.evidence.proofs import problem_of
 from logproof.checkers.prove.catalogue import proofs
 from logproof.checkers.prove.hypotheses import marked_conditions, theorem_of, unfounded_hypotheses
 from logproof.checkers.prove.proof import NegativeControl, ProofResult, join_shares
-from logproof.checkers.rules.assumed import clauses_assuming
+from logproof.checkers.reference.assumed import clauses_assuming
+from logproof.checkers.verify.proofs import problem_of
 from logproof.specs.catalogue.guarantees import CLAUSES
 from logproof.specs.catalogue.hypotheses import CONDITIONS
 from logproof.specs.offsets.group.properties import commits_come_in_turn

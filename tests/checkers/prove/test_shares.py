@@ -5,10 +5,6 @@ from dataclasses import replace
 import pytest
 from msgspec.structs import astuple
 
-from logproof.checkers.evidence import proofs as proof_checks
-from logproof.checkers.evidence.results import runner
-from logproof.checkers.evidence.results.divided import join_used_code
-from logproof.checkers.evidence.results.kept_results import UsedCode
 from logproof.checkers.prove.catalogue import proofs
 from logproof.checkers.prove.proof import (
     NegativeControl,
@@ -19,6 +15,10 @@ from logproof.checkers.prove.proof import (
     join_shares,
     shares_for,
 )
+from logproof.checkers.verify import proofs as proof_checks
+from logproof.checkers.verify.results import runner
+from logproof.checkers.verify.results.divided import join_used_code
+from logproof.checkers.verify.results.kept_results import UsedCode
 
 CONTROL = NegativeControl("bug", failed=True, clauses=("REP-1",))
 HELD = ProofResult("holds", 2, 0, 0.0, (CONTROL,), divided=("a", "b"))

@@ -5,8 +5,8 @@ from dataclasses import replace
 
 import pytest
 
-from logproof.checkers.fuzzers.catalogue import FUZZERS
 from logproof.checkers.host.files.json_input import Node, read_json
+from logproof.checkers.reference.fuzzers import FUZZERS
 from logproof.checkers.results.scope import NotExamined
 from logproof.checkers.results.verdict import UserError
 from logproof.checkers.results.violation import Property

@@ -3,7 +3,7 @@
 from logproof.checkers.simulator.options import RunOptions
 from logproof.checkers.simulator.profiles import simulate
 from logproof.checkers.simulator.scenario import ALL_CHECKS, Scenario
-from logproof.checkers.simulator.shrink import shrink
+from logproof.checkers.simulator.shrinking.shrink import shrink
 from logproof.checkers.simulator.simulation import Simulation
 from logproof.model.deployment import System
 

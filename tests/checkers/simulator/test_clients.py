@@ -7,10 +7,10 @@ from dataclasses import fields
 import pytest
 
 from logproof.checkers.history.formats.json_lines import read_json_lines
-from logproof.checkers.history.settings import Settings
+from logproof.checkers.history.logs.settings import Settings
+from logproof.checkers.reference.cluster.checks.anomalies import find_anomalies
+from logproof.checkers.reference.rebalancing.checks.groups import Groups
 from logproof.checkers.simulator.bugs import PROFILES, SystemSwitches, bugs_of
-from logproof.checkers.simulator.checks.anomalies import find_anomalies
-from logproof.checkers.simulator.checks.groups import Groups
 from logproof.checkers.simulator.history.clients import client_entries
 from logproof.checkers.simulator.history.recorder import Recorder
 from logproof.checkers.simulator.options import RunOptions, Size

@@ -12,7 +12,7 @@ from logproof.checkers.environment.disk.page_cache import CachedFile
 from logproof.checkers.simulator import simulation as simulations
 from logproof.checkers.simulator.actions import AnyOf, Every
 from logproof.checkers.simulator.bugs import bug_names, bugs_of
-from logproof.checkers.simulator.disks import BATCH_BYTES, FULL, SimulatedStorage, draw_disk
+from logproof.checkers.simulator.faults.disks import BATCH_BYTES, FULL, SimulatedStorage, draw_disk
 from logproof.checkers.simulator.faults.nodes import FailDisk, Kill
 from logproof.checkers.simulator.options import RunOptions, Size
 from logproof.checkers.simulator.plan import Plan

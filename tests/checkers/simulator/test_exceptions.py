@@ -2,12 +2,12 @@
 
 import pytest
 
-from logproof.checkers.fuzzers.catalogue import FUZZERS
 from logproof.checkers.host.files.json_input import parse_json
-from logproof.checkers.rules.replication import NODES_RAISE_NO_EXCEPTION
+from logproof.checkers.reference.fuzzers import FUZZERS
+from logproof.checkers.reference.replication.checks.replicas import Replicas
+from logproof.checkers.reference.replication.rules import NODES_RAISE_NO_EXCEPTION
 from logproof.checkers.search.report import report_failure
 from logproof.checkers.search.seeds import run_seeds
-from logproof.checkers.simulator.checks.replicas import Replicas
 from logproof.checkers.simulator.saved.file import read_run
 from logproof.model.cluster import partition, replica
 from logproof.simulator import WITHOUT_SPECS, Check, Every, Scenario, Send, Simulation, cluster_with

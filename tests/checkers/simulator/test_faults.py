@@ -5,10 +5,10 @@ from dataclasses import replace
 import pytest
 
 from logproof import simulator as s
-from logproof.checkers.simulator.links import SHAPES
+from logproof.checkers.simulator.network.links import SHAPES
+from logproof.checkers.simulator.network.requests import api_of
 from logproof.checkers.simulator.options import RunOptions, Size
 from logproof.checkers.simulator.profiles import draw_scenario
-from logproof.checkers.simulator.requests import api_of
 from logproof.model.client.events import HandleRequest
 from logproof.model.cluster import events as e
 from logproof.model.cluster.events import Restart

@@ -6,10 +6,10 @@ from dataclasses import replace
 
 import pytest
 
-from logproof.checkers.fuzzers.bugs import all_bugs
 from logproof.checkers.host.files.json_input import parse_json
+from logproof.checkers.reference.bugs import all_bugs
+from logproof.checkers.reference.cluster.checks.brokers_alone import BROKER_CHECKS
 from logproof.checkers.simulator.bugs import HARMLESS, KNOWN_RUNS, PROFILES
-from logproof.checkers.simulator.checks.brokers_alone import BROKER_CHECKS
 from logproof.checkers.simulator.plan import Plan
 from logproof.checkers.simulator.reproduce import Search, Stage
 from logproof.checkers.simulator.saved.file import known_run
@@ -20,7 +20,7 @@ from logproof.model.deployment import System
 from tools.refresh_known_runs import is_harm
 
 WITHOUT_A_RUN = {"truncation_below_high_watermark"}
-"""It shows only after another bug, at which a run ends. tests/guarantees/parts/quorum/test_replication.py has both."""
+"""It shows only after another bug, at which a run ends. tests/model/quorum/test_replication.py has both."""
 WITHOUT_HARM = {
     "append_below_min_isr": "the high watermark stands still below min.insync.replicas, so nothing is acknowledged",
     "preferred_replica_kept": "the consumer forgets the replica after metadata.max.age.ms, and skips nothing",

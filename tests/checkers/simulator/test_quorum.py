@@ -11,8 +11,8 @@ from pathlib import Path
 import pytest
 
 from logproof.checkers.environment.choices import choices_from_seed
-from logproof.checkers.refinement.oracle import WRONG_RESULT, JournalStep, TraceCheck, WrongStep
-from logproof.checkers.refinement.quorum_oracle import oracle_for
+from logproof.checkers.oracle.oracle import WRONG_RESULT, JournalStep, TraceCheck, WrongStep
+from logproof.checkers.reference.quorum.mapping.quorum_oracle import oracle_for
 from logproof.checkers.simulator.bugs import bugs_of
 from logproof.checkers.simulator.options import RunOptions
 from logproof.checkers.simulator.profiles import simulate

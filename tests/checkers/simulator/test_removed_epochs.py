@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from logproof.checkers.simulator.checks.brokers_alone import NEED_CORRECT_CLIENTS
+from logproof.checkers.reference.cluster.checks.brokers_alone import NEED_CORRECT_CLIENTS
 from logproof.model import protocol
 from logproof.model.cluster import events
 from logproof.model.cluster.settings import DiskSettings, Settings

@@ -4,7 +4,7 @@ from dataclasses import dataclass, field
 from itertools import pairwise
 
 from logproof.checkers.environment.choices import choices_from_seed
-from logproof.checkers.simulator.scheduler import FATES, LOST, REPEATED, Scheduler
+from logproof.checkers.simulator.network.scheduler import FATES, LOST, REPEATED, Scheduler
 from logproof.model.events import Effect, Event, Message, Timer
 
 

@@ -3,7 +3,7 @@
 import pytest
 from msgspec.structs import replace
 
-from logproof.checkers.simulator.checks.share_groups import find_violations
+from logproof.checkers.reference.rebalancing.checks.share_groups import find_violations
 from logproof.checkers.simulator.scenario import Scenario
 from logproof.checkers.simulator.simulation import Simulation
 from logproof.simulator import Every, Send, cluster_with

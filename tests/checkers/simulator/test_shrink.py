@@ -8,7 +8,7 @@ from logproof.checkers.simulator.bugs import bugs_of
 from logproof.checkers.simulator.options import RunOptions
 from logproof.checkers.simulator.plan import Plan, Settles, Step
 from logproof.checkers.simulator.reproduce import Search, repeat
-from logproof.checkers.simulator.shrink import merge_reads, shrink
+from logproof.checkers.simulator.shrinking.shrink import merge_reads, shrink
 from logproof.model.client import events as c
 from logproof.model.cluster import events as e
 from logproof.model.cluster.settings import Settings, one_partition

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from logproof import simulator as s
-from logproof.checkers.simulator.checks.transactions import Transactions
+from logproof.checkers.reference.transactions.checks.transactions import Transactions
 from logproof.checkers.simulator.options import RunOptions, Size
 from logproof.checkers.simulator.profiles import simulate
 from logproof.checkers.simulator.scenario import Scenario

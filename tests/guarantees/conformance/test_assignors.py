@@ -6,7 +6,7 @@ from collections import Counter
 
 import pytest
 
-from logproof.checkers.evidence.kafka_assignments import as_java_iterates, kafka_cases
+from logproof.checkers.verify.kafka_assignments import as_java_iterates, kafka_cases
 
 pytestmark = pytest.mark.guarantees("ASSIGN-1", "ASSIGN-2", "ASSIGN-3")
 

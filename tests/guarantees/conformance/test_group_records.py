@@ -11,8 +11,8 @@ from uuid import UUID
 
 import pytest
 
-from logproof.checkers.evidence.kafka_files import read_group_log
-from logproof.checkers.fuzzers.storage.group_log_writer import GroupLogWriter, simulated_names
+from logproof.checkers.reference.log.fuzzers.group_log_writer import GroupLogWriter, simulated_names
+from logproof.checkers.verify.kafka_files import read_group_log
 from logproof.model.group.coordinator.encoding.group_log_reader import GroupLogReader
 from logproof.model.group.coordinator.encoding.messages import (
     ASSIGNMENT,

@@ -26,7 +26,7 @@ from logproof.model.group.coordinator.outbox import Outbox
 from logproof.model.group.coordinator.records import Kind, Record
 from logproof.model.group.partitions import PartitionSet, partitions_of
 from logproof.model.group.settings import Settings
-from logproof.systems.group_coordinator.stored_log import read_log
+from logproof.systems.apache_kafka.group_coordinator.stored_log import read_log
 
 pytestmark = pytest.mark.guarantees("GRP-4")
 DATA = Path(__file__).parents[2] / "model/group/coordinator"

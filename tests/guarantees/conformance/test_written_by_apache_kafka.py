@@ -12,7 +12,7 @@ from __future__ import annotations
 import pytest
 
 from logproof.checkers.environment.disk.disk import Image, SimulatedDisk
-from logproof.checkers.evidence import kafka_files
+from logproof.checkers.verify import kafka_files
 from logproof.model.log.config import LogConfig
 from logproof.model.log.indexes.time_index import TimestampOffset
 from logproof.model.log.leader_epochs import EpochEnd

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from logproof.checkers.evidence.check import CheckOutcome, Evidence, GuaranteeCheck
-from logproof.checkers.evidence.results.coverage import coverage_of
-from logproof.checkers.evidence.results.runner import Result
+from logproof.checkers.verify.check import CheckOutcome, Evidence, GuaranteeCheck
+from logproof.checkers.verify.results.coverage import coverage_of
+from logproof.checkers.verify.results.runner import Result
 from logproof.reports.pages.guarantees import cell_of, guarantees_page
 from tests.reports.pages.parsed_page import Page
 

@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from logproof.checkers.evidence.histories import FOLDER
+from logproof.checkers.verify.histories import FOLDER
 from tests.benchmarks.test_history_reading import sends
 from tests.checkers.history.findings.test_losses import REPLACED
 from tests.checkers.history.histories import events

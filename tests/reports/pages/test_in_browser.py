@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from logproof.checkers.evidence.histories import FOLDER
+from logproof.checkers.verify.histories import FOLDER
 from tests.checkers.history.histories import events
 from tests.command_line import logproof
 from tests.reports.example_timelines import HOSTILE

@@ -10,7 +10,7 @@ from logproof.checkers.compiler.specs.successors import Options
 from logproof.checkers.counterexample.replay import Replayed, replay_violation
 from logproof.checkers.explore.search.batch import FAULTS
 from logproof.checkers.explore.symmetry.scalarsets import examine
-from logproof.checkers.refinement.oracle import Oracle, TraceCheck
+from logproof.checkers.oracle.oracle import Oracle, TraceCheck
 from logproof.checkers.results.verdict import Holds, Violated
 from tests.checkers.explore.searches import search
 from tests.checkers.explore.single_states import SingleStates, plain_found

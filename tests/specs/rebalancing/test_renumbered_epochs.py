@@ -7,10 +7,10 @@ from typing import Any
 import numpy as np
 import pytest
 
-from logproof.checkers.evidence.model_checking import ExpectedViolation, expected_violations, search_violation
 from logproof.checkers.explore.explore import run_search
 from logproof.checkers.explore.options import SearchOptions
 from logproof.checkers.results.verdict import Holds, Violated
+from logproof.checkers.verify.model_checking import ExpectedViolation, expected_violations, search_violation
 from logproof.specs.language import SpecError
 from logproof.specs.language.instance import at
 from logproof.specs.rebalancing.consumer.protocol import SPEC

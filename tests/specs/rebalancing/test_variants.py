@@ -6,8 +6,8 @@ from dataclasses import replace
 
 import pytest
 
-from logproof.checkers.evidence.model_checking import ExpectedViolation, expected_violations, search_violation
 from logproof.checkers.results.verdict import Holds
+from logproof.checkers.verify.model_checking import ExpectedViolation, expected_violations, search_violation
 from logproof.specs.catalogue import MODULES, find_spec
 from logproof.specs.language.instance import FIXED, at
 

@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from logproof.checkers.history.detect import read_history
+from logproof.checkers.history.reading.detect import read_history
 from logproof.checkers.results.verdict import UserError
 from logproof.systems.brokers.mock import MockCluster
 from logproof.systems.kafka_client.library import Endpoint, Foreign

@@ -12,7 +12,7 @@ from typing import Any
 
 import pytest
 
-from logproof.checkers.history.detect import read_history
+from logproof.checkers.history.reading.detect import read_history
 from logproof.checkers.host.clock import now
 from logproof.checkers.results.verdict import UserError
 from logproof.systems.brokers import tansu

@@ -2,9 +2,9 @@
 
 import pytest
 
-from logproof.checkers.traces.reading.settings import Settings
 from logproof.systems.faults.aimed.view import Step
 from logproof.systems.faults.node_traces import NodeTrace, StepReader
+from logproof.systems.traces.reading.settings import Settings
 
 
 @pytest.fixture

@@ -116,7 +116,7 @@ def test_a_known_bug_is_refused(monkeypatch, make_request, switch):
 def test_a_generation_that_begins_too_early_is_refused(monkeypatch):
     monkeypatch.setattr(Generations, "complete_if_all_joined", ClassicGroup.complete_join)
     monkeypatch.setattr(
-        "logproof.checkers.refinement.groups.coordinator_checker.CoordinatorChecker.expel", lambda *_: None
+        "logproof.checkers.reference.rebalancing.mapping.coordinator_checker.CoordinatorChecker.expel", lambda *_: None
     )
     assert is_caught(classic_request)
 
@@ -194,7 +194,7 @@ async def checkers_of_a_long_life(seed, batches, outage):
 @pytest.fixture
 def little_room(monkeypatch):
     """The spec can't grow, and brokers that return are soon in sync."""
-    monkeypatch.setattr("logproof.checkers.refinement.partition_spec.ROOM_MAX", 512)
+    monkeypatch.setattr("logproof.checkers.reference.replication.mapping.partition_spec.ROOM_MAX", 512)
     monkeypatch.setattr(live_cluster, "LOSS_SECONDS", 0.01)
     quick = replace(live_cluster.SETTINGS, broker_heartbeat_interval_ms=20, replica_fetch_wait_max_ms=50)
     monkeypatch.setattr(live_cluster, "SETTINGS", quick)

@@ -9,8 +9,8 @@ from typing import Any, NoReturn
 
 import pytest
 
-from logproof.checkers.history.detect import read_history
 from logproof.checkers.history.formats.json_lines_writer import Recorder
+from logproof.checkers.history.reading.detect import read_history
 from logproof.checkers.results.verdict import UserError
 from logproof.systems.system import OutcomeUnknown, Refused, Topics
 from logproof.systems.workload import worker

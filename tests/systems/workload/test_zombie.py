@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from logproof.checkers.history.detect import read_history
+from logproof.checkers.history.reading.detect import read_history
 from logproof.checkers.results.verdict import EXIT_CODES
 from logproof.cli.recording.recipe_outcome import check_recording
 from logproof.systems.workload.recipes import RECIPES

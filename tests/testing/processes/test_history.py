@@ -5,9 +5,9 @@ import random  # noqa: TID251 - it has a seed
 import pytest
 
 from logproof.api import trace_instances
-from logproof.checkers.traces.check import check_logged
-from logproof.checkers.traces.reading.files import read_files
-from logproof.checkers.traces.results import TraceOptions
+from logproof.systems.traces.check import check_logged
+from logproof.systems.traces.reading.files import read_files
+from logproof.systems.traces.results import TraceOptions
 from logproof.testing.processes.history import ClientHistory, Clock
 
 

@@ -10,8 +10,8 @@ from logproof.checkers.history.anomalies.groups.findings import GROUP_RULES, Gro
 from logproof.checkers.history.anomalies.groups.model import Case, model_of
 from logproof.checkers.history.anomalies.groups.overlaps import overlapping_owners_across_files
 from logproof.checkers.history.anomalies.groups.owners import two_owners_across_files
-from logproof.checkers.history.history import History
-from logproof.checkers.history.settings import Settings
+from logproof.checkers.history.events.history import History
+from logproof.checkers.history.logs.settings import Settings
 
 RULES_OF_TOOLS = ("unassigned_poll", "unassigned_commit", "needless_repeat")
 """The rules for which the file of one verifiable consumer has all that they need."""

@@ -8,9 +8,9 @@ import numpy as np
 
 from logproof.checkers.history.anomalies.groups.model import UNLESS_NAMED, Case, GroupModel
 from logproof.checkers.history.anomalies.groups.steps import begin_of
-from logproof.checkers.history.grouping import Evidence
-from logproof.checkers.history.history import EventType
-from logproof.checkers.history.subscriptions import events_of
+from logproof.checkers.history.events.grouping import Evidence
+from logproof.checkers.history.events.history import EventType
+from logproof.checkers.history.logs.subscriptions import events_of
 from logproof.checkers.results.scope import NotExamined
 
 CLOSE_SECONDS_MAX = 60

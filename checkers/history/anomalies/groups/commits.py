@@ -16,13 +16,13 @@ import numpy as np
 
 from logproof.checkers.history.anomalies.groups.model import UNLESS_NAMED, Case, GroupModel, GroupPartition, grouped
 from logproof.checkers.history.anomalies.groups.steps import OffsetOperation, begin_of, deliveries
-from logproof.checkers.history.completeness import PROCESSING, SENDS, undeclared
-from logproof.checkers.history.coverage import is_note
-from logproof.checkers.history.event_fields import observation_rows, string_field
-from logproof.checkers.history.grouping import Evidence, Ints
-from logproof.checkers.history.history import NIL, NONE, EventType, Kind
-from logproof.checkers.history.subscriptions import PROCESSED, events_of, malformed_processing
-from logproof.checkers.history.topics import topic_of
+from logproof.checkers.history.events.completeness import PROCESSING, SENDS, undeclared
+from logproof.checkers.history.events.event_fields import observation_rows, string_field
+from logproof.checkers.history.events.grouping import Evidence, Ints
+from logproof.checkers.history.events.history import NIL, NONE, EventType, Kind
+from logproof.checkers.history.logs.subscriptions import PROCESSED, events_of, malformed_processing
+from logproof.checkers.history.logs.topics import topic_of
+from logproof.checkers.history.models.coverage import is_note
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.scope import NotExamined
 

@@ -18,7 +18,7 @@ from logproof.checkers.history.anomalies.groups.overlaps import overlapping_owne
 from logproof.checkers.history.anomalies.groups.owners import unassigned_commit, unassigned_poll
 from logproof.checkers.history.anomalies.groups.progress import stalled_group
 from logproof.checkers.history.anomalies.groups.repeats import needless_repeat
-from logproof.checkers.history.grouping import Evidence
+from logproof.checkers.history.events.grouping import Evidence
 from logproof.checkers.results.scope import NotExamined
 
 GROUP_RULES: Final[dict[str, Callable[[GroupModel], Iterable[Case | NotExamined]]]] = {

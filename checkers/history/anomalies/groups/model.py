@@ -29,10 +29,10 @@ from logproof.checkers.history.anomalies.groups.steps import (
     Seek,
 )
 from logproof.checkers.history.anomalies.groups.tenures import Tenures
+from logproof.checkers.history.events.grouping import Evidence
+from logproof.checkers.history.events.history import NIL, NONE, Json
 from logproof.checkers.history.faults import Fault, faults_of
-from logproof.checkers.history.grouping import Evidence
-from logproof.checkers.history.history import NIL, NONE, Json
-from logproof.checkers.history.subscriptions import PauseEvent, pause_events
+from logproof.checkers.history.logs.subscriptions import PauseEvent, pause_events
 
 Item = TypeVar("Item")
 Label = TypeVar("Label", bound=Hashable)

@@ -18,10 +18,10 @@ from itertools import groupby
 from logproof.checkers.history.anomalies.groups.model import UNLESS_NAMED, Case, GroupModel, grouped
 from logproof.checkers.history.anomalies.groups.steps import Consumer, Delivery, OffsetOperation
 from logproof.checkers.history.anomalies.groups.tenures import Member, Tenure
-from logproof.checkers.history.completeness import REBALANCES, SEEKS, undeclared
-from logproof.checkers.history.grouping import Evidence
-from logproof.checkers.history.history import NONE, Json
-from logproof.checkers.history.process_names import continued_client
+from logproof.checkers.history.events.completeness import REBALANCES, SEEKS, undeclared
+from logproof.checkers.history.events.grouping import Evidence
+from logproof.checkers.history.events.history import NONE, Json
+from logproof.checkers.history.events.process_names import continued_client
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.scope import NotExamined
 

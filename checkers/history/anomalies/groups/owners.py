@@ -16,9 +16,9 @@ from logproof.checkers.history.anomalies.analysis import Analysis
 from logproof.checkers.history.anomalies.groups.model import Case, GroupModel, grouped, model_of
 from logproof.checkers.history.anomalies.groups.steps import Consumer, OffsetOperation
 from logproof.checkers.history.anomalies.groups.tenures import Member, Report, Tenure
-from logproof.checkers.history.completeness import REBALANCES, undeclared
-from logproof.checkers.history.grouping import Evidence
-from logproof.checkers.history.history import NONE
+from logproof.checkers.history.events.completeness import REBALANCES, undeclared
+from logproof.checkers.history.events.grouping import Evidence
+from logproof.checkers.history.events.history import NONE
 
 IN_LISTENER = "before the next assignment: the member may have committed within its listener"
 UNRECORDED_ASSIGNMENT = undeclared(REBALANCES, "an event assigned may not have been recorded")

@@ -19,12 +19,12 @@ from logproof.checkers.history.accounting.ledger import LINE_BITS, LINE_MASK
 from logproof.checkers.history.anomalies.groups.model import UNLESS_NAMED, Case, GroupModel, grouped
 from logproof.checkers.history.anomalies.groups.steps import Consumer, begin_of
 from logproof.checkers.history.anomalies.groups.tenures import STOPS, Tenure
-from logproof.checkers.history.completeness import PAUSES, REBALANCES, undeclared
-from logproof.checkers.history.grouping import Evidence, Ints
-from logproof.checkers.history.history import NIL, NONE, EventType, Kind
-from logproof.checkers.history.outcomes import rows_at_outcomes
-from logproof.checkers.history.subscriptions import events_of
-from logproof.checkers.history.topics import topic_of
+from logproof.checkers.history.events.completeness import PAUSES, REBALANCES, undeclared
+from logproof.checkers.history.events.grouping import Evidence, Ints
+from logproof.checkers.history.events.history import NIL, NONE, EventType, Kind
+from logproof.checkers.history.events.outcomes import rows_at_outcomes
+from logproof.checkers.history.logs.subscriptions import events_of
+from logproof.checkers.history.logs.topics import topic_of
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.scope import NotExamined
 

@@ -17,8 +17,8 @@ from dataclasses import dataclass, field
 from logproof.checkers.history.anomalies.analysis import Analysis
 from logproof.checkers.history.anomalies.groups.model import GroupModel, grouped, model_of
 from logproof.checkers.history.anomalies.groups.steps import NOWHERE, OffsetOperation
-from logproof.checkers.history.grouping import Evidence
-from logproof.checkers.history.history import Json
+from logproof.checkers.history.events.grouping import Evidence
+from logproof.checkers.history.events.history import Json
 
 
 @dataclass(slots=True)

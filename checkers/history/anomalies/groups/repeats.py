@@ -18,10 +18,10 @@ import numpy as np
 from logproof.checkers.history.anomalies.groups.model import Case, GroupModel, grouped
 from logproof.checkers.history.anomalies.groups.steps import Delivery, OffsetOperation
 from logproof.checkers.history.anomalies.groups.tenures import Tenure
-from logproof.checkers.history.completeness import SEEKS, undeclared
-from logproof.checkers.history.grouping import Evidence
-from logproof.checkers.history.history import NONE, EventType
-from logproof.checkers.history.subscriptions import events_of
+from logproof.checkers.history.events.completeness import SEEKS, undeclared
+from logproof.checkers.history.events.grouping import Evidence
+from logproof.checkers.history.events.history import NONE, EventType
+from logproof.checkers.history.logs.subscriptions import events_of
 
 UNCOMMITTED = "with at-least-once delivery: the last owner had not committed these records"
 UNRECORDED_SEEK = undeclared(SEEKS, "a seek or a reset of the offset may not have been recorded")

@@ -15,9 +15,9 @@ from typing import NamedTuple
 import numpy as np
 
 from logproof.checkers.history.anomalies.groups.steps import Consumer, Consumers
-from logproof.checkers.history.event_fields import field_of, int_field, string_field
-from logproof.checkers.history.history import NONE, EventType, History, Kind
-from logproof.checkers.history.subscriptions import events_of
+from logproof.checkers.history.events.event_fields import field_of, int_field, string_field
+from logproof.checkers.history.events.history import NONE, EventType, History, Kind
+from logproof.checkers.history.logs.subscriptions import events_of
 
 STOPS = ("close", "crash", "unsubscribe")
 

@@ -6,8 +6,8 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from functools import partial
 
-from logproof.checkers.history.event_fields import field_of
-from logproof.checkers.history.history import INTERNED, NIL, History, Json, Kind
+from logproof.checkers.history.events.event_fields import field_of
+from logproof.checkers.history.events.history import INTERNED, NIL, History, Json, Kind
 from logproof.checkers.history.linearizability.calls import Calls, calls_of
 from logproof.checkers.history.linearizability.fifo_order import Discipline
 from logproof.checkers.history.linearizability.log_order import KINDS as LOG_KINDS

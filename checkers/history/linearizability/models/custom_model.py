@@ -1,7 +1,7 @@
 """Checks histories against the user's own sequential specification: a `Spec` whose actions are the operations.
 
 An operation is a call of the action that has the same name as its function (f). Other operations are ignored, or, if
-they may matter, only the history before the first of them is checked (`checkers.history.coverage`). The arguments of
+they may matter, only the history before the first of them is checked (`history.models.coverage`). The arguments of
 the action depend on the names of its parameters:
 - `value`: the value of the operation's first row, or of the write of a compare-and-set. `expected`: the value that a
   compare-and-set expects. `offset` or `version`: the offset of the row. `key` and `process`: their numbers, from 0 in
@@ -30,7 +30,7 @@ from math import prod
 
 import numpy as np
 
-from logproof.checkers.history.history import INTERNED, NIL, NONE, EventType, History, Kind
+from logproof.checkers.history.events.history import INTERNED, NIL, NONE, EventType, History, Kind
 from logproof.checkers.history.linearizability.calls import Calls, operations_of
 from logproof.checkers.history.linearizability.models.catalogue import Model
 from logproof.checkers.history.linearizability.models.encoders import Encoding, encode_effects

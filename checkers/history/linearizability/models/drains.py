@@ -21,8 +21,8 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
-from logproof.checkers.history.grouping import Ints
-from logproof.checkers.history.history import NIL, NONE, EventType, History, Kind
+from logproof.checkers.history.events.grouping import Ints
+from logproof.checkers.history.events.history import NIL, NONE, EventType, History, Kind
 
 QUEUE_KINDS = (Kind.ENQUEUE, Kind.DEQUEUE, Kind.DRAIN)
 

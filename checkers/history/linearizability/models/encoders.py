@@ -14,8 +14,8 @@ from typing import Any
 
 import numpy as np
 
-from logproof.checkers.history.grouping import Ints
-from logproof.checkers.history.history import NIL, NONE, History, Kind
+from logproof.checkers.history.events.grouping import Ints
+from logproof.checkers.history.events.history import NIL, NONE, History, Kind
 from logproof.checkers.history.labels import format_name, format_value
 from logproof.checkers.history.linearizability.calls import Calls
 from logproof.checkers.history.linearizability.models.string_contents import Contents, number_contents

@@ -7,8 +7,8 @@ from itertools import pairwise
 
 import numpy as np
 
-from logproof.checkers.history.grouping import Ints
-from logproof.checkers.history.history import NIL, History, Kind
+from logproof.checkers.history.events.grouping import Ints
+from logproof.checkers.history.events.history import NIL, History, Kind
 from logproof.checkers.history.linearizability.calls import Calls
 from logproof.checkers.history.linearizability.models.encoders import (
     CAPACITIES,

@@ -14,8 +14,8 @@ from heapq import heapify, heappop, heappush
 
 import numpy as np
 
-from logproof.checkers.history.grouping import Ints
-from logproof.checkers.history.history import NIL, History, Kind
+from logproof.checkers.history.events.grouping import Ints
+from logproof.checkers.history.events.history import NIL, History, Kind
 from logproof.checkers.history.labels import format_value
 from logproof.checkers.history.linearizability.calls import Calls
 from logproof.checkers.history.linearizability.wing_gong_lowe.preparation import OPEN

@@ -6,7 +6,7 @@ from collections.abc import Hashable, Sequence
 from contextlib import suppress
 from typing import Final
 
-from logproof.checkers.history.history import History
+from logproof.checkers.history.events.history import History
 from logproof.checkers.history.linearizability.budget import Budget
 from logproof.checkers.history.linearizability.models.catalogue import SEARCH
 from logproof.checkers.history.linearizability.plain_class.any_result import AnyResult

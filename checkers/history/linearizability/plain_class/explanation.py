@@ -9,8 +9,8 @@ from typing import Final
 
 import numpy as np
 
+from logproof.checkers.history.events.history import Json
 from logproof.checkers.history.formats.method_calls import encode, without_tags
-from logproof.checkers.history.history import Json
 from logproof.checkers.history.labels import format_value
 from logproof.checkers.history.linearizability.budget import Budget
 from logproof.checkers.history.linearizability.explanation import NO_ORDER, STATES_MAX, last_impossible

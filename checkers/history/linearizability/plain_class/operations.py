@@ -10,8 +10,8 @@ from inspect import Parameter, Signature
 from math import inf
 from typing import Any, NamedTuple
 
+from logproof.checkers.history.events.history import EventType, History, Json
 from logproof.checkers.history.formats.method_calls import CALL, RAW_VALUE, decode
-from logproof.checkers.history.history import EventType, History, Json
 from logproof.checkers.history.labels import label
 from logproof.checkers.history.linearizability.calls import operations_of
 from logproof.checkers.history.linearizability.plain_class.model import ClassModel, matches

@@ -8,7 +8,7 @@ from functools import cached_property
 import numpy as np
 from numpy.typing import NDArray
 
-from logproof.checkers.history.grouping import Ints
+from logproof.checkers.history.events.grouping import Ints
 from logproof.checkers.history.linearizability.wing_gong_lowe.kernel import (
     ALTERNATIVES,
     AT,

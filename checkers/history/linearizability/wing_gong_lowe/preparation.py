@@ -5,7 +5,7 @@ from __future__ import annotations
 import numpy as np
 
 from logproof.checkers.compiler.llvm.kernel import machine_code
-from logproof.checkers.history.grouping import Ints
+from logproof.checkers.history.events.grouping import Ints
 from logproof.checkers.history.linearizability.wing_gong_lowe.kernel import (
     BEFORE,
     HEAD,

@@ -21,12 +21,12 @@ from typing import Final, NamedTuple
 
 from logproof.checkers.history.check_history import CheckOptions, check_history
 from logproof.checkers.history.formats.json_lines_writer import Event as HistoryEvent
-from logproof.checkers.history.settings import Settings as HistorySettings
+from logproof.checkers.history.logs.settings import Settings as HistorySettings
 from logproof.checkers.simulator.actions import Action, At, Every
-from logproof.checkers.simulator.checks.check import Check
+from logproof.checkers.simulator.check import Check
 from logproof.checkers.simulator.faults.network import Isolate
+from logproof.checkers.simulator.history.ledger import read_log
 from logproof.checkers.simulator.history.recorder import Entry, Recorder
-from logproof.checkers.simulator.ledger import read_log
 from logproof.checkers.simulator.run import Role, Run
 from logproof.checkers.simulator.scenario import Scenario
 from logproof.checkers.simulator.simulation import Simulation

@@ -10,8 +10,8 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 
+from logproof.checkers.reference.cluster.checks.clients import Writes
 from logproof.checkers.simulator.bugs import SystemSwitches
-from logproof.checkers.simulator.checks.clients import Writes
 from logproof.checkers.simulator.options import RunOptions
 from logproof.checkers.simulator.profiles import simulate
 from logproof.checkers.simulator.reproduce import repeat

@@ -9,9 +9,9 @@ from __future__ import annotations
 
 from dataclasses import dataclass, replace
 
-from logproof.checkers.refinement.cluster_events import PARTITION
-from logproof.checkers.simulator.checks.clients import Writes
-from logproof.checkers.simulator.checks.convergence import find_pending
+from logproof.checkers.reference.cluster.checks.clients import Writes
+from logproof.checkers.reference.cluster.checks.convergence import find_pending
+from logproof.checkers.reference.replication.mapping.cluster_events import PARTITION
 from logproof.checkers.simulator.plan import Plan
 from logproof.checkers.simulator.reproduce import repeat
 from logproof.model.cluster import events

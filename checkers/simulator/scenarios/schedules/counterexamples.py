@@ -10,9 +10,9 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from itertools import pairwise
 
+from logproof.checkers.reference.replication.rules import SCHEDULE_IS_FOLLOWED
 from logproof.checkers.results.verdict import Trace
 from logproof.checkers.results.violation import Violation
-from logproof.checkers.rules.replication import SCHEDULE_IS_FOLLOWED
 from logproof.checkers.simulator.plan import Plan
 from logproof.checkers.simulator.scenarios.schedules.planned_step import begin, planned_steps
 from logproof.model.cluster.switches import Switches

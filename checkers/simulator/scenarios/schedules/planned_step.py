@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 
-from logproof.checkers.refinement.cluster_events import DELIVERIES, PARTITION, event_of
-from logproof.checkers.refinement.oracle import Oracle
-from logproof.checkers.refinement.partition_spec import oracle_for
-from logproof.checkers.simulator.checks.specs import PartitionSpecs
+from logproof.checkers.oracle.oracle import Oracle
+from logproof.checkers.reference.cluster.checks.specs import PartitionSpecs
+from logproof.checkers.reference.replication.mapping.cluster_events import DELIVERIES, PARTITION, event_of
+from logproof.checkers.reference.replication.mapping.partition_spec import oracle_for
 from logproof.checkers.simulator.scenario import Scenario
 from logproof.checkers.simulator.simulation import Simulation
 from logproof.model.cluster.events import LoseFetch

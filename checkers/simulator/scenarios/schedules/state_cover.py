@@ -19,9 +19,9 @@ from logproof.checkers.explore.covers import shortest_cover
 from logproof.checkers.explore.liveness.fair_components import Array, Graph
 from logproof.checkers.explore.liveness.state_graph import search_for_graph, state_graph
 from logproof.checkers.explore.options import SearchOptions
-from logproof.checkers.refinement.cluster_events import offers_of
+from logproof.checkers.reference.replication.mapping.cluster_events import offers_of
+from logproof.checkers.reference.replication.rules import SCHEDULE_IS_FOLLOWED
 from logproof.checkers.results.violation import Violation
-from logproof.checkers.rules.replication import SCHEDULE_IS_FOLLOWED
 from logproof.checkers.simulator.plan import Plan
 from logproof.checkers.simulator.scenarios.schedules.planned_step import PlannedStep, begin, oracle_of, planned_steps
 from logproof.checkers.simulator.simulation import Simulation

@@ -7,8 +7,8 @@ from __future__ import annotations
 
 from pathlib import Path
 
+from logproof.checkers.history.events.history import Json
 from logproof.checkers.history.formats.json_lines_writer import Event
-from logproof.checkers.history.history import Json
 from logproof.reproductions.apache_kafka.clients.program import run_program
 from logproof.reproductions.apache_kafka.reproduction import KafkaReproduction
 from logproof.reproductions.apache_kafka.stage import Stage

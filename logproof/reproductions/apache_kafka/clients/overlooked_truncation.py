@@ -7,8 +7,8 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from logproof.checkers.history.events.history import Json
 from logproof.checkers.history.formats.json_lines_writer import Event
-from logproof.checkers.history.history import Json
 from logproof.reproductions.apache_kafka.reproduction import KafkaReproduction
 from logproof.reproductions.apache_kafka.share_member import MODEL
 from logproof.reproductions.apache_kafka.stage import Stage

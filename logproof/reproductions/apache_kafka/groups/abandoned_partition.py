@@ -10,8 +10,8 @@ from __future__ import annotations
 from collections.abc import Iterable
 from contextlib import ExitStack
 
+from logproof.checkers.history.events.history import Json
 from logproof.checkers.history.formats.json_lines_writer import Event, Recorder
-from logproof.checkers.history.history import Json
 from logproof.reproductions.apache_kafka.groups.members import prepare_topic, start_members
 from logproof.reproductions.apache_kafka.reproduction import KafkaReproduction
 from logproof.reproductions.apache_kafka.share_member import MODEL

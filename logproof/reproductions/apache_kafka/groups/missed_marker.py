@@ -26,7 +26,7 @@ from logproof.reproductions.apache_kafka.unloadable_offsets import (
     copy_anew,
 )
 from logproof.reproductions.rounds import NoVerdict, wait_until
-from logproof.systems.group_coordinator.stored_log import NO_PRODUCER, StoredRecord, read_log
+from logproof.systems.apache_kafka.group_coordinator.stored_log import NO_PRODUCER, StoredRecord, read_log
 from logproof.systems.kafka_client import requests
 from logproof.systems.kafka_client.library import library
 

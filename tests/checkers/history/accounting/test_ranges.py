@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 
 from logproof.checkers.history.accounting.ranges import union
-from logproof.checkers.history.grouping import last_before
+from logproof.checkers.history.events.grouping import last_before
 
 
 def members(ranges):

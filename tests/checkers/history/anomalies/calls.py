@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import Any
 
 from logproof.checkers.history.anomalies.catalogue import find_anomalies
-from logproof.checkers.history.grouping import Evidence
-from logproof.checkers.history.settings import Settings
+from logproof.checkers.history.events.grouping import Evidence
+from logproof.checkers.history.logs.settings import Settings
 from tests.checkers.history.histories import events, history_from
 
 Event = tuple[Any, ...]

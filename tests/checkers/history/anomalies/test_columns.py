@@ -8,9 +8,9 @@ import numpy as np
 import pytest
 
 from logproof.checkers.history.anomalies.catalogue import find_anomalies
-from logproof.checkers.history.grouping import Evidence, Findings, number_pairs, sort_order
-from logproof.checkers.history.history import INTERNED
-from logproof.checkers.history.settings import Settings, subscribes
+from logproof.checkers.history.events.grouping import Evidence, Findings, number_pairs, sort_order
+from logproof.checkers.history.events.history import INTERNED
+from logproof.checkers.history.logs.settings import Settings, subscribes
 from tests.checkers.history.anomalies.calls import anomalies_of, call
 from tests.checkers.history.histories import events, history_from
 

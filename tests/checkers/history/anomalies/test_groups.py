@@ -9,7 +9,7 @@ import pytest
 from logproof import check_history as check_files
 from logproof import check_trace
 from logproof.checkers.history.check_history import CheckOptions, check_history
-from logproof.checkers.history.settings import settings_of
+from logproof.checkers.history.logs.settings import settings_of
 from logproof.checkers.simulator.history.recorder import build_history
 from tests.command_line import logproof
 

@@ -13,7 +13,7 @@ from typing import Any
 import pytest
 
 from logproof.checkers.history.anomalies.analysis import analyse
-from logproof.checkers.history.settings import Settings
+from logproof.checkers.history.logs.settings import Settings
 from tests.checkers.history.anomalies.calls import Event, anomalies_of, call
 from tests.checkers.history.histories import events, history_from
 

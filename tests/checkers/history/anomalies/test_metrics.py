@@ -14,7 +14,7 @@ from logproof.checkers.history.anomalies.metrics import (
     unseen_over_time,
     worst_realtime_lag,
 )
-from logproof.checkers.history.settings import Settings
+from logproof.checkers.history.logs.settings import Settings
 from tests.checkers.history.anomalies.calls import Event, call
 from tests.checkers.history.histories import events, history_from
 

@@ -8,9 +8,9 @@ from typing import Any
 
 import pytest
 
-from logproof.checkers.evidence.histories import FOLDER
 from logproof.checkers.history.anomalies.catalogue import ANOMALIES
-from logproof.checkers.history.settings import Settings
+from logproof.checkers.history.logs.settings import Settings
+from logproof.checkers.verify.histories import FOLDER
 from tests.checkers.history.anomalies.calls import Event, anomalies_of, call
 
 WW = Settings(ww_deps=True)

@@ -12,8 +12,8 @@ import pytest
 
 from logproof.checkers.history.anomalies.allowed import ALLOWED, allowed_anomalies
 from logproof.checkers.history.anomalies.catalogue import ANOMALIES, EXPLANATIONS, find_anomalies
-from logproof.checkers.history.history import History, Kind
-from logproof.checkers.history.settings import Settings
+from logproof.checkers.history.events.history import History, Kind
+from logproof.checkers.history.logs.settings import Settings
 from tests.checkers.history.anomalies.behaving import INPUT, KEYS, Behaving, Event
 from tests.checkers.history.anomalies.generated import Shape, generate_history
 from tests.checkers.history.histories import history_from

@@ -11,7 +11,7 @@ import pytest
 
 from logproof.checkers.history.anomalies.catalogue import find_anomalies
 from logproof.checkers.history.anomalies.cycles import CLASSES
-from logproof.checkers.history.settings import Settings
+from logproof.checkers.history.logs.settings import Settings
 from tests.checkers.history.anomalies.plain_rules import Event, PlainRules
 from tests.checkers.history.histories import history_from
 

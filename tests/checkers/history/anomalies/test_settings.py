@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from logproof.checkers.history.settings import isolation_of
+from logproof.checkers.history.logs.settings import isolation_of
 from tests.checkers.history.histories import events, history_from
 
 

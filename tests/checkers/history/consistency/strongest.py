@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from logproof.checkers.history.consistency.hierarchy import LEVELS, implied_levels, observe_logs
-from logproof.checkers.history.history import History
+from logproof.checkers.history.events.history import History
 
 
 def strongest_levels(history: History) -> tuple[str, ...]:

@@ -6,8 +6,8 @@ import numpy as np
 import pytest
 
 from logproof.checkers.history.consistency.columns import EarliestTable, highest_before
-from logproof.checkers.history.grouping import number_tuples
-from logproof.checkers.history.history import NONE
+from logproof.checkers.history.events.grouping import number_tuples
+from logproof.checkers.history.events.history import NONE
 
 
 @pytest.mark.parametrize("seed", range(20))

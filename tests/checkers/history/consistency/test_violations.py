@@ -6,7 +6,7 @@ import pytest
 
 from logproof.checkers.history.consistency.hierarchy import find_violations
 from logproof.checkers.history.consistency.violations import Inconsistency
-from logproof.checkers.history.history import History
+from logproof.checkers.history.events.history import History
 from tests.checkers.history.consistency.strongest import strongest_levels
 from tests.checkers.history.histories import events, history_from
 

@@ -8,8 +8,8 @@ from itertools import product
 
 import numpy as np
 
-from logproof.checkers.history.builder import HistoryBuilder
-from logproof.checkers.history.history import NIL, EventType, History, Kind
+from logproof.checkers.history.events.builder import HistoryBuilder
+from logproof.checkers.history.events.history import NIL, EventType, History, Kind
 
 
 @dataclass(frozen=True, slots=True)

@@ -13,7 +13,7 @@ from logproof.checkers.history.findings.failure_rule import (
     apply_failure_rule,
     parse_failure_rule,
 )
-from logproof.checkers.history.settings import settings_of
+from logproof.checkers.history.logs.settings import settings_of
 from logproof.checkers.history.severity import SEVERITIES
 from logproof.checkers.results.verdict import UserError
 from tests.checkers.history.anomalies.calls import Event, call

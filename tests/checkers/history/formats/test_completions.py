@@ -10,10 +10,10 @@ from typing import Any
 import pytest
 
 from logproof.checkers.history.check_history import CheckOptions, check_history
+from logproof.checkers.history.events.history import History
 from logproof.checkers.history.formats.bulk_events import BulkEvents
 from logproof.checkers.history.formats.jepsen_edn import read_edn
 from logproof.checkers.history.formats.json_lines import JsonLinesReader
-from logproof.checkers.history.history import History
 from logproof.checkers.results.verdict import UserError
 from tests.checkers.history.histories import events, history_from, rows
 

@@ -10,9 +10,9 @@ from pathlib import Path
 import pytest
 import zstandard
 
-from logproof.checkers.history.detect import FORMATS, detect_format, read_history
-from logproof.checkers.history.history import EventType
-from logproof.checkers.history.recordings import TOOL_READERS
+from logproof.checkers.history.events.history import EventType
+from logproof.checkers.history.reading.detect import FORMATS, detect_format, read_history
+from logproof.checkers.history.reading.recordings import TOOL_READERS
 from logproof.checkers.host.files import decompress as opening
 from logproof.checkers.host.files.decompress import numbered_lines, read_chunks, whole_lines
 from logproof.checkers.results.verdict import UserError

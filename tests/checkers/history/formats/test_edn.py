@@ -8,9 +8,9 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from logproof.checkers.history.events.history import Json
 from logproof.checkers.history.formats import edn
 from logproof.checkers.history.formats.edn import EdnReader
-from logproof.checkers.history.history import Json
 from logproof.checkers.results.verdict import UserError
 
 

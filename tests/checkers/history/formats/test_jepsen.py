@@ -6,9 +6,9 @@ from typing import Any
 
 import pytest
 
+from logproof.checkers.history.events.history import NONE, History
 from logproof.checkers.history.formats.jepsen_edn import read_edn
 from logproof.checkers.history.formats.jepsen_text import read_log
-from logproof.checkers.history.history import NONE, History
 from logproof.checkers.results.verdict import UserError
 from tests.checkers.history.histories import content, error_of, events, history_from, rows
 

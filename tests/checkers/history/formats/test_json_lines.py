@@ -10,10 +10,10 @@ import pytest
 from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
+from logproof.checkers.history.events.history import NIL
 from logproof.checkers.history.formats import json_lines
 from logproof.checkers.history.formats.bulk_events import BulkEvents
 from logproof.checkers.history.formats.json_lines import JsonLinesReader, read_json_lines
-from logproof.checkers.history.history import NIL
 from logproof.checkers.results.verdict import UserError
 from tests.checkers.history.histories import content, error_of, events, history_from, rows
 

@@ -11,8 +11,8 @@ from threading import Thread
 
 import pytest
 
-from logproof.checkers.history.detect import read_history
 from logproof.checkers.history.formats.json_lines_writer import Event, Recorder
+from logproof.checkers.history.reading.detect import read_history
 from logproof.checkers.results.verdict import UserError
 
 

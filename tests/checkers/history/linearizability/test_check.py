@@ -9,8 +9,8 @@ from typing import Any
 import numpy as np
 import pytest
 
-from logproof.checkers.history.history import Json
-from logproof.checkers.history.history import Kind as Kinds
+from logproof.checkers.history.events.history import Json
+from logproof.checkers.history.events.history import Kind as Kinds
 from logproof.checkers.history.linearizability.calls import calls_of
 from logproof.checkers.history.linearizability.check import Linearizability, check_linearizability, model_names
 from logproof.checkers.history.linearizability.models.queue_encoders import encode_queue

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from logproof import check_history
-from logproof.checkers.history.detect import detect_format
+from logproof.checkers.history.reading.detect import detect_format
 from logproof.checkers.results.verdict import UserError
 from logproof.systems.brokers.kafka_cluster import KafkaCluster
 from logproof.systems.brokers.kafka_install import VERSION, installed_jars

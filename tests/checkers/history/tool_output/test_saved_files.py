@@ -6,7 +6,7 @@ import sys
 import pytest
 
 from logproof import check_history
-from logproof.checkers.history.detect import read_history
+from logproof.checkers.history.reading.detect import read_history
 from logproof.checkers.host.files import decompress
 from logproof.reports.history_verdict import progress
 from tests.checkers.history.histories import before_account, content

@@ -5,9 +5,9 @@ from __future__ import annotations
 import pytest
 
 from logproof.checkers.counterexample.replay import Replayed, replay_violation
-from logproof.checkers.evidence.model_checking import ExpectedViolation, expected_violations
 from logproof.checkers.prove.induction.bounded import SafetyProperties, k_induction
 from logproof.checkers.results.verdict import Holds, Unknown, Violated
+from logproof.checkers.verify.model_checking import ExpectedViolation, expected_violations
 from logproof.specs.language.instance import at
 from logproof.specs.rebalancing.cooperative.protocol import SPEC as COOPERATIVE_REBALANCE
 from logproof.specs.replication.alter_partition import SPEC as ALTER_PARTITION

@@ -10,7 +10,6 @@ from unittest.mock import patch
 import pytest
 import z3
 
-from logproof.checkers.evidence import proofs as evidence
 from logproof.checkers.prove.changed_code import claim_with
 from logproof.checkers.prove.claims import Claim, check_claim
 from logproof.checkers.prove.proof import Proof
@@ -25,6 +24,7 @@ from logproof.checkers.prove.proofs.partitioning import (
 )
 from logproof.checkers.prove.proofs.replica_placement import index_claims
 from logproof.checkers.prove.symbolic.values import SymbolicInt, bool_term
+from logproof.checkers.verify import proofs as evidence
 from logproof.model.client.partitioner import should_switch_partition
 from logproof.model.cluster.replica_placement import replica_index
 from logproof.model.theory.consistent_hashing import higher_score, last_bucket_below

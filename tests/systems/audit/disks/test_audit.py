@@ -9,7 +9,7 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
-from logproof.checkers.evidence import kafka_files
+from logproof.checkers.verify import kafka_files
 from logproof.cli.main import main
 from logproof.model.log.producers.snapshot import encode_snapshot
 from logproof.model.log.producers.state import ProducerStates

@@ -9,7 +9,7 @@ import pytest
 
 from logproof.checkers.counterexample.file_format import load
 from logproof.checkers.counterexample.validation import instance_of, violation_of
-from logproof.checkers.refinement.cluster_events import EVENTS
+from logproof.checkers.reference.replication.mapping.cluster_events import EVENTS
 from logproof.checkers.results.verdict import Trace
 from logproof.checkers.simulator.scenarios.schedules.client_check import ClientProblem, problem_after
 from logproof.checkers.simulator.scenarios.schedules.counterexamples import follow

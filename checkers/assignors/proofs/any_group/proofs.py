@@ -1,0 +1,287 @@
+"""The proofs of the assignors for any group, and their negative controls.
+
+A clause is about several assignors, so several proofs name it. A quick proof names a clause only if quick proofs cover
+all of its assignors. Otherwise `verify --quick` would show a P that is wider than what it has proved.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from functools import partial
+from itertools import islice
+from pathlib import Path
+from typing import Final, NamedTuple
+
+from logproof.checkers.assignors.proofs import assignor_bugs as bugs
+from logproof.checkers.assignors.proofs.any_group import claims, groups, handover, summaries
+from logproof.checkers.assignors.proofs.any_group.controls import Control, first_violation, repair_hints, run_control
+from logproof.checkers.assignors.proofs.any_group.subjects import LEMMAS, SUBJECTS, Subject
+from logproof.checkers.host.clock import now
+from logproof.checkers.prove.every_size.included import ATTEMPTS, read_table, write_attempts
+from logproof.checkers.prove.logic.hints import Hints
+from logproof.checkers.prove.logic.solving import THOROUGH, Solver
+from logproof.checkers.prove.programs.containers import FIXED_ORDER
+from logproof.checkers.prove.programs.verification import UNREACHABLE, Conditions, conditions_of
+from logproof.checkers.prove.proof import WHOLE, Proof, ProofResult, Share
+from logproof.model.group.assignors.assignment import join_order
+from logproof.model.group.assignors.range import range_share, share_out, topic_ranges
+from logproof.model.group.assignors.round_robin import next_turn
+from logproof.model.group.assignors.sticky import moving_partitions, without_partitions
+from logproof.model.group.assignors.sticky_constrained import ConstrainedAssignmentBuilder, keep_limit
+from logproof.model.group.assignors.uniform import gets_one_more
+from logproof.specs.catalogue.guarantees import guarantee_id
+
+ANY_SIZE: Final = {"members": "any", "topics": "any", "partitions": "any"}
+NEEDS_REPAIR: Final = (
+    "No small group violates the clauses. So either only a large group does, or the code is right and the proof needs "
+    "repair in checkers/assignors/proofs/any_group/."
+)
+
+
+class Plan(NamedTuple):
+    """What a proof follows, the functions that it trusts, and its controls, which name its clauses."""
+
+    subjects: tuple[str, ...]
+    trusted: tuple[summaries.Trusted, ...]
+    controls: tuple[Control, ...]
+    deep_controls: tuple[Control, ...] = ()
+
+    @property
+    def clauses(self) -> tuple[str, ...]:
+        return tuple(sorted({clause for control in self.controls for clause in control.clauses}))
+
+    @property
+    def all_trusted(self) -> tuple[summaries.Trusted, ...]:
+        return (*self.trusted, summaries.TRUSTED_CALLER, *summaries.TRUSTED_RECORDS)
+
+    def with_lemmas(self) -> dict[str, Subject]:
+        """The subjects by their names, and then the proof of each summary that is not trusted."""
+        subjects = {name: SUBJECTS[name] for name in self.subjects}
+        summarised = (code for name in self.subjects for code in SUBJECTS[name].program.summaries)
+        return subjects | {
+            str(getattr(code, "__qualname__", code)): LEMMAS[code] for code in summarised if code in LEMMAS
+        }
+
+
+def conditions_by_subject(plan: Plan) -> dict[str, Conditions]:
+    proofs: dict[str, Conditions] = {}
+    for name, subject in plan.with_lemmas().items():
+        similar = proofs.get(plan.subjects[0]) if name in plan.subjects else None
+        proofs[name] = conditions_of(subject.program, subject.contract, similar)
+    return proofs
+
+
+def prove_assignors(
+    plan: Plan, *, deep: bool, seed: int = 0, share: Share = WHOLE, attempts_file: Path | None = None
+) -> ProofResult:
+    started = now()
+    if edits := "\n".join(summaries.edits_of(plan.all_trusted)):
+        return ProofResult("unknown", obligations=0, paths=0, seconds=now() - started, detail=edits)
+    subjects = plan.with_lemmas()
+    proofs = conditions_by_subject(plan)
+    obligations = sum(len(goals.formulas) for conditions in proofs.values() for goals in conditions.goals_of(share))
+    paths = sum(conditions.paths for conditions in proofs.values())
+    solver = Solver(seed, None if deep or attempts_file is None else Hints(read_table(attempts_file)))
+    for name, conditions in proofs.items():
+        for goal in islice(conditions.unproved(solver, THOROUGH, share), 1):
+            lines = [f"{name}: not proved: {goal.replace(f'{UNREACHABLE}: ', '')}"]
+            violation = first_violation(list(subjects.values()), plan.clauses)
+            lines += [violation] if violation else [NEEDS_REPAIR, *repair_hints(subjects[name], conditions, goal)]
+            return ProofResult(
+                "violated" if violation else "unknown", obligations, paths, now() - started, detail="\n".join(lines)
+            )
+    controls = (*plan.controls, *(plan.deep_controls if deep else ()))
+    results = tuple(run_control(control, proofs[control.subject]) for control in share.of(controls))
+    names = tuple("; ".join(goals.formulas) for conditions in proofs.values() for goals in conditions.goals)
+    return ProofResult("holds", obligations, paths, now() - started, results, divided=names)
+
+
+def update_attempts(name: str) -> list[str]:
+    """Do a proof without hints, and store which attempts have succeeded. Returns the goals that are not proved."""
+    new_hints: dict[str, int] = {}
+    solver = Solver(new_hints=new_hints)
+    proofs = conditions_by_subject(PLANS[name]).values()
+    unproved = [goal for conditions in proofs for goal in conditions.unproved(solver, THOROUGH)]
+    write_attempts(ATTEMPTS / f"{name}.json", new_hints)
+    return unproved
+
+
+def proof_of(name: str, statement: str, assumptions: Sequence[str], *, is_slow: bool = False) -> Proof:
+    plan = PLANS[name]
+    return Proof(
+        name,
+        tuple(dict.fromkeys(map(guarantee_id, plan.clauses))),
+        statement,
+        ANY_SIZE,
+        partial(prove_assignors, plan, attempts_file=ATTEMPTS / f"{name}.json"),
+        assumptions=tuple(assumptions),
+        clauses=plan.clauses,
+        trusted=tuple(one.name for one in plan.all_trusted),
+        is_slow=is_slow,
+        is_divisible=True,
+    )
+
+
+def beyond_simple(guarantee: str) -> tuple[str, ...]:
+    return f"{guarantee}.racks", f"{guarantee}.stale"
+
+
+OWNERS: Final = ("ASSIGN-1.simple",)
+BALANCE: Final = ("ASSIGN-2.simple",)
+ORDER: Final = ("ASSIGN-4.sorted",)
+ASSIGNED_ONCE: Final = "each partition is assigned once, if it exists and is wanted"
+ASSIGNED_SO_FAR: Final = "the partitions so far are assigned once"
+NOT_TOO_MANY: Final = "not too many members are above the quota"
+WITHHELD: Final = "no member gets what another one owns"
+FILL: Final = ConstrainedAssignmentBuilder.fill
+GIVE: Final = ConstrainedAssignmentBuilder.give
+PLANS: Final = {
+    "range_any_group": Plan(
+        ("range", "server-range"),
+        (summaries.TRUSTED_ROUND,),
+        (
+            Control("server-range", range_share, bugs.range_one_too_few, ASSIGNED_SO_FAR, OWNERS),
+            Control("server-range", range_share, bugs.all_to_the_first, "have their shares", BALANCE),
+            Control("range", topic_ranges, bugs.ranges_as_they_come, FIXED_ORDER, ORDER),
+        ),
+        (Control("range", range_share, bugs.range_one_too_early, ASSIGNED_SO_FAR, OWNERS),),
+    ),
+    "range_any_racks": Plan(
+        ("range with racks",),
+        (summaries.TRUSTED_ROUND, summaries.TRUSTED_NUMBERS),
+        (
+            Control("range with racks", share_out, bugs.share_nothing, ASSIGNED_SO_FAR, ("ASSIGN-1.racks",)),
+            Control(
+                "range with racks", share_out, bugs.share_with_the_first, "each topic is even", ("ASSIGN-2.racks",)
+            ),
+            Control("range with racks", range_share, bugs.range_one_too_few, ASSIGNED_SO_FAR, ("ASSIGN-1.stale",)),
+            Control("range with racks", range_share, bugs.all_to_the_first, "have their shares", ("ASSIGN-2.stale",)),
+        ),
+    ),
+    "round_robin_any_group": Plan(
+        ("roundrobin",),
+        (),
+        (
+            Control("roundrobin", next_turn, bugs.turn_without_regard, "only subscribers have partitions", OWNERS),
+            Control("roundrobin", next_turn, bugs.turn_after_next, "before the next turn have one more", BALANCE),
+            Control("roundrobin", join_order, bugs.first_come, FIXED_ORDER, ORDER),
+        ),
+    ),
+    "sticky_any_group": Plan(
+        ("sticky", "cooperative-sticky"),
+        summaries.TRUSTED_BY_STICKY,
+        (
+            Control("sticky", FILL, bugs.fill_nothing, ASSIGNED_ONCE, OWNERS),
+            Control("sticky", keep_limit, bugs.always_one_more, NOT_TOO_MANY, BALANCE),
+            Control(
+                "sticky",
+                keep_limit,
+                bugs.never_one_more,
+                "only full members give up",
+                ("ASSIGN-3.simple", "ASSIGN-3.stale"),
+            ),
+            Control(
+                "cooperative-sticky",
+                without_partitions,
+                bugs.withhold_nothing,
+                "another one claims",
+                ("ASSIGN-5.simple",),
+            ),
+        ),
+        (Control("cooperative-sticky", GIVE, bugs.give_without_a_note, "are noted", ("ASSIGN-5.simple",)),),
+    ),
+    "sticky_any_racks": Plan(
+        ("sticky with racks", "cooperative-sticky with racks"),
+        (*summaries.TRUSTED_BY_STICKY, summaries.TRUSTED_RACKS),
+        (
+            Control("sticky with racks", FILL, bugs.fill_nothing, ASSIGNED_ONCE, beyond_simple("ASSIGN-1")),
+            Control("sticky with racks", keep_limit, bugs.keep_all, "above the quota", beyond_simple("ASSIGN-2")),
+            Control(
+                "cooperative-sticky with racks",
+                without_partitions,
+                bugs.withhold_nothing,
+                WITHHELD,
+                beyond_simple("ASSIGN-5"),
+            ),
+        ),
+        (
+            Control(
+                "cooperative-sticky with racks", GIVE, bugs.give_without_a_note, "are noted", beyond_simple("ASSIGN-5")
+            ),
+        ),
+    ),
+    "handover_any_group": Plan(
+        ("cooperative-sticky with different subscriptions",),
+        (summaries.TRUSTED_COMPARISON,),
+        (
+            Control(
+                "cooperative-sticky with different subscriptions",
+                moving_partitions,
+                bugs.nothing_moves,
+                "only others claim",
+                ("ASSIGN-5.mixed",),
+            ),
+        ),
+    ),
+    "uniform_any_group": Plan(
+        ("server-uniform",),
+        summaries.TRUSTED_BY_UNIFORM,
+        (
+            Control("server-uniform", gets_one_more, bugs.nobody_gets_one_more, "take the longer shares", OWNERS),
+            Control("server-uniform", gets_one_more, bugs.everybody_gets_one_more, "take the longer shares", BALANCE),
+            Control("server-uniform", gets_one_more, bugs.the_first_get_one_more, "is forced", ("ASSIGN-3.uniform",)),
+        ),
+    ),
+}
+
+PROOFS: Final = (
+    proof_of(
+        "range_any_group",
+        "`assign_range` and `assign_server_range`, for any subscriptions: every partition has exactly one owner, which "
+        "subscribes to its topic; the subscribers of a topic get equal numbers of its partitions, or one more; the "
+        "result does not depend on the order of any list in the group.",
+        (f"for `assign_range`, {groups.NO_RACKS}", f"for `assign_server_range`, {groups.KNOWN_TOPICS}"),
+    ),
+    proof_of(
+        "range_any_racks",
+        "`assign_range`, for any subscriptions, claims and racks: every partition has exactly one owner, which "
+        "subscribes to its topic, and a topic's subscribers get equal numbers of its partitions, or one more.",
+        (),
+        is_slow=True,
+    ),
+    proof_of(
+        "round_robin_any_group",
+        "`assign_round_robin`, for any subscriptions, claims and racks: it ends, and every partition has exactly one "
+        "owner, which subscribes to its topic; if all members subscribe to the same topics, their loads differ by at "
+        "most one; the result does not depend on the order of any list in the group.",
+        (),
+    ),
+    proof_of(
+        "sticky_any_group",
+        "`assign_sticky`: every partition has exactly one owner, and loads differ by at most one. No move is needless: "
+        "a member that loses a partition gains none, and has at least the load of each member that gains one. "
+        "`assign_cooperative_sticky` returns such an assignment without exactly the partitions that change owner. A "
+        "partition's owner is its claimant of the newest generation.",
+        (groups.EQUAL_SUBSCRIPTIONS, groups.NO_RACKS, claims.NO_TIES_SENTENCE, groups.CLAIMED_ONCE),
+    ),
+    proof_of(
+        "sticky_any_racks",
+        "`assign_sticky`, for any racks and claims: every partition has exactly one owner, and loads differ by at most "
+        "one. `assign_cooperative_sticky` returns such an assignment without the partitions that another member claims "
+        "from the newest generation. It withholds no other partition, unless two claims of it are from one generation.",
+        (groups.EQUAL_SUBSCRIPTIONS, groups.CLAIMED_ONCE),
+        is_slow=True,
+    ),
+    proof_of(
+        "handover_any_group",
+        "`assign_cooperative_sticky`, for any racks and claims: no member gets a partition that only others claim.",
+        (*handover.ASSUMPTIONS, groups.CLAIMED_ONCE),
+        is_slow=True,
+    ),
+    proof_of(
+        "uniform_any_group",
+        "`assign_same_subscriptions` of the uniform assignor, for any racks: every partition has exactly one owner, "
+        "loads differ by at most one, and no move is needless.",
+        (groups.EQUAL_SUBSCRIPTIONS, groups.KNOWN_TOPICS, groups.ORDERLY_CLAIMS),
+    ),
+)

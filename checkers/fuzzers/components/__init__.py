@@ -1,1 +1,0 @@
-"""The fuzzers that drive one component alone, through states that runs of a whole cluster seldom reach."""

@@ -1,0 +1,1 @@
+"""A history in memory: its columns, how it is built, and how its rows are grouped."""

@@ -1,0 +1,1 @@
+"""What a history says of logs: topics, subscriptions, producers, batches, and the settings of the recording."""

@@ -1,0 +1,143 @@
+"""Opens the files that the user names, and reads them: one history as it is, and anything else into one ledger."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from itertools import pairwise
+from pathlib import Path
+
+from logproof.checkers.history.accounting.ledger_builder import LedgerBuilder
+from logproof.checkers.history.events.history import History
+from logproof.checkers.history.formats.json_objects import first_objects
+from logproof.checkers.history.reading.detect import AUTO, READERS, OpenFile, Progress, open_files
+from logproof.checkers.history.tool_output.console_consumer import read_console_consumer
+from logproof.checkers.history.tool_output.console_values import read_console_values
+from logproof.checkers.history.tool_output.dump_log import read_dump_log
+from logproof.checkers.history.tool_output.end_offsets import read_end_offsets
+from logproof.checkers.history.tool_output.export_columns import find_columns
+from logproof.checkers.history.tool_output.exports import read_csv, read_json_export, read_kcat, records_in
+from logproof.checkers.history.tool_output.tool_file import FileOptions, ToolFile
+from logproof.checkers.history.tool_output.verifiable import SUCCESS, read_verifiable
+from logproof.checkers.host.files.decompress import UNPACKED_BYTES_MAX
+from logproof.checkers.results.verdict import UserError
+
+TOOL_READERS: Mapping[str, Callable[[ToolFile, bytes, Iterable[bytes]], None]] = {
+    "verifiable": read_verifiable,
+    "kcat": read_kcat,
+    "dump-log": read_dump_log,
+    "json-export": read_json_export,
+    "csv": read_csv,
+    "console-consumer": read_console_consumer,
+    "console-values": read_console_values,
+    "get-offsets": read_end_offsets,
+}
+"""The readers of the formats that are no histories. Files are read in this order: those without a topic come last."""
+
+
+@dataclass(frozen=True, slots=True)
+class ReadOptions:
+    """What the files themselves don't say. Each mapping goes from the name of a file, or "" for all, to a value."""
+
+    format: str = AUTO
+    bytes_max: int = UNPACKED_BYTES_MAX
+    topics: Mapping[str, str] = field(default_factory=dict)
+    partitions: Mapping[str, int] = field(default_factory=dict)
+    groups: Mapping[str, str] = field(default_factory=dict)
+    sent: Sequence[Path] = ()
+    """Further files: exports whose records are acknowledgements."""
+    progress: Progress | None = None
+
+
+def _has_structured_value(record: Mapping[str, object]) -> bool:
+    value_column = find_columns(record).get("value", "")
+    return isinstance(record.get(value_column), dict | list)
+
+
+class Recordings:
+    """Files whose formats are known. Raises UserError if one can't be opened, or an option names none of them."""
+
+    def __init__(self, paths: Sequence[Path], options: ReadOptions) -> None:
+        self._options = options
+        self.bytes_max = options.bytes_max
+        sent = {path.resolve() for path in options.sent}
+        paths = [*(path for path in paths if path.resolve() not in sent), *options.sent]
+        if not paths:
+            raise UserError("name at least one file")
+        self._paths = [path.resolve() for path in paths]
+        for number, path in enumerate(self._paths):
+            if path in self._paths[:number]:
+                raise UserError(f"{paths[number]}: is named twice; every message in it would count twice")
+        self.files = open_files(paths, options.format, options.bytes_max, options.progress)
+        self._is_sent = [path in sent for path in self._paths]
+        for file, is_sent in zip(self.files, self._is_sent, strict=True):
+            if is_sent and file.format not in ("csv", "json-export", "kcat"):
+                raise UserError(
+                    f"--sent {file.name}: must be an export as CSV or JSON, but its format is {file.format}"
+                )
+        self._refuse_copies()
+        for option, values in (("topic", options.topics), ("partition", options.partitions), ("group", options.groups)):
+            for name, value in values.items():
+                if not any(name in ("", *self._names(number)) for number, _ in self.tool_files()):
+                    where = f"{name} is none of the files that a tool wrote" if name else "all files are histories"
+                    argument = f"{name}={value}" if name else value
+                    raise UserError(f"--{option} {argument}: {where}")
+
+    def _refuse_copies(self) -> None:
+        """Raise UserError if two files begin with the same acknowledgements, at the same times."""
+        files = sorted(
+            (file.start, file.name)
+            for file in self.files
+            if file.format == "verifiable" and SUCCESS.encode() in file.start and b'"timestamp"' in file.start
+        )
+        for (start, name), (longer, other) in pairwise(files):
+            if longer.startswith(start):
+                raise UserError(
+                    f"{name}: begins like {other}, so one is a copy and its messages would count twice; "
+                    "give only the longer one"
+                )
+
+    def _names(self, number: int) -> tuple[str, ...]:
+        """The names by which an option may mean a file."""
+        name = self.files[number].name
+        return name, f"./{name}", str(self._paths[number]), Path(name).name
+
+    def tool_files(self) -> list[tuple[int, OpenFile]]:
+        """The files that are no histories, each with its number."""
+        return [(number, file) for number, file in enumerate(self.files) if file.format not in READERS]
+
+    def histories(self) -> Iterator[tuple[int, History]]:
+        """Read and yield the histories, each with its number."""
+        files = sorted(enumerate(self.files), key=lambda entry: entry[1].name)  # so that their order changes nothing
+        return ((number, file.read_history()) for number, file in files if file.format in READERS)
+
+    def has_structured_values(self) -> bool:
+        """Whether an export begins with values that are JSON objects or arrays, and not texts."""
+        for _, file in self.tool_files():
+            if file.format not in ("json-export", "kcat"):
+                continue
+            for decoded, _ in first_objects(file.start):
+                if any(map(_has_structured_value, records_in(decoded))):
+                    return True
+        return False
+
+    def read_tools(self, builder: LedgerBuilder, common: FileOptions) -> None:
+        """Add the files that are no histories to a ledger. Raises UserError."""
+        options = self._options
+        order = list(TOOL_READERS)
+        for number, file in sorted(self.tool_files(), key=lambda entry: (order.index(entry[1].format), entry[1].name)):
+            # The name under which each option lists this file, or else "", which stands for all files.
+            topic_key, partition_key, group_key = (
+                next((name for name in (*self._names(number), "") if name in values), "")
+                for values in (options.topics, options.partitions, options.groups)
+            )
+            file_options = replace(
+                common,
+                topic=options.topics.get(topic_key),
+                partition=options.partitions.get(partition_key),
+                group=options.groups.get(group_key),
+                is_sent=self._is_sent[number],
+            )
+            tool_file = ToolFile(builder, number, file.format, file_options)
+            TOOL_READERS[file.format](tool_file, file.start, file.chunks)
+            tool_file.finish()

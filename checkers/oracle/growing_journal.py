@@ -1,0 +1,50 @@
+"""A journal whose steps have only arguments, and whose spec gets more room when the run needs it.
+
+The spec keeps the whole state by itself, and its guards compare the arguments with that state.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sized
+
+from logproof.checkers.oracle.oracle import Array, Oracle
+from logproof.checkers.oracle.spec_checker import Journal
+
+
+class GrowingJournal(Journal):
+    """Most runs fit the small oracle, which is quicker to set up and to explain."""
+
+    def __init__(self, small: Oracle, large: Callable[[], Oracle], events: Sized) -> None:
+        super().__init__(small, events)
+        self.large = large
+        self.is_ended = False
+        """Whether the run has broken an assumption of the spec, so that its later steps mean nothing."""
+
+    def write(self, action: str, *arguments: int) -> None:
+        """Append a step."""
+        if not self.stopped and not self.is_ended:
+            write_count = 0
+            self.add((self.oracle.numbers[action], *arguments, write_count))
+
+    def make_room(self, bound: str, needed: int) -> None:
+        """Go on with the large oracle if a bound is too small. If that is too small as well, stop."""
+        if needed <= self.bounds[bound]:
+            return
+        if self.oracle is not self.large():
+            self.widen(self.large())
+        if needed > self.bounds[bound]:
+            self.stopped = f"the spec {self.oracle.instance.spec.name} has no room beyond {bound}={self.bounds[bound]}"
+
+    @property
+    def bounds(self) -> Mapping[str, int]:
+        return self.oracle.instance.bounds
+
+    def number_in(self, numbers: dict[int, int], node: int, bound: str) -> int:
+        """The id that a client or a broker has in the spec, which counts them from 0."""
+        if node not in numbers:
+            numbers[node] = len(numbers)
+            self.make_room(bound, len(numbers))
+        return numbers[node]
+
+    def full_row(self, _reported: Array) -> None:
+        """The journal has no state to compare."""

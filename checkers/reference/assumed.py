@@ -1,0 +1,74 @@
+"""Derives from the properties which clauses rest on which assumption."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from functools import cache
+from typing import Final
+
+from logproof.checkers.reference.clients import partitioning_rules as partitioning
+from logproof.checkers.reference.clients import rules as clients
+from logproof.checkers.reference.cluster import history_rules as histories
+from logproof.checkers.reference.log import rules as log
+from logproof.checkers.reference.offsets import rules as offsets
+from logproof.checkers.reference.quorum import rules as quorum
+from logproof.checkers.reference.rebalancing import rules as rebalancing
+from logproof.checkers.reference.replication import queue_rules as queues
+from logproof.checkers.reference.replication import rules as replication
+from logproof.checkers.reference.transactions import rules as transactions
+from logproof.checkers.results.violation import Property
+from logproof.specs.catalogue import assumptions
+from logproof.specs.catalogue.action_clauses import clauses_of
+from logproof.specs.catalogue.assumptions import ASSUMPTIONS, Assumption
+from logproof.specs.catalogue.followed import FOLLOWED_SPECS
+from logproof.specs.catalogue.guarantees import CLAUSES, guarantee_id
+from logproof.specs.catalogue.hypotheses import CONDITIONS
+
+AREAS: Final = log, partitioning, replication, quorum, rebalancing, offsets, transactions, clients, queues
+ASSUMED_BY_SPECS: Final[Mapping[str, tuple[Assumption, ...]]] = {
+    "partition_log": (assumptions.CLEAN_ELECTIONS,),
+    "group_offsets": (assumptions.CLEAN_ELECTIONS, assumptions.GROUP_STAYS),
+}
+"""A spec stops following a partition when the run breaks one of these there, or in `__consumer_offsets`."""
+ASSUMED_ELSEWHERE: Final[Mapping[Assumption, tuple[str, ...]]] = {
+    assumptions.CURRENT_CLAIMS: (
+        "ASSIGN-2.racks",
+        "ASSIGN-2.mixed",
+        "ASSIGN-2.stale",
+        "ASSIGN-3.stale",
+        "ASSIGN-4.others",
+    ),
+}
+"""The clauses for which the rules of assignors make an assumption."""
+
+
+def declared_rules() -> list[Property]:
+    """The hand-written properties of all areas."""
+    return [value for area in AREAS for value in vars(area).values() if isinstance(value, Property)]
+
+
+def assumed_pairs() -> Iterator[tuple[str, str]]:
+    """Pairs of the name of an assumption and of a clause or guarantee whose check it excuses."""
+    tables = histories.OF_CLIENTS, histories.OF_GROUPS, histories.OF_TRANSACTIONS
+    for rule in (*declared_rules(), *(rule for table in tables for rule in table.with_assumptions())):
+        yield from ((assumption.name, rule.clause) for assumption in rule.unless)
+    for name, spec in FOLLOWED_SPECS.items():
+        clauses = {clause for action in spec.actions for clause in clauses_of(action).ids}
+        for assumption in (assumptions.RUNS_FIT_THE_SPECS, *ASSUMED_BY_SPECS.get(name, ())):
+            yield from ((assumption.name, clause) for clause in clauses)
+    for assumption, others in ASSUMED_ELSEWHERE.items():
+        yield from ((assumption.name, clause) for clause in others)
+    for condition in CONDITIONS.values():
+        yield from ((one.name, clause) for one in condition.basis.assumptions for clause in condition.clauses)
+
+
+@cache
+def clauses_assuming(assumption: str) -> tuple[str, ...]:
+    """The clauses of which an assumption excuses some check, in the order of the catalogue."""
+    assuming = {clause for name, clause in assumed_pairs() if name == assumption}
+    return tuple(clause for clause in CLAUSES if clause in assuming)
+
+
+def assumptions_of(guarantee: str) -> list[Assumption]:
+    """The assumptions of any clause of a guarantee."""
+    return [one for name, one in ASSUMPTIONS.items() if guarantee in map(guarantee_id, clauses_assuming(name))]

@@ -1,0 +1,75 @@
+"""The checks of runs in which an outside client speaks for members and producers.
+
+Its requests upset the applications, so only the brokers are checked.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Final
+
+from logproof.checkers.reference.cluster.checks import deadlines
+from logproof.checkers.reference.cluster.checks.services import Services
+from logproof.checkers.reference.cluster.checks.specs import GroupSpecs, PartitionSpecs, ShareSpecs
+from logproof.checkers.reference.log.rules import BATCHES_ARE_STORED_AS_SENT
+from logproof.checkers.reference.offsets.checks.offset_specs import OffsetSpecs
+from logproof.checkers.reference.rebalancing import rules as rebalancing
+from logproof.checkers.reference.rebalancing.mapping.follower import GroupFollower
+from logproof.checkers.reference.replication.checks import replicas
+from logproof.checkers.reference.transactions import rules as transactions
+from logproof.checkers.reference.transactions.checks.transactions import Transactions
+from logproof.checkers.simulator.check import Check
+from logproof.checkers.simulator.run import Run
+
+OWN_GROUP: Final = "z"
+"""The group of the outside client. It is not configured, and has either protocol."""
+NEED_CORRECT_CLIENTS: Final = frozenset(
+    rule.name
+    for rule in (
+        BATCHES_ARE_STORED_AS_SENT,
+        transactions.PRODUCERS_CAN_BE_FENCED,
+        transactions.NOTHING_HANGS,
+        transactions.TRANSACTIONS_ARE_ATOMIC,
+        transactions.INPUTS_ARE_PROCESSED_ONCE,
+        transactions.COMMITS_ARE_ASKED_FOR,
+        transactions.PRODUCERS_ARE_TOLD_THE_OUTCOME,
+        transactions.NO_INPUT_IS_SKIPPED,
+        transactions.ONLY_COMMITTED_RECORDS_ARE_READ,
+        transactions.COMMITTED_RECORDS_ARE_READ,
+        rebalancing.MEMBERS_KEEP_THEIR_SESSIONS,
+        rebalancing.HEARTBEATS_NEED_POLLS,
+        transactions.TRANSACTIONS_GET_THEIR_TIME,
+    )
+)
+"""The properties that an outside client can break. Any other one counts, so a new one is never ignored by mistake."""
+
+
+class CoordinatorSpecs(GroupSpecs):
+    """The specs of groups check only the steps of coordinators."""
+
+    def begin(self) -> None:
+        super().begin()
+        settings = replace(self.run.cluster.settings.group_defaults, group_id=OWN_GROUP)
+        self.groups[OWN_GROUP] = GroupFollower(settings, events=())
+        for group in self.groups.values():
+            group.end_journal("an outside client speaks for its members")
+
+
+class AnyTransactions(Transactions):
+    """The rules of transactions, also in a system without processors."""
+
+    @classmethod
+    def applies_to(cls, run: Run) -> bool:
+        return run.has_cluster and run.system.cluster.transactions is not None
+
+
+BROKER_CHECKS: Final[tuple[type[Check], ...]] = (
+    PartitionSpecs,
+    CoordinatorSpecs,
+    ShareSpecs,
+    OffsetSpecs,
+    AnyTransactions,
+    deadlines.Deadlines,
+    replicas.Replicas,
+    Services,
+)

@@ -1,0 +1,285 @@
+"""What producers, and consumers without a group, can rely on.
+
+The history checkers find most of it. Besides, each record is followed from end to end: every consumer and every group
+must have got it. Exceptions are retention, compaction, the deletion of its topic, and
+auto.offset.reset=latest. A consumer without a group must even read the records with which an unclean election has
+replaced others.
+
+There is one more exception, as Apache Kafka's consumer misses these records, too. After a change of the leader, it asks
+for the end of the epoch of the last record that it has read (KIP-320). If an unclean leader has no record of this
+epoch, it responds with the end of an earlier one. The consumer compares only offsets: it goes on from this end or from
+its position, whichever is lower. But the logs may diverge even before. An example with one record in each batch:
+
+1. Broker 0 leads in epoch 1 and appends A at offset 19. Nobody fetches it, and broker 1 becomes the leader.
+2. Broker 1 appends B at offset 19 in epoch 2. The consumer reads B, so its position is 20.
+3. An unclean election makes broker 0 the leader in epoch 6. The consumer asks for the end of epoch 2.
+4. The response is that epoch 1 ends at 20. This is not below the position, so the consumer goes on and never reads A.
+
+A follower would ask again with an earlier epoch (KIP-279).
+
+Source: SubscriptionState.maybeCompleteValidation and LeaderEpochFileCache.endOffsetFor of Apache Kafka; KIP-279,
+KIP-320.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+
+from logproof.checkers.history.formats.json_lines_writer import Event
+from logproof.checkers.history.logs.settings import Settings as HistorySettings
+from logproof.checkers.reference.clients.partitioning_rules import EQUAL_KEYS_SHARE_A_PARTITION
+from logproof.checkers.reference.cluster.checks.anomalies import Context, find_anomalies
+from logproof.checkers.reference.cluster.history_rules import OF_CLIENTS
+from logproof.checkers.reference.log.rules import LOG_IS_LINEARIZABLE
+from logproof.checkers.reference.offsets.rules import (
+    GROUPS_SKIP_NO_RECORD,
+    READERS_SKIP_NO_RECORD,
+    READERS_SKIP_NO_REPLACED_RECORD,
+)
+from logproof.checkers.reference.replication.rules import ACKNOWLEDGED_RECORDS_ARE_COMMITTED
+from logproof.checkers.results.excuses import Named, broken_if
+from logproof.checkers.results.quantity import quantity
+from logproof.checkers.results.violation import Place, Violation
+from logproof.checkers.simulator.check import Check
+from logproof.checkers.simulator.history.clients import Seen, client_entries, read_all
+from logproof.checkers.simulator.history.ledger import read_log, records_of
+from logproof.checkers.simulator.history.recorder import Recorder
+from logproof.checkers.simulator.run import Run
+from logproof.checkers.simulator.workload import describe_key
+from logproof.model.client.applications import Consumer, Delivered, Polled, Sent
+from logproof.model.client.fetcher import ConsumedRecord, Position
+from logproof.model.client.producer_batch import SendOutcome
+from logproof.model.cluster.partition import ALL, Partition
+from logproof.model.group.settings import Settings as GroupSettings
+from logproof.model.log.records.encoded_batch import EncodedBatch
+from logproof.model.protocol import ACKS_ALL, LATEST, ListOffsetsRequest, OffsetsResponse, Request, RequestId, Response
+from logproof.specs.catalogue.assumptions import CLEAN_ELECTIONS, SAFE_PRODUCERS, TOPICS_STAY
+
+ReceivedRecords = Sequence[tuple[int, ConsumedRecord]]
+"""Records with their partitions, in the order in which a consumer or a group has processed them."""
+
+
+def broken_by_producers(run: Run) -> frozenset[Named]:
+    return broken_if(not all(settings.enable_idempotence for settings in run.system.producers), SAFE_PRODUCERS)
+
+
+class Resets(Check):
+    """Notes in the ledger up to where consumers with auto.offset.reset=latest may have skipped records."""
+
+    request: ListOffsetsRequest | None = None
+    request_id: RequestId | None = None
+
+    @classmethod
+    def applies_to(cls, run: Run) -> bool:
+        return run.has_cluster and any(consumer.auto_offset_reset == "latest" for consumer in run.system.consumers)
+
+    def receive_request(self, _broker: int, request_id: RequestId, request: Request, _now: int) -> None:
+        """ListOffsets gets a response at once. A waiting DeleteRecords may get one of the same class meanwhile."""
+        self.request_id = request_id
+        self.request = request if isinstance(request, ListOffsetsRequest) else None
+
+    def send_response(self, _broker: int, request_id: RequestId, response: Response) -> None:
+        """The specs of consumers check when they ask, and what they do with the response."""
+        if self.request is not None and request_id == self.request_id and isinstance(response, OffsetsResponse):
+            for query, result in zip(self.request.partitions, response.partitions, strict=True):
+                if query.timestamp == LATEST and not result.error:
+                    self.run.ledger.resets[query.partition].append((request_id.client, result.offset))
+
+
+class Clients(Check):
+    """The producers, and the consumers without a group."""
+
+    is_drained = False
+
+    @classmethod
+    def applies_to(cls, run: Run) -> bool:
+        return run.has_cluster and bool(run.system.producers)
+
+    @property
+    def readers(self) -> list[Consumer]:
+        """The consumers without a group."""
+        return [consumer for consumer in self.run.deployment.consumers if consumer.member is None]
+
+    @property
+    def is_unclean(self) -> bool:
+        """Whether a topic of the history has had an unclean election."""
+        ledger = self.run.ledger
+        return any(number in ledger.unclean and not topic.removes_records for number, topic in ledger.topics.items())
+
+    def recorders(self) -> Iterator[Recorder]:
+        """The history of the topics that remove no records. An extra reader reads what consumers may not have read."""
+        system = self.run.deployment
+        ledger = self.run.ledger
+        keys = {
+            partition: ledger.keys[partition] for partition, topic in ledger.topics.items() if not topic.removes_records
+        }
+        read_topics = {
+            name
+            for reader in self.readers
+            if reader.settings.auto_offset_reset == "earliest"
+            for name in reader.settings.topics
+        }
+        is_read = self.is_drained and all(topic.name in read_topics for topic in ledger.topics.values())
+        unread = [partition for partition in keys if partition in ledger.deleted or not is_read]
+        seen = [*system.seen, *read_all(system, ledger, self.run.now, unread)]
+        is_durable = all(settings.acks == ACKS_ALL for settings in system.system.producers) and not self.is_unclean
+        yield Recorder(client_entries(seen, keys, is_durable=is_durable) if keys else ())
+
+    def finish(self, *, is_drained: bool) -> Iterator[Violation]:
+        run = self.run
+        self.is_drained = is_drained
+        broken = (
+            broken_by_producers(run)
+            | broken_if(self.is_unclean, CLEAN_ELECTIONS)
+            | broken_if(run.ledger.deleted, TOPICS_STAY)
+        )
+        context = Context(OF_CLIENTS, lambda _key: broken)
+        for recorder in self.recorders():
+            yield from find_anomalies(recorder.build(), HistorySettings(drained=is_drained), context, run.gaps)
+        yield from find_misplaced(run)
+        for reader in self.readers:
+            polls = (item for item in run.deployment.seen if isinstance(item, Polled) and item.client == reader.number)
+            received = [(poll.partition, record) for poll in polls for record in poll.records]
+            yield from find_missed(run, received, reader, is_drained=is_drained)
+
+
+class Writes(Check):
+    """A partition without clients, as if each record had a producer of its own with acks=all, and one consumer."""
+
+    def __init__(self, run: Run) -> None:
+        super().__init__(run)
+        self.recorder = Recorder()
+        self.acknowledged = set[int]()
+
+    @classmethod
+    def applies_to(cls, run: Run) -> bool:
+        if not run.has_cluster or run.system.producers or run.system.consumers:
+            return False
+        return [(topic.partitions, topic.removes_records) for topic in run.system.cluster.topics] == [(1, False)]
+
+    def append(self, partition: Partition, batch: EncodedBatch) -> None:
+        """A producer has sent a record."""
+        value = int(records_of([batch])[0].value or b"")
+        self.recorder.add(Event("invoke", value, "send", [["send", self.run.ledger.keys[partition.id], value]]), 0)
+
+    def commit(self, partition: Partition, batch: EncodedBatch) -> None:
+        """Acknowledge a record when it is first committed."""
+        (record,) = records_of([batch])
+        if (value := int(record.value or b"")) not in self.acknowledged:
+            self.acknowledged.add(value)
+            sent = ["send", self.run.ledger.keys[partition.id], [record.offset, value]]
+            self.recorder.add(Event("ok", value, "send", [sent]), 0)
+
+    def recorders(self) -> Iterator[Recorder]:
+        """The history, at the end of which a consumer reads from the leader. An unclean election voids it."""
+        partition = self.run.cluster.partitions[0]
+        ledger = self.run.ledger
+        if partition.state.leader is not None and not LOG_IS_LINEARIZABLE.is_excused(ledger.broken_in(partition.id)):
+            leader = partition.replicas[partition.state.leader]
+            recorder = Recorder(self.recorder.entries)
+            read = [
+                [record.offset, int(record.value or b"")]
+                for record in records_of(leader.log.read(0, ALL, leader.high_watermark))
+            ]
+            recorder.add(Event("invoke", "reader", "poll", [["poll"]]), 0)
+            recorder.add(Event("ok", "reader", "poll", [["poll", {ledger.keys[0]: read}]]), 0)
+            yield recorder
+
+    def finish(self, *, is_drained: bool) -> Iterator[Violation]:
+        if is_drained:
+            for recorder in self.recorders():
+                yield from find_anomalies(recorder.build(), HistorySettings(), gaps=self.run.gaps)
+
+
+# ------------------------------------------------------------------------------------------------------ from end to end
+
+
+def acknowledged(seen: Sequence[Seen]) -> dict[int, tuple[Sent, int]]:
+    """Each acknowledged record by its number, with how it was sent, and its partition."""
+    sent = {ticket: item for item in seen if isinstance(item, Sent) for ticket in item.tickets}
+    deliveries = (item.delivery for item in seen if isinstance(item, Delivered))
+    return {
+        ticket: (sent[ticket], delivery.partition)
+        for delivery in deliveries
+        if delivery.outcome is SendOutcome.ACKNOWLEDGED
+        for ticket in delivery.tickets
+    }
+
+
+def find_misplaced(run: Run) -> Iterator[Violation]:
+    """The acknowledged records that are not committed where they belong."""
+    ledger = run.ledger
+    homes = dict[tuple[str, int | bytes], int]()  # the first partition of each topic and key
+    is_durable = all(producer.acks == ACKS_ALL for producer in run.system.producers)
+    values = {partition: {record.value for record in ledger.records(partition)} for partition in ledger.topics}
+    for ticket, (sent, partition) in acknowledged(run.deployment.seen).items():
+        if is_durable and ACKNOWLEDGED_RECORDS_ARE_COMMITTED.fails_if(
+            b"%d" % ticket not in values[partition], ledger.broken_in(partition)
+        ):
+            yield ACKNOWLEDGED_RECORDS_ARE_COMMITTED.violated(
+                f"message {ticket} was acknowledged, and never committed", ledger.places[partition]
+            )
+        if sent.key is None or sent.topic in ledger.changed:
+            continue
+        home = homes.setdefault((sent.topic, sent.key), partition)
+        if EQUAL_KEYS_SHARE_A_PARTITION.fails_if(home != partition):
+            yield EQUAL_KEYS_SHARE_A_PARTITION.violated(
+                f"key {describe_key(sent.key)} is here and in {ledger.keys[home]}", ledger.places[partition]
+            )
+
+
+def find_missed(
+    run: Run, received: ReceivedRecords, who: Consumer | GroupSettings, *, is_drained: bool
+) -> Iterator[Violation]:
+    """How a group, or a consumer without one, has missed records.
+
+    Unless it has reached the ends of all logs (`is_drained`), it must have got what is before its last record.
+    """
+    ledger = run.ledger
+    if isinstance(who, Consumer):
+        reader = who
+        clients = {who.number}
+        topics = who.settings.topics
+        whose = Place(member=run.name_of(who.number))
+    else:
+        reader = None
+        clients = {member.number for member in run.deployment.consumers if member.settings.group_id == who.group_id}
+        topics = who.topics
+        whose = Place(group=who.group_id)
+
+    def place_of(partition: int) -> Place:
+        return replace(ledger.places[partition], group=whose.group, member=whose.member)
+
+    values = {record.value for _, record in received}
+    offsets = {(partition, record.offset) for partition, record in received}
+    ends = dict(sorted(offsets))  # keeps the highest offset of each partition
+    partitions = [number for number, topic in ledger.topics.items() if topic.name in topics]
+    for partition in partitions:
+        rule = READERS_SKIP_NO_RECORD if reader is not None else GROUPS_SKIP_NO_RECORD
+        required = ledger.required_records(partition)
+        if not is_drained:
+            required = [record for record in required if record.offset < ends.get(partition, 0)]
+        elif partition in ledger.unclean - ledger.deleted and reader is not None:
+            rule = READERS_SKIP_NO_REPLACED_RECORD
+            position = reader.fetcher.positions[partition]
+            stored = read_log(run.cluster.partitions[partition])
+            retained = (record for record in stored if record.offset >= ledger.expired[partition])
+            required = [
+                record
+                for record in retained
+                if (partition, record.offset) not in offsets or not is_overlooked(record, position)
+            ]
+        if rule.is_excused(ledger.broken_in(partition)):
+            continue
+        start = max((offset for client, offset in ledger.resets[partition] if client in clients), default=0)
+        required = [record for record in required if record.offset >= start]
+        rule.count(len(required))
+        if missed := [record.offset for record in required if record.value not in values]:
+            problem = f"it has skipped {quantity(len(missed), 'record')}, from offset {missed[0]}"
+            yield rule.violated(problem, place_of(partition))
+
+
+def is_overlooked(record: ConsumedRecord, position: Position) -> bool:
+    """Whether a leader already had the record when it told the consumer to go on after it, as the module describes."""
+    return any(record.offset < end and record.leader_epoch <= epoch for epoch, end in position.uncertain_checks)

@@ -1,0 +1,248 @@
+"""What a system must do once its faults have ended, and how soon.
+
+First only a majority of its nodes is connected. The others hear nobody, and nobody hears them, as if they were down.
+The majority must elect an active controller and leaders, remove the missing brokers from each ISR, and acknowledge
+everything. Then all are connected, and clients must finish, too.
+
+Each partition must have a leader, and an owner in each group, within times that follow from the settings. The only
+exceptions are those that the injected faults explain, whatever the cluster says of itself.
+
+Source: VOPR of TigerBeetle (safety first, then liveness).
+Left out: users who write while only a majority is connected.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable
+from dataclasses import replace
+from itertools import pairwise
+from typing import Final
+
+from logproof.checkers.reference.clients.partitioning_rules import REASSIGNMENTS_COMPLETE
+from logproof.checkers.reference.log.rules import CONSUMERS_REACH_THE_LOG_END
+from logproof.checkers.reference.quorum.rules import A_CONTROLLER_IS_ACTIVE
+from logproof.checkers.reference.rebalancing.rules import (
+    GROUPS_CATCH_UP,
+    GROUPS_HAVE_COORDINATORS,
+    PARTITIONS_HAVE_OWNERS,
+)
+from logproof.checkers.reference.replication.rules import (
+    ISR_GROWS_BACK,
+    PARTITIONS_HAVE_LEADERS,
+    REPLICAS_CATCH_UP,
+    SENDS_HAVE_AN_OUTCOME,
+)
+from logproof.checkers.results.excuses import Named, broken_if
+from logproof.checkers.results.violation import Place, Violation, are_excused
+from logproof.checkers.simulator.history.ledger import COORDINATOR_AND_OUTPUT_TOPICS
+from logproof.checkers.simulator.run import Run
+from logproof.model.client.applications import Consumer
+from logproof.model.client.fetcher import FetchState
+from logproof.model.client.group_member import GroupMember
+from logproof.model.cluster.controller import candidates
+from logproof.model.cluster.events import FailDisk, Readd, Restart
+from logproof.model.cluster.partition import Partition
+from logproof.model.deployment import Deployment, System
+from logproof.model.group.assignors.by_sets import all_of, subscribed
+from logproof.model.group.partitions import partitions_of
+from logproof.model.group.settings import Settings as GroupSettings
+from logproof.model.protocol import OFFSETS_TOPIC
+from logproof.specs.catalogue.assumptions import REPLICAS_SURVIVE
+
+ELECTIONS: Final = 10
+"""How many elections of the quorum may fail in a row, by chance."""
+REBALANCES: Final = 4
+"""How many rebalances it may take until all who are gone are expelled, and the others have handed partitions over."""
+
+
+def broken_by(is_stalled: object) -> frozenset[Named]:
+    """The assumption that a stalled partition breaks; see `find_stalled`."""
+    return broken_if(is_stalled, REPLICAS_SURVIVE)
+
+
+def find_pending(run: Run, missing: Collection[int] = (), stalled: Collection[int] = ()) -> Violation | None:
+    """What brokers and controllers still have to do. `missing` nodes and `stalled` partitions are left out."""
+    cluster = run.cluster
+    places = run.ledger.places
+    if A_CONTROLLER_IS_ACTIVE.fails_if(cluster.controllers.active(cluster.controllers.newest) is None):
+        return A_CONTROLLER_IS_ACTIVE.violated("there is no active controller")
+    partitions = [
+        cluster.partitions[number]
+        for number in cluster.metadata.partitions
+        if not are_excused(
+            (PARTITIONS_HAVE_LEADERS, ISR_GROWS_BACK, REASSIGNMENTS_COMPLETE, REPLICAS_CATCH_UP),
+            broken_by(number in stalled),
+        )
+    ]
+    for partition in partitions:
+        if PARTITIONS_HAVE_LEADERS.fails_if(partition.state.leader is None or partition.state.leader in missing):
+            return PARTITIONS_HAVE_LEADERS.violated("there is no leader", places[partition.id])
+    is_blocked = bool(stalled) or any(len(partition.state.isr) < partition.state.min_isr for partition in partitions)
+    is_retrying = is_blocked and run.system.cluster.transactions is not None
+    endless = COORDINATOR_AND_OUTPUT_TOPICS if is_retrying else (OFFSETS_TOPIC,)
+    for partition in partitions:
+        if violation := pending_in(partition, missing, places[partition.id], endless):
+            return violation
+    return None
+
+
+def pending_in(
+    partition: Partition, missing: Collection[int], place: Place, endless: Collection[str]
+) -> Violation | None:
+    """What the replicas of a partition with a leader would still have to do.
+
+    The writes to the `endless` topics never stop, so their followers may always be a little behind. Groups go on
+    committing offsets. Processors that can't write to one partition go on aborting transactions in the others.
+    """
+    state = partition.state
+    assert state.leader is not None
+    replicas = [partition.replicas[number] for number in sorted(state.replicas) if number not in missing]
+    log = partition.replicas[state.leader].log
+    if ISR_GROWS_BACK.fails_if(len(state.isr) != len(replicas)):
+        return ISR_GROWS_BACK.violated(f"the ISR stays {sorted(state.isr)}", place)
+    has_moved = any(earlier.adding or earlier.removing for earlier in partition.states)
+    if has_moved and not missing and REASSIGNMENTS_COMPLETE.fails_if(state.adding or state.removing):
+        return REASSIGNMENTS_COMPLETE.violated(f"it stays on the brokers {list(state.replicas)}", place)
+    if state.topic.name in endless:
+        return None
+    for replica in replicas:
+        has_same_end = replica.log.end_offset == log.end_offset
+        is_same_log = has_same_end and (state.topic.removes_records or replica.log.batches == log.batches)
+        if REPLICAS_CATCH_UP.fails_if(not is_same_log):
+            return REPLICAS_CATCH_UP.violated(f"the log of broker {replica.number} differs from the leader's", place)
+        if replica.high_watermark != log.end_offset and len(state.isr) >= state.min_isr:
+            return REPLICAS_CATCH_UP.violated(
+                f"broker {replica.number} stays at high watermark {replica.high_watermark}", place
+            )
+    return None
+
+
+def find_stalled(run: Run, missing: Collection[int] = ()) -> dict[int, str]:
+    """The partitions that can't get a leader and need not, each with the faults that explain this.
+
+    With eligible leader replicas, min.insync.replicas brokers have all that is committed (KIP-966). So at least as many
+    replicas must have lost data, or be missing. But a partition that is created while brokers are fenced begins with a
+    smaller ISR. Until it grows, these few are the only ones that can be elected. A reassignment may leave as few.
+    """
+    stalled = dict[int, str]()
+    for number, state in run.cluster.metadata.partitions.items():
+        may_lose = state.topic.unclean_leader_election_enable and set(state.replicas) - set(missing)
+        if may_lose or candidates(state, state.isr, frozenset(missing)):
+            continue
+        damaged = set(missing)
+        for event, _ in run.events:
+            is_unclean = isinstance(event, FailDisk) or (isinstance(event, Restart) and event.loss is not None)
+            if is_unclean or (isinstance(event, Readd) and event.partition == number):
+                damaged.add(event.broker)  # type: ignore[attr-defined]
+        partition = run.cluster.partitions[number]
+        if len(damaged.intersection(partition.replicas)) >= state.min_isr:
+            stalled[number] = "min.insync.replicas of its replicas were killed, lost data or were moved"
+        elif damaged.issuperset(broker for earlier in partition.states for broker in earlier.isr):
+            stalled[number] = "it began with a small ISR, all of whose members were killed, lost data or were moved"
+        elif any(
+            damaged.issuperset(new.isr | new.elr)
+            for old, new in pairwise(partition.states)
+            if len(new.replicas) < len(old.replicas)
+        ):
+            stalled[number] = "a reassignment left a small ISR, all of whose members were killed or lost data"
+    return stalled
+
+
+# -------------------------------------------------------------------------------------------------------------- clients
+
+
+def clients_pending(run: Run, stalled: Collection[int] = ()) -> Violation | None:
+    """What healthy clients would still have to do, once the brokers have done everything."""
+    system = run.deployment
+    for group in system.system.cluster.groups:
+        if violation := group_pending(run, group, stalled):
+            return violation
+    for sender in system.senders:
+        if SENDS_HAVE_AN_OUTCOME.fails_if(sender.pending, broken_by(stalled)):
+            return SENDS_HAVE_AN_OUTCOME.violated(
+                f"it waits for {sender.pending} records", Place(member=run.name_of(sender.number))
+            )
+    readers = [consumer for consumer in system.consumers if consumer.member is None]
+    for consumer in readers:
+        for number in partitions_of(all_of(subscribed(run.cluster.metadata.topics, consumer.settings.topics))):
+            if CONSUMERS_REACH_THE_LOG_END.is_excused(broken_by(number in stalled)):
+                continue
+            if CONSUMERS_REACH_THE_LOG_END.fails_if(not has_read_all(run.cluster.partitions[number], consumer)):
+                place = replace(run.ledger.places[number], member=run.name_of(consumer.number))
+                return CONSUMERS_REACH_THE_LOG_END.violated("it does not reach the end", place)
+    return None
+
+
+def end_of(partition: Partition) -> int:
+    """The end of the leader's log."""
+    return partition.replicas[partition.state.leader or 0].log.end_offset
+
+
+def has_read_all(partition: Partition, consumer: Consumer) -> bool:
+    """Whether a consumer is at the end of the log of the current leader.
+
+    After an unclean election, its position can be the end of another log that is as long, until it has checked it.
+    """
+    position = consumer.fetcher.positions.get(partition.id)
+    if position is None or position.offset != end_of(partition):
+        return False
+    is_checked = position.state is FetchState.FETCHING and position.leader.epoch == partition.state.leader_epoch
+    return is_checked or not partition.state.topic.unclean_leader_election_enable
+
+
+def members_of(system: Deployment, group: GroupSettings) -> Iterable[GroupMember]:
+    """The current processes of the consumers of a group."""
+    return [
+        consumer.member
+        for consumer in system.consumers
+        if consumer.member is not None and consumer.member.settings is group
+    ]
+
+
+def group_pending(run: Run, group: GroupSettings, stalled: Collection[int]) -> Violation | None:
+    """None once the group has a coordinator, and each partition has an owner that has processed and committed all."""
+    cluster = run.cluster
+    name = group.group_id
+    offsets_partition = cluster.offsets_partition(name)
+    is_log_stalled = offsets_partition is not None and offsets_partition.id in stalled
+    if are_excused((PARTITIONS_HAVE_OWNERS, GROUPS_HAVE_COORDINATORS, GROUPS_CATCH_UP), broken_by(is_log_stalled)):
+        return None
+    owners = {
+        partition: member for member in members_of(run.deployment, group) for partition in partitions_of(member.owned)
+    }
+    subscription = all_of(subscribed(cluster.metadata.topics, group.topics))
+    wanted = list(partitions_of(subscription))
+    for partition in wanted:
+        if PARTITIONS_HAVE_OWNERS.fails_if(partition not in owners):
+            return PARTITIONS_HAVE_OWNERS.violated("it has no owner", replace(run.ledger.places[partition], group=name))
+    if GROUPS_HAVE_COORDINATORS.fails_if(cluster.active_coordinator(name) is None):
+        return GROUPS_HAVE_COORDINATORS.violated("it has no coordinator", Place(group=name))
+    available = [partition for partition in wanted if not GROUPS_CATCH_UP.is_excused(broken_by(partition in stalled))]
+    for partition in available:
+        reached = owners[partition].processed.get(partition)
+        if reached is None or GROUPS_CATCH_UP.fails_if(reached.offset != end_of(cluster.partitions[partition])):
+            return GROUPS_CATCH_UP.violated("not all are processed", replace(run.ledger.places[partition], group=name))
+        if group.enable_auto_commit and GROUPS_CATCH_UP.fails_if(
+            owners[partition].committed.get(partition, -1) < reached.offset
+        ):
+            return GROUPS_CATCH_UP.violated("not all are committed", replace(run.ledger.places[partition], group=name))
+    return None
+
+
+# ----------------------------------------------------------------------------------------------------------------- time
+
+
+def time_limit_ms(system: System, pending: Violation) -> int | None:
+    """Within how long after the last effect of a fault something must be done; None if there is no limit."""
+    cluster = system.cluster
+    quorum = system.cluster.quorum
+    leader_ms = 4 * cluster.broker_session_timeout_ms + 3 * cluster.repair_ms
+    if quorum is not None:
+        leader_ms += ELECTIONS * (quorum.fetch_timeout_ms + quorum.election_timeout_ms + quorum.election_backoff_max_ms)
+    if pending.property != PARTITIONS_HAVE_OWNERS.name:
+        return leader_ms if pending.property in (A_CONTROLLER_IS_ACTIVE.name, PARTITIONS_HAVE_LEADERS.name) else None
+    rebalance_ms = max(
+        group.max_poll_interval_ms + group.session_timeout_ms + group.request_timeout_ms for group in cluster.groups
+    )
+    age_ms = max(consumer.metadata_max_age_ms for consumer in system.consumers)
+    return leader_ms + 2 * cluster.replica_lag_time_max_ms + 2 * age_ms + REBALANCES * rebalance_ms

@@ -1,0 +1,132 @@
+"""Makes a fuzzer of a driver: a class that takes random steps with one component, and checks each of them."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from contextlib import ExitStack, suppress
+from dataclasses import dataclass
+from functools import cached_property
+from itertools import count
+from typing import Final, Protocol
+
+from logproof.checkers.environment.choices import Choices, Record, choices_from_record
+from logproof.checkers.environment.domains import Domains
+from logproof.checkers.environment.scale import Scale
+from logproof.checkers.oracle.spec_checker import SpecChecker
+from logproof.checkers.results.violation import PropertyViolated, count_examined
+from logproof.checkers.search.story import number_steps
+from logproof.checkers.search.subject import Outcome
+from logproof.checkers.simulator.exceptions import violation_from
+from logproof.checkers.simulator.story.model_calls import ModelCalls
+
+STEPS_TRACED: Final = 2
+
+
+@dataclass(frozen=True)
+class Harness:
+    """What a driver gets."""
+
+    choices: Choices
+    bug: str | None
+    announce: Callable[[object], None]
+    """Takes the next step for the story, just before the component does it."""
+    may_be_wide: bool = False
+    """Whether values may come from their whole domains. Those of the reference may not be legal for other code."""
+
+    @cached_property
+    def scale(self) -> Scale:
+        return Scale(self.choices, self.announce)
+
+    @cached_property
+    def domains(self) -> Domains:
+        return Domains(self.choices, self.announce, may_be_wide=self.may_be_wide)
+
+
+class Driver(Protocol):
+    """Drives one component."""
+
+    def run(self) -> None:
+        """Take all steps. Raises PropertyViolated."""
+
+
+def take_steps(create: Callable[[Harness], Driver], harness: Harness) -> None:
+    """Run a driver. Raises PropertyViolated, also for an exception of the model."""
+    try:
+        create(harness).run()
+    except Exception as error:
+        if (violation := violation_from(error)) is None:
+            raise
+        raise PropertyViolated(violation) from error
+
+
+def run_driver(create: Callable[[Harness], Driver], choices: Choices, bug: str | None) -> Outcome:
+    steps: list[object] = []
+    harness = Harness(choices, bug, steps.append, may_be_wide=True)
+    with count_examined() as examined:
+        try:
+            take_steps(create, harness)
+        except PropertyViolated as error:
+            failed = FailedDriver(create, choices.record, bug, steps)
+            return Outcome(
+                error.violation,
+                examined,
+                size=len(steps),
+                story=failed.build_story,
+                repeat=failed.repeat,
+                retrace=failed.retrace,
+            )
+    return Outcome(None, examined, sizes=harness.scale.sizes)
+
+
+@dataclass(frozen=True, slots=True)
+class FailedDriver:
+    """The data needed to repeat a run with a violation."""
+
+    create: Callable[[Harness], Driver]
+    record: Record
+    bug: str | None
+    steps: list[object]
+
+    def repeat(self, before_step: Callable[[], None], last_steps: int = 1) -> None:
+        """Run again, and call a function before each of the last steps."""
+
+        def begin_step(number: int) -> None:
+            if number > len(self.steps) - last_steps:
+                before_step()
+
+        self.retrace(begin_step)
+
+    def retrace(self, begin_step: Callable[[int], None]) -> None:
+        """Run again, and call a function with the number of each step just before that step."""
+        numbers = count(1)
+        choices = choices_from_record(self.record)
+        harness = Harness(choices, self.bug, lambda _step: begin_step(next(numbers)), may_be_wide=True)
+        with suppress(PropertyViolated):
+            take_steps(self.create, harness)
+
+    def build_story(self) -> list[str]:
+        """All steps, and the functions that handle the last ones."""
+        traces: list[ModelCalls] = []
+        recording = ExitStack()
+
+        def trace() -> None:
+            recording.close()  # ends the trace of the step before
+            traces.append(ModelCalls())
+            recording.enter_context(traces[-1].recording())
+
+        with recording:
+            self.repeat(trace, STEPS_TRACED)
+        lines = number_steps(self.steps)
+        lines.append("the functions of the model that the last steps and their checks have called:")
+        for step, calls in zip(self.steps[-STEPS_TRACED:], traces, strict=True):
+            lines.append(f"  {str(step).strip()}")
+            lines += (f"    {line}" for line in calls.lines())
+        return lines
+
+
+def follow_spec(spec: SpecChecker, *, is_last: bool = False) -> None:
+    """Let a spec check the new steps in its journal. Raises PropertyViolated."""
+    if (wrong_step := spec.find_wrong_step(is_last=is_last)) is not None:
+        raise PropertyViolated(spec.describe(wrong_step))
+    if is_last:
+        spec.count_steps()

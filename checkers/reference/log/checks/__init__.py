@@ -1,0 +1,1 @@
+"""The checks of the log that watch a run of the cluster."""

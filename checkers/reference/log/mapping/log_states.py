@@ -1,0 +1,113 @@
+"""What the clients and the replicas of a partition do and see, as a journal of `specs.log.partition_log`.
+
+This module only translates. Whatever needs a decision belongs in the spec.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sized
+from functools import cache, partial
+from typing import Final
+
+from logproof.checkers.oracle.growing_journal import GrowingJournal
+from logproof.checkers.oracle.oracle import Oracle
+from logproof.model.client.fetcher import ConsumedRecord
+from logproof.model.client.producer_batch import Delivery
+from logproof.model.cluster.replica import Replica
+from logproof.model.log.records.batch import records
+from logproof.model.log.records.encoded_batch import EncodedBatch
+from logproof.model.protocol import NO_OFFSET
+from logproof.specs.language import NONE
+from logproof.specs.log import partition_log
+
+RECORDS: Final = 1 << 30
+TICKETS: Final = RECORDS // 2
+"""The applications' records have the numbers below this one, and all other records those from here on."""
+SMALL: Final = {"log_size": 128, "consumers": 16, "producers": 8, "replicas": 8}
+LARGE: Final = {"log_size": 4096, "consumers": 1024, "producers": 1024, "replicas": 64}
+UNLIMITED: Final = {"max_records": RECORDS, "keys": RECORDS}
+HISTORY: Final = tuple(partition_log.State.fields)
+
+
+@cache
+def log_oracle(*, is_large: bool) -> Oracle:
+    return Oracle(partition_log.SPEC, UNLIMITED | (LARGE if is_large else SMALL), HISTORY, checks_properties=True)
+
+
+class LogStates(GrowingJournal):
+    """Writes the journal of a partition."""
+
+    def __init__(self, events: Sized, *, is_compacted: bool) -> None:
+        super().__init__(log_oracle(is_large=False), partial(log_oracle, is_large=True), events)
+        self.is_compacted = is_compacted
+        self.first_offset = 0
+        """Where the log has begun, which is offset 0 of the spec."""
+        self.other_values: dict[bytes | None, int] = {}
+        self.offsets: dict[int, int] = {}
+        """Where each record was committed last."""
+        self.end_offset = 0
+        self.keys: dict[bytes | None, int] = {}
+        self.producers: dict[int, int] = {}
+        self.consumers: dict[int, int] = {}
+        self.replicas: dict[int, int] = {}
+        self.log_starts: dict[int, tuple[int, int]] = {}
+        """For each broker, its broker epoch and the start of its log, as last written."""
+
+    def record_of(self, value: bytes | None) -> int:
+        """An application writes the number of a record into its value."""
+        if value is not None and value.isdigit() and len(value) < len(str(TICKETS)):
+            return int(value)
+        return TICKETS + self.other_values.setdefault(value, len(self.other_values))
+
+    def commit(self, batch: EncodedBatch) -> None:
+        """A batch is committed for the first time."""
+        header = batch.header
+        self.make_room("log_size", header.next_offset - self.first_offset)
+        if self.stopped:
+            return
+        for record in records(batch.data):
+            key = self.keys.setdefault(record.key, len(self.keys)) if self.is_compacted else NONE
+            is_removable = self.is_compacted and None in (record.key, record.value)
+            is_optional = is_removable or header.is_transactional
+            number = self.record_of(record.value)
+            self.offsets[number] = record.offset
+            self.write("log_commit", self.within_log(record.offset), number, key, is_optional)
+        self.end_offset = header.next_offset
+
+    def acknowledge(self, client: int, delivery: Delivery, *, is_idempotent: bool) -> None:
+        """A producer with acks=all has heard that some of its records are committed.
+
+        A retry of a batch that the broker no longer remembers is acknowledged without an offset. Its records count as
+        acknowledged where they are committed, or else at the end of the log, which the spec refuses.
+        """
+        producer = self.number_in(self.producers, client, "producers") if is_idempotent else NONE
+        has_offsets = delivery.base_offset != NO_OFFSET
+        for told_offset, ticket in enumerate(delivery.tickets, delivery.base_offset):
+            offset = told_offset if has_offsets else self.offsets.get(ticket, self.end_offset)
+            self.write("producer_learn_offset", producer, self.within_log(offset), ticket)
+
+    def seek(self, client: int, offset: int) -> None:
+        self.write("consumer_seek", self.number_in(self.consumers, client, "consumers"), self.within_log(offset))
+
+    def receive(self, client: int, received: Iterable[ConsumedRecord]) -> None:
+        consumer = self.number_in(self.consumers, client, "consumers")
+        for record in received:
+            self.write("consumer_receive", consumer, self.within_log(record.offset), self.record_of(record.value))
+
+    def read_log_start(self, replica: Replica) -> None:
+        """Write down where a replica's log starts, if that has changed."""
+        now = replica.broker_epoch, replica.log.start_offset
+        broker_epoch, start = self.log_starts.get(replica.number, (replica.broker_epoch, 0))
+        if now == (broker_epoch, start):
+            return
+        self.log_starts[replica.number] = now
+        number = self.number_in(self.replicas, replica.number, "replicas")
+        if broker_epoch != replica.broker_epoch or replica.log.end_offset == 0:
+            self.write("replica_lose_log", number)
+        self.write("replica_move_log_start", number, self.within_log(replica.log.start_offset))
+
+    def within_log(self, offset: int) -> int:
+        """An offset as the spec has it. One that no log of the spec can have becomes its first or its last."""
+        in_spec = min(max(offset - self.first_offset, 0), LARGE["log_size"])
+        self.make_room("log_size", in_spec)
+        return in_spec

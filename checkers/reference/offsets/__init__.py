@@ -1,0 +1,1 @@
+"""How the reference is checked for committed offsets (OFF)."""

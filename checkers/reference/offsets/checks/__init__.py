@@ -1,0 +1,1 @@
+"""The checks of committed offsets that watch a run of the cluster."""

@@ -1,0 +1,461 @@
+"""A group coordinator commits, stages, deletes and expires offsets, while its log lags, refuses writes or is cut.
+
+Its groups have one member at most, and change their protocols. `classic_group` and `consumer_group` test membership.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from itertools import count
+from typing import Final, NamedTuple
+
+from msgspec import structs
+
+from logproof.checkers.environment.scale import INT32, INT64
+from logproof.checkers.reference.harness import Harness
+from logproof.checkers.reference.leader_log import LeaderLog
+from logproof.checkers.reference.offsets.fuzzers.group_log import GroupLog
+from logproof.checkers.reference.offsets.fuzzers.offset_rules import Effect, check_fetch, effect_of, no_effect
+from logproof.checkers.reference.offsets.rules import (
+    DELETIONS_ARE_CHECKED_AT_ONCE,
+    JUST_OLD_OFFSETS_EXPIRE,
+    OFFSET_RESPONSES_AWAIT_THE_LOG,
+    OFFSETS_MATCH_THE_LOG,
+)
+from logproof.checkers.reference.rebalancing.checks.group_service import is_in_log
+from logproof.checkers.reference.rebalancing.rules import (
+    COMMITTED_REQUESTS_ARE_ANSWERED,
+    GROUP_REFUSALS_HAVE_CAUSES,
+    GROUP_RESPONSES_AWAIT_THE_LOG,
+    GROUPS_MATCH_THE_LOG,
+    SESSIONS_BEGIN_ANEW,
+)
+from logproof.checkers.results.conventions import note_convention
+from logproof.checkers.results.time_bounds import GRACE_MS, Timeout, longest_ms
+from logproof.checkers.simulator.bugs import bugs_of
+from logproof.model import protocol
+from logproof.model.group.coordinator.consumer_group import ConsumerGroup
+from logproof.model.group.coordinator.coordinator import RETRY_MS, Coordinator, Group, GroupCoordinatorObserver
+from logproof.model.group.coordinator.generations import State
+from logproof.model.group.coordinator.log import encode_batch
+from logproof.model.group.coordinator.records import CONSUMER_GROUP_KINDS, Key, Kind
+from logproof.model.group.coordinator.records import Record as GroupRecord
+from logproof.model.group.coordinator.staged_offsets import StagingSwitches
+from logproof.model.group.partitions import set_of
+from logproof.model.group.settings import Protocol, Settings
+from logproof.model.log.records.batch import Batch, Producer, encode
+from logproof.model.log.records.control import ControlType, EndTransaction, encode_control
+from logproof.model.log.records.header import NO_SEQUENCE
+from logproof.model.log.records.record import Record
+from logproof.model.metadata import Metadata, PartitionRecord, PartitionState, RemoveTopic
+from logproof.model.protocol import NO_GENERATION, NO_MEMBER, Error, GroupRequest, RequestId
+
+CONFIGURED_GROUP: Final = "g"
+GROUPS: Final = CONFIGURED_GROUP, "other", "other"
+STEPS: Final = 100
+LEADER_EPOCH: Final = 7
+INSTANCE_ID: Final = 0
+CHECK_INTERVAL_MS: Final = 400
+RETENTION_MS: Final = 800
+UNITS_MAX: Final = 1 << 20
+"""The longest duration, before it is multiplied by the unit of time."""
+
+
+class Awaited(NamedTuple):
+    """A request, the high watermark at which its response is due, and whether it must be accepted, if that is known."""
+
+    request: GroupRequest
+    due_offset: int
+    is_accepted: bool | None
+
+
+class GroupOffsetsDriver:
+    """Drives one coordinator. Most steps are about the same group as the last one."""
+
+    def __init__(self, harness: Harness) -> None:
+        self.choices = harness.choices
+        self.announce = harness.announce
+        domains = harness.domains
+        self.domains = domains
+        self.bugs = bugs_of(harness.bug)
+        self.group_id = self.choices.pick(GROUPS, "group")
+        scale = harness.scale
+        self.unit_ms = scale.time_unit_ms(RETENTION_MS)
+        self.defaults = Settings(
+            session_timeout_ms=domains.number(1000, "session timeout", high=UNITS_MAX) * self.unit_ms,
+            max_poll_interval_ms=domains.number(1000, "rebalance timeout", high=UNITS_MAX) * self.unit_ms,
+            group_initial_rebalance_delay_ms=0,
+            offsets_retention_ms=domains.number(RETENTION_MS, "retention", high=UNITS_MAX) * self.unit_ms,
+            offsets_retention_check_interval_ms=domains.number(
+                CHECK_INTERVAL_MS, "interval of the expiry", high=UNITS_MAX
+            )
+            * self.unit_ms,
+            switches=self.bugs.group,
+        )
+        self.settings = replace(self.defaults, is_removed_when_empty=self.choices.flag("it is removed when empty"))
+        if self.choices.flag("the protocol of KIP-848"):
+            self.settings = replace(self.settings, protocol=Protocol.CONSUMER, assignor="server-uniform")
+        self.metadata = Metadata(broker_epochs=[0], next_partition=scale.first_partition())
+        self.create_topic("t", scale.count("partitions", domains.number(1, "partitions", high=8), above=256))
+        self.create_topic("unread")
+        self.log = LeaderLog(scale.first_offset())
+        self.awaited: dict[RequestId, Awaited] = {}
+        self.numbers = count(scale.first("committed offset", INT64, approach=30))
+        self.now = scale.first_ms(approach=2 * RETENTION_MS)
+        self.leader_epoch = LEADER_EPOCH + scale.first("leader epoch", INT32)
+        self.producer_ids = scale.producer_ids(2)
+        self.crowd = [f"group-{number}" for number in range(scale.count("groups", 0, above=128))]
+        """Further groups, each of which commits at the start."""
+
+    def create_topic(self, name: str, partitions: int = 1) -> None:
+        for index in range(partitions):
+            state = PartitionState(protocol.Topic(name), index, replicas=(0,), isr=frozenset({0}))
+            self.metadata.replay([PartitionRecord(self.metadata.next_partition, state)])
+
+    @property
+    def group(self) -> Group | None:
+        hosted = self.coordinator.groups.get(self.group_id)
+        return None if hosted is None else hosted.group
+
+    def run(self) -> None:
+        if self.log.start_offset:  # compaction never leaves an empty log
+            first_record = GroupRecord(Key(Kind.LEADER_EPOCH), 0)
+            self.log.high_watermark = self.log.append(encode_batch("", (first_record,), self.now))
+        self.load()
+        self.commit_for_crowd()
+        weights = {self.commit: 5, self.end_transaction: 3, self.fetch: 5, self.delete: 3, self.change_member: 5}
+        weights |= {self.replicate: 7, self.wait: 7, self.change_isr: 1, self.recreate_topic: 1, self.fail_over: 2}
+        for _ in range(STEPS):
+            if self.choices.happens("another group", once_in=15):
+                self.group_id = self.choices.pick((*GROUPS, *self.crowd[:1], *self.crowd[-1:]), "group")
+            self.choices.pick_by_weight(weights, "step")()
+            self.check_responses()
+            self.compare_memory()
+
+    def commit_for_crowd(self) -> None:
+        for group_id in self.crowd:
+            self.group_id = group_id
+            offset = protocol.PartitionOffset(min(self.metadata.partitions), next(self.numbers))
+            self.send(protocol.OffsetCommitRequest(NO_MEMBER, None, NO_GENERATION, (offset,)))
+
+    def check_responses(self) -> None:
+        for request_id, response in self.coordinator.take_responses():
+            GROUP_RESPONSES_AWAIT_THE_LOG.require(request_id in self.awaited, "a request gets a second response")
+            request, due_offset, is_accepted = self.awaited.pop(request_id)
+            rule = (
+                OFFSET_RESPONSES_AWAIT_THE_LOG
+                if isinstance(request, protocol.OffsetCommitRequest)
+                else GROUP_RESPONSES_AWAIT_THE_LOG
+            )
+            rule.require(due_offset <= self.log.high_watermark, f"it leaves before offset {due_offset} is committed")
+            if is_accepted is not None:
+                GROUP_REFUSALS_HAVE_CAUSES.require(
+                    is_accepted != bool(response.error), f"{request} gets {response.error.name}"
+                )
+            elif isinstance(request, protocol.OffsetFetchRequest):
+                check_fetch(request, response, self.group, self.stored)
+        for request, due_offset, _ in self.awaited.values():
+            waits_for_members = isinstance(request, protocol.JoinGroupRequest)
+            is_sync = isinstance(request, protocol.SyncGroupRequest)  # its response waits for later writes, too
+            last_offset = self.written_offset if is_sync else due_offset
+            COMMITTED_REQUESTS_ARE_ANSWERED.require(
+                waits_for_members or last_offset > self.log.high_watermark, f"{request} has no response"
+            )
+
+    def compare_memory(self) -> None:
+        hosted = self.coordinator.groups.get(self.group_id)
+        values = self.stored.values(self.group_id)
+        if hosted is None:
+            GROUPS_MATCH_THE_LOG.require(
+                not values and self.group_id != CONFIGURED_GROUP, "the coordinator has forgotten the group"
+            )
+            return
+        OFFSETS_MATCH_THE_LOG.require_equal(
+            "the offsets in memory", hosted.offsets.latest, self.stored.offsets(self.group_id)
+        )
+        is_consumer_group = isinstance(hosted.group, ConsumerGroup)
+        kinds = {key.kind for key in values} - {Kind.OFFSET}
+        has_one_protocol = all((kind in CONSUMER_GROUP_KINDS) == is_consumer_group for kind in kinds)
+        GROUPS_MATCH_THE_LOG.require(has_one_protocol, "the log has records of the other protocol")
+        GROUPS_MATCH_THE_LOG.require(is_in_log(hosted.group, values), "the group in memory is not that of the log")
+        if self.group_id == CONFIGURED_GROUP:
+            GROUPS_MATCH_THE_LOG.require_equal("the settings of the group", hosted.settings, self.settings)
+        JUST_OLD_OFFSETS_EXPIRE.require(
+            hosted.expiry_check_ms <= self.now + longest_ms(self.settings.offsets_retention_check_interval_ms),
+            "the next check for expiry is late",
+        )
+        SESSIONS_BEGIN_ANEW.require(
+            self.coordinator.next_deadline() <= hosted.next_deadline(), "it sleeps through a timeout"
+        )
+
+    def send(self, request: GroupRequest, *, is_accepted: bool | None = None) -> None:
+        request = structs.replace(request, group_id=self.group_id)
+        self.announce(request)
+        request_id = RequestId(client=0, correlation_id=next(self.numbers))
+        unchanged = no_effect(self.stored, self.group_id)
+        effect = effect_of(request, self.group, self.stored, self.metadata, self.now)
+        if is_accepted is None:
+            is_accepted = effect.is_accepted
+        end_before = self.log.end_offset
+        self.coordinator.handle(request_id, request, self.now)
+        self.note_writes(end_before)
+        errors = [response.error for _, response in self.coordinator.ready]
+        if not self.log.is_writable and Error.COORDINATOR_NOT_AVAILABLE in errors:
+            self.awaited[request_id] = Awaited(request, due_offset=0, is_accepted=False)
+            unchanged.compare(self.stored, self.group_id)
+            return
+        is_refused_at_once = isinstance(request, protocol.TxnOffsetCommitRequest) and not is_accepted
+        is_immediate = is_refused_at_once or isinstance(request, protocol.OffsetFetchRequest)
+        due_offset = 0 if is_immediate else self.written_offset
+        self.awaited[request_id] = Awaited(request, due_offset, is_accepted)
+        effect.compare(self.stored, self.group_id)
+
+    def note_writes(self, end_before: int) -> None:
+        """Responses wait for what the coordinator has written, and not for markers."""
+        if self.log.end_offset > end_before:
+            self.written_offset = self.log.end_offset
+
+    # -- requests
+
+    def choose_member(self) -> tuple[int, int]:
+        """A member id and its generation or epoch. Either may be missing."""
+        group = self.group
+        member_id = 0
+        generation = 0
+        if group is not None and group.members:
+            member_id = min(group.members)
+            generation = group.members[member_id].epoch if isinstance(group, ConsumerGroup) else group.generation
+        elif not self.choices.happens("an unknown member", once_in=6):
+            return NO_MEMBER, NO_GENERATION
+        one_of = self.choices.one_of
+        return one_of(member_id, member_id, NO_MEMBER), one_of(generation, generation, NO_GENERATION)
+
+    def choose_partitions(self) -> tuple[int, ...]:
+        *read, unread = self.metadata.partitions
+        usual = self.choices.one_of((read[-1],), (unread,), (*read, unread))
+        return self.domains.subset(usual, (*read, unread), "partitions of a request") or usual
+
+    def choose_offset(self) -> int:
+        """Mostly a higher offset than before. An application may also rewind, down to 0."""
+        offset = next(self.numbers)
+        return self.domains.number(offset, "committed offset", low=0, high=offset)
+
+    def commit(self) -> None:
+        member_id, generation = self.choose_member()
+        partitions = self.choose_partitions()
+        offsets = tuple(
+            protocol.PartitionOffset(partition, self.choose_offset(), self.leader_epoch) for partition in partitions
+        )
+        texts = tuple(self.choices.one_of("", "text") for _ in offsets)
+        if self.choices.happens("a transaction", once_in=3):
+            producer_id = self.choices.one_of(*self.producer_ids)
+            producer_epoch = 0
+            self.send(
+                protocol.TxnOffsetCommitRequest(
+                    member_id,
+                    INSTANCE_ID,
+                    generation,
+                    offsets,
+                    transactional_id="app",
+                    producer=(producer_id, producer_epoch),
+                    metadata=texts,
+                )
+            )
+        else:
+            self.send(protocol.OffsetCommitRequest(member_id, INSTANCE_ID, generation, offsets, metadata=texts))
+
+    def fetch(self) -> None:
+        partitions = set_of(self.choose_partitions())
+        self.send(protocol.OffsetFetchRequest(*self.choose_member(), partitions, self.choices.flag("only stable ones")))
+
+    def delete(self) -> None:
+        partitions = set_of(self.choose_partitions())
+        request = self.choices.one_of(protocol.DeleteGroupRequest(), protocol.OffsetDeleteRequest(partitions))
+        self.send(request)
+        if isinstance(request, protocol.DeleteGroupRequest) and self.awaited[max(self.awaited)].is_accepted:
+            GROUPS_MATCH_THE_LOG.require_equal("what is left of the group", self.stored.values(self.group_id), {})
+
+    def change_member(self) -> None:
+        """A group without members takes either protocol, unless it is configured."""
+        group = self.group
+        member_id = next(self.numbers)
+        topics = self.choices.one_of(None, None, ("unread",))
+        if group is None or group.is_empty:
+            is_new_protocol = self.choices.flag("a member of KIP-848")
+            fits = self.group_id != CONFIGURED_GROUP or is_new_protocol == isinstance(group, ConsumerGroup)
+        elif self.choices.happens("a member of the other protocol", once_in=6) or not group.members:
+            is_new_protocol = not isinstance(group, ConsumerGroup)
+            fits = False
+        else:
+            self.continue_member(group, min(group.members))
+            return
+        if is_new_protocol:
+            heartbeat = protocol.ConsumerGroupHeartbeatRequest(
+                member_id, INSTANCE_ID, protocol.JOINS, owned=0, topics=topics
+            )
+            self.send(heartbeat, is_accepted=fits)
+        else:
+            join = protocol.JoinGroupRequest(NO_MEMBER, member_id, INSTANCE_ID, NO_GENERATION, owned=0, topics=topics)
+            self.send(join, is_accepted=None if fits else False)
+            self.check_time()
+
+    def continue_member(self, group: Group, member_id: int) -> None:
+        if isinstance(group, ConsumerGroup):
+            leave = protocol.ConsumerGroupHeartbeatRequest(member_id, INSTANCE_ID, protocol.LEAVES, owned=0)
+            self.send(leave, is_accepted=True)
+        elif group.members[member_id].must_sync:
+            self.send(protocol.SyncGroupRequest(member_id, INSTANCE_ID, group.generation, {member_id: 0b1}))
+        else:
+            self.send(protocol.LeaveGroupRequest(member_id), is_accepted=True)
+
+    # -- time
+
+    def wait(self) -> None:
+        end_ms = self.now + self.unit_ms * self.domains.pick((1, 200, 400, 400), "time in ms", high=UNITS_MAX)
+        self.now = max(self.now, min(end_ms, self.coordinator.next_deadline()))
+        self.check_time()
+
+    def check_time(self) -> None:
+        """Let the coordinator look at the time. It must expire just the offsets and the group that it may."""
+        self.announce(f"the time is {self.now} ms")
+        hosted = self.coordinator.groups.get(self.group_id)
+        effect = no_effect(self.stored, self.group_id)
+        had_records = bool(self.stored.values(self.group_id))
+        is_expiry_due = hosted is not None and max(hosted.expiry_check_ms, hosted.retry_ms) <= self.now
+        is_settled = hosted is not None and not effect.offsets and not hosted.offsets.is_replicating
+        end_before = self.log.end_offset
+        self.coordinator.check_time(self.now)
+        self.note_writes(end_before)
+        if hosted is not None and is_expiry_due and self.log.is_writable:
+            self.expire(effect, hosted.group)
+            if had_records and not hosted.group.is_unknown:
+                self.check_removal(hosted.group, is_settled=is_settled)
+        effect.compare(self.stored, self.group_id, JUST_OLD_OFFSETS_EXPIRE)
+        wait_ms = self.coordinator.next_deadline() - self.now
+        wait_ms_max = longest_ms(max(RETRY_MS, self.settings.offsets_retention_check_interval_ms))
+        JUST_OLD_OFFSETS_EXPIRE.require(
+            0 < wait_ms <= wait_ms_max, f"the coordinator looks at the time again after {wait_ms} ms"
+        )
+
+    def expire(self, effect: Effect, group: Group) -> None:
+        """Remove the expected offsets that must expire, and those that the coordinator has expired and may."""
+        staged = self.stored.staged_since(self.group_id, self.log.end_offset)
+        remaining = self.stored.offsets(self.group_id)
+        has_made_progress = len(remaining) < len(effect.offsets)  # then the others may wait for the next check
+        for partition, offset in tuple(effect.offsets.items()):
+            if partition not in self.metadata.partitions:
+                effect.delete(1 << partition)
+            elif partition not in staged and (retention := self.retention_of(group, partition, offset.committed_ms)):
+                has_expired = partition not in remaining
+                note_convention("whether an offset expires", has_expired, self.now > retention.usual_ms)
+                if retention.is_over(self.now, has_ended=has_expired) and (has_expired or not has_made_progress):
+                    effect.delete(1 << partition)
+
+    def retention_of(self, group: Group, partition: int, committed_ms: int) -> Timeout | None:
+        """An old offset expires in a group that has long been empty, or in a stable one that does not read it."""
+        retention_ms = self.settings.offsets_retention_ms
+        if group.is_empty:
+            return Timeout.begin(max(group.empty_ms, committed_ms), retention_ms)
+        is_stable = isinstance(group, ConsumerGroup) or group.state is State.STABLE
+        topic = self.metadata.partitions[partition].topic.name
+        is_read = any(topic in (member.topics or self.settings.topics) for member in group.members.values())
+        return Timeout.begin(committed_ms, retention_ms) if is_stable and not is_read else None
+
+    def check_removal(self, group: Group, *, is_settled: bool) -> None:
+        """A group may go if it has neither members nor offsets. No clause says when it must."""
+        is_removed = not self.stored.values(self.group_id)
+        is_kept = self.group_id == CONFIGURED_GROUP and not self.settings.is_removed_when_empty
+        has_staged = self.stored.staged_since(self.group_id, self.log.end_offset)
+        is_unused = group.is_empty and not is_kept and not has_staged
+        JUST_OLD_OFFSETS_EXPIRE.require(is_unused or not is_removed, "a group that is in use is removed")
+        is_long_empty = self.now - group.empty_ms >= self.settings.offsets_retention_check_interval_ms
+        note_convention("whether the group is removed", is_removed, is_unused and is_settled and is_long_empty)
+
+    def recreate_topic(self) -> None:
+        self.announce("a topic is deleted, and created again")
+        self.metadata.replay([RemoveTopic("unread", self.metadata.topics["unread"])])
+        self.create_topic("unread")
+        self.coordinator.check_offsets_soon()
+        for hosted in self.coordinator.groups.values():
+            DELETIONS_ARE_CHECKED_AT_ONCE.require(
+                hosted.expiry_check_ms <= self.now + GRACE_MS, f"the offsets stay until {hosted.expiry_check_ms} ms"
+            )
+
+    # -- the log
+
+    def end_transaction(self) -> None:
+        producer = Producer(self.choices.one_of(*self.producer_ids), epoch=0, base_sequence=NO_SEQUENCE)
+        outcome = self.choices.one_of(ControlType.COMMIT, ControlType.ABORT)
+        self.announce(f"the log gets a marker for producer {producer.id}: {outcome.name}")
+        record = Record(0, self.now, *encode_control(EndTransaction(outcome, coordinator_epoch=0)))
+        marker = encode(Batch(0, [record], producer=producer, is_transactional=True, is_control=True))
+        end_offset = self.log.append(marker, acks=1)
+        self.coordinator.end_transaction(producer.id, end_offset, commits=outcome is ControlType.COMMIT)
+
+    def replicate(self) -> None:
+        self.log.high_watermark = self.log.choose_replicated_end(self.choices)
+        self.log.is_writable = True
+        self.announce(f"the high watermark is {self.log.high_watermark}, and enough replicas are in sync")
+        was_active = self.coordinator.is_active
+        before = [hosted.expiry_check_ms for hosted in self.coordinator.groups.values()]
+        self.coordinator.commit(self.now)
+        if was_active:
+            after = [hosted.expiry_check_ms for hosted in self.coordinator.groups.values()]
+            is_put_off = any(new > old for old, new in zip(before, after, strict=False))
+            JUST_OLD_OFFSETS_EXPIRE.require(not is_put_off, "a commit of the log puts the next check for expiry off")
+
+    def change_isr(self) -> None:
+        self.announce("too few replicas are in sync")
+        self.log.is_writable = False
+
+    def fail_over(self) -> None:
+        self.log.truncate(self.log.choose_replicated_end(self.choices))
+        self.announce(f"another coordinator loads the log up to offset {self.log.end_offset}")
+        errors = {request_id: response.error for request_id, response in self.coordinator.refuse_pending()}
+        GROUP_RESPONSES_AWAIT_THE_LOG.require_equal(
+            "the last responses", errors, dict.fromkeys(self.awaited, Error.NOT_COORDINATOR)
+        )
+        self.awaited.clear()
+        self.load()
+
+    def load(self) -> None:
+        """A coordinator refuses all requests until it has read its log, and all of that is committed."""
+        self.stored = GroupLog(self.log)
+        self.written_offset = self.log.end_offset
+        self.coordinator = Coordinator(
+            epoch=0,
+            log=self.log,
+            metadata=self.metadata,
+            groups=[self.settings],
+            observe=lambda _: GroupCoordinatorObserver(),
+        )
+        self.coordinator.defaults = self.defaults
+        bugs = self.bugs.transactions
+        self.coordinator.switches = StagingSwitches(bugs.unstable_offset_fetched, bugs.generation_not_checked)
+        if self.log.batches:
+            self.coordinator.load(len(self.log.batches) - 1, self.now)  # all batches but the last
+            self.expect_loading()
+        self.coordinator.load(1, self.now)
+        while self.log.high_watermark < self.log.end_offset:
+            self.expect_loading()
+            self.replicate()
+        COMMITTED_REQUESTS_ARE_ANSWERED.require(
+            self.coordinator.is_active, "the coordinator is not active, although its log is committed"
+        )
+        for hosted in self.coordinator.groups.values():
+            if hosted.group.members:
+                self.check_first_session(hosted.group.next_deadline())
+
+    def check_first_session(self, end_ms: int) -> None:
+        session = Timeout.begin(self.now, self.defaults.session_timeout_ms)
+        problem = f"the first session ends at {end_ms} ms, and not from {session.earliest_ms} to {session.latest_ms}"
+        SESSIONS_BEGIN_ANEW.require(session.earliest_ms <= end_ms <= session.latest_ms, problem)
+        note_convention("the end of the first session", end_ms, session.usual_ms)
+
+    def expect_loading(self) -> None:
+        request = protocol.OffsetFetchRequest(NO_MEMBER, NO_GENERATION, partitions=0b1, group_id=self.group_id)
+        self.coordinator.handle(RequestId(client=1, correlation_id=0), request, self.now)
+        errors = [response.error for _, response in self.coordinator.take_responses()]
+        GROUP_RESPONSES_AWAIT_THE_LOG.require_equal(
+            "the errors while it loads", errors, [Error.COORDINATOR_LOAD_IN_PROGRESS]
+        )

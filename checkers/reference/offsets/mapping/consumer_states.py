@@ -1,0 +1,202 @@
+"""What consumers do with their positions, as a journal of steps and writes in the state of `specs.offsets.consumer`.
+
+The spec only counts records. Which ones an application must get is read here from the responses, in the simplest way.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence, Sized
+from functools import cache, lru_cache
+from typing import Final
+
+from logproof.checkers.oracle.oracle import Array, Oracle
+from logproof.checkers.oracle.spec_checker import Journal
+from logproof.model.client.fetcher import ConsumedRecord, FetchState, Position, PositionObserver, Query
+from logproof.model.log.records.batch import ITEMS_MAX, BatchHeader, checked_records
+from logproof.model.log.validation import split_batches
+from logproof.model.protocol import (
+    EARLIEST,
+    LATEST,
+    NO_OFFSET,
+    EpochQuery,
+    Error,
+    Fetched,
+    FetchPartition,
+    FoundOffset,
+    Leader,
+)
+from logproof.specs.language import NONE
+from logproof.specs.offsets import consumer as spec
+
+POSITIONS: Final = 32
+"""How many partitions a consumer may read at once."""
+POSITION_COLUMNS: Final = 8
+"""The fields of a position in the spec."""
+SHIFTED_OFFSET: Final = 1 << 28
+"""The spec has offsets up to 2^30. It sees the offsets of a run that begins higher as if they began here."""
+CANNOT_SERVE: Final = frozenset(
+    (Error.NETWORK_EXCEPTION, Error.NOT_LEADER_OR_FOLLOWER, Error.FENCED_LEADER_EPOCH, Error.OFFSET_OUT_OF_RANGE)
+)
+STAGES: Final = {
+    FetchState.FETCHING: spec.FETCHING,
+    FetchState.AWAIT_VALIDATION: spec.AWAIT_VALIDATION,
+    FetchState.AWAIT_RESET: spec.AWAIT_RESET,
+    FetchState.STOPPED: spec.STOPPED,
+}
+
+
+@cache
+def consumer_oracle() -> Oracle:
+    """The spec, which all consumers share."""
+    return Oracle(spec.SPEC, {"positions": POSITIONS})
+
+
+@lru_cache(maxsize=256)
+def batches_in(data: bytes) -> list[tuple[BatchHeader, list[ConsumedRecord]]]:
+    """The batches of a response, with their records."""
+    decoded = ((header, checked_records(header, batch, ITEMS_MAX)) for header, batch in split_batches(data))
+    return [
+        (
+            header,
+            [ConsumedRecord(record.offset, record.value, record.key, header.leader_epoch) for record in batch_records],
+        )
+        for header, batch_records in decoded
+    ]
+
+
+def visible_records(result: Fetched, offset: int) -> list[ConsumedRecord]:
+    """The records from an offset on, without markers. An aborted transaction lasts until its producer's next marker."""
+    visible = list[ConsumedRecord]()
+    marker_offsets = dict[int, int]()  # of the last marker of each producer
+    for header, batch_records in batches_in(result.records):
+        producer = header.producer_id
+        last_marker = marker_offsets.get(producer, NO_OFFSET)
+        if header.is_control:
+            marker_offsets[producer] = header.base_offset
+        elif not any(
+            aborted_producer == producer and last_marker < first <= header.base_offset
+            for aborted_producer, first in result.aborted_transactions
+        ):
+            visible += (record for record in batch_records if record.offset >= offset)
+    return visible
+
+
+class ConsumerStates(PositionObserver, Journal):
+    """Writes the journal of the consumers of one application."""
+
+    def __init__(self, events: Sized = (), first_offset: int = 0) -> None:
+        """The offsets of the run are near 0, or near `first_offset`."""
+        Journal.__init__(self, consumer_oracle(), events)
+        self.shift = first_offset - SHIFTED_OFFSET if first_offset > 2 * SHIFTED_OFFSET else 0
+        self.columns = [self.oracle.places["positions", position, "stage"] for position in range(POSITIONS)]
+        self.numbers: dict[int, int] = {}
+        """The number that each partition has in the spec. When all are taken, the oldest partition is dropped."""
+        self.next_records: dict[int, list[ConsumedRecord]] = {}
+        """The records that the application must get next."""
+        self.is_at_leader: dict[int, bool] = {}
+        self.read_replicas: dict[int, int] = {}
+        """The replica that a leader has named, unless it has refused a fetch since."""
+        self.fetch_offsets: dict[int, int] = {}
+        """The offset of each partition's last fetch."""
+
+    def in_spec(self, offset: int) -> int:
+        return offset - self.shift if offset >= self.shift else offset
+
+    def write(self, action: str, position: Position, *arguments: int) -> None:
+        """Append a step of a position. Its records count only if they are the right ones."""
+        partition = position.partition
+        fetched = position.fetched
+        if (number := self.numbers.get(partition)) is None:
+            self.stopped = "a consumer reads more partitions than its spec"
+        if number is None or self.stopped:
+            return
+        is_right = not position.buffer or position.buffer == self.next_records[partition]
+        fetched_offset = NONE if fetched is None else self.in_spec(fetched.offset)
+        fetched_epoch = NONE if fetched is None else fetched.leader_epoch
+        values = (
+            STAGES[position.state],
+            self.in_spec(position.offset),
+            position.offset_epoch,
+            position.leader.epoch,
+            len(position.buffer) if is_right else NONE,
+            fetched_offset,
+            fetched_epoch,
+            position.settings.auto_offset_reset != "none",
+        )
+        write_count = 1
+        write = self.columns[number], POSITION_COLUMNS, *values
+        self.add((self.oracle.numbers[action], number, *arguments, write_count, *write))
+
+    def assign(self, position: Position, offset: int, epoch: int) -> None:
+        """With auto.offset.reset=earliest, a consumer tries offset 0 first."""
+        numbers = self.numbers
+        partition = position.partition
+        policy = position.settings.auto_offset_reset
+        if partition not in numbers:
+            numbers[partition] = len(numbers) if len(numbers) < POSITIONS else numbers.pop(min(numbers))
+        self.next_records[partition] = []
+        if offset == NO_OFFSET and policy == "earliest":
+            offset = 0
+        self.write("assign", position, self.in_spec(offset), epoch, policy != "none")
+
+    def hear_of_leader(self, position: Position, leader: Leader) -> None:
+        """The consumer has learned of a leader, which may be older than the one that it knows."""
+        self.write("hear_of_leader", position, leader.epoch)
+
+    def send_request(self, position: Position, broker: int, query: Query) -> None:
+        """Only a fetch may go to another broker than the leader."""
+        partition = position.partition
+        is_right_broker = broker == position.leader.broker
+        self.is_at_leader[partition] = is_right_broker
+        if isinstance(query, FetchPartition):
+            stage = spec.FETCHING
+            requested = self.in_spec(query.fetch_offset)
+            self.fetch_offsets[partition] = query.fetch_offset
+            is_right_broker |= broker == self.read_replicas.get(partition)
+        elif isinstance(query, EpochQuery):
+            stage = spec.AWAIT_VALIDATION
+            requested = query.leader_epoch
+        else:
+            wanted = LATEST if position.settings.auto_offset_reset == "latest" else EARLIEST
+            stage = spec.AWAIT_RESET if query.timestamp == wanted else spec.STOPPED
+            requested = NONE
+        self.write("ask", position, stage, requested, query.current_leader_epoch, is_right_broker)
+
+    def take_result(self, position: Position, query: Query, result: Fetched | FoundOffset) -> None:
+        """Of the errors, only OFFSET_OUT_OF_RANGE changes a position. A fetch without batches changes none."""
+        partition = position.partition
+        if result.error in CANNOT_SERVE:
+            self.read_replicas.pop(partition, None)
+        if result.error is Error.OFFSET_OUT_OF_RANGE:
+            self.write("take_out_of_range", position, self.is_at_leader[partition])
+        elif result.error:
+            return
+        elif isinstance(result, Fetched):
+            if result.preferred_read_replica is not None:
+                self.read_replicas[partition] = result.preferred_read_replica
+            if result.records:
+                visible = visible_records(result, self.fetch_offsets[partition])
+                self.next_records[partition] = visible
+                last, _ = batches_in(result.records)[-1]
+                self.write("take_batches", position, len(visible), self.in_spec(last.next_offset), last.leader_epoch)
+        elif isinstance(query, EpochQuery):
+            self.write(
+                "validate", position, query.current_leader_epoch, result.leader_epoch, self.in_spec(result.offset)
+            )
+        else:
+            self.write("reset", position, self.in_spec(result.offset))
+
+    def hand_over(self, position: Position, count: int, taken: Sequence[ConsumedRecord]) -> None:
+        """The application has asked for this many records.
+
+        If it has got others than are next, they count as too many.
+        """
+        next_records = self.next_records[position.partition]
+        expected = next_records[:count]
+        self.next_records[position.partition] = next_records[count:]
+        end, epoch = (expected[-1].offset + 1, expected[-1].leader_epoch) if expected else (0, NONE)
+        reported_count = len(expected) if list(taken) == expected else len(next_records) + 1
+        self.write("hand_over", position, reported_count, self.in_spec(end), epoch)
+
+    def full_row(self, _reported: Array) -> None:
+        """Each step writes the whole position."""

@@ -1,0 +1,156 @@
+"""The journals of all committed offsets of one group, and what its members tell them."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterator
+from itertools import repeat
+
+from logproof.checkers.reference.offsets.mapping.offset_states import Offset, OffsetStates
+from logproof.model.client.fetcher import Position, PositionObserver, Query, Records
+from logproof.model.client.group_member import GroupMember
+from logproof.model.cluster.observer import GroupObserver
+from logproof.model.group.partitions import PartitionSet, partitions_of
+from logproof.model.metadata import Metadata
+from logproof.model.protocol import (
+    Fetched,
+    FoundOffset,
+    OffsetCommitRequest,
+    OffsetFetchRequest,
+    OffsetFetchResponse,
+    Request,
+    RequestId,
+)
+
+Commits = list[tuple[int, int]]
+"""The partitions of a request, each with the number that its commit has in the partition's journal."""
+
+
+def offsets_of(message: OffsetCommitRequest | OffsetFetchResponse) -> Iterator[tuple[int, Offset]]:
+    """The partitions of a request or a response, with their offsets."""
+    texts = message.metadata or repeat("")
+    for (partition, offset, leader_epoch), metadata in zip(message.offsets, texts, strict=False):
+        yield partition, Offset(offset, leader_epoch, metadata)
+
+
+class GroupJournals(GroupObserver):
+    """Watches the members of a group. The members of transactional processors commit like other clients."""
+
+    def __init__(self, begin_journal: Callable[[int], OffsetStates], clients: Collection[int]) -> None:
+        """`clients` are the consumers of the group."""
+        self.begin_journal = begin_journal
+        self.clients = clients
+        self.journals: dict[int, OffsetStates] = {}
+        self.predecessors: dict[int, OffsetStates] = {}
+        """For a partition of a topic that was created again, the journal of the deleted partition of the same name."""
+        self.commits: dict[RequestId, Commits] = {}
+        """The commits that have no response yet."""
+        self.fetches: dict[int, int] = {}
+        """The number of each consumer's last OffsetFetch."""
+        self.checked_deletions: list[int] = []
+        """The deleted partitions for whose offsets a coordinator has just looked."""
+        self.awaited_checks: dict[tuple[int, int], list[int]] = {}
+        """These partitions, by the leader epoch and the end offset that the coordinator's log had then."""
+        self.committed_end = 0, 0
+        """The leader epoch and the end offset of the last committed batch."""
+
+    def __getitem__(self, partition: int) -> OffsetStates:
+        if partition not in self.journals:
+            self.journals[partition] = self.begin_journal(partition)
+        return self.journals[partition]
+
+    def recreate(self, deleted: int, partition: int) -> None:
+        """A partition is created under the name of a deleted one."""
+        if deleted in self.journals:
+            self.predecessors[partition] = self.journals[deleted]
+            self.journals[deleted].write("operator_create_topic")
+
+    def send_commit(self, request_id: RequestId, request: OffsetCommitRequest, client: int | None) -> None:
+        self.commits[request_id] = [
+            (partition, self[partition].send_commit(client, value)) for partition, value in offsets_of(request)
+        ]
+
+    def answer_fetch(self, request_id: RequestId, response: OffsetFetchResponse, *, is_former: bool) -> None:
+        client, number = request_id
+        waiting_client = client if self.fetches.get(client) == number else None
+        for partition, value in offsets_of(response):
+            journal = self[partition]
+            journal.answer_fetch(waiting_client, value, is_former=is_former)
+            predecessor = self.predecessors.get(partition)
+            if predecessor is not None and journal.is_uncommitted:
+                predecessor.answer_for_new_topic(value)
+
+    # -- the coordinator's look for the offsets of deleted topics counts when its log is committed
+
+    def check_offsets(self, metadata: Metadata) -> None:
+        self.checked_deletions = [partition for partition in self.journals if metadata.is_deleted(partition)]
+
+    def undo(self) -> None:
+        self.checked_deletions = []
+
+    def append(self, epoch: int, end_offset: int) -> None:
+        if self.checked_deletions:
+            self.awaited_checks[epoch, end_offset] = self.checked_deletions
+            self.checked_deletions = []
+            self.commit(*self.committed_end)
+
+    def commit(self, leader_epoch: int, end_offset: int) -> None:
+        self.committed_end = leader_epoch, end_offset
+        is_removed = False  # a tombstone has had its own step
+        for partition in self.awaited_checks.pop(self.committed_end, ()):
+            self[partition].write("coordinator_clean_deleted_topic", is_removed)
+
+    # -- members
+
+    def take(self, consumer: GroupMember, partitions: PartitionSet) -> None:
+        if consumer.client in self.clients:
+            for partition in partitions_of(partitions):
+                self[partition].take(consumer.client)
+
+    def hand_over(self, consumer: GroupMember, partitions: PartitionSet) -> None:
+        self.give_up(consumer, partitions, "member_hand_over")
+
+    def lose(self, consumer: GroupMember, partitions: PartitionSet) -> None:
+        self.give_up(consumer, partitions, "member_drop")
+
+    def stop(self, consumer: GroupMember) -> None:
+        self.lose(consumer, consumer.owned)
+
+    def give_up(self, consumer: GroupMember, partitions: PartitionSet, action: str) -> None:
+        if consumer.client in self.clients:
+            for partition in partitions_of(partitions):
+                self[partition].give_up(consumer.client, action)
+
+    def poll(self, consumer: GroupMember, records: list[Records]) -> None:
+        if consumer.client in self.clients:
+            offsets = {partition: [record.offset for record in returned] for partition, returned in records}
+            for partition, position in consumer.positions.items():
+                self[partition].poll(consumer.client, position, offsets.pop(partition, ()))
+            for partition, returned in offsets.items():  # the member has no position in these
+                self[partition].process(consumer.client, returned)
+
+    def send(self, consumer: GroupMember, number: int, request: Request) -> None:
+        client = consumer.client
+        if client not in self.clients:
+            return
+        if isinstance(request, OffsetCommitRequest):
+            self.send_commit(RequestId(client, number), request, client)
+        elif isinstance(request, OffsetFetchRequest):
+            self.fetches[client] = number
+            for journal in self.journals.values():
+                journal.answers.pop(client, None)
+
+
+class MemberPositions(PositionObserver):
+    """Tells the journals of a group where one of its members begins, and when its position is reset."""
+
+    def __init__(self, client: int, group: GroupJournals) -> None:
+        self.client = client
+        self.group = group
+
+    def assign(self, position: Position, offset: int, epoch: int) -> None:
+        self.group[position.partition].begin(self.client, offset, epoch)
+
+    def take_result(self, position: Position, _query: Query, result: Fetched | FoundOffset) -> None:
+        """Only the response to ListOffsets or to OffsetForLeaderEpoch may move a position."""
+        if isinstance(result, FoundOffset):
+            self.group[position.partition].note_position(self.client, position.offset)

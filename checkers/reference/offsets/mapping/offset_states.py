@@ -1,0 +1,260 @@
+"""What happens to one committed offset, and to the members that read its partition, as a journal of the main spec.
+
+This module only translates. Whatever needs a decision belongs in the spec. Where a step needs a version of the log, the
+journal proposes the earliest one that fits, and the spec checks it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence, Sized
+from dataclasses import dataclass
+from functools import cache, partial
+from typing import Final, NamedTuple
+
+from logproof.checkers.oracle.growing_journal import GrowingJournal
+from logproof.checkers.oracle.oracle import Oracle
+from logproof.model.client.fetcher import Position
+from logproof.model.group.settings import Settings
+from logproof.model.protocol import NO_EPOCH, NO_OFFSET
+from logproof.specs.language import NONE
+from logproof.specs.language.schema import MAX_VALUES
+from logproof.specs.offsets.group import protocol, state
+
+NUMBER_MAX: Final = (1 << 30) - 1
+PAST_MS: Final = 1 << 28
+"""How long before the beginning of a journal the time of the spec begins."""
+FEW_COMMITS: Final = {"max_commits": 96, "max_writes": 96}
+MANY_COMMITS: Final = {"max_commits": MAX_VALUES // len(state.Commit.fields), "max_writes": 2560}
+"""As many commits as fit into an array of the spec's state."""
+SMALL: Final = {"members": 8} | FEW_COMMITS
+LARGE: Final = {"members": 256} | MANY_COMMITS
+UNLIMITED: Final = dict.fromkeys(("max_offset", "max_time", "max_metadata", "max_faults"), NUMBER_MAX)
+HISTORY: Final = ("offsets",)
+
+
+class Offset(NamedTuple):
+    """A committed offset with all that comes with it."""
+
+    offset: int = NO_OFFSET
+    leader_epoch: int = NO_EPOCH
+    metadata: str = ""
+
+
+ABSENT: Final = Offset()
+
+
+class Answer(NamedTuple):
+    """The response to a member's last OffsetFetch."""
+
+    version: int
+    metadata: str
+    is_fresh: bool
+    """Whether the current coordinator has given it, while the member has owned the partition without a position."""
+
+
+@dataclass(slots=True)
+class Reader:
+    """A member that has a position, as the journal has it so far."""
+
+    received: int
+    processed: int
+    reset_offset: int | None = None
+    """Where a reset has moved the position since the last poll."""
+
+
+@cache
+def offsets_oracle(*, is_large: bool) -> Oracle:
+    return Oracle(protocol.SPEC, UNLIMITED | (LARGE if is_large else SMALL), HISTORY, checks_properties=True)
+
+
+def within_bounds(number: int) -> int:
+    return max(0, min(number, NUMBER_MAX))
+
+
+class OffsetStates(GrowingJournal):
+    """Writes the journal of one partition of one group."""
+
+    def __init__(self, events: Sized, settings: Settings, first_offset: int, now_ms: int) -> None:
+        """`first_offset` is where the log of the partition has begun, which is offset 0 of the spec."""
+        super().__init__(offsets_oracle(is_large=False), partial(offsets_oracle, is_large=True), events)
+        self.initial = self.initial.copy()
+        self.initial[self.oracle.places["offsets", "commits_first"]] = settings.commits_before_processing
+        self.retention_ms = within_bounds(settings.offsets_retention_ms)
+        self.commits_first = settings.commits_before_processing
+        self.first_offset = first_offset
+        self.first_ms = now_ms - PAST_MS
+        self.metadata_numbers = {ABSENT: 0}
+        self.versions = [ABSENT]
+        self.earliest_version = 0
+        """The coordinator may answer with no version before this one."""
+        self.sent = 0
+        self.commit_versions: dict[int, int] = {}
+        self.membership = state.EMPTY
+        self.members: dict[int, int] = {}
+        self.owners = set[int]()
+        self.answers: dict[int, Answer] = {}
+        self.readers: dict[int, Reader] = {}
+        self.on_step: Callable[[str, tuple[int, ...]], None] | None = None
+        """Gets each step with its arguments, if the spec of the group includes this partition."""
+
+    def write(self, action: str, *arguments: int) -> None:
+        super().write(action, *arguments)
+        if self.on_step is not None and not self.is_ended:
+            self.on_step(action, arguments)
+
+    def in_spec(self, value: Offset) -> tuple[int, int]:
+        """The arguments `offset` and `metadata`. The second tells all values apart, also beyond the bounds."""
+        offset = NONE if value.offset < 0 else self.shifted(value.offset)
+        return offset, self.metadata_numbers.setdefault(value, len(self.metadata_numbers))
+
+    def shifted(self, offset: int) -> int:
+        return within_bounds(offset - self.first_offset)
+
+    def member_of(self, client: int) -> int:
+        return self.number_in(self.members, client, "members")
+
+    # -- commits
+
+    def send_commit(self, client: int | None, value: Offset) -> int:
+        """A member or another client commits. Returns the number of the commit."""
+        commit = self.next_commit()
+        self.sent += 1
+        if client is None:
+            self.write("client_send_commit", *self.in_spec(value))
+        else:
+            self.write("member_send_commit", self.member_of(client), *self.in_spec(value))
+        return commit
+
+    def next_commit(self) -> int:
+        """Return the next unused commit number."""
+        self.make_room("max_commits", self.sent + 1)
+        return self.sent
+
+    def write_commit(self, commit: int, value: Offset) -> None:
+        self.write("coordinator_write_commit", commit, *self.in_spec(value))
+
+    def store_commit(self, commit: int, value: Offset, committed_ms: int) -> None:
+        self.add_version(value, committed_ms)
+        self.commit_versions[commit] = len(self.versions) - 1
+        self.write("log_store_commit", commit)
+
+    def store_transaction(self, value: Offset, committed_ms: int) -> None:
+        self.add_version(value, committed_ms)
+        self.write("transaction_commit", *self.in_spec(value))
+
+    def add_version(self, value: Offset, now_ms: int) -> None:
+        self.make_room("max_writes", len(self.versions))
+        self.versions.append(value)
+        self.read_clock(now_ms)
+
+    def acknowledge(self, commit: int) -> None:
+        self.earliest_version = max(self.earliest_version, self.commit_versions.get(commit, 0))
+        self.write("coordinator_acknowledge", commit)
+
+    def fail_over(self) -> None:
+        self.earliest_version = len(self.versions) - 1
+        self.write("coordinator_load_offsets")
+
+    # -- removal
+
+    def read_clock(self, now_ms: int) -> None:
+        self.write("coordinator_read_clock", within_bounds(now_ms - self.first_ms), self.retention_ms)
+
+    def change_members(self, membership: int, now_ms: int) -> None:
+        if membership != self.membership:
+            self.membership = membership
+            self.read_clock(now_ms)
+            self.write("group_change_members", membership)
+
+    def remove(self, now_ms: int, action: str, *arguments: int) -> None:
+        """A tombstone is committed. It may be for an offset that is only staged, or is gone already."""
+        self.add_version(ABSENT, now_ms)
+        self.write(action, *arguments)
+
+    # -- fetches
+
+    def version_with(self, value: Offset, earliest: int) -> int:
+        """The first version from `earliest` on that has a value, or else the last one before, or else any."""
+        candidates = *range(earliest, len(self.versions)), *reversed(range(earliest))
+        return next((version for version in candidates if self.versions[version] == value), earliest)
+
+    def answer_fetch(self, client: int | None, value: Offset, *, is_former: bool) -> None:
+        """A coordinator answers the request for which a member waits, or that of another client."""
+        is_fresh = not is_former and client in self.owners and client not in self.readers
+        version = self.version_with(value, 0 if is_former else self.earliest_version)
+        if client is not None:
+            self.answers[client] = Answer(version, value.metadata, is_fresh)
+        if is_former:
+            self.write("former_coordinator_answer_fetch", version, *self.in_spec(value))
+            return
+        self.earliest_version = max(self.earliest_version, version)
+        member = self.member_of(client) if is_fresh and client is not None else NONE
+        self.write("coordinator_answer_fetch", member, version, *self.in_spec(value))
+
+    @property
+    def is_uncommitted(self) -> bool:
+        """Whether nobody has committed an offset of the partition yet."""
+        return len(self.versions) == 1
+
+    def answer_for_new_topic(self, value: Offset) -> None:
+        """A coordinator answers for the partition that has taken the name of this one."""
+        offset, _ = self.in_spec(value)
+        self.write("coordinator_answer_for_new_topic", offset)
+
+    # -- members
+
+    def take(self, client: int) -> None:
+        self.owners.add(client)
+        self.write("member_take", self.member_of(client))
+
+    def begin(self, client: int, offset: int, leader_epoch: int) -> None:
+        """A member has got a position, at an offset or at `NO_OFFSET`."""
+        answer = self.answers.pop(client, Answer(version=0, metadata="", is_fresh=True))
+        value = self.in_spec(Offset(offset, leader_epoch, answer.metadata))
+        start = self.shifted(offset)
+        self.readers[client] = Reader(received=start, processed=start)
+        if answer.is_fresh:
+            self.write("member_begin", self.member_of(client), *value)
+        else:
+            self.write("member_begin_at_outdated_answer", self.member_of(client), answer.version, *value)
+
+    def note_position(self, client: int, offset: int) -> None:
+        """A response may have moved a position. That counts from the next poll on, unless the member has stopped."""
+        reader = self.readers.get(client)
+        if reader is None:
+            return
+        if self.shifted(offset) != reader.received or reader.reset_offset is not None:
+            reader.reset_offset = self.shifted(offset)
+
+    def poll(self, client: int, position: Position, returned: Sequence[int]) -> None:
+        """A poll has ended. It has returned the records of the partition that have some offsets.
+
+        The application has processed the records of its last poll. If it commits first, it processes these at once.
+        """
+        reader = self.readers[client]
+        member = self.member_of(client)
+        if not self.commits_first and reader.received != reader.processed:
+            reader.processed = reader.received
+            self.write("member_process", member, reader.received)
+        if reader.reset_offset is not None and position.is_known:
+            reader = Reader(received=reader.reset_offset, processed=reader.reset_offset)
+            self.readers[client] = reader
+            self.write("member_reset_position", member, reader.received)
+        if reader.reset_offset is None and self.shifted(position.offset) != reader.received:
+            reader.received = self.shifted(position.offset)
+            self.write("member_receive", member, reader.received)
+        if self.commits_first:
+            self.process(client, returned)
+
+    def process(self, client: int, offsets: Sequence[int]) -> None:
+        """The application processes the records at some offsets, one by one."""
+        for offset in offsets:
+            self.write("member_process", self.member_of(client), self.shifted(offset + 1))
+
+    def give_up(self, client: int, action: str) -> None:
+        """A member no longer owns the partition."""
+        self.owners.discard(client)
+        self.readers.pop(client, None)
+        if client in self.answers:
+            self.answers[client] = self.answers[client]._replace(is_fresh=False)
+        self.write(action, self.member_of(client))

@@ -1,0 +1,1 @@
+"""How the reference is checked for the controller quorum (QUO)."""

@@ -1,0 +1,1 @@
+"""The checks of the controller quorum that watch a run of the cluster."""

@@ -1,0 +1,231 @@
+"""The guarantees of the quorum, on the logs and the roles of the controllers themselves.
+
+The spec refuses the first wrong step, whatever it would lead to. These properties say what brokers rely on, and hold
+whether or not the spec is right.
+
+Source: Ongaro and Ousterhout, Raft, figure 3; KIP-853, KIP-996, KIP-630.
+"""
+
+from __future__ import annotations
+
+from logproof.checkers.reference.cluster.checks.specs import quorum_of
+from logproof.checkers.reference.quorum.rules import (
+    COMMITTED_ENTRIES_ARE_DURABLE,
+    CONTROLLERS_APPLY_THE_SAME_ENTRIES,
+    LEADERS_HAVE_COMMITTED_ENTRIES,
+    MAJORITIES_SHARE_A_VOTER,
+    ONE_CONTROLLER_LEADS_EACH_EPOCH,
+    SNAPSHOTS_REPLACE_THEIR_PREFIX,
+    WORKING_LEADERS_STAY,
+)
+from logproof.checkers.results.violation import Place, Property
+from logproof.checkers.simulator.check import Check
+from logproof.checkers.simulator.run import Run
+from logproof.model.cluster.controller_quorum import ControllerQuorum
+from logproof.model.quorum.messages import Entry
+from logproof.model.quorum.node import Node, Role
+from logproof.model.quorum.observer import Observer as QuorumObserver
+
+
+def majorities_overlap(one: frozenset[int], other: frozenset[int]) -> bool:
+    """Whether even the smallest majorities of two sets outnumber their union."""
+    return (len(one) // 2 + 1) + (len(other) // 2 + 1) > len(one | other)
+
+
+def supports(node: Node, leader: Node) -> bool:
+    """Whether a node is the leader, or has fetched from it and still waits for it."""
+    is_fetching = node.role is Role.FOLLOWER and node.has_fetched and not node.is_impostor
+    return node.epoch == leader.epoch and (node.leads or is_fetching)
+
+
+class QuorumRules(QuorumObserver):
+    """Watches elections, commits and snapshots."""
+
+    def __init__(self, run: Run) -> None:
+        self.run = run
+        self.nodes: dict[int, Node] = {}
+        self.leaders: dict[int, int] = {}
+        """The controller that was seen to lead each epoch."""
+        self.committed: dict[int, Entry] = {}
+        """The committed entries by their offsets."""
+        self.committed_end = 0
+        self.commits: dict[int, int] = {}
+        """For each epoch whose leader has committed new entries, the offset after them."""
+        self.supporters: dict[int, set[int]] = {}
+        """For each voter that has stood against a leader, those who have supported this leader ever since."""
+        self.challenges: dict[int, tuple[int, int, list[int]]] = {}
+        """For a leader: its epoch, a voter that has entered a later one, and the majority that supported it then."""
+
+    def report(self, rule: Property, number: int, problem: str) -> None:
+        self.run.report(rule.violated(problem, Place("__cluster_metadata", 0, member=f"controller {number}")))
+
+    # -- commits
+
+    def note_commits(self, leader: Node) -> None:
+        if leader.leads and leader.high_watermark > self.committed_end:
+            start = max(self.committed_end, leader.log.start_offset)
+            self.committed.update(enumerate(leader.log.read(start, leader.high_watermark - start), start))
+            self.committed_end = leader.high_watermark
+            self.commits[leader.epoch] = leader.high_watermark
+            self.check_disks(leader)
+
+    def check_disks(self, leader: Node) -> None:
+        """A disk may have been lost since its voter has confirmed the entry."""
+        voters = sorted(leader.log.voters)
+        nodes = (self.nodes[voter] for voter in voters)
+        holders = [node.number for node in nodes if node.log.flushed >= self.committed_end or node.has_lost_disk]
+        if COMMITTED_ENTRIES_ARE_DURABLE.fails_if(2 * len(holders) <= len(voters)):
+            problem = (
+                f"it commits offset {self.committed_end - 1}, which only {holders} of the voters {voters} have on disk"
+            )
+            self.report(COMMITTED_ENTRIES_ARE_DURABLE, leader.number, problem)
+
+    def flush(self, leader: int) -> None:
+        self.note_commits(self.nodes[leader])
+
+    def handle_fetch(self, leader: int, _follower: int) -> None:
+        self.note_commits(self.nodes[leader])
+
+    def take_response(self, follower: int, _offset: int) -> None:
+        """The follower is about to apply the entries below its high watermark."""
+        node = self.nodes[follower]
+        if node.high_watermark <= node.applied:
+            return
+        for offset, entry in enumerate(node.log.read(node.applied, node.high_watermark - node.applied), node.applied):
+            if CONTROLLERS_APPLY_THE_SAME_ENTRIES.fails_if(self.committed.get(offset, entry) != entry):
+                self.report(
+                    CONTROLLERS_APPLY_THE_SAME_ENTRIES,
+                    follower,
+                    f"it applies another entry at offset {offset} than the leader has",
+                )
+
+    def take_snapshot(self, number: int) -> None:
+        snapshot = self.nodes[number].log.snapshot
+        if SNAPSHOTS_REPLACE_THEIR_PREFIX.fails_if(snapshot.size != snapshot.offset):
+            problem = (
+                f"its snapshot has {snapshot.size} entries, and whoever loads it goes on at offset {snapshot.offset}"
+            )
+            self.report(SNAPSHOTS_REPLACE_THEIR_PREFIX, number, problem)
+
+    # -- changes of the voters
+
+    def add_voter(self, leader: int, _voter: int) -> None:
+        self.check_voters(self.nodes[leader])
+
+    def remove_voter(self, leader: int, _voter: int) -> None:
+        self.check_voters(self.nodes[leader])
+
+    def check_voters(self, leader: Node) -> None:
+        self.note_commits(leader)
+        log = leader.log
+        committed = log.voters_at(max(self.committed_end, log.snapshot.offset))
+        if MAJORITIES_SHARE_A_VOTER.fails_if(not majorities_overlap(log.voters, committed)):
+            problem = f"it counts on the voters {sorted(log.voters)}, while the others count on {sorted(committed)}"
+            self.report(MAJORITIES_SHARE_A_VOTER, leader.number, problem)
+
+    # -- elections
+
+    def start_election(self, voter: int) -> None:
+        nodes = self.nodes.values()
+        starter = self.nodes[voter]
+        epoch = starter.epoch if starter.role is Role.PROSPECTIVE else starter.epoch - 1
+        self.supporters.pop(voter, None)
+        for leader in nodes:
+            if leader.leads and leader.epoch == epoch:
+                WORKING_LEADERS_STAY.count()
+                self.supporters[voter] = {node.number for node in nodes if supports(node, leader)}
+        self.change_role(voter)
+
+    def change_role(self, number: int) -> None:
+        """A node may have another role or epoch."""
+        node = self.nodes[number]
+        self.check_challenge(node)
+        if not node.leads and not (node.role is Role.FOLLOWER and node.has_fetched):
+            for supporters in self.supporters.values():
+                supporters.discard(number)
+        if node.role is Role.CANDIDATE:
+            self.note_challenge(node)
+        if node.leads and self.leaders.get(node.epoch) != number:
+            self.check_new_leader(node)
+
+    def handle_vote(self, voter: int, _candidate: int) -> None:
+        self.change_role(voter)
+
+    def take_vote(self, candidate: int, _voter: int) -> None:
+        self.change_role(candidate)
+
+    def learn_epoch(self, node: int, _epoch: int) -> None:
+        self.change_role(node)
+
+    def learn_leader(self, node: int, _epoch: int) -> None:
+        self.change_role(node)
+
+    def miss_leader(self, node: int) -> None:
+        self.change_role(node)
+
+    def resign(self, leader: int) -> None:
+        self.change_role(leader)
+
+    def restart(self, node: int, _kept: int) -> None:
+        self.change_role(node)
+
+    def lose_disk(self, node: int) -> None:
+        self.change_role(node)
+
+    def note_challenge(self, candidate: Node) -> None:
+        """A voter may be a candidate only if a majority was without a leader at some time since it has begun to ask."""
+        supporters = self.supporters.pop(candidate.number, set())
+        voters = candidate.log.voters
+        if 2 * len(voters & supporters) <= len(voters):
+            return
+        for number in sorted(supporters):
+            leader = self.nodes[number]
+            if leader.leads and leader.epoch == candidate.epoch - 1:
+                self.challenges[number] = leader.epoch, candidate.number, sorted(voters & supporters)
+
+    def check_challenge(self, node: Node) -> None:
+        if node.number not in self.challenges or node.leads:
+            return
+        epoch, candidate, majority = self.challenges.pop(node.number)
+        if node.epoch > epoch:
+            problem = f"controller {candidate} has ended its epoch {epoch}, in which it had the support of {majority}"
+            self.report(WORKING_LEADERS_STAY, node.number, problem)
+
+    def check_new_leader(self, leader: Node) -> None:
+        first = self.leaders.setdefault(leader.epoch, leader.number)
+        if ONE_CONTROLLER_LEADS_EACH_EPOCH.fails_if(first != leader.number):
+            self.report(
+                ONE_CONTROLLER_LEADS_EACH_EPOCH,
+                leader.number,
+                f"it leads in epoch {leader.epoch}, and so has controller {first}",
+            )
+        end = max((end for epoch, end in self.commits.items() if epoch < leader.epoch), default=0)
+        log = leader.log
+        last = self.committed.get(end - 1)
+        if (
+            last is not None
+            and end > log.start_offset
+            and LEADERS_HAVE_COMMITTED_ENTRIES.fails_if(log.read(end - 1, 1) != (last,))
+        ):
+            problem = f"it leads in epoch {leader.epoch} without the committed entry at offset {end - 1}"
+            self.report(LEADERS_HAVE_COMMITTED_ENTRIES, leader.number, problem)
+
+
+class Controllers(Check):
+    """The quorum of a cluster, or one without brokers."""
+
+    def __init__(self, run: Run) -> None:
+        super().__init__(run)
+        self.rules = QuorumRules(run)
+
+    @classmethod
+    def applies_to(cls, run: Run) -> bool:
+        return quorum_of(run) is not None
+
+    def observe_quorum(self) -> QuorumObserver:
+        return self.rules
+
+    def begin(self) -> None:
+        controllers = self.run.cluster.controllers if self.run.has_cluster else None
+        quorum = controllers.quorum if isinstance(controllers, ControllerQuorum) else self.run.quorum
+        self.rules.nodes = quorum.nodes

@@ -1,0 +1,1 @@
+"""The fuzzers that drive one component alone, for the controller quorum."""

@@ -1,0 +1,111 @@
+"""A leader and a controller have read different prefixes of the metadata log when the leader requests a new ISR.
+
+Source: KAFKA-14154.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from msgspec import structs
+
+from logproof.checkers.environment.scale import INT32
+from logproof.checkers.reference.harness import Harness
+from logproof.checkers.reference.replication.rules import (
+    DEPOSED_CONTROLLERS_SAY_SO,
+    OUTDATED_ISR_CHANGES_ARE_REFUSED,
+    RESTARTED_FOLLOWERS_JOIN_NO_ISR,
+)
+from logproof.checkers.simulator.bugs import bugs_of
+from logproof.model.cluster.controller import Controller
+from logproof.model.cluster.messages import AlterPartitionRequest
+from logproof.model.metadata import Metadata, Records
+from logproof.model.protocol import Error, Topic
+
+BROKERS: Final = range(3)
+STEPS: Final = 12
+PARTITION: Final = 0
+
+
+class DeposedControllersDriver:
+    """Keeps the metadata after each decision."""
+
+    def __init__(self, harness: Harness) -> None:
+        self.choices = harness.choices
+        self.announce = harness.announce
+        self.active = Controller(Metadata(broker_epochs=[0] * len(BROKERS)), bugs_of(harness.bug).cluster)
+        self.first_epoch = harness.scale.first("partition epoch", INT32)
+        self.versions = [self.active.metadata.copy()]
+
+    def run(self) -> None:
+        self.commit(
+            self.active.create_topic(Topic("t", partitions=1, replication_factor=len(BROKERS), min_insync_replicas=1))
+        )
+        for metadata in self.active.metadata, self.versions[-1]:
+            state = metadata.partitions[PARTITION]
+            metadata.partitions[PARTITION] = structs.replace(
+                state,
+                leader_epoch=state.leader_epoch + self.first_epoch,
+                partition_epoch=state.partition_epoch + self.first_epoch,
+            )
+        for _ in range(STEPS):
+            broker = self.choices.pick(BROKERS, "broker")
+            self.announce(f"the active controller elects, fences or unfences broker {broker}")
+            election = self.active.elect(PARTITION, broker)
+            self.commit(self.choices.one_of(election, election, self.active.fence(broker), self.active.unfence(broker)))
+            self.request_change()
+        self.request_expansion()
+
+    def request_expansion(self) -> None:
+        """A leader adds a follower to the ISR. The follower may restart before the controller gets the request."""
+        metadata = self.active.metadata
+        state = metadata.partitions[PARTITION]
+        outside = sorted(set(BROKERS) - state.isr)
+        if state.leader is None or not outside:
+            return
+        follower = self.choices.pick(outside, "follower")
+        request = AlterPartitionRequest(
+            state.leader,
+            state.isr | {follower},
+            state.leader_epoch,
+            state.partition_epoch,
+            metadata.broker_epochs[follower],
+        )
+        restarts = self.choices.flag("the follower restarts")
+        if restarts:
+            self.announce(f"broker {follower} fetches, and then restarts without its data")
+            self.commit(self.active.fence(follower))
+            self.commit(self.active.register(follower, is_clean=False))
+        self.commit(self.active.unfence(follower))
+        self.announce(f"the active controller gets {request}")
+        decision = self.active.alter_partition(PARTITION, request)
+        RESTARTED_FOLLOWERS_JOIN_NO_ISR.require_equal("whether it is refused", isinstance(decision, Error), restarts)
+
+    def commit(self, decision: Records | Error | None) -> None:
+        if decision is not None and not isinstance(decision, Error):
+            self.active.metadata.replay(decision)
+            self.versions.append(self.active.metadata.copy())
+
+    def request_change(self) -> None:
+        versions_with_topic = self.versions[1:]
+        at_leader = self.choices.pick(versions_with_topic, "metadata of the leader").partitions[PARTITION]
+        metadata = self.choices.pick(self.versions, "metadata of the controller")
+        if at_leader.leader is None:
+            return
+        isr = frozenset({at_leader.leader})
+        request = AlterPartitionRequest(
+            at_leader.leader, isr, at_leader.leader_epoch, at_leader.partition_epoch, new_member_epoch=0
+        )
+        at_controller = metadata.partitions.get(PARTITION)
+        self.announce(f"a controller that has {at_controller} gets {request}")
+        decision = Controller(metadata, self.active.switches).alter_partition(PARTITION, request)
+        error = decision if isinstance(decision, Error) else Error.NONE
+        if at_controller is None or at_controller.partition_epoch < at_leader.partition_epoch:
+            DEPOSED_CONTROLLERS_SAY_SO.require_equal("the error", error.name, Error.NOT_CONTROLLER.name)
+        else:
+            expected = (
+                Error.NONE
+                if at_controller.partition_epoch == at_leader.partition_epoch
+                else Error.INVALID_UPDATE_VERSION
+            )
+            OUTDATED_ISR_CHANGES_ARE_REFUSED.require_equal("the error", error.name, expected.name)

@@ -1,0 +1,52 @@
+"""The spec `quorum` as the checker of a quorum."""
+
+from __future__ import annotations
+
+from copy import copy
+from functools import cache, lru_cache
+from typing import Final
+
+from logproof.checkers.oracle.oracle import Oracle
+from logproof.specs.quorum import elections, protocol
+
+NODES: Final = 5
+"""How many nodes a quorum may have."""
+FETCH_SIZE: Final = 8
+"""How many entries a fetch response may have."""
+ENTRIES: Final = 600
+"""How many entries a log may have at first."""
+EPOCHS: Final = 600
+"""The last epoch at first."""
+ROOM_MAX: Final = 1080
+"""When the entries or the epochs are used up, the same spec takes over with this many. No spec can have more."""
+BOUNDS: Final = {
+    "voters": NODES, "fetch_size": FETCH_SIZE, "max_epoch": EPOCHS, "log_size": ENTRIES, "max_lost_disks": NODES,
+    "late_requests": 1, "pre_votes": 1, "voter_changes": 1, "snapshots": 1,
+}  # fmt: skip
+
+
+def bounds_of(room: int = ROOM_MAX) -> dict[str, int]:
+    """The bounds with room for this many entries and epochs."""
+    return BOUNDS | {"max_epoch": room, "log_size": room}
+
+
+@cache
+def oracle_of_all(room: int = ENTRIES) -> Oracle:
+    """The spec that checks a quorum in which all nodes are voters from the start."""
+    oracle = Oracle(protocol.SPEC, bounds_of(room))
+    oracle.expected -= {elections.voter_restart_unattached.__name__}  # a legal step that the reference does not take
+    return oracle
+
+
+@lru_cache(maxsize=NODES)
+def oracle_for(voters: int) -> Oracle:
+    """The spec that checks a quorum that begins with this many voters. It has nodes to spare, which never do anything.
+
+    Only the initial state depends on the first voters. So all quorums share what was compiled.
+    """
+    oracle = copy(oracle_of_all())
+    oracle.initial = oracle.initial.copy()
+    for path, column in oracle.places.items():
+        if path[-1] == "voter_set" and oracle.initial[column]:
+            oracle.initial[column] = (1 << voters) - 1
+    return oracle

@@ -1,0 +1,1 @@
+"""The checks of groups that watch a run of the cluster."""

@@ -1,0 +1,59 @@
+"""Rules for a group coordinator between two events: it has kept up with its high watermark, and with nothing more.
+
+A response would show that only if a client asked at this very moment, and a timeout hides one that is held back.
+"""
+
+from __future__ import annotations
+
+from logproof.checkers.reference.offsets.rules import SERVED_OFFSETS_ARE_COMMITTED
+from logproof.checkers.reference.rebalancing.checks.group_service import Groups, of_kind
+from logproof.checkers.reference.rebalancing.rules import MEMBERS_ARE_LOADED, RESPONSES_WAIT_ONLY_FOR_COMMITS
+from logproof.checkers.reference.replication.checks.service_logs import Fold, ReplicaLog, Report
+from logproof.model.group.coordinator.coordinator import Coordinator
+from logproof.model.group.coordinator.records import Kind
+from logproof.model.protocol import NO_OFFSET
+
+
+class GroupProgress:
+    """Follows the active coordinators."""
+
+    def __init__(self, groups: Fold[Groups], report: Report) -> None:
+        self.groups = groups
+        self.report = report
+        self.high_watermarks: dict[Coordinator, int] = {}
+        """Where each was last compared with its log."""
+
+    def check(self, log: ReplicaLog, coordinator: Coordinator) -> None:
+        for group_id, hosted in coordinator.groups.items():
+            unsent = hosted.outbox.responses or hosted.outbox.records
+            if RESPONSES_WAIT_ONLY_FOR_COMMITS.fails_if(unsent):
+                self.report(RESPONSES_WAIT_ONLY_FOR_COMMITS, f"group {group_id} has neither sent nor written {unsent}")
+        if self.high_watermarks.get(coordinator) != coordinator.high_watermark:
+            self.high_watermarks[coordinator] = coordinator.high_watermark
+            self.compare_offsets(self.groups.at(log, coordinator.high_watermark), coordinator)
+            self.compare_members(self.groups.at(log, log.replica.log.end_offset), coordinator)
+
+    def compare_offsets(self, committed: Groups, coordinator: Coordinator) -> None:
+        for group_id, hosted in coordinator.groups.items():
+            stored = of_kind(committed.of(group_id), Kind.OFFSET)
+            expected = {partition: value.offset for partition, value in stored.items() if value.offset != NO_OFFSET}
+            served = {
+                partition: offset for partition, offset, _ in hosted.offsets.committed.values() if offset != NO_OFFSET
+            }
+            if (expected or served) and SERVED_OFFSETS_ARE_COMMITTED.fails_if(served != expected):
+                self.report(
+                    SERVED_OFFSETS_ARE_COMMITTED,
+                    f"group {group_id} would serve the offsets {served}; its log has committed {expected}",
+                )
+
+    def compare_members(self, written: Groups, coordinator: Coordinator) -> None:
+        """Members of KIP-848 are written with each change."""
+        for group_id, values in written.values.items():
+            hosted = coordinator.groups.get(group_id)
+            in_memory = set() if hosted is None else set(hosted.group.members)
+            stored = set(of_kind(values, Kind.MEMBER))
+            if stored and MEMBERS_ARE_LOADED.fails_if(in_memory != stored):
+                self.report(
+                    MEMBERS_ARE_LOADED,
+                    f"group {group_id} has the members {sorted(in_memory)}, and its log {sorted(stored)}",
+                )

@@ -1,0 +1,510 @@
+"""Rules for group coordinators: responses report what is committed, memory is what the log says, and offsets stay.
+
+A response may leave when its log is committed up to where it ended after the request. What the response says must be
+true of the log at some committed offset from there on.
+
+Source: GRP-4 and OFF-1 to OFF-5 of `specs.catalogue.guarantees`; KIP-211, KIP-447, KIP-848, KIP-1251.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from itertools import repeat
+from typing import Any, Final, NamedTuple
+
+from logproof.checkers.reference.offsets.rules import (
+    FETCHED_OFFSETS_ARE_COMMITTED,
+    OFFSET_RESPONSES_FOLLOW_COMMITS,
+    OFFSETS_MATCH_THE_LOG,
+    OFFSETS_STAY,
+)
+from logproof.checkers.reference.rebalancing.mapping.consumer_step import member_may_commit
+from logproof.checkers.reference.rebalancing.rules import (
+    GROUP_REFUSALS_HAVE_CAUSES,
+    GROUP_RESPONSES_FOLLOW_COMMITS,
+    GROUPS_MATCH_THE_LOG,
+    MEMBERS_HAVE_THEIR_TIMEOUTS,
+)
+from logproof.checkers.reference.replication.checks.service_logs import Call, Fold, Logs, ReplicaLog, Report
+from logproof.checkers.reference.transactions.rules import STAGED_OFFSETS_ARE_FENCED, STAGING_RESPONSES_FOLLOW_COMMITS
+from logproof.model import protocol
+from logproof.model.cluster.partition import Partition
+from logproof.model.group.coordinator.consumer_group import ConsumerGroup
+from logproof.model.group.coordinator.coordinator import Coordinator, Group, HostedGroup
+from logproof.model.group.coordinator.generations import Generations, State
+from logproof.model.group.coordinator.log import decode_batch
+from logproof.model.group.coordinator.records import CommittedOffset, Key, Kind
+from logproof.model.group.partitions import partitions_of
+from logproof.model.log.records.encoded_batch import EncodedBatch
+from logproof.model.metadata import Metadata
+from logproof.model.protocol import JOINS, LEAVES_FOR_A_WHILE, NO_OFFSET, Error, GroupRequest, Response
+from logproof.specs.rebalancing.classic.with_offsets import accepts_classic_commit
+
+Values = Mapping[Key, Any]
+"""The last value of each key of a group."""
+NO_COMMIT: Final = CommittedOffset(NO_OFFSET, committed_ms=0)
+COORDINATOR_ERRORS: Final = frozenset(
+    {Error.NOT_COORDINATOR, Error.COORDINATOR_LOAD_IN_PROGRESS, Error.COORDINATOR_NOT_AVAILABLE}
+)
+"""The errors that say nothing about a group."""
+
+
+class StagedOffset(NamedTuple):
+    """An offset of an open transaction."""
+
+    producer_id: int
+    group_id: str
+    key: Key
+    value: Any
+
+
+class Groups(NamedTuple):
+    """What a partition of `__consumer_offsets` says."""
+
+    values: Mapping[str, Values] = {}
+    staged: tuple[StagedOffset, ...] = ()
+    """The offsets of open transactions. A later record replaces them."""
+
+    def after(self, batch: EncodedBatch) -> Groups:
+        """What the partition says after another batch."""
+        decoded = decode_batch(batch.data)
+        written = [(decoded.group_id, key, value) for key, value in decoded.records]
+        if decoded.producer_id is None:  # records outside of transactions
+            replaced = [(group_id, key) for group_id, key, _ in written]
+            staged = tuple(offset for offset in self.staged if (offset.group_id, offset.key) not in replaced)
+            return Groups(self.values_with(written), staged)
+        if decoded.commits is None:  # a transaction stages offsets
+            new_offsets = [StagedOffset(decoded.producer_id, *record) for record in written]
+            return Groups(self.values, (*self.staged, *new_offsets))
+        return self.after_marker(decoded.producer_id, commits=decoded.commits)
+
+    def after_marker(self, producer_id: int, *, commits: bool) -> Groups:
+        """What the partition says after a transaction has ended."""
+        committed_at = {
+            (offset.group_id, offset.key): position
+            for position, offset in enumerate(self.staged)
+            if offset.producer_id == producer_id and commits
+        }
+        committed = (self.staged[position] for position in committed_at.values())
+        written = [(offset.group_id, offset.key, offset.value) for offset in committed]
+        # A commit also replaces what other transactions have staged earlier for the same key.
+        staged = tuple(
+            offset
+            for position, offset in enumerate(self.staged)
+            if offset.producer_id != producer_id and position > committed_at.get((offset.group_id, offset.key), -1)
+        )
+        return Groups(self.values_with(written), staged)
+
+    def values_with(self, written: Iterable[tuple[str, Key, Any]]) -> Mapping[str, Values]:
+        """The values after some records, each of which has a group, a key and a value. None removes the key."""
+        values = dict(self.values)
+        for group_id, key, value in written:
+            group_values = {**values.get(group_id, {}), key: value}
+            if value is None:
+                del group_values[key]
+            values[group_id] = group_values
+        return values
+
+    def of(self, group_id: str) -> Values:
+        """The values of a group."""
+        return self.values.get(group_id, {})
+
+
+def of_kind(values: Values, kind: Kind) -> dict[int, Any]:
+    """The values of one kind, by their members or partitions."""
+    return {key.item: value for key, value in values.items() if key.kind is kind}
+
+
+def offsets_in(values: Values, partitions: Iterable[int]) -> list[tuple[int, int, int, str]]:
+    """The offsets of some partitions, with their leader epochs and their metadata."""
+    commits = ((partition, values.get(Key(Kind.OFFSET, partition), NO_COMMIT)) for partition in partitions)
+    return [(partition, offset.offset, offset.leader_epoch, offset.metadata) for partition, offset in commits]
+
+
+def offsets_of(message: protocol.OffsetCommitRequest | protocol.OffsetFetchResponse) -> list[tuple[int, int, int, str]]:
+    """The offsets in a request or a response, with their leader epochs and their metadata."""
+    return [(*offset, text) for offset, text in zip(message.offsets, message.metadata or repeat(""), strict=False)]
+
+
+def describe_offsets(in_memory: Mapping[int, CommittedOffset], in_log: Mapping[int, CommittedOffset]) -> str:
+    """The first partition in which two sets of offsets differ."""
+    partition = min(number for number in {*in_memory, *in_log} if in_memory.get(number) != in_log.get(number))
+    remembered = in_memory.get(partition, "no offset")
+    stored = in_log.get(partition, "no offset")
+    return f"has for partition {partition} {remembered} in memory, and {stored} in its log"
+
+
+def is_in_log(group: Group, values: Values) -> bool:
+    """Whether a group in memory is what its log says."""
+    if isinstance(group, ConsumerGroup):
+        return is_consumer_group_in_log(group, values)
+    return is_classic_group_in_log(group, values)
+
+
+def is_consumer_group_in_log(group: ConsumerGroup, values: Values) -> bool:
+    """Whether the epochs, the target, the members and their assignments of a group of KIP-848 are as in its log."""
+    stored_epochs = values.get(Key(Kind.GROUP_EPOCH), 0), values.get(Key(Kind.TARGET_EPOCH), 0)
+    stored_members = {
+        number: (member.instance, member.topics, member.rebalance_timeout_ms)
+        for number, member in of_kind(values, Kind.MEMBER).items()
+    }
+    members = {
+        number: (member.instance, member.topics, member.rebalance_timeout_ms)
+        for number, member in group.members.items()
+    }
+    assignments = {
+        number: (
+            member.epoch,
+            member.previous_epoch,
+            member.assigned,
+            member.pending_revocation,
+            tuple(member.since.items()),
+        )
+        for number, member in group.members.items()
+    }
+    return (
+        (group.epoch, group.target_epoch) == stored_epochs
+        and group.target == of_kind(values, Kind.TARGET)
+        and members == stored_members
+        and assignments == {number: tuple(current) for number, current in of_kind(values, Kind.CURRENT).items()}
+    )
+
+
+def is_classic_group_in_log(group: Generations, values: Values) -> bool:
+    """Whether a classic group is as in its log. It is written only between its rebalances."""
+    stored = values.get(Key(Kind.CLASSIC_GROUP))
+    if group.last_generation < values.get(Key(Kind.GENERATION), 0):
+        return False
+    if group.state not in (State.STABLE, State.EMPTY):
+        return True
+    if stored is None:
+        return group.state is State.EMPTY and not group.generation
+    if (group.generation, group.leader) != (stored.generation, stored.leader):
+        return False
+    if group.state is State.EMPTY and group.empty_ms != stored.empty_ms:
+        return False
+    members = {number: (member.instance, member.assignment, member.topics) for number, member in group.members.items()}
+    stored_members = {member.member: (member.instance, member.assignment, member.topics) for member in stored.members}
+    return members == stored_members
+
+
+def has_timeouts(group: Group, values: Values) -> bool:
+    """Whether classic members have the timeouts of a record that was just written or read. A JoinGroup changes them."""
+    stored = values.get(Key(Kind.CLASSIC_GROUP))
+    if isinstance(group, ConsumerGroup) or stored is None:
+        return True
+    return all(
+        member.timeouts_ms == group.members[member.member].timeouts_ms
+        for member in stored.members
+        if member.member in group.members
+    )
+
+
+def is_in_generation(group: Generations, member_id: int, instance: int | None, generation: int) -> bool:
+    """Whether a consumer is a member of the current generation, and no other one has its instance id."""
+    rivals = (
+        number for number, member in group.members.items() if instance is not None and member.instance == instance
+    )
+    return (
+        member_id in group.members and generation == group.generation and all(number == member_id for number in rivals)
+    )
+
+
+def may_commit(group: Group, request: protocol.OffsetCommitRequest) -> bool:
+    """Whether a consumer may commit: in its generation or epoch, or for what it has had since an older epoch."""
+    if request.generation < 0 and group.is_empty:
+        return True
+    if isinstance(group, ConsumerGroup):
+        member = group.members.get(request.member_id)
+        if member is None or member.instance != request.instance_id:
+            return False
+        held = member.assigned | member.pending_revocation
+        assignment_epochs = {partition: member.since.get(partition, 0) for partition in partitions_of(held)}
+        partitions = (offset.partition for offset in request.offsets)
+        return member_may_commit(member.epoch, assignment_epochs, request.generation, partitions)
+    is_member = is_in_generation(group, request.member_id, request.instance_id, request.generation)
+    is_transactional = isinstance(request, protocol.TxnOffsetCommitRequest)
+    is_assigning = group.state is State.COMPLETING_REBALANCE and not is_transactional
+    return accepts_classic_commit(is_member, request.generation, group.generation, is_assigning)
+
+
+def may_fetch(group: Group | None, request: protocol.OffsetFetchRequest) -> bool:
+    """Whether somebody gets committed offsets. A member of KIP-848 does only at its epoch."""
+    names_consumer = max(request.member_id, request.generation) >= 0
+    if not isinstance(group, ConsumerGroup) or not names_consumer:
+        return True
+    return request.member_id in group.members and group.members[request.member_id].epoch == request.generation
+
+
+def settled_members(hosted: HostedGroup | None) -> frozenset[tuple[int, int]]:
+    """The members of a classic group that don't wait for the next generation, each after the present one."""
+    if hosted is None or not isinstance(hosted.group, Generations):
+        return frozenset()
+    group = hosted.group
+    return frozenset((group.generation, number) for number, member in group.members.items() if member.join is None)
+
+
+def is_subscribed(group: Group, partitions: int, metadata: Metadata) -> bool:
+    """Whether a member has subscribed to the topic of one of some partitions."""
+    names = {
+        name
+        for member in group.members.values()
+        for name in (group.settings.topics if member.topics is None else member.topics)
+    }
+    return any(
+        (partitions >> number) & 1 and state.topic.name in names for number, state in metadata.partitions.items()
+    )
+
+
+def must_accept(group: Group | None, request: GroupRequest, metadata: Metadata) -> bool | None:
+    """Whether a group must accept a request or refuse it. None for the requests that its spec checks."""
+    if type(request) is protocol.OffsetCommitRequest and group is None and request.generation >= 0:
+        return False
+    if isinstance(request, protocol.OffsetDeleteRequest):
+        return group is None or not is_subscribed(group, request.partitions, metadata)
+    if isinstance(request, protocol.DeleteGroupRequest) and group is not None and group.members:
+        return False
+    if isinstance(request, protocol.HeartbeatRequest) and isinstance(group, Generations):
+        is_member = is_in_generation(group, request.member_id, request.instance_id, request.generation)
+        return is_member and group.state is not State.PREPARING_REBALANCE
+    if isinstance(request, protocol.OffsetFetchRequest) and not request.require_stable:
+        return may_fetch(group, request)
+    return None
+
+
+def confirms(values: Values, request: GroupRequest, response: Response) -> bool:
+    """Whether the log of a group says what a response without an error does."""
+    stored = values.get(Key(Kind.CLASSIC_GROUP))
+    if isinstance(response, protocol.JoinGroupResponse):
+        return response.generation <= int(values.get(Key(Kind.GENERATION), 0))
+    if isinstance(request, protocol.SyncGroupRequest) and isinstance(response, protocol.SyncGroupResponse):
+        assigned = {member.member: member.assignment for member in stored.members} if stored else {}
+        return assigned.get(request.member_id) == response.assignment and stored.generation == request.generation  # type: ignore[union-attr]
+    if isinstance(request, protocol.ConsumerGroupHeartbeatRequest):
+        assert isinstance(response, protocol.ConsumerGroupHeartbeatResponse)
+        member = values.get(Key(Kind.CURRENT, request.member_id))
+        if request.member_epoch < JOINS:
+            is_away = member is not None and member.epoch == LEAVES_FOR_A_WHILE
+            return is_away if request.member_epoch == LEAVES_FOR_A_WHILE else member is None
+        metadata = values.get(Key(Kind.MEMBER, request.member_id))
+        if member is None or metadata is None:
+            return False
+        has_timeout = request.rebalance_timeout_ms in (None, metadata.rebalance_timeout_ms)
+        is_same = metadata.topics == request.topics and has_timeout
+        return bool(is_same and (member.epoch, member.assigned) == (response.member_epoch, response.assignment))
+    return confirms_offsets(values, request)
+
+
+def confirms_offsets(values: Values, request: GroupRequest) -> bool:
+    """Whether the log of a group has what a request has committed, and lacks what it has deleted."""
+    if isinstance(request, protocol.OffsetCommitRequest):
+        return offsets_in(values, [offset.partition for offset in request.offsets]) == offsets_of(request)
+    if isinstance(request, protocol.OffsetDeleteRequest):
+        return not any((request.partitions >> partition) & 1 for partition in of_kind(values, Kind.OFFSET))
+    return not (values and isinstance(request, protocol.DeleteGroupRequest))
+
+
+class GroupRules:
+    """Follows the requests for group coordinators."""
+
+    def __init__(self, logs: Logs, report: Report) -> None:
+        self.logs = logs
+        self.report = report
+        self.groups = Fold(Groups(), Groups.after)
+        self.compared = set[Coordinator]()
+        self.confirmed: dict[tuple[int, int, int], int] = {}
+        """Up to where responses have reported that a log is committed, by broker, partition and leader epoch."""
+        self.handling: Call[GroupRequest] | None = None
+        self.settled_members: frozenset[tuple[int, int]] = frozenset()
+        """The result of `settled_members` before the request that is being handled."""
+
+    def hosted(self, broker: int, group_id: str) -> HostedGroup | None:
+        """A group as an active coordinator has it."""
+        coordinator = self.logs.cluster.brokers[broker].groups.coordinator_of(group_id)
+        return coordinator.groups.get(group_id) if coordinator and coordinator.is_active else None
+
+    def begin(self, call: Call[GroupRequest]) -> None:
+        """A request arrives."""
+        self.handling = call
+        request = call.request
+        hosted = self.hosted(call.broker, request.group_id)
+        if isinstance(request, protocol.JoinGroupRequest):
+            self.settled_members = settled_members(hosted)
+        call.must_be_accepted = must_accept(
+            None if hosted is None else hosted.group, request, self.logs.cluster.brokers[call.broker].metadata
+        )
+
+    def finish(self, call: Call[GroupRequest]) -> None:
+        """A coordinator has handled a request."""
+        request = call.request
+        is_read_only = call.log is not None and not call.log.replica.accepts_acks_all()
+        if isinstance(request, protocol.JoinGroupRequest) and not is_read_only:
+            self.check_join(call.broker, request)
+        if isinstance(request, protocol.TxnOffsetCommitRequest) and call.end > call.end_before:
+            self.check_consumer(call.broker, request)
+
+    def check_join(self, broker: int, request: protocol.JoinGroupRequest) -> None:
+        """A member has the timeouts of its last JoinGroup, unless that has only got the last response again."""
+        hosted = self.hosted(broker, request.group_id)
+        is_restart = request.member_id < 0 and request.instance_id is not None
+        members = hosted.group.members if hosted and isinstance(hosted.group, Generations) else {}
+        member_id = request.spare if is_restart else request.member_id
+        member = members.get(member_id)
+        undisturbed = {number for _, number in self.settled_members & settled_members(hosted)}
+        if (
+            member is not None
+            and member_id not in undisturbed
+            and member.instance == request.instance_id
+            and MEMBERS_HAVE_THEIR_TIMEOUTS.fails_if(member.timeouts_ms != request.timeouts_ms)
+        ):
+            self.report(MEMBERS_HAVE_THEIR_TIMEOUTS, "a member has other timeouts than it has asked for")
+
+    def compare_memory(self, log: ReplicaLog, coordinator: Coordinator) -> None:
+        """A coordinator has what its log says, whether that is committed or not."""
+        has_just_loaded = coordinator not in self.compared
+        self.compared.add(coordinator)
+        in_log = self.groups.at(log, log.replica.log.end_offset)
+        for group_id, hosted in coordinator.groups.items():
+            values = in_log.of(group_id)
+            stored = of_kind(values, Kind.OFFSET)
+            has_lost_timeouts = has_just_loaded and not has_timeouts(hosted.group, values)
+            if OFFSETS_MATCH_THE_LOG.fails_if(hosted.offsets.latest != stored):
+                self.report(
+                    OFFSETS_MATCH_THE_LOG, f"group {group_id} {describe_offsets(hosted.offsets.latest, stored)}"
+                )
+            elif GROUPS_MATCH_THE_LOG.fails_if(has_lost_timeouts or not is_in_log(hosted.group, values)):
+                members = hosted.group.members
+                self.report(
+                    GROUPS_MATCH_THE_LOG, f"group {group_id} has the members {members}, and its log has {values}"
+                )
+        for group_id, values in in_log.values.items():
+            if group_id not in coordinator.groups and (stored := of_kind(values, Kind.OFFSET)):
+                self.report(OFFSETS_MATCH_THE_LOG, f"group {group_id} {describe_offsets({}, stored)}")
+
+    def respond(self, call: Call[GroupRequest], response: Response) -> None:
+        """A response leaves. Markers in the log are the business of transactions, and no response waits for them."""
+        log = call.log
+        request = call.request
+        if log is None or response.error in COORDINATOR_ERRORS:
+            return
+        is_accepted = not response.error
+        if call.must_be_accepted is not None and GROUP_REFUSALS_HAVE_CAUSES.fails_if(
+            call.must_be_accepted != is_accepted
+        ):
+            problem = f"a coordinator responds to a {type(request).__name__} with {response.error.name}"
+            self.report(GROUP_REFUSALS_HAVE_CAUSES, problem)
+        replica = log.replica
+        end = call.end
+        coordinator = call.broker, replica.partition, replica.state.leader_epoch
+        if isinstance(request, protocol.OffsetFetchRequest) and isinstance(response, protocol.OffsetFetchResponse):
+            self.check_fetched_offsets(
+                log, request, response, self.confirmed.get(coordinator, replica.epoch_start_offset)
+            )
+            return
+        if isinstance(request, protocol.TxnOffsetCommitRequest):
+            self.check_staged_offsets(log, request, response, call.end_before)
+            return
+        while (last := log.batch_at(end - 1)) is not None and last.header.is_control:
+            end = last.header.base_offset
+        states = self.groups.committed_since(log, end)
+        is_committed = any(
+            response.error or confirms(state.of(request.group_id), request, response) for state in states
+        )
+        rule = (
+            OFFSET_RESPONSES_FOLLOW_COMMITS
+            if isinstance(response, protocol.OffsetCommitResponse)
+            else GROUP_RESPONSES_FOLLOW_COMMITS
+        )
+        if rule.fails_if(not is_committed):
+            self.report(rule, f"the log of group {request.group_id} has not committed what this says: {response}")
+        self.confirmed[coordinator] = max(end, self.confirmed.get(coordinator, replica.epoch_start_offset))
+
+    def check_fetched_offsets(
+        self,
+        log: ReplicaLog,
+        request: protocol.OffsetFetchRequest,
+        response: protocol.OffsetFetchResponse,
+        confirmed_end: int,
+    ) -> None:
+        """Offsets are those of a committed state that is not before an earlier response. Stable ones are final."""
+        if response.error not in (Error.NONE, Error.UNSTABLE_OFFSET_COMMIT):
+            return
+        partitions = [
+            partition for partition in range(request.partitions.bit_length()) if (request.partitions >> partition) & 1
+        ]
+        if response.error:
+            partitions = [offset.partition for offset in response.offsets if offset.partition in partitions]
+        reported = offsets_of(response)
+        FETCHED_OFFSETS_ARE_COMMITTED.count()
+        for state in self.groups.committed_since(log, confirmed_end):
+            is_staged = any(
+                offset.group_id == request.group_id and offset.key.item in partitions for offset in state.staged
+            )
+            is_unstable = request.require_stable and is_staged
+            if offsets_in(state.of(request.group_id), partitions) == reported and not is_unstable:
+                return
+        self.report(
+            FETCHED_OFFSETS_ARE_COMMITTED,
+            f"group {request.group_id} has not committed these offsets: {response.offsets}",
+        )
+
+    def check_staged_offsets(
+        self, log: ReplicaLog, request: protocol.TxnOffsetCommitRequest, response: Response, end_before: int
+    ) -> None:
+        """The offsets of a transaction are confirmed once a batch of its producer with them is committed."""
+        if response.error:
+            return
+        producer_id, _ = request.producer
+        wanted = {(producer_id, request.group_id, partition, offset) for partition, offset, _ in request.offsets}
+        staged = (state.staged for state in self.groups.committed_since(log, end_before))
+        is_committed = any(
+            wanted <= {(producer, group, key.item, value.offset) for producer, group, key, value in entries}
+            for entries in staged
+        )
+        if STAGING_RESPONSES_FOLLOW_COMMITS.fails_if(not is_committed):
+            self.report(STAGING_RESPONSES_FOLLOW_COMMITS, "staged offsets are confirmed before they are committed")
+
+    def check_consumer(self, broker: int, request: protocol.TxnOffsetCommitRequest) -> None:
+        """A transaction's offsets were written at once. If it names a consumer, that must be able to commit."""
+        hosted = self.hosted(broker, request.group_id)
+        names_consumer = max(request.member_id, request.generation) >= 0
+        if (
+            hosted is not None
+            and names_consumer
+            and STAGED_OFFSETS_ARE_FENCED.fails_if(not may_commit(hosted.group, request))
+        ):
+            self.report(STAGED_OFFSETS_ARE_FENCED, f"the offsets of a fenced member are staged: {request}")
+
+    def append(self, partition: Partition, batch: EncodedBatch) -> None:
+        """An offset is removed with its partition, or if it has no subscriber: on request, or when it is old."""
+        log = self.logs.of_leader(partition, batch)
+        if log is None or batch.header.is_transactional:
+            return
+        decoded = decode_batch(batch.data)
+        broker = self.logs.cluster.brokers[log.replica.number]
+        removed = [key for key, value in decoded.records if key.kind is Kind.OFFSET and value is None]
+        hosted = self.hosted(broker.number, decoded.group_id)
+        request = self.handling and self.handling.request
+        if hosted is not None and GROUPS_MATCH_THE_LOG.fails_if(not has_timeouts(hosted.group, dict(decoded.records))):
+            self.report(GROUPS_MATCH_THE_LOG, "a group coordinator writes other timeouts than members have")
+        for key in removed:
+            if broker.metadata.is_deleted(key.item):
+                continue
+            assert hosted is not None
+            before = self.groups.at(log, batch.header.base_offset)
+            old = before.of(decoded.group_id).get(key)
+            if isinstance(request, protocol.OffsetDeleteRequest | protocol.DeleteGroupRequest):
+                has_cause = isinstance(request, protocol.DeleteGroupRequest) or bool(
+                    (request.partitions >> key.item) & 1
+                )
+            else:
+                retention_ms = hosted.settings.offsets_retention_ms
+                is_expired = old is None or batch.header.max_timestamp - old.committed_ms >= retention_ms
+                is_staged = any(offset.group_id == decoded.group_id and offset.key == key for offset in before.staged)
+                is_stable = isinstance(hosted.group, ConsumerGroup) or hosted.group.state in (State.STABLE, State.EMPTY)
+                has_cause = is_expired and is_stable and not is_staged
+            is_unsubscribed = not isinstance(request, protocol.DeleteGroupRequest) and not is_subscribed(
+                hosted.group, 1 << key.item, broker.metadata
+            )
+            if OFFSETS_STAY.fails_if(not (has_cause and (is_unsubscribed or hosted.group.is_empty))):
+                self.report(OFFSETS_STAY, f"group {decoded.group_id} loses its offset of partition {key.item}: {old}")

@@ -1,0 +1,114 @@
+"""What each member of a group can rely on: it keeps its place, and it alone reads its partitions."""
+
+from __future__ import annotations
+
+from collections.abc import Set as AbstractSet
+from dataclasses import replace
+from typing import NamedTuple
+
+from logproof.checkers.reference.rebalancing.checks.membership import group_of
+from logproof.checkers.reference.rebalancing.rules import (
+    OWNERS_READ_ALONE,
+    PARTITIONS_GO_TO_MEMBERS,
+    STATIC_MEMBERS_GET_BACK_IN,
+)
+from logproof.checkers.results.excuses import Named
+from logproof.checkers.results.violation import Place, Property
+from logproof.checkers.simulator.run import Run
+from logproof.model.client.group_member import GroupMember
+from logproof.model.cluster.observer import GroupObserver
+from logproof.model.group.coordinator.classic_group import ClassicGroup
+from logproof.model.group.coordinator.consumer_group import ConsumerGroup
+from logproof.model.group.coordinator.generations import State
+from logproof.model.group.partitions import PartitionSet, partitions_of
+from logproof.model.protocol import (
+    JOINS,
+    ConsumerGroupHeartbeatRequest,
+    Error,
+    Request,
+    RequestId,
+    Response,
+    SyncGroupRequest,
+)
+
+
+class Expectation(NamedTuple):
+    """The error code with which a response would break a rule, and what follows from that for the member."""
+
+    rule: Property
+    wrong_error: Error | None
+    harm: str
+
+
+def expect_of_heartbeat(group: ConsumerGroup, request: ConsumerGroupHeartbeatRequest) -> Expectation | None:
+    place = None if request.instance_id is None else group.member_of(request.instance_id)
+    if request.member_epoch != JOINS or place is None:
+        return None
+    error = Error.UNRELEASED_INSTANCE_ID if place == request.member_id else Error.GROUP_MAX_SIZE_REACHED
+    return Expectation(
+        STATIC_MEMBERS_GET_BACK_IN, error, f"it is refused with {error.name}, so nobody reads its partitions"
+    )
+
+
+def expect_of_sync(group: ClassicGroup, request: SyncGroupRequest) -> Expectation | None:
+    """The assignment of a leader must not count if it gives partitions to a member id that is gone."""
+    is_awaited = group.state is State.COMPLETING_REBALANCE and not group.is_written
+    if request.assignments is None or not is_awaited or request.generation != group.generation:
+        return None
+    gone = [member for member, partitions in request.assignments.items() if partitions and member not in group.members]
+    harm = f"its assignment counts, and nobody will read the partitions of the former member ids {gone}"
+    return Expectation(PARTITIONS_GO_TO_MEMBERS, Error.NONE if gone else None, harm)
+
+
+class MemberRules(GroupObserver):
+    """Watches the members of one group."""
+
+    def __init__(self, run: Run, group_id: str, broken: AbstractSet[Named]) -> None:
+        """The caller keeps in `broken` the assumptions that the run has broken for this group."""
+        self.run = run
+        self.group_id = group_id
+        self.broken = broken
+        self.last_owners: dict[int, tuple[int, int]] = {}
+        """For each partition, the latest generation in which a member has taken it, and the client of that member."""
+        self.expectations: dict[RequestId, Expectation] = {}
+        """For the requests that a coordinator has handled, until their members have the response."""
+
+    def report(self, rule: Property, problem: str, client: int | None, place: Place | None = None) -> None:
+        member = None if client is None else f"consumer {client}"
+        self.run.report(rule.violated(problem, replace(place or Place(), group=self.group_id, member=member)))
+
+    def take(self, consumer: GroupMember, partitions: PartitionSet) -> None:
+        for partition in partitions_of(partitions):
+            generation, _ = self.last_owners.get(partition, (0, consumer.client))
+            if consumer.generation >= generation:
+                self.last_owners[partition] = consumer.generation, consumer.client
+
+    def poll(self, consumer: GroupMember, _records: object) -> None:
+        """A member that has not heard of its removal reads on, but in an earlier generation."""
+        ledger = self.run.ledger
+        if not consumer.owned or OWNERS_READ_ALONE.is_excused(ledger.broken_anywhere() | self.broken):
+            return
+        for partition in partitions_of(consumer.owned):
+            generation, owner = self.last_owners.get(partition, (0, consumer.client))
+            if OWNERS_READ_ALONE.fails_if(owner != consumer.client and generation <= consumer.generation):
+                problem = f"it reads on in generation {consumer.generation}; consumer {owner} has it since {generation}"
+                self.report(OWNERS_READ_ALONE, problem, consumer.client, ledger.places[partition])
+
+    def note_request(self, broker: int, request_id: RequestId, request: Request) -> None:
+        """A coordinator is about to handle a request of this group."""
+        coordinator = self.run.cluster.brokers[broker].groups.coordinator_of(self.group_id)
+        group = group_of(coordinator, self.group_id) if coordinator is not None and coordinator.is_active else None
+        expectation = None
+        if isinstance(group, ConsumerGroup) and isinstance(request, ConsumerGroupHeartbeatRequest):
+            expectation = expect_of_heartbeat(group, request)
+        elif isinstance(group, ClassicGroup) and isinstance(request, SyncGroupRequest):
+            expectation = expect_of_sync(group, request)
+        if expectation is not None:
+            self.expectations[request_id] = expectation
+
+    def receive(self, consumer: GroupMember, number: int, _request: Request, response: Response | None) -> None:
+        expectation = self.expectations.pop(RequestId(consumer.client, number), None)
+        if expectation is None or response is None:
+            return
+        if expectation.rule.fails_if(response.error is expectation.wrong_error):
+            self.report(expectation.rule, expectation.harm, consumer.client)

@@ -1,0 +1,87 @@
+"""Members leave and join at once. If a coordinator neglects that, a timeout mends it, so only the step shows it."""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+from logproof.checkers.reference.rebalancing.rules import EMPTY_GROUPS_TAKE_ANY_MEMBER, MEMBERS_LEAVE_AT_ONCE
+from logproof.checkers.results.violation import Place
+from logproof.checkers.simulator.check import Check
+from logproof.checkers.simulator.run import Run
+from logproof.model import protocol
+from logproof.model.events import NEVER
+from logproof.model.group.coordinator.coordinator import Coordinator, Group
+from logproof.model.group.coordinator.generations import Generations, State
+from logproof.model.protocol import Error, Request, RequestId, Response
+
+
+def group_of(coordinator: Coordinator, group_id: str) -> Group | None:
+    hosted = coordinator.groups.get(group_id)
+    return None if hosted is None else hosted.group
+
+
+def waits_for_nobody(group: Generations) -> bool:
+    """Whether a rebalance goes on although all have joined. The first one of a group waits for more members."""
+    if group.state is not State.PREPARING_REBALANCE or group.expected or group.initial_end != NEVER:
+        return False
+    return all(member.join is not None for member in group.members.values())
+
+
+class Leave(NamedTuple):
+    """A LeaveGroup at its coordinator."""
+
+    request_id: RequestId
+    coordinator: Coordinator
+    request: protocol.LeaveGroupRequest
+
+
+class Membership(Check):
+    """Compares a group before and after a request to leave or to join it."""
+
+    def __init__(self, run: Run) -> None:
+        super().__init__(run)
+        self.leave: Leave | None = None
+        """The LeaveGroup that is being handled, unless it was refused."""
+        self.first_joins: dict[tuple[int, RequestId], str] = {}
+        """The group of each request that has found no members, until its response."""
+
+    def receive_request(self, broker: int, request_id: RequestId, request: Request, _now: int) -> None:
+        if not isinstance(request, protocol.GroupRequest):
+            return
+        coordinator = self.run.cluster.brokers[broker].groups.coordinator_of(request.group_id)
+        if coordinator is None or not coordinator.is_active:
+            return
+        group = group_of(coordinator, request.group_id)
+        if isinstance(request, protocol.LeaveGroupRequest):
+            if isinstance(group, Generations) and request.member_id in group.members:
+                self.leave = Leave(request_id, coordinator, request)
+        elif isinstance(request, protocol.JoinGroupRequest | protocol.ConsumerGroupHeartbeatRequest):
+            is_empty = group is None or group.is_empty
+            if is_empty and request.group_id not in coordinator.configured:
+                self.first_joins[broker, request_id] = request.group_id
+
+    def send_response(self, broker: int, request_id: RequestId, response: Response) -> None:
+        if self.leave is not None and self.leave.request_id == request_id and response.error:
+            self.leave = None
+        group_id = self.first_joins.pop((broker, request_id), None)
+        if group_id is not None and EMPTY_GROUPS_TAKE_ANY_MEMBER.fails_if(
+            response.error is Error.INCONSISTENT_GROUP_PROTOCOL
+        ):
+            self.run.report(
+                EMPTY_GROUPS_TAKE_ANY_MEMBER.violated(
+                    f"its first member gets {response.error.name}", Place(group=group_id)
+                )
+            )
+
+    def finish_request(self, _broker: int, _request_id: RequestId) -> None:
+        if self.leave is None:
+            return
+        coordinator = self.leave.coordinator
+        request = self.leave.request
+        self.leave = None
+        group = group_of(coordinator, request.group_id)
+        if not isinstance(group, Generations):
+            return
+        if MEMBERS_LEAVE_AT_ONCE.fails_if(request.member_id in group.members or waits_for_nobody(group)):
+            problem = f"member {request.member_id} has left, and it is {group.state.name} with {sorted(group.members)}"
+            self.run.report(MEMBERS_LEAVE_AT_ONCE.violated(problem, Place(group=request.group_id)))

@@ -1,0 +1,134 @@
+"""The properties of `specs.rebalancing.share_group`, for what the members of share groups have seen.
+
+A leader that was replaced and does not know it may still give out a record that its successor has confirmed. So a
+record counts as delivered again only if it comes from the leader that has confirmed it, or from a later one.
+Which outputs of transactions a member must get is left to the rules of the services.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Sequence
+from dataclasses import replace
+from functools import partial
+
+from logproof.checkers.reference.cluster.checks.convergence import broken_by
+from logproof.checkers.reference.rebalancing.rules import (
+    ACKNOWLEDGEMENTS_ARE_FINAL,
+    ACQUIRED_RECORDS_ARE_COMMITTED,
+    SHARE_GROUPS_FINISH,
+    SHARE_GROUPS_SKIP_NO_RECORD,
+)
+from logproof.checkers.results.violation import Property, Violation, are_excused
+from logproof.checkers.simulator.check import Check
+from logproof.checkers.simulator.history.ledger import Ledger
+from logproof.checkers.simulator.run import Run
+from logproof.model.client.share_consumer import Shared
+
+Key = tuple[str, int]
+"""A group and a partition."""
+
+
+def starts_of(reported: Sequence[Shared]) -> dict[Key, int]:
+    """The lowest start offset that was reported to members."""
+    starts = dict[Key, int]()
+    acquisitions = [item for item in reported if item.what == "acquired"]
+    for item in acquisitions:
+        key = (item.request.group_id, item.request.partition)
+        start = item.response.start_offset
+        starts[key] = min(starts.get(key, start), start)
+    return starts
+
+
+class ShareGroups(Check):
+    """All share groups of a system."""
+
+    @classmethod
+    def applies_to(cls, run: Run) -> bool:
+        return run.has_cluster and bool(run.system.share_members)
+
+    def pending(self, stalled: Collection[int]) -> Violation | None:
+        """Each leader must know that each group is done with all records."""
+        cluster = self.run.cluster
+        ledger = self.run.ledger
+        settings = self.run.system.cluster.share
+        if not settings or SHARE_GROUPS_FINISH.is_excused(broken_by(stalled)):
+            return None
+        partitions = (partition for name in settings.topics for partition in cluster.metadata.topics.get(name, ()))
+        for partition in partitions:
+            if SHARE_GROUPS_FINISH.is_excused(ledger.broken_in(partition)):
+                continue
+            service = cluster.brokers[cluster.partitions[partition].state.leader or 0].shares
+            for group_id in self.run.system.share_members:
+                share = service.shares.get((group_id, partition)) if service else None
+                if SHARE_GROUPS_FINISH.fails_if(share is None or share.start_offset < ledger.ends[partition]):
+                    problem = f"it stays at offset {share.start_offset if share else 0} of {ledger.ends[partition]}"
+                    return SHARE_GROUPS_FINISH.violated(problem, replace(ledger.places[partition], group=group_id))
+        return None
+
+    def finish(self, *, is_drained: bool) -> Iterator[Violation]:
+        return find_violations(self.run.deployment.shared, self.run.ledger, is_drained=is_drained)
+
+
+def violation_at(ledger: Ledger, rule: Property, key: Key, offset: int, problem: str) -> Violation:
+    group_id, partition = key
+    return rule.violated(f"offset {offset} {problem}", replace(ledger.places[partition], group=group_id))
+
+
+def find_violations(reported: Sequence[Shared], ledger: Ledger, *, is_drained: bool) -> Iterator[Violation]:
+    """What members must not see. `is_drained` is whether the groups are done with all records."""
+    violated = partial(violation_at, ledger)
+    values = {
+        (partition, record.offset): record.value for partition in ledger.topics for record in ledger.records(partition)
+    }
+    accepted = set[tuple[Key, int]]()
+    # For each record and each of its confirmations: the index in `reported`, and the leader epoch.
+    confirmed = dict[tuple[Key, int], list[tuple[int, int]]]()
+    for index, (what, request, response, records, request_index) in enumerate(reported):
+        key = (request.group_id, request.partition)
+        epoch = response.current_leader.epoch
+        if are_excused(
+            (ACQUIRED_RECORDS_ARE_COMMITTED, ACKNOWLEDGEMENTS_ARE_FINAL, SHARE_GROUPS_SKIP_NO_RECORD),
+            ledger.broken_in(request.partition),
+        ):
+            continue
+        for record in records:
+            if what == "accepted":
+                accepted.add((key, record.offset))
+            elif what == "confirmed":
+                confirmed.setdefault((key, record.offset), []).append((index, epoch))
+            elif request.partition in ledger.topics and ACQUIRED_RECORDS_ARE_COMMITTED.fails_if(
+                values.get((request.partition, record.offset)) != record.value
+            ):
+                yield violated(
+                    ACQUIRED_RECORDS_ARE_COMMITTED,
+                    key,
+                    record.offset,
+                    "was delivered with a record that is not committed there",
+                )
+            elif ACKNOWLEDGEMENTS_ARE_FINAL.fails_if(
+                was_confirmed(confirmed.get((key, record.offset), ()), request_index, epoch)
+            ):
+                yield violated(
+                    ACKNOWLEDGEMENTS_ARE_FINAL,
+                    key,
+                    record.offset,
+                    "was delivered again after its acknowledgement was confirmed",
+                )
+    if is_drained:
+        yield from find_skipped(reported, ledger, accepted)
+
+
+def was_confirmed(confirmations: Sequence[tuple[int, int]], before_index: int, epoch: int) -> bool:
+    """Whether the leader of this epoch, or an earlier one, has confirmed a record before an index of the reports."""
+    return any(index < before_index and confirming_epoch <= epoch for index, confirming_epoch in confirmations)
+
+
+def find_skipped(reported: Sequence[Shared], ledger: Ledger, accepted: set[tuple[Key, int]]) -> Iterator[Violation]:
+    for key, start in starts_of(reported).items():
+        _, partition = key
+        required = ledger.required_records(partition) if partition in ledger.topics else ()
+        end = ledger.ends[partition]
+        offsets = (record.offset for record in required if record.offset >= start)
+        skipped = [end] if start > end else [offset for offset in offsets if (key, offset) not in accepted]
+        if SHARE_GROUPS_SKIP_NO_RECORD.fails_if(skipped, ledger.broken_in(partition)):
+            yield violation_at(ledger, SHARE_GROUPS_SKIP_NO_RECORD, key, skipped[0], "was skipped")

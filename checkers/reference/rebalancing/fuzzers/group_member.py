@@ -1,0 +1,475 @@
+"""A member of a group, alone against a coordinator that gives any response, and now and then only the right ones.
+
+In a cluster, a timeout or the next rebalance mends what a member has neglected. Here it has a few polls for that.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from dataclasses import replace
+from itertools import count
+from typing import Final
+
+from logproof.checkers.environment.scale import INT32
+from logproof.checkers.reference.clients.partitioning_rules import EAGER_MEMBERS_TELL_WHAT_THEY_HAD
+from logproof.checkers.reference.harness import Harness
+from logproof.checkers.reference.offsets.rules import MEMBERS_COMMIT_WHAT_THEY_PROCESS
+from logproof.checkers.reference.rebalancing.fuzzers.member_duties import MemberDuties
+from logproof.checkers.reference.rebalancing.rules import (
+    MEMBERS_HAND_OVER_WHAT_MOVES,
+    MEMBERS_JOIN_WITH_WHAT_THEY_OWN,
+    MEMBERS_NAME_WHAT_THEY_HAVE,
+    MEMBERS_READ_WHAT_THEY_WERE_GIVEN,
+    MEMBERS_SETTLE,
+    STATIC_MEMBERS_STAY_OR_END,
+)
+from logproof.checkers.simulator.bugs import bugs_of
+from logproof.checkers.simulator.network.requests import api_of
+from logproof.model import protocol
+from logproof.model.client.classic_member import ClassicMember, Stage
+from logproof.model.client.consumer_protocol_member import ConsumerProtocolMember
+from logproof.model.client.fetcher import ConsumedRecord, ConsumerSettings, Fetcher
+from logproof.model.client.group_member import GroupMember, Identity, MemberObserver
+from logproof.model.client.metadata import ClientMetadata
+from logproof.model.events import CLIENT
+from logproof.model.group.assignors.by_sets import all_of
+from logproof.model.group.partitions import PartitionSet, partitions_of, set_of
+from logproof.model.group.settings import Protocol, Settings
+from logproof.model.protocol import ConsumerGroupHeartbeatRequest, Error, Request, Response
+
+ROUNDS: Final = 6
+STEPS: Final = 30
+CALM_POLLS: Final = 12
+CALM_RESPONSES_PER_POLL: Final = 5
+IDS_PER_PROCESS: Final = 1000
+"""Each process of the member takes its member ids from a range of its own."""
+UNCLEAR_RESULTS: Final = None, Error.NOT_COORDINATOR, Error.COORDINATOR_LOAD_IN_PROGRESS
+"""The results that say nothing about the membership. None stands for a lost response."""
+FENCING_ERRORS: Final = (
+    Error.UNKNOWN_MEMBER_ID,
+    Error.ILLEGAL_GENERATION,
+    Error.FENCED_MEMBER_EPOCH,
+    Error.FENCED_INSTANCE_ID,
+    Error.GROUP_MAX_SIZE_REACHED,
+)
+CLASSIC_ERRORS: Final = Error.UNKNOWN_MEMBER_ID, Error.ILLEGAL_GENERATION, Error.REBALANCE_IN_PROGRESS
+ERRORS: Final[Mapping[type, tuple[Error, ...]]] = {
+    protocol.JoinGroupRequest: (Error.UNKNOWN_MEMBER_ID, Error.GROUP_MAX_SIZE_REACHED),
+    protocol.SyncGroupRequest: CLASSIC_ERRORS,
+    protocol.HeartbeatRequest: CLASSIC_ERRORS,
+    ConsumerGroupHeartbeatRequest: (Error.UNKNOWN_MEMBER_ID, Error.FENCED_MEMBER_EPOCH),
+}
+
+
+def listed(partitions: PartitionSet) -> list[int]:
+    return list(partitions_of(partitions))
+
+
+class MemberRules(MemberObserver):
+    """What one process of the member has got in responses, and the checks of what it does."""
+
+    def __init__(self) -> None:
+        self.granted = 0
+        """The partitions that it may take."""
+        self.id_and_generation: tuple[int, int] | None = None
+        self.unknown_id: int | None = None
+        """The member id of its last JoinGroup that got UNKNOWN_MEMBER_ID."""
+        self.is_fenced = False
+        self.has_left = False
+        self.is_revocation_overdue: Callable[[], bool] = lambda: False
+        self.last_taken = protocol.NO_USER_DATA
+        self.committed: dict[int, int] = {}
+        self.assignments: Mapping[int, PartitionSet] | None = None
+        """What the member has assigned as the leader of the current generation."""
+
+    def grant(self, partitions: PartitionSet) -> None:
+        self.granted = partitions
+        self.is_fenced = False
+
+    def fence(self) -> None:
+        self.granted = 0
+        self.is_fenced = True
+
+    def take(self, consumer: GroupMember, partitions: PartitionSet) -> None:
+        MEMBERS_READ_WHAT_THEY_WERE_GIVEN.require_equal(
+            "the partitions that it takes without leave", listed(partitions & ~self.granted), []
+        )
+        if consumer.settings.protocol is Protocol.EAGER:
+            self.last_taken = protocol.UserData(consumer.generation, partitions)
+
+    def hand_over(self, consumer: GroupMember, partitions: PartitionSet) -> None:
+        assert isinstance(consumer, ClassicMember | ConsumerProtocolMember)
+        if consumer.settings.protocol is not Protocol.EAGER and not consumer.is_closing:
+            MEMBERS_HAND_OVER_WHAT_MOVES.require_equal(
+                "its own partitions that it gives up", listed(partitions & consumer.assignment), []
+            )
+        if not self.is_revocation_overdue():
+            self.check_committed(consumer, partitions)
+
+    def lose(self, consumer: GroupMember, partitions: PartitionSet) -> None:
+        MEMBERS_COMMIT_WHAT_THEY_PROCESS.require(
+            self.is_fenced or consumer.is_closing, f"it drops {listed(partitions)} without a commit"
+        )
+
+    def check_committed(self, member: GroupMember, partitions: PartitionSet) -> None:
+        for partition, position in member.processed.items():
+            if (partitions >> partition) & 1 and member.settings.enable_auto_commit:
+                committed = self.committed.get(partition)
+                MEMBERS_COMMIT_WHAT_THEY_PROCESS.require_equal(
+                    f"the committed offset of partition {partition}", committed, position.offset
+                )
+
+    def check_request(self, member: GroupMember, request: Request) -> None:
+        if isinstance(request, protocol.SyncGroupRequest) and request.assignments:
+            self.assignments = request.assignments
+        if isinstance(request, protocol.HeartbeatRequest | protocol.SyncGroupRequest):
+            named = request.member_id, request.generation
+            MEMBERS_NAME_WHAT_THEY_HAVE.require_equal(
+                f"the id and generation in {api_of(request)}", named, self.id_and_generation
+            )
+        elif isinstance(request, protocol.JoinGroupRequest):
+            MEMBERS_JOIN_WITH_WHAT_THEY_OWN.require_equal(
+                "the partitions in JoinGroup", listed(request.owned), listed(member.owned)
+            )
+            MEMBERS_NAME_WHAT_THEY_HAVE.require(
+                request.member_id != self.unknown_id, "it joins with an id that it was told is unknown"
+            )
+            EAGER_MEMBERS_TELL_WHAT_THEY_HAD.require_equal(
+                "the user data in JoinGroup", request.user_data, self.last_taken
+            )
+        elif isinstance(request, ConsumerGroupHeartbeatRequest):
+            self.has_left |= request.member_epoch < protocol.JOINS
+            MEMBERS_NAME_WHAT_THEY_HAVE.require_equal(
+                "what its heartbeat leaves out", listed(member.owned & ~request.owned), []
+            )
+        elif isinstance(request, protocol.OffsetCommitRequest):
+            for offset in request.offsets:
+                MEMBERS_COMMIT_WHAT_THEY_PROCESS.require_equal(
+                    "what it commits", offset, member.processed[offset.partition]
+                )
+        elif isinstance(request, protocol.LeaveGroupRequest):
+            self.has_left = True
+
+
+class MemberDriver:
+    """Plays the application and the coordinator."""
+
+    def __init__(self, harness: Harness) -> None:
+        choices = harness.choices
+        self.choices = choices
+        self.announce = harness.announce
+        self.domains = harness.domains
+        scale = harness.scale
+        self.now = scale.first_ms(approach=600)
+        self.numbers = count(1 + scale.first("committed offset", bits=52, approach=100))
+        """Gives offsets, correlation ids, and ranges of member ids."""
+        self.first_partition = scale.first_partition()
+        self.partitions = scale.count("partitions", self.domains.number(3, "partitions", 2, 16), above=128)
+        self.settings = Settings(
+            choices.pick(list(Protocol), "protocol"),
+            heartbeat_interval_ms=2,
+            retry_backoff_ms=2,
+            max_poll_interval_ms=self.domains.number(500, "max.poll.interval.ms", low=500),
+            auto_commit_interval_ms=self.domains.pick((9999, 3), "commit interval in ms"),
+            commits_old_positions=choices.flag("commits again"),
+            enable_auto_commit=not choices.happens("no automatic commits", once_in=8),
+            topics=choices.pick((("t",), ("t", "u")), "topics"),
+            switches=bugs_of(harness.bug).group,
+        )
+        if self.settings.protocol is Protocol.EAGER and choices.flag("the sticky assignor"):
+            self.settings = replace(self.settings, assignor="sticky")
+        self.instance = choices.pick((None, 1), "instance id")
+        self.refuses_commits = choices.happens("commits fail until it is calm", once_in=3)
+        """Then a revocation lasts, and so meets the next rebalance, a close or its timeout."""
+        self.is_calm = False
+        self.generation = scale.first("generation", INT32)
+        self.target = 0
+        """The member's partitions, as the coordinator has them."""
+        self.start_member()
+
+    def start_member(self) -> None:
+        self.announce(f"a member starts: {self.settings.protocol.value}, instance id {self.instance}")
+        kind = ConsumerProtocolMember if self.settings.protocol is Protocol.CONSUMER else ClassicMember
+        first_id = IDS_PER_PROCESS * next(self.numbers)
+        identity = Identity(CLIENT, range(first_id, first_id + IDS_PER_PROCESS - 1), self.instance)
+        fetcher = Fetcher(ConsumerSettings(), ClientMetadata())
+        first, second, *rest = range(self.first_partition, self.first_partition + self.partitions)
+        has_two_topics = "u" in self.settings.topics
+        fetcher.metadata.topics |= (
+            {"u": (second,), "t": (first, *rest)} if has_two_topics else {"t": (first, second, *rest)}
+        )
+        self.rules = MemberRules()
+        self.member: GroupMember = kind(identity, self.settings, self.rules, fetcher)
+        self.duties = MemberDuties(self.member)
+        self.rules.is_revocation_overdue = self.duties.is_revocation_overdue
+        self.is_rebalancing = False
+        self.has_joined = False
+        self.has_orphans = False
+        """Whether it has taken over as the leader of a generation in which a partition has no owner."""
+
+    @property
+    def stage(self) -> Stage | None:
+        return self.member.stage if isinstance(self.member, ClassicMember) else None
+
+    @property
+    def refusal(self) -> Error | None:
+        return self.member.refusal if isinstance(self.member, ClassicMember) else None
+
+    def run(self) -> None:
+        weights = {self.respond: 16, self.poll: 16, self.heartbeat: 8, self.rebalance: 4}
+        weights |= {self.hang: 1, self.grow_topic: 1, self.fetch: 6}
+        for _ in range(ROUNDS):
+            for _ in range(STEPS - self.choices.choose(STEPS, "steps less")):
+                self.choices.pick_by_weight(weights, "step")()
+            if not self.member.is_closed and self.choices.happens("the application closes it", once_in=3):
+                self.close()
+            else:
+                self.calm_down()
+            if self.member.is_closed:
+                self.start_member()
+            else:
+                self.check_settled()
+
+    def calm_down(self) -> None:
+        """Let the member run for a while, with a response to each request and no injected errors."""
+        self.is_calm = True
+        for _ in range(CALM_POLLS):
+            self.poll()
+            self.heartbeat()
+            for _ in range(CALM_RESPONSES_PER_POLL):
+                self.respond()
+        self.is_calm = False
+
+    def close(self) -> None:
+        member = self.member
+        was_member = member.owned and not self.rules.is_fenced
+        self.announce("the application closes its consumer")
+        member.is_closing = True
+        self.calm_down()
+        MEMBERS_SETTLE.require(member.is_closed, "it does not close")
+        MEMBERS_COMMIT_WHAT_THEY_PROCESS.require_equal(
+            "what it has not handed over when it is closed", listed(member.owned), []
+        )
+        if was_member:
+            stays = isinstance(member, ClassicMember) and self.instance is not None
+            STATIC_MEMBERS_STAY_OR_END.require_equal("it has left its group", self.rules.has_left, not stays)
+
+    def check_settled(self) -> None:
+        member = self.member
+        MEMBERS_SETTLE.require_equal("what it owns", listed(member.owned), listed(self.target))
+        MEMBERS_SETTLE.require_equal("the partitions with a position", sorted(member.positions), listed(self.target))
+        MEMBERS_SETTLE.require(self.stage in (None, Stage.STABLE), "it joins again and again")
+        MEMBERS_SETTLE.require(
+            not self.has_orphans, "it leads, and begins no rebalance for the partitions without an owner"
+        )
+        if self.settings.auto_commit_interval_ms < CALM_POLLS:
+            self.rules.check_committed(member, set_of(member.processed))
+        if self.rules.assignments is not None:
+            assigned = listed(sum(self.rules.assignments.values()))
+            MEMBERS_SETTLE.require_equal(
+                "what it has assigned", assigned, listed(all_of(member.fetcher.metadata.topics))
+            )
+
+    # -- the application
+
+    def send_all(self) -> None:
+        self.duties.finish_step()
+        for request in self.member.requests:
+            self.rules.check_request(self.member, request)
+            self.member.awaited[next(self.numbers)] = request
+        self.member.requests.clear()
+
+    def poll(self) -> None:
+        member = self.member
+        self.now += 1
+        if not member.is_closed:
+            self.announce("the application polls")
+            self.duties.poll(self.now)
+            if self.rules.is_fenced:
+                MEMBERS_READ_WHAT_THEY_WERE_GIVEN.require_equal(
+                    "what it owns after it was fenced", listed(member.owned), []
+                )
+            MEMBERS_READ_WHAT_THEY_WERE_GIVEN.require_equal(
+                "what it reads of others", listed(set_of(member.positions) & ~member.owned), []
+            )
+            self.send_all()
+
+    def heartbeat(self) -> None:
+        self.announce("a heartbeat is due")
+        self.duties.heartbeat(self.now)
+        self.send_all()
+
+    def hang(self) -> None:
+        """The application does not poll for too long. A member that says so has lost its partitions."""
+        rules = self.rules
+        self.announce("the application hangs for about max.poll.interval.ms")
+        self.now += self.settings.max_poll_interval_ms + self.choices.pick((1, 1, 0, -1), "ms beyond the interval")
+        # The member may drop its partitions in this heartbeat. It stays fenced only if it was, or if it leaves.
+        was_fenced = rules.is_fenced
+        rules.is_fenced = True
+        rules.has_left = False
+        self.heartbeat()
+        rules.is_fenced = was_fenced
+        if rules.has_left:
+            rules.fence()
+        rules.has_left = False
+        self.poll()
+
+    def grow_topic(self) -> None:
+        self.announce("the topic gets another partition")
+        topics = self.member.fetcher.metadata.topics
+        new_partition = self.first_partition + sum(map(len, topics.values()))
+        topics["t"] = *topics["t"], new_partition
+
+    def fetch(self) -> None:
+        self.announce("a record arrives for each partition")
+        for partition, position in self.member.positions.items():
+            position.buffer = [ConsumedRecord(position.offset, None)]
+            position.fetched = protocol.PartitionOffset(partition, position.offset + 1)
+
+    # -- the coordinator
+
+    def rebalance(self) -> None:
+        if self.target and self.choices.flag("one partition less"):
+            self.target = set_of(listed(self.target)[1:])
+        else:
+            whole = set_of(range(self.partitions))
+            usual = self.choices.pick((0b0, 0b1, 0b11, whole - 0b1, whole), "partitions")
+            self.target = self.domains.bit_set(usual, range(self.partitions), "assignment") << self.first_partition
+        self.announce(f"a rebalance begins, which gives it {listed(self.target)}")
+        self.is_rebalancing = True
+
+    def respond(self) -> None:
+        """A request gets its response, or none. A commit overtakes no other request."""
+        member = self.member
+        if not member.awaited:
+            return
+        oldest = next(iter(member.awaited))
+        overtaking = [
+            other_id
+            for other_id, request in member.awaited.items()
+            if type(request) is not protocol.OffsetCommitRequest
+        ]
+        correlation_id = self.choices.pick([oldest, *overtaking], "request")
+        request = member.awaited[correlation_id]
+        error = Error.NONE if self.is_calm else self.draw_error(request)
+        if error is None:
+            self.announce(f"{api_of(request)} gets no response")
+            self.duties.respond(correlation_id, None, self.now)
+        else:
+            self.deliver(correlation_id, request, error)
+        self.send_all()
+
+    def draw_error(self, request: Request) -> Error | None:
+        """The error of a response, which is mostly Error.NONE. None means that the response is lost."""
+        if isinstance(request, protocol.OffsetCommitRequest) and self.refuses_commits:
+            return self.choices.pick(UNCLEAR_RESULTS, "error of a commit")
+        if not self.choices.happens("an error", once_in=5):
+            return Error.NONE
+        errors = [*UNCLEAR_RESULTS, *ERRORS.get(type(request), ()) * 2]
+        if isinstance(request, protocol.OffsetFetchRequest):
+            errors += Error.UNSTABLE_OFFSET_COMMIT, Error.STALE_MEMBER_EPOCH
+        if type(request) in ERRORS and self.instance is not None:
+            errors.append(Error.FENCED_INSTANCE_ID)
+        return self.choices.pick(errors, "error")
+
+    def deliver(self, correlation_id: int, request: Request, error: Error) -> None:
+        member = self.member
+        was_ending = member.is_closing or member.is_closed
+        is_current = self.is_current(request, error)
+        if is_current and error in FENCING_ERRORS:
+            self.rules.fence()
+        if is_current and error is Error.UNKNOWN_MEMBER_ID and isinstance(request, protocol.JoinGroupRequest):
+            self.rules.unknown_id = None if request.member_id == protocol.NO_MEMBER else request.member_id
+        response = self.response_to(request, error, grants=is_current and not error)
+        self.announce(response)
+        refusal_before = self.refusal
+        self.duties.respond(correlation_id, response, self.now)
+        if isinstance(request, protocol.HeartbeatRequest) and not is_current and error is not Error.FENCED_INSTANCE_ID:
+            MEMBERS_SETTLE.require(self.refusal == refusal_before, "it starts over because of an outdated heartbeat")
+        if error is Error.FENCED_INSTANCE_ID and is_current:
+            STATIC_MEMBERS_STAY_OR_END.require(
+                member.is_closed and not member.owned, "it goes on after FENCED_INSTANCE_ID"
+            )
+        elif not was_ending:
+            MEMBERS_SETTLE.require(not member.is_closed, f"it ends after {error.name}")
+
+    def is_current(self, request: Request, error: Error) -> bool:
+        """Whether a response says something about the current membership."""
+        if isinstance(request, ConsumerGroupHeartbeatRequest) and request.member_epoch < protocol.JOINS:
+            return False
+        has_its_id = getattr(request, "member_id", None) == self.member.member_id
+        if error is Error.FENCED_INSTANCE_ID and has_its_id:
+            return True
+        if isinstance(request, protocol.HeartbeatRequest):
+            is_of_generation = (request.member_id, request.generation) == self.rules.id_and_generation
+            return is_of_generation and self.stage is not Stage.JOINING
+        if isinstance(request, protocol.SyncGroupRequest):
+            return self.stage is Stage.SYNCING
+        return has_its_id and not self.member.is_closed
+
+    def response_to(self, request: Request, error: Error, *, grants: bool) -> Response:
+        """The response with an error. If it `grants`, the member may take the partitions of its target."""
+        if isinstance(request, protocol.OffsetCommitRequest):
+            if not error:
+                self.rules.committed.update((offset.partition, offset.offset) for offset in request.offsets)
+            return protocol.OffsetCommitResponse(error)
+        if isinstance(request, protocol.OffsetFetchRequest):
+            offsets = (
+                protocol.PartitionOffset(partition, next(self.numbers)) for partition in listed(request.partitions)
+            )
+            if error is Error.UNSTABLE_OFFSET_COMMIT:
+                return protocol.OffsetFetchResponse(error, tuple(offsets)[1:])  # the first one is unstable
+            return protocol.OffsetFetchResponse(error, () if error else tuple(offsets))
+        if isinstance(request, ConsumerGroupHeartbeatRequest):
+            if grants:
+                if self.is_rebalancing or request.member_epoch == protocol.JOINS:
+                    self.generation += 1
+                self.is_rebalancing = False
+                self.rules.grant(self.target)
+            return protocol.ConsumerGroupHeartbeatResponse(error, self.generation, self.target)
+        return self.classic_response_to(request, error, grants=grants)
+
+    def classic_response_to(self, request: Request, error: Error, *, grants: bool) -> Response:
+        assert isinstance(self.member, ClassicMember)
+        if isinstance(request, protocol.JoinGroupRequest):
+            return self.join(request, error)
+        if isinstance(request, protocol.SyncGroupRequest):
+            if grants and self.member.refusal is None:
+                self.rules.grant(self.target)
+            return protocol.SyncGroupResponse(error, self.target)
+        if isinstance(request, protocol.HeartbeatRequest):
+            usual_error = Error.REBALANCE_IN_PROGRESS if self.is_rebalancing else Error.NONE
+            return protocol.HeartbeatResponse(error or usual_error)
+        return protocol.LeaveGroupResponse(error)
+
+    def join(self, request: protocol.JoinGroupRequest, error: Error) -> Response:
+        rules = self.rules
+        member_id = request.spare if request.member_id == protocol.NO_MEMBER else request.member_id
+        if not error and member_id != request.member_id and self.instance is None:
+            rules.id_and_generation = member_id, protocol.NO_GENERATION
+            return protocol.JoinGroupResponse(Error.MEMBER_ID_REQUIRED, member_id)
+        if not error and self.stage is Stage.JOINING:
+            self.generation += 1
+            if not self.is_calm and self.choices.happens("a generation is missed", once_in=4):
+                self.generation += 1
+                rules.fence()
+            self.is_rebalancing = False
+            rules.id_and_generation = member_id, self.generation
+            rules.granted = 0
+            rules.assignments = None
+        itself = protocol.ClaimingMember(member_id, self.instance, request.generation, owned=0)
+        members = (itself, *self.draw_rivals()) if self.choices.flag("it leads") else None
+        may_take_over = members is not None and self.instance is not None and not self.has_joined
+        self.has_orphans = may_take_over and not error and self.choices.happens("it takes over", once_in=3)
+        self.has_joined |= not error
+        return protocol.JoinGroupResponse(error, member_id, self.generation, members, 0 if self.has_orphans else None)
+
+    def draw_rivals(self) -> list[protocol.ClaimingMember]:
+        """No other members, or two that remember the same partition from different generations."""
+        if self.settings.assignor != "sticky" or not self.choices.flag("two members remember one partition"):
+            return []
+        remembered = (protocol.UserData(self.generation - age, 1 << self.first_partition) for age in (1, 2))
+        return [
+            protocol.ClaimingMember(number, None, data.generation, 0, data) for number, data in enumerate(remembered)
+        ]

@@ -1,0 +1,227 @@
+"""What a member of a group must do in each single step: in a poll, at a heartbeat, and on a response.
+
+Source: ConsumerCoordinator and AbstractMembershipManager of Apache Kafka's clients; KIP-62.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from functools import reduce
+from operator import or_
+
+from logproof.checkers.reference.offsets.rules import (
+    MEMBERS_BEGIN_AT_COMMITTED_OFFSETS,
+    MEMBERS_COMMIT_AT_THEIR_INTERVAL,
+    MEMBERS_PAUSE_WHAT_THEY_GIVE_UP,
+)
+from logproof.checkers.reference.rebalancing.rules import (
+    MEMBER_IDS_ARE_NOT_USED_AGAIN,
+    MEMBERS_LOOK_FOR_COORDINATORS,
+    MEMBERS_SEND_HEARTBEATS_OR_LEAVE,
+    REQUESTS_DO_NOT_OVERTAKE,
+    REVOCATIONS_END,
+)
+from logproof.checkers.results.conventions import SLACK, note_convention
+from logproof.checkers.results.time_bounds import GRACE_MS, longest_ms
+from logproof.model import protocol
+from logproof.model.client.classic_member import ClassicMember, Stage
+from logproof.model.client.consumer_protocol_member import ConsumerProtocolMember
+from logproof.model.client.group_member import OTHER_COORDINATOR, GroupMember
+from logproof.model.group.partitions import partitions_of, set_of
+from logproof.model.protocol import ConsumerGroupHeartbeatRequest, Error, PartitionOffset, Request, Response
+
+
+def is_leave(request: Request) -> bool:
+    if isinstance(request, ConsumerGroupHeartbeatRequest):
+        return request.member_epoch < protocol.JOINS
+    return isinstance(request, protocol.LeaveGroupRequest)
+
+
+def positions_of(member: GroupMember) -> dict[int, PartitionOffset]:
+    return {partition: position.reached for partition, position in member.positions.items()}
+
+
+class MemberDuties:
+    """Calls one process of a member, and checks each call."""
+
+    def __init__(self, member: GroupMember) -> None:
+        self.member = member
+        self.polled_ms = 0
+        self.commit_due_ms: int | None = None
+        """By when it must commit, if it has processed something since its last commit."""
+        self.revoking_since_ms: int | None = None
+        self.confirmed: dict[int, int] = {}
+        """The offsets that it knows to be committed."""
+        self.used_ids = set[int]()
+
+    def awaits(self, kind: type[Request]) -> bool:
+        return kind in map(type, self.member.awaited.values())
+
+    def is_revocation_overdue(self) -> bool:
+        since_ms = self.revoking_since_ms
+        return since_ms is not None and self.member.now >= since_ms + self.member.settings.max_poll_interval_ms
+
+    def finish_step(self) -> None:
+        member = self.member
+        kinds = Counter(type(request) for request in (*member.awaited.values(), *member.requests))
+        REQUESTS_DO_NOT_OVERTAKE.require(
+            kinds[protocol.JoinGroupRequest] <= 1, "it repeats a JoinGroup that is under way"
+        )
+        for kind in (protocol.HeartbeatRequest, protocol.OffsetFetchRequest):
+            note_convention(f"whether it repeats a {kind.__name__}", kinds[kind] > 1, usual=False)
+        for request in member.requests:
+            self.check_id(request)
+        REVOCATIONS_END.require(not member.revoking & ~member.owned, "it gives up a partition that it does not own")
+        MEMBERS_BEGIN_AT_COMMITTED_OFFSETS.require(
+            member.processed.keys() <= member.positions.keys(), "it keeps the offset of a lost partition"
+        )
+        if not member.revoking:
+            self.revoking_since_ms = None
+        elif self.revoking_since_ms is None:
+            self.revoking_since_ms = member.now
+        self.confirmed = {
+            partition: offset for partition, offset in self.confirmed.items() if partition in member.processed
+        }
+
+    def check_id(self, request: Request) -> None:
+        if isinstance(request, protocol.JoinGroupRequest) and request.member_id == protocol.NO_MEMBER:
+            new_id = request.spare  # in the model, a member without an id brings the one that it is to get
+            MEMBER_IDS_ARE_NOT_USED_AGAIN.require(new_id not in self.used_ids, f"it asks for the id {new_id} again")
+        elif isinstance(request, protocol.SyncGroupRequest):
+            self.used_ids.add(request.member_id)
+        elif isinstance(request, ConsumerGroupHeartbeatRequest):
+            MEMBER_IDS_ARE_NOT_USED_AGAIN.require(
+                request.member_id not in self.used_ids, f"it goes on with the id {request.member_id}"
+            )
+            if is_leave(request):
+                self.used_ids.add(request.member_id)
+                epoch = protocol.LEAVES if self.member.instance is None else protocol.LEAVES_FOR_A_WHILE
+                MEMBERS_SEND_HEARTBEATS_OR_LEAVE.require_equal(
+                    "the epoch with which it leaves", request.member_epoch, epoch
+                )
+
+    # -- polls
+
+    def poll(self, now: int) -> None:
+        member = self.member
+        self.polled_ms = now
+        processed = positions_of(member)
+        buffered = set_of(partition for partition, position in member.positions.items() if position.buffer)
+        polled = set_of(records.partition for records in member.poll(now))
+        staying = member.owned & ~member.revoking
+        readable = buffered & staying & set_of(member.positions)
+        MEMBERS_PAUSE_WHAT_THEY_GIVE_UP.require(not polled & ~readable, "it polls a partition that it gives up")
+        note_convention("the partitions with records", polled, readable)
+        self.check_commits([processed[partition] for partition in sorted(member.positions)], now)
+        missing = staying & ~set_of(member.positions)
+        may_fetch = now >= member.retry_ms and not self.awaits(protocol.OffsetFetchRequest)
+        requested = [request.partitions for request in member.requests if type(request) is protocol.OffsetFetchRequest]
+        unrequested = missing & ~reduce(or_, requested, 0)
+        MEMBERS_BEGIN_AT_COMMITTED_OFFSETS.require(
+            not (may_fetch and unrequested), "it does not fetch the offsets that it lacks"
+        )
+        note_convention("what it fetches offsets for", requested, [missing] if missing and may_fetch else [])
+
+    def check_commits(self, processed: list[PartitionOffset], now: int) -> None:
+        member = self.member
+        commits = (request for request in member.requests if isinstance(request, protocol.OffsetCommitRequest))
+        sent = [offset for request in commits for offset in request.offsets]
+        is_awaiting = self.awaits(protocol.OffsetCommitRequest)
+        if member.revoking:
+            REVOCATIONS_END.require(is_awaiting or sent, "it has paused partitions, and no commit is under way")
+            revoking_ms = 0 if self.revoking_since_ms is None else now - self.revoking_since_ms
+            is_in_time = revoking_ms < longest_ms(member.settings.max_poll_interval_ms)
+            REVOCATIONS_END.require(is_awaiting or is_in_time, "it commits beyond its timeout")
+            # The step that begins a revocation may commit although an older commit is under way.
+            began_in_earlier_step = self.revoking_since_ms is not None
+            is_repetition = sent and is_awaiting and began_in_earlier_step
+            REQUESTS_DO_NOT_OVERTAKE.require(not is_repetition, "it repeats a commit that is under way")
+            self.commit_due_ms = None
+            return
+        self.check_auto_commit(processed, sent, now)
+
+    def check_auto_commit(self, processed: list[PartitionOffset], sent: list[PartitionOffset], now: int) -> None:
+        """A member may commit what it has processed at any time, and must once that has waited for an interval."""
+        settings = self.member.settings
+        allowed = processed if settings.enable_auto_commit else []
+        MEMBERS_COMMIT_AT_THEIR_INTERVAL.require(
+            set(allowed).issuperset(sent), f"it commits {sent}, and has processed {allowed}"
+        )
+        unsent = [
+            offset for offset in allowed if offset.offset != self.confirmed.get(offset.partition) and offset not in sent
+        ]
+        if not unsent:
+            self.commit_due_ms = None
+            return
+        if self.commit_due_ms is None:
+            self.commit_due_ms = now + longest_ms(settings.auto_commit_interval_ms)
+        may_wait = now < self.commit_due_ms or self.awaits(protocol.OffsetCommitRequest)
+        MEMBERS_COMMIT_AT_THEIR_INTERVAL.require(may_wait, f"it has not committed {unsent} for auto.commit.interval.ms")
+
+    # -- heartbeats
+
+    def heartbeat(self, now: int) -> None:
+        member = self.member
+        has_hung = now - self.polled_ms > member.settings.max_poll_interval_ms
+        must_leave = now - self.polled_ms > longest_ms(member.settings.max_poll_interval_ms)
+        if isinstance(member, ConsumerProtocolMember):
+            leaves = must_leave and member.generation != protocol.JOINS
+            must_send = not member.has_left and (leaves or not self.awaits(ConsumerGroupHeartbeatRequest))
+        else:
+            assert isinstance(member, ClassicMember)
+            leaves = must_leave
+            is_member = member.stage in (Stage.SYNCING, Stage.ASSIGNED, Stage.STABLE) and member.refusal is None
+            must_send = is_member and not self.awaits(protocol.HeartbeatRequest)
+        is_due = must_send and not member.is_closed
+        member.heartbeat(now)
+        does_leave = any(map(is_leave, member.requests))
+        MEMBERS_SEND_HEARTBEATS_OR_LEAVE.require(bool(member.requests) or not is_due, "it sends no heartbeat")
+        MEMBERS_SEND_HEARTBEATS_OR_LEAVE.require(has_hung or not does_leave, "it leaves although its application polls")
+        MEMBERS_SEND_HEARTBEATS_OR_LEAVE.require(
+            does_leave or not (is_due and leaves), "it stays although its application hangs"
+        )
+        note_convention("the number of its requests", len(member.requests), int(is_due or does_leave))
+
+    # -- responses
+
+    def respond(self, correlation_id: int, response: Response | None, now: int) -> None:
+        member = self.member
+        request = member.awaited[correlation_id]
+        positions_before = positions_of(member)
+        is_open = not member.is_closed
+        is_elsewhere = response is None or response.error in OTHER_COORDINATOR
+        member.needs_coordinator = False
+        if response is None:
+            member.give_up(correlation_id, now)
+        else:
+            member.handle_response(correlation_id, response, now)
+        must_look = is_open and is_elsewhere
+        MEMBERS_LOOK_FOR_COORDINATORS.require(
+            member.needs_coordinator or not must_look, "it does not look for its coordinator"
+        )
+        note_convention("whether it looks for its coordinator", member.needs_coordinator, must_look)
+        if must_look and response is not None:
+            backoff_ms = member.retry_ms - now
+            usual_ms = member.settings.retry_backoff_ms
+            MEMBERS_LOOK_FOR_COORDINATORS.require(
+                backoff_ms <= SLACK * usual_ms + GRACE_MS, f"it backs off for {backoff_ms} ms"
+            )
+            note_convention("its backoff", backoff_ms, usual_ms)
+        error = Error.NETWORK_EXCEPTION if response is None else response.error
+        if isinstance(request, protocol.OffsetCommitRequest):
+            self.note_commit(request, error)
+        elif isinstance(response, protocol.OffsetFetchResponse):
+            staying = set(partitions_of(member.owned & ~member.revoking))
+            new_positions = {
+                offset.partition: offset for offset in response.offsets if offset.partition in staying and not error
+            }
+            MEMBERS_BEGIN_AT_COMMITTED_OFFSETS.require_equal(
+                "its positions", positions_of(member), new_positions | positions_before
+            )
+
+    def note_commit(self, request: protocol.OffsetCommitRequest, error: Error) -> None:
+        for partition, offset, _ in request.offsets:
+            if error:
+                self.confirmed.pop(partition, None)  # it no longer knows what is committed
+            else:
+                self.confirmed[partition] = max(self.confirmed.get(partition, offset), offset)

@@ -1,0 +1,136 @@
+"""Members of a share group acquire and acknowledge the records of one partition, while leader and coordinator change.
+
+Source: KIP-932.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from logproof.checkers.environment.scale import INT32
+from logproof.checkers.reference.harness import Harness
+from logproof.checkers.reference.leader_log import LeaderLog
+from logproof.checkers.reference.rebalancing.rules import (
+    CONFIRMED_RECORDS_STAY_DONE,
+    FREE_RECORDS_ARE_ACQUIRED,
+    ONLY_THE_LEADER_STORES_A_STATE,
+)
+from logproof.checkers.results.conventions import note_convention
+from logproof.checkers.results.time_bounds import longest_ms
+from logproof.checkers.simulator.bugs import bugs_of
+from logproof.model.protocol import Error, RequestId, ShareGroupStateRequest
+from logproof.model.share.coordinator import ShareCoordinator
+from logproof.model.share.share_partition import Lock, SharePartition
+
+STEPS: Final = 60
+LOCK_MS: Final = 10
+REQUEST_ID: Final = RequestId(client=0, correlation_id=0)
+
+
+class ShareStateDriver:
+    """Plays the members and the brokers. The coordinator's log commits each record at once."""
+
+    def __init__(self, harness: Harness) -> None:
+        self.choices = harness.choices
+        self.announce = harness.announce
+        self.domains = harness.domains
+        scale = harness.scale
+        self.switches = bugs_of(harness.bug).share
+        self.records_max = scale.count("records of a poll", self.domains.number(3, "records", high=256), above=4096)
+        self.lock_ms = self.domains.number(LOCK_MS, "duration of a lock in ms")
+        self.now = scale.first_ms(approach=20)
+        first_offset = scale.first_offset()
+        self.offsets = range(first_offset, first_offset + 8 * self.records_max)
+        self.log = LeaderLog(first_offset)
+        self.coordinator = ShareCoordinator(0, self.log, self.switches)
+        self.share = SharePartition(scale.first("leader epoch", INT32), self.now)
+        self.confirmed = set[int]()
+        self.held: dict[Lock, tuple[int, ...]] = {}
+        """The offsets of each poll whose lock has not ended."""
+        self.latest_unlock_ms: dict[int, int] = {}
+        """For each offset that was acquired, by when its lock must have ended."""
+        self.polls = 0
+
+    def run(self) -> None:
+        self.fail_over()
+        self.elect()
+        weights = {self.acquire: 6, self.acknowledge: 5, self.wait: 2, self.elect: 1, self.fail_over: 1}
+        for _ in range(STEPS):
+            self.choices.pick_by_weight(weights, "step")()
+
+    def store(self, leader_epoch: int, acknowledged: tuple[int, ...] = ()) -> None:
+        request = ShareGroupStateRequest("s", 0, leader_epoch, self.offsets.start, acknowledged)
+        error = self.coordinator.handle(REQUEST_ID, request, self.now)
+        expected = Error.NONE if leader_epoch == self.share.leader_epoch else Error.FENCED_LEADER_EPOCH
+        ONLY_THE_LEADER_STORES_A_STATE.require_equal(
+            f"the error for the leader of epoch {leader_epoch}", error.name, expected.name
+        )
+        self.log.high_watermark = self.log.end_offset
+        for _, response in self.coordinator.take_responses():
+            self.share.learn(response.start_offset, response.acknowledged)
+
+    def acquire(self) -> None:
+        self.polls += 1
+        lock = Lock(member=self.polls, end_ms=self.now + self.lock_ms)
+        count = self.choices.between(1, self.records_max, "records")
+        self.announce(f"member {lock.member} asks for {count} records")
+        acquired = self.share.acquire(lock, count, self.offsets.stop, self.now)
+        CONFIRMED_RECORDS_STAY_DONE.require_equal(
+            "the confirmed offsets that it gets", sorted(self.confirmed.intersection(acquired)), []
+        )
+        self.check_acquired(acquired, count)
+        self.held[lock] = acquired
+        self.latest_unlock_ms |= dict.fromkeys(acquired, self.now + longest_ms(self.lock_ms))
+
+    def check_acquired(self, acquired: tuple[int, ...], count: int) -> None:
+        taken = self.confirmed.union(*self.held.values())
+        free = [offset for offset in self.offsets if offset not in taken]
+        note_convention("the offsets that it gets", list(acquired), free[:count])
+        FREE_RECORDS_ARE_ACQUIRED.require_equal("the offsets that are not free", sorted(set(acquired) - set(free)), [])
+        FREE_RECORDS_ARE_ACQUIRED.require(len(acquired) <= count, f"it gets {len(acquired)} records")
+        # A leader may limit the records in flight, and may keep a lock for a little longer. It leaves no record out.
+        long_free = [offset for offset in free if self.latest_unlock_ms.get(offset, self.now) <= self.now]
+        oldest = next((offset for offset in self.offsets if offset not in self.confirmed), self.offsets.stop)
+        end = max((oldest, *acquired))
+        skipped = {offset for offset in long_free if offset <= end}.difference(acquired)
+        FREE_RECORDS_ARE_ACQUIRED.require_equal("the free offsets that it does not get", sorted(skipped), [])
+
+    def acknowledge(self) -> None:
+        if not self.held:
+            return
+        lock = self.choices.pick(list(self.held), "member")
+        held = self.held.pop(lock)
+        offsets = self.domains.subset(held, held, "acknowledged records")
+        if rest := tuple(sorted(set(held).difference(offsets))):
+            self.held[lock] = rest
+        accepts = not self.choices.happens("a release", once_in=5)
+        self.announce(f"member {lock.member} {'accepts' if accepts else 'releases'} {len(offsets)} of its records")
+        FREE_RECORDS_ARE_ACQUIRED.require(
+            self.share.is_held_by(lock.member, offsets), "it has lost them before its lock has ended"
+        )
+        if accepts:
+            self.share.hold(offsets)
+            self.store(self.share.leader_epoch, offsets)
+            self.confirmed.update(offsets)
+        self.share.release(offsets)
+        self.latest_unlock_ms |= dict.fromkeys(offsets, self.now)
+
+    def wait(self) -> None:
+        self.now += self.domains.pick((1, self.lock_ms - 1, longest_ms(self.lock_ms)), "time in ms")
+        self.announce(f"the time is {self.now} ms")
+        self.held = {lock: offsets for lock, offsets in self.held.items() if self.now < lock.end_ms}
+
+    def elect(self) -> None:
+        self.announce("another leader reads the state")
+        self.share = SharePartition(self.share.leader_epoch + 1, self.now)
+        self.held.clear()
+        self.latest_unlock_ms.clear()
+        self.store(self.share.leader_epoch)
+
+    def fail_over(self) -> None:
+        self.announce("another coordinator loads the log")
+        self.coordinator = ShareCoordinator(self.coordinator.epoch + 1, self.log, self.switches)
+        self.coordinator.load(len(self.log.batches))
+        if self.log.batches:
+            self.announce("the former leader asks for the state")
+            self.store(self.share.leader_epoch - 1)

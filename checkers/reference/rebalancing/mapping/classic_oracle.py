@@ -1,0 +1,38 @@
+"""The spec `classic_group_offsets` as the checker of groups of the classic protocol, at bounds that no run reaches."""
+
+from __future__ import annotations
+
+from copy import copy
+from functools import cache
+from typing import Final
+
+from logproof.checkers.oracle.oracle import Oracle
+from logproof.checkers.reference.rebalancing.mapping.consumer_oracle import MEMBERS, PARTITIONS, bounds_of_offsets
+from logproof.specs.rebalancing import classic_group_offsets
+from logproof.specs.rebalancing.classic import with_offsets
+
+GENERATIONS: Final = 2000
+INSTANCES: Final = 5
+
+
+@cache
+def oracle_of_both(partitions: int, *, is_large: bool) -> Oracle:
+    """The spec with room for every run. What it says of disturbances only limits a search."""
+    bounds = {
+        "members": MEMBERS,
+        "partitions": partitions,
+        "max_generation": GENERATIONS,
+        "max_disturbances": 1_000_000,
+        "instances": INSTANCES,
+        **bounds_of_offsets(is_large=is_large),
+    }
+    return Oracle(classic_group_offsets.SPEC, bounds, with_offsets.HISTORY, checks_properties=True)
+
+
+@cache
+def classic_oracle(partitions: int = PARTITIONS, *, is_cooperative: bool, is_large: bool = False) -> Oracle:
+    """The spec that checks eager or cooperative groups. Only the initial state differs."""
+    oracle = copy(oracle_of_both(partitions, is_large=is_large))
+    oracle.initial = oracle.initial.copy()
+    oracle.initial[oracle.places["is_cooperative",]] = is_cooperative
+    return oracle

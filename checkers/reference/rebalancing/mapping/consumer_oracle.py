@@ -1,0 +1,45 @@
+"""The spec `consumer_group_offsets` as the checker of groups of KIP-848, at bounds that no run reaches."""
+
+from __future__ import annotations
+
+from functools import cache
+from typing import Final
+
+from logproof.checkers.oracle.oracle import Oracle
+from logproof.checkers.reference.offsets.mapping.offset_states import FEW_COMMITS, MANY_COMMITS, UNLIMITED
+from logproof.model.group.coordinator.consumer_group import FIRST_EPOCH
+from logproof.specs.rebalancing import consumer_group_offsets
+from logproof.specs.rebalancing.consumer import with_offsets
+
+MEMBERS: Final = 60
+"""How many member ids there may be."""
+PARTITIONS: Final = 4
+"""How many partitions a simulated group has."""
+EPOCHS: Final = 2000
+INSTANCES: Final = 8
+"""How many instance ids there may be."""
+
+
+def bounds_of_offsets(*, is_large: bool) -> dict[str, int]:
+    """As much room for the offsets of one partition as their own journal has."""
+    return {"reading": 1} | UNLIMITED | (MANY_COMMITS if is_large else FEW_COMMITS)
+
+
+@cache
+def consumer_oracle(max_size: int = 0, partitions: int = PARTITIONS, *, is_large: bool = False) -> Oracle:
+    """The spec with room for every run, for groups that may have this many members; 0: no limit.
+
+    What the spec says of disturbances only limits a search.
+    """
+    bounds = {
+        "members": MEMBERS,
+        "partitions": partitions,
+        "max_epoch": EPOCHS,
+        "max_disturbances": 100_000,
+        "first_epoch": FIRST_EPOCH,
+        "instances": INSTANCES,
+        "late_names": 1,
+        "max_size": max_size,
+        **bounds_of_offsets(is_large=is_large),
+    }
+    return Oracle(consumer_group_offsets.SPEC, bounds, with_offsets.HISTORY, checks_properties=True)

@@ -1,0 +1,216 @@
+"""Lets `specs.rebalancing.consumer` check a step of a coordinator whose consumers are not known.
+
+The spec gets a consumer that has sent just the request. It has no subscriptions, so the assignor is free to leave out
+partitions.
+
+Left out: the log of the group.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from typing import Any, Final, NamedTuple
+
+from logproof.checkers.oracle.single_step import NO_LIMIT, Ids, Refused, SmallSpec
+from logproof.checkers.reference.rebalancing.mapping.consumer_states import Move
+from logproof.model.group.coordinator.consumer_group import FIRST_EPOCH, ConsumerGroup
+from logproof.model.group.partitions import PartitionSet, partitions_of
+from logproof.model.protocol import JOINS, LEAVES_FOR_A_WHILE
+from logproof.specs.language import NONE
+from logproof.specs.rebalancing.consumer import coordinator, joining, protocol, state
+
+SPEC: Final = SmallSpec(
+    protocol.SPEC,
+    {"max_epoch": NO_LIMIT, "commits": 0},
+    ("epoch", "joined", "target", "away", "members", "responses"),
+    "commit_checked_by_epoch_alone",  # as in Apache Kafka
+)
+ASSIGN: Final = "coordinator_assign"
+
+
+class Member(NamedTuple):
+    """A member as its coordinator knows it."""
+
+    number: int
+    instance: int | None
+    epoch: int
+    previous_epoch: int
+    assigned: PartitionSet
+    pending_revocation: PartitionSet
+    target: PartitionSet
+    since: tuple[tuple[int, int], ...]
+    """Each of its partitions, with the epoch in which it was assigned."""
+
+
+class Snapshot(NamedTuple):
+    """A group at one moment."""
+
+    epoch: int = FIRST_EPOCH
+    is_assigned: bool = True
+    members: tuple[Member, ...] = ()
+
+
+class Step(NamedTuple):
+    """An action with the members that are its arguments, what their heartbeat says, and the kind of its response."""
+
+    action: str
+    arguments: tuple[int, ...] = ()
+    instance: int | None = None
+    epoch: int | None = None
+    """None if there is no heartbeat."""
+    owned: PartitionSet = 0
+    response: int = state.NOTHING
+    move: Move | None = None
+    """The further arguments of a step that accepts a heartbeat."""
+
+
+def snapshot_of(group: ConsumerGroup) -> Snapshot:
+    """The group as it is now."""
+    members = tuple(
+        Member(
+            number=number,
+            instance=member.instance,
+            epoch=member.epoch,
+            previous_epoch=member.previous_epoch,
+            assigned=member.assigned,
+            pending_revocation=member.pending_revocation,
+            target=group.target.get(number, 0),
+            since=tuple(member.since.items()),
+        )
+        for number, member in group.members.items()
+    )
+    return Snapshot(group.epoch or FIRST_EPOCH, group.target_epoch == group.epoch, members)
+
+
+class Translation:
+    """The states of the spec for one step. Raises TooLarge."""
+
+    def __init__(self, before: Snapshot, step: Step, after: Snapshot, spec: SmallSpec = SPEC) -> None:
+        members = (*before.members, *after.members)
+        used = step.owned
+        for member in members:
+            used |= member.assigned | member.pending_revocation | member.target
+        self.ids = Ids((*(member.number for member in members), *step.arguments))
+        self.partitions = Ids(partitions_of(used))
+        self.instances = Ids((*(member.instance for member in members), step.instance))
+        self.instance = spec.at(max(self.ids.bound, self.instances.bound), self.partitions.bound)
+
+    def set_of(self, partitions: PartitionSet) -> int:
+        """Partitions as the spec has them."""
+        return self.partitions.set_of(partitions_of(partitions))
+
+    def state_of(self, group: Snapshot) -> Any:
+        """A group without consumers."""
+        s: Any = self.instance.struct.default()
+        s.epoch = group.epoch
+        s.joined = self.ids.set_of(member.number for member in group.members)
+        s.away = self.ids.set_of(member.number for member in group.members if member.epoch == LEAVES_FOR_A_WHILE)
+        s.unassigned = 0 if group.is_assigned else (1 << self.partitions.bound) - 1
+        for member in group.members:
+            spec_member = s.members[self.ids[member.number]]
+            spec_member.epoch = max(member.epoch, 0)
+            spec_member.previous_epoch = max(member.previous_epoch, 0)
+            spec_member.assigned = self.set_of(member.assigned)
+            spec_member.pending_revocation = self.set_of(member.pending_revocation)
+            spec_member.instance_id = self.instances.or_zero(member.instance)
+            for partition, epoch in member.since:
+                if ((member.assigned | member.pending_revocation) >> partition) & 1:
+                    spec_member.assignment_epochs[self.partitions[partition]] = epoch
+            for partition in partitions_of(member.target):
+                s.target[self.partitions[partition]] = self.ids[member.number]
+        return s
+
+    def send(self, s: Any, step: Step) -> None:
+        """Let a heartbeat be on its way."""
+        index = self.ids[step.arguments[0]]
+        heartbeat = s.heartbeats[index]
+        heartbeat.is_sent = True
+        heartbeat.epoch = step.epoch
+        heartbeat.owned = self.set_of(step.owned)
+        s.consumers[index].instance_id = self.instances.or_zero(step.instance)
+        if step.epoch == JOINS:  # a consumer that comes back keeps its member id; the spec would give it another one
+            s.away &= ~(1 << index)
+
+    def arguments_of(self, step: Step) -> tuple[int, ...]:
+        """The arguments of a step as the spec has them."""
+        members = tuple(self.ids[argument] for argument in step.arguments)
+        if (move := step.move) is None:
+            return members
+        return *members, *move._replace(assigned=self.set_of(move.assigned), revoking=self.set_of(move.revoking))
+
+    def assign(self, s: Any, after: Snapshot) -> None:
+        """Let the assignor choose what it has chosen, after an epoch for each change of subscriptions or topics."""
+        while s.epoch < after.epoch:
+            SPEC.take(self.instance, s, "coordinator_begin_epoch")
+        for partition in range(self.partitions.bound):
+            s.target[partition] = NONE
+        for member in after.members:
+            for partition in partitions_of(member.target):
+                SPEC.take(self.instance, s, ASSIGN, self.partitions[partition], self.ids[member.number])
+
+
+def check_step(before: Snapshot, step: Step, after: Snapshot) -> None:
+    """Check that the spec's step leads from `before` to `after`. Raises Refused or TooLarge."""
+    states = Translation(before, step, after)
+    expected = states.state_of(before)
+    reached = states.state_of(after)
+    if step.epoch is not None:
+        states.send(expected, step)
+    if step.action == ASSIGN:
+        states.assign(expected, after)
+    else:
+        SPEC.take(states.instance, expected, step.action, *states.arguments_of(step))
+    if step.response != state.NOTHING:
+        index = states.ids[step.arguments[0]]
+        response = reached.responses[index]
+        member = reached.members[index]
+        response.kind = step.response
+        if step.response == state.ASSIGNED:
+            response.epoch = member.epoch
+            response.assigned = member.assigned
+    for remaining in after.members:
+        member = expected.members[states.ids[remaining.number]]
+        for partition in range(states.partitions.bound):  # the epoch of a partition that is gone means nothing
+            if not ((member.assigned | member.pending_revocation) >> partition) & 1:
+                member.assignment_epochs[partition] = 0
+    SPEC.compare(states.instance, reached, expected)
+
+
+def check_needs_room(group: Snapshot, step: Step) -> None:
+    """Check that the spec lets a full group refuse a consumer. Raises Refused or TooLarge."""
+    states = Translation(group, step, group)
+    s = states.state_of(group)
+    states.send(s, step)
+    if states.instance.rebind(joining.is_returning)(s, states.ids[step.arguments[0]]):
+        raise Refused("a static member that returns is refused, although it has a place in the group")
+
+
+def check_commit(group: Snapshot, member: int, epoch: int, partitions: PartitionSet) -> None:
+    """Check that the spec allows a commit that the coordinator has accepted. Raises Refused or TooLarge."""
+    if epoch == LEAVES_FOR_A_WHILE and any((other.number, other.epoch) == (member, epoch) for other in group.members):
+        return  # to Apache Kafka, this is the epoch of a static member that is away; the spec has none for it
+    states = Translation(group, Step("", (member,), owned=partitions), group)
+    s = states.state_of(group)
+    may_commit = states.instance.rebind(coordinator.may_commit)
+    epoch = epoch or 1  # to the spec, 0 is no epoch; but a static member that is back has had its partitions since 0
+    if not all(
+        may_commit(s, states.ids[member], epoch, states.partitions[partition])
+        for partition in partitions_of(partitions)
+    ):
+        raise Refused(f"a commit is accepted from a member that has not had its partitions since epoch {epoch}")
+
+
+def member_may_commit(
+    member_epoch: int, assignment_epochs: Mapping[int, int], epoch: int, partitions: Iterable[int]
+) -> bool:
+    """Whether a coordinator must accept a member's commit. `assignment_epochs` has the partitions that it holds.
+
+    At its current epoch, Apache Kafka lets a member commit any partition. The spec's members never try that.
+    """
+    if epoch >= member_epoch:
+        return epoch == member_epoch
+    accepts_commit = SPEC.at(1, 1).rebind(coordinator.accepts_commit)
+    return all(
+        accepts_commit(epoch, member_epoch, partition in assignment_epochs, assignment_epochs.get(partition, 0))
+        for partition in partitions
+    )

@@ -1,0 +1,201 @@
+"""The specs of groups as checkers of a coordinator alone, for consumers whose inner state nobody sees.
+
+Each step is checked by itself: the spec takes it from the group as it was before, and must come to the same group and
+the same responses. Whoever carries requests to the coordinator tells the checker of them.
+
+Left out: the first step that a timer causes after another broker has taken over the group; commits in transactions.
+"""
+
+# ruff: noqa: ARG002 - the observer gets more arguments than the specs need
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import lru_cache
+from typing import Any, NamedTuple
+
+from logproof.checkers.oracle.single_step import Refused, TooLarge
+from logproof.checkers.reference.rebalancing.mapping import classic_step, consumer_step
+from logproof.checkers.reference.rebalancing.mapping.consumer_states import ACCEPT_HEARTBEAT, RESPONSES, move_of
+from logproof.model.cluster.observer import GroupObserver
+from logproof.model.group.coordinator.consumer_group import ConsumerGroup
+from logproof.model.group.coordinator.generations import Generations, MemberRequests
+from logproof.model.group.partitions import set_of
+from logproof.model.protocol import (
+    ConsumerGroupHeartbeatRequest,
+    Error,
+    JoinGroupRequest,
+    OffsetCommitRequest,
+    Request,
+    RequestId,
+    SyncGroupRequest,
+)
+from logproof.specs.rebalancing.consumer.state import FENCED
+
+Group = Generations | ConsumerGroup
+Snapshot = classic_step.Snapshot | consumer_step.Snapshot
+
+
+@lru_cache(maxsize=1024)
+def problem_of(check: Callable[..., None], *arguments: Any) -> str:
+    """What a checker refuses, if anything. Most steps are heartbeats that repeat. Raises TooLarge."""
+    try:
+        check(*arguments)
+    except Refused as error:
+        return str(error)
+    return ""
+
+
+def snapshot_of(group: Group) -> Snapshot:
+    """A group as it is now."""
+    return consumer_step.snapshot_of(group) if isinstance(group, ConsumerGroup) else classic_step.snapshot_of(group)
+
+
+class Observation(NamedTuple):
+    """A group, and what it was when the checker last saw it."""
+
+    group: Group
+    snapshot: Snapshot
+
+
+class CoordinatorChecker(GroupObserver):
+    """The checker of one group."""
+
+    def __init__(self) -> None:
+        self.steps = 0
+        """How many steps the spec has accepted."""
+        self.wrong: list[str] = []
+        """Why the spec has refused each of the other steps."""
+        self.was_too_large = False
+        """Whether steps were not checked, because the group had more members or partitions than the specs."""
+        self._request: Request | None = None
+        self._last: Observation | None = None
+
+    def see(self, group: Group | None, request: Request | None) -> None:
+        """A request is about to reach a coordinator, or (None) has done so. It has this group, or none yet."""
+        self._request = request
+        self._last = None if group is None else Observation(group, snapshot_of(group))
+
+    def undo(self) -> None:
+        """The coordinator has rolled the group back, so the last snapshot is outdated."""
+        self._last = None
+
+    def _check(self, check: Callable[..., None], *arguments: Any) -> None:
+        try:
+            if problem := problem_of(check, *arguments):
+                self.wrong.append(problem)
+            else:
+                self.steps += 1
+        except TooLarge:
+            self.was_too_large = True
+
+    def _step(self, group: Group, step: classic_step.Step | consumer_step.Step) -> None:
+        last = self._last
+        after = snapshot_of(group)
+        self._last = Observation(group, after)
+        is_known = last is not None and last.group is group
+        if is_known or self._request is not None:  # an unknown group was created by this request
+            check = consumer_step.check_step if isinstance(group, ConsumerGroup) else classic_step.check_step
+            before = last.snapshot if last and is_known else type(after)()
+            self._check(check, before, step, after)
+
+    def accept_commit(self, request_id: RequestId) -> None:
+        """Anybody may commit for a group without members, if no generation is named."""
+        request = self._request
+        group = self._last.snapshot if self._last else classic_step.Snapshot()
+        if not isinstance(request, OffsetCommitRequest) or (request.generation < 0 and not group.members):
+            return
+        if isinstance(group, consumer_step.Snapshot):
+            partitions = set_of(offset.partition for offset in request.offsets)
+            self._check(consumer_step.check_commit, group, request.member_id, request.generation, partitions)
+        else:
+            self._check(classic_step.check_commit, group, request.member_id, request.generation)
+
+    # -- KIP-848
+
+    def _heartbeat(self, action: str, *members: int) -> consumer_step.Step:
+        request = self._request
+        assert isinstance(request, ConsumerGroupHeartbeatRequest)
+        return consumer_step.Step(action, members, request.instance_id, request.member_epoch, request.owned)
+
+    def add_member(self, group: ConsumerGroup, member: int) -> None:
+        """A member has joined."""
+        self._step(group, self._heartbeat("coordinator_add_member", member))
+
+    def assign(self, group: ConsumerGroup) -> None:
+        """The assignor has run."""
+        self._step(group, consumer_step.Step(consumer_step.ASSIGN))
+
+    def fence(self, group: ConsumerGroup, member: int) -> None:
+        """A member is gone."""
+        self._step(group, consumer_step.Step("coordinator_fence", (member,)))
+
+    def handle_heartbeat(self, group: ConsumerGroup, member: int, error: Error) -> None:
+        """A heartbeat got a response. The refusal of a changed instance id is not checked, as the spec has none.
+
+        The spec of a single step has no limit on the size of a group.
+        """
+        if error is Error.GROUP_MAX_SIZE_REACHED:
+            if member in group.members or len(group.members) < group.settings.group_max_size:
+                self.wrong.append("a member is refused although its group has room for it")
+            step = self._heartbeat("coordinator_handle_heartbeat", member)
+            self._check(consumer_step.check_needs_room, snapshot_of(group), step)
+            return
+        step = self._heartbeat("coordinator_handle_heartbeat", member)._replace(response=RESPONSES.get(error, FENCED))
+        if error is Error.NONE:
+            step = step._replace(action=ACCEPT_HEARTBEAT, move=move_of(group.members[member], group.epoch))
+        current = group.members.get(member)
+        changes_instance = current is not None and step.instance not in (None, current.instance)
+        if not (error and changes_instance):
+            self._step(group, step)
+
+    def release_member(self, group: ConsumerGroup, member: int) -> None:
+        """A static member has left for a while. It may say so again."""
+        if self._last != (group, snapshot_of(group)):
+            self._step(group, consumer_step.Step("coordinator_release_member", (member,)))
+
+    def return_member(self, group: ConsumerGroup, old: int, new: int) -> None:
+        """A static member is back."""
+        self._step(group, self._heartbeat("coordinator_replace_member", new, old))
+
+    # -- the classic protocol
+
+    def _join(self, group: Generations, action: str, *members: int, has_response: bool) -> classic_step.Step:
+        request = self._request
+        assert isinstance(request, JoinGroupRequest)
+        claims = classic_step.claims_of(group, request.owned, request.generation)
+        responded_to = members[:1] if has_response else ()
+        return classic_step.Step(action, members, responded_to, request.instance_id, claims=claims)
+
+    def handle_join(self, group: Generations, member: int) -> None:
+        """A member waits for the next generation."""
+        self._step(group, self._join(group, "coordinator_handle_join", member, has_response=False))
+
+    def respond_to_join(self, group: Generations, member: int, join_request: RequestId) -> None:
+        """A member was sent the current generation again."""
+        self._step(group, self._join(group, "coordinator_handle_join", member, has_response=True))
+
+    def replace_member(self, group: Generations, old: int, new: int, join_request: RequestId | None) -> None:
+        """A static member has another member id."""
+        assert isinstance(self._request, JoinGroupRequest)
+        step = self._join(group, "coordinator_replace_member", new, old, has_response=join_request is not None)
+        self._step(group, step._replace(changes_protocol=self._request.changes_protocol))
+
+    def complete_join(self, group: Generations, requests: MemberRequests) -> None:
+        """The next generation has begun."""
+        self._step(
+            group,
+            classic_step.Step("coordinator_complete_join", (group.leader,), tuple(member for member, _ in requests)),
+        )
+
+    def handle_sync(self, group: Generations, member: int, requests: MemberRequests) -> None:
+        """A member has asked for its assignment."""
+        request = self._request
+        assert isinstance(request, SyncGroupRequest)
+        step = classic_step.Step("coordinator_handle_sync", (member,), tuple(member for member, _ in requests))
+        given = tuple((request.assignments or {}).items())
+        self._step(group, step._replace(generation=request.generation, assignments=given))
+
+    def expel(self, group: Generations, member: int) -> None:
+        """A member is gone."""
+        self._step(group, classic_step.Step("coordinator_expel", (member,)))

@@ -1,0 +1,176 @@
+"""What a share group does in a partition, as a journal of steps and writes in `specs.rebalancing.share_partition`.
+
+The writes of a step are the records in which a leader's memory differs from what it was after its last step.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence, Sized
+from functools import cache
+from typing import Final, NamedTuple
+
+from logproof.checkers.oracle.oracle import Array, Oracle
+from logproof.checkers.oracle.spec_checker import Journal
+from logproof.model.cluster.partition import Partition
+from logproof.model.events import NEVER
+from logproof.model.protocol import Error, ShareAcknowledgeRequest, ShareFetchRequest, ShareGroupStateResponse
+from logproof.model.share.coordinator import Snapshot
+from logproof.model.share.share_partition import Lock, ShareObserver, SharePartition
+from logproof.specs.language import NONE
+from logproof.specs.language.schema import MAX_VALUES
+from logproof.specs.rebalancing import share_partition as spec
+
+OFFSETS: Final = 1024
+"""How many records a partition may have, unless it has more than three replicas."""
+EARLIEST_MS: Final = -(1 << 29)
+"""The spec counts time from here, since clocks may jump back."""
+RECORD_COLUMNS: Final = 4
+"""The fields of a record in a leader's memory."""
+LEADER_COLUMNS: Final = 2
+"""The fields of a leader before its records: its epoch and the start offset."""
+NO_WRITES: Final = 0
+
+
+def offsets_for(replicas: int) -> int:
+    """For how many records the spec has room. The memories of all leaders share `MAX_VALUES`."""
+    return min(OFFSETS, (MAX_VALUES // replicas - LEADER_COLUMNS) // RECORD_COLUMNS)
+
+
+@cache
+def share_oracle(replicas: int) -> Oracle:
+    """The spec for partitions with this many replicas. Only the memory of leaders is compared."""
+    return Oracle(spec.SPEC, {"replicas": replicas, "offsets": offsets_for(replicas)}, spec.HISTORY)
+
+
+def fields_of(lock: Lock | None) -> tuple[int, int, int]:
+    """A lock as the spec has it: the state of the record, the member, and when the lock expires."""
+    if lock is None:
+        return spec.AVAILABLE, 0, 0
+    if lock.end_ms == NEVER:
+        return spec.HELD, lock.member, 0
+    return spec.ACQUIRED, lock.member, lock.end_ms - EARLIEST_MS
+
+
+class ReplicaView(NamedTuple):
+    """What a broker knows of the partition."""
+
+    leader_epoch: int
+    """NONE unless it leads."""
+    log_start_offset: int
+    readable_end: int
+    """Up to where members may read."""
+
+
+class ShareStates(ShareObserver, Journal):
+    """Writes the journal of a group in a partition."""
+
+    def __init__(self, partition: Partition, events: Sized = ()) -> None:
+        Journal.__init__(self, share_oracle(max(len(partition.replicas), 3)), events)
+        assert partition.settings.share is not None
+        self.partition = partition
+        self.settings = partition.settings.share
+        self.brokers = list(partition.replicas)
+        self.offsets = offsets_for(len(self.brokers))
+        self.shares: dict[int, SharePartition] = {}
+        """For each broker, its last memory of the group."""
+        self.reported = {broker: (dict[int, Lock](), set[int]()) for broker in self.brokers}
+        """For each broker, the locks and the acknowledged offsets that the journal has."""
+        self.versions: dict[tuple[int, tuple[int, ...]], int] = {}
+        """The last version of the group's state with each start offset and acknowledgements."""
+        self.version = 0
+        self.removed_before = 0
+
+    def has_room(self, offset: int) -> bool:
+        """Stop unless the spec has an offset. Returns whether the journal goes on."""
+        if offset >= self.offsets:
+            self.stopped = self.stopped or "a share group reads more records of a partition than its spec has"
+        return not self.stopped
+
+    def name_offsets(self, offsets: Iterable[int], name: int) -> None:
+        """Append the steps that mark offsets as accepted or released, one for each run of consecutive offsets."""
+        offset_set = set(offsets)
+        firsts = sorted(offset for offset in offset_set if offset - 1 not in offset_set)
+        lasts = sorted(offset for offset in offset_set if offset + 1 not in offset_set)
+        for first, last in zip(firsts, lasts, strict=True):
+            if self.has_room(last):
+                self.add((self.oracle.numbers["name_offsets"], first, last + 1, name, NO_WRITES))
+
+    def write(self, action: str, broker: int, *arguments: int) -> None:
+        """Append a step of a leader."""
+        share = self.shares[broker]
+        replica = self.brokers.index(broker)
+        locks, acknowledged = self.reported[broker]
+        changed = {offset for offset, _ in locks.items() ^ share.locks.items()} | (acknowledged ^ share.acknowledged)
+        if not self.has_room(max((share.start_offset, *changed))):
+            return
+        column = self.oracle.places["leaders", replica, "leader_epoch"]
+        step = [self.oracle.numbers[action], replica, *arguments, 1 + len(changed)]
+        step += column, LEADER_COLUMNS, share.leader_epoch, share.start_offset
+        for offset in sorted(changed):
+            record_column = column + LEADER_COLUMNS + RECORD_COLUMNS * offset
+            step += record_column, RECORD_COLUMNS, *fields_of(share.locks.get(offset))
+            step.append(offset in share.acknowledged)
+        self.reported[broker] = dict(share.locks), set(share.acknowledged)
+        self.add(step)
+
+    def view(self, broker: int) -> ReplicaView:
+        """What a broker knows of the partition now."""
+        replica = self.partition.replicas[broker]
+        is_read_committed = self.settings.isolation_level == "read_committed"
+        end = replica.last_stable_offset if is_read_committed else replica.high_watermark
+        self.has_room(end)  # stops the journal if it has none
+        leader_epoch = replica.state.leader_epoch if replica.leads else NONE
+        return ReplicaView(leader_epoch, replica.log.start_offset, end)
+
+    def commit(self, stored: Snapshot) -> None:
+        """The next record of the group's state is committed."""
+        self.version += 1
+        self.versions[stored.start_offset, stored.acknowledged] = self.version
+        self.name_offsets(stored.acknowledged, spec.ACCEPTED)
+        if self.has_room(stored.start_offset):
+            arguments = stored.leader_epoch, stored.start_offset, self.removed_before
+            self.add((self.oracle.numbers["coordinator_commit"], *arguments, NO_WRITES))
+
+    def begin(self, broker: int, share: SharePartition) -> None:
+        """A leader starts over with an empty state of the group."""
+        view = self.view(broker)
+        self.shares[broker] = share
+        self.write("leader_begin", broker, view.leader_epoch, view.readable_end)
+
+    def learn(self, broker: int, _share: SharePartition, response: ShareGroupStateResponse) -> None:
+        """An error must change nothing. If it does, the next step shows."""
+        if not response.error:
+            self.write("leader_learn", broker, self.versions.get((response.start_offset, response.acknowledged), NONE))
+
+    def acquire(
+        self, broker: int, share: SharePartition, request: ShareFetchRequest, offsets: Sequence[int], now: int
+    ) -> None:
+        """The records of the response count only if they are those that the leader has locked.
+
+        A leader may hand out fewer records than the member asks for, but at least one if any is available.
+        """
+        epoch, log_start, end = self.view(broker)
+        earlier_locks, _ = self.reported[broker]
+        locked = sorted(offset for offset, _ in share.locks.items() - earlier_locks.items())
+        count = len(offsets) if list(offsets) == locked else NONE
+        time = now - EARLIEST_MS
+        expiry = time + self.settings.record_lock_duration_ms
+        limit = min(request.max_records, max(len(offsets), 1))
+        arguments = epoch, request.member_id, limit, count, log_start, end, time, expiry
+        self.write("leader_acquire", broker, *arguments)
+
+    def hold(self, broker: int, _share: SharePartition, request: ShareAcknowledgeRequest, error: Error) -> None:
+        """With the acknowledgement, a leader tells its coordinator what retention has removed."""
+        self.removed_before = max(self.removed_before, self.view(broker).log_start_offset)
+        self.name_offsets((*request.accepted, *request.gaps), spec.ACCEPTED)
+        self.name_offsets(request.released, spec.RELEASED)
+        self.write("leader_hold", broker, request.member_id, bool(error))
+
+    def confirm(self, broker: int, share: SharePartition, request: ShareAcknowledgeRequest, error: Error) -> None:
+        """A leader that has begun again holds none of the records, so the spec lets it confirm none."""
+        if share is self.shares[broker] or not error:
+            self.name_offsets((*request.accepted, *request.gaps), spec.ACCEPTED)
+            self.write("leader_confirm", broker, not error)
+
+    def full_row(self, _reported: Array) -> None:
+        """Each step writes all that has changed."""

@@ -1,0 +1,1 @@
+"""How the reference is checked for replication (REP) and waiting times (QUE)."""

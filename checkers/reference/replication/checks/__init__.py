@@ -1,0 +1,1 @@
+"""The checks of replication and waiting times that watch a run of the cluster."""

@@ -1,0 +1,192 @@
+"""The invariants of replication, on the logs of the brokers themselves.
+
+The spec refuses the first wrong step, whatever it would lead to. These properties say what users rely on, and hold
+whether or not the spec is right.
+
+Source: Gustafson's specs in TLA+ (StrongIsr); Ongaro and Ousterhout, Raft, 5.3.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_right
+from collections.abc import Iterator
+from dataclasses import replace
+from itertools import combinations
+
+from logproof.checkers.reference.log.rules import EQUAL_EPOCHS_HAVE_EQUAL_PREFIXES, LOGS_MATCH
+from logproof.checkers.reference.replication.rules import (
+    FENCED_BROKERS_ARE_NOT_IN_SYNC,
+    FOLLOWERS_HAVE_A_PREFIX,
+    HIGH_WATERMARK_NEVER_REGRESSES,
+    ISR_HAS_WHAT_LEADERS_EXPOSE,
+    LEADERS_HAVE_ACKNOWLEDGED_RECORDS,
+    ONE_LEADER_IN_EACH_EPOCH,
+    UNCLEAN_LEADERS_HAVE_A_TRUE_ISR,
+)
+from logproof.checkers.results.violation import Property, Violation, are_excused
+from logproof.checkers.simulator.check import Check
+from logproof.checkers.simulator.run import Run
+from logproof.model.cluster.messages import FetchRequest
+from logproof.model.cluster.partition import Partition
+from logproof.model.cluster.replica import Replica
+from logproof.model.log.records.encoded_batch import EncodedBatch
+
+
+class Replicas(Check):
+    """Looks at a partition when it commits, when a controller checks the sessions, and before it is deleted."""
+
+    def __init__(self, run: Run) -> None:
+        super().__init__(run)
+        self.leaders: dict[tuple[int, int], int] = {}
+        """The broker that was seen to lead each partition in each leader epoch."""
+        self.high_watermarks: dict[tuple[int, int, int], int] = {}
+        """The last one that was seen, by the partition, its leader, and the leader epoch."""
+        self.last_committed: dict[int, EncodedBatch] = {}
+        run.ledger.on_commit.append(self.note_commit)
+
+    def note_commit(self, partition: Partition, batch: EncodedBatch) -> None:
+        self.last_committed[partition.id] = batch
+        if not partition.is_deleted:
+            self.check_members(partition)
+
+    def hear_broker(self, _controller: int, _epoch: int, broker: int | None, _now: int) -> None:
+        if broker is None:  # the controller checks the sessions
+            for number in self.run.cluster.metadata.partitions:
+                self.check_all(self.run.cluster.partitions[number])
+                self.check_fencing(self.run.cluster.partitions[number])
+
+    def count_fetch(self, leader: Replica, request: FetchRequest, _now: int) -> None:
+        """The leader has asked for no further truncation. The last batch tells whether the logs agree up to there."""
+        self.check_high_watermark(leader)
+        follower = self.run.cluster.partitions[leader.partition].replicas[request.follower]
+        log = follower.log
+        is_current = follower.state.leader_epoch == leader.state.leader_epoch and log.end_offset == request.offset
+        if not is_current or not log.batches or log.end_offset <= max(log.intact_offset, leader.log.intact_offset):
+            return
+        epoch, end_offset = leader.log.end_of_epoch(log.last_epoch)
+        if FOLLOWERS_HAVE_A_PREFIX.fails_if(epoch != log.last_epoch or end_offset < log.end_offset):
+            record = f"offset {log.end_offset - 1} of epoch {log.last_epoch}"
+            self.report(
+                FOLLOWERS_HAVE_A_PREFIX,
+                follower,
+                f"it keeps {record}, which its leader, broker {leader.number}, does not have",
+            )
+
+    def check_high_watermark(self, leader: Replica) -> None:
+        term = leader.partition, leader.number, leader.state.leader_epoch
+        earlier = self.high_watermarks.get(term, 0)
+        self.high_watermarks[term] = leader.high_watermark
+        if earlier and HIGH_WATERMARK_NEVER_REGRESSES.fails_if(leader.high_watermark < earlier):
+            self.report(
+                HIGH_WATERMARK_NEVER_REGRESSES,
+                leader,
+                f"its high watermark has gone back from {earlier} to {leader.high_watermark}",
+            )
+
+    def elect_uncleanly(self, partition: Partition) -> None:
+        """Only this election may lose records. So a member of the ISR must not lack any for the next, clean one."""
+        state = partition.state
+        exposed = 0 if state.leader is None else partition.replicas[state.leader].high_watermark
+        for member in sorted(state.isr):
+            replica = partition.replicas[member]
+            if UNCLEAN_LEADERS_HAVE_A_TRUE_ISR.fails_if(replica.log.end_offset < exposed):
+                self.report(
+                    UNCLEAN_LEADERS_HAVE_A_TRUE_ISR, replica, f"it is in the ISR, and lacks offset {exposed - 1}"
+                )
+
+    def delete_partition(self, partition: Partition) -> None:
+        """No reader can notice a loss after this."""
+        self.check_all(partition)
+
+    def check_all(self, partition: Partition) -> None:
+        self.check_leaders(partition)
+        self.check_members(partition)
+        is_excused = are_excused(
+            (LOGS_MATCH, EQUAL_EPOCHS_HAVE_EQUAL_PREFIXES), self.run.ledger.broken_in(partition.id)
+        )
+        if not is_excused and not partition.state.topic.removes_records:
+            without_gaps = [replica for replica in partition.replicas.values() if replica.log.intact_offset == 0]
+            for one, other in combinations(without_gaps, 2):
+                self.compare_logs(one, other)
+                self.compare_prefixes(one, other)
+
+    def check_fencing(self, partition: Partition) -> None:
+        fenced = partition.state.isr & self.run.cluster.metadata.fenced
+        if FENCED_BROKERS_ARE_NOT_IN_SYNC.fails_if(fenced):
+            self.report(
+                FENCED_BROKERS_ARE_NOT_IN_SYNC,
+                partition.replicas[min(fenced)],
+                "it is fenced, and the high watermark waits for it",
+            )
+
+    def check_leaders(self, partition: Partition) -> None:
+        for replica in partition.replicas.values():
+            if replica.leads:
+                self.check_high_watermark(replica)
+                epoch = replica.state.leader_epoch
+                first = self.leaders.setdefault((partition.id, epoch), replica.number)
+                if ONE_LEADER_IN_EACH_EPOCH.fails_if(first != replica.number):
+                    self.report(
+                        ONE_LEADER_IN_EACH_EPOCH, replica, f"it leads in epoch {epoch}, and so has broker {first}"
+                    )
+
+    def check_members(self, partition: Partition) -> None:
+        for member in sorted(partition.state.isr):
+            replica = partition.replicas[member]
+            if missing := self.find_missing(partition, replica, ISR_HAS_WHAT_LEADERS_EXPOSE):
+                self.report(ISR_HAS_WHAT_LEADERS_EXPOSE, replica, f"it is in the ISR, and lacks {missing}")
+
+    def finish(self, *, is_drained: bool) -> Iterator[Violation]:  # noqa: ARG002 - as in `Check`
+        """The harm of an incomplete ISR: one of its members leads."""
+        if not self.last_committed:
+            return
+        for number in self.run.cluster.metadata.partitions:
+            partition = self.run.cluster.partitions[number]
+            leader = None if partition.state.leader is None else partition.replicas[partition.state.leader]
+            if leader is not None and (
+                missing := self.find_missing(partition, leader, LEADERS_HAVE_ACKNOWLEDGED_RECORDS)
+            ):
+                yield self.violation_of(
+                    LEADERS_HAVE_ACKNOWLEDGED_RECORDS, leader, f"it leads without the committed record at {missing}"
+                )
+
+    def find_missing(self, partition: Partition, replica: Replica, rule: Property) -> str | None:
+        """The last committed record, if a log lacks it. A log that has it has those before it, by `MATCHING`."""
+        batch = self.last_committed.get(partition.id)
+        if batch is None or rule.is_excused(self.run.ledger.broken_in(partition.id)):
+            return None
+        header = batch.header
+        _, end_offset = replica.log.end_of_epoch(header.leader_epoch)
+        may_be_removed = header.base_offset < replica.log.intact_offset <= replica.log.end_offset
+        if not may_be_removed and rule.fails_if(end_offset < header.next_offset):
+            return f"offset {header.last_offset} of epoch {header.leader_epoch}"
+        return None
+
+    def compare_logs(self, one: Replica, other: Replica) -> None:
+        end_offset = min(one.high_watermark, other.high_watermark)
+        count = bisect_right(one.log.ends, end_offset)
+        if count and LOGS_MATCH.fails_if(one.log.batches[:count] != other.log.batches[:count]):
+            self.report(LOGS_MATCH, one, f"it has other batches than broker {other.number} before offset {end_offset}")
+
+    def compare_prefixes(self, one: Replica, other: Replica) -> None:
+        """After the first batches that differ, two logs have no offset in the same leader epoch."""
+        pairs = enumerate(zip(one.log.batches, other.log.batches, strict=False))
+        first = next((index for index, (own, others) in pairs if own is not others and own != others), None)
+        if first is None:
+            EQUAL_EPOCHS_HAVE_EQUAL_PREFIXES.count(int(bool(one.log.batches and other.log.batches)))
+            return
+        own_rest, other_rest = (
+            {(batch.header.base_offset, batch.header.leader_epoch) for batch in replica.log.batches[first:]}
+            for replica in (one, other)
+        )
+        if EQUAL_EPOCHS_HAVE_EQUAL_PREFIXES.fails_if(own_rest & other_rest):
+            offset, epoch = min(own_rest & other_rest)
+            problem = f"it shares offset {offset} of epoch {epoch} with broker {other.number}, but not all up to there"
+            self.report(EQUAL_EPOCHS_HAVE_EQUAL_PREFIXES, one, problem)
+
+    def report(self, rule: Property, replica: Replica, problem: str) -> None:
+        self.run.report(self.violation_of(rule, replica, problem))
+
+    def violation_of(self, rule: Property, replica: Replica, problem: str) -> Violation:
+        place = replace(self.run.ledger.places[replica.partition], member=f"broker {replica.number}")
+        return rule.violated(problem, place)

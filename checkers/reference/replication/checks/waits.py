@@ -1,0 +1,232 @@
+"""How long brokers wait. The specs have no time: they let a leader drop a follower, or respond, at any step.
+
+A timeout hides a wake-up that was missed, since all goes on in the end. So whenever a heartbeat of a broker arrives,
+nothing may wait there that is due. Each rule compares readings of one broker's clock.
+
+Source: replica.lag.time.max.ms (KIP-16); DelayedProduce and DelayedFetch of Apache Kafka.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping
+from dataclasses import replace
+from typing import Final, NamedTuple
+
+from logproof.checkers.reference.replication.queue_rules import NOTHING_DUE_WAITS, REQUESTS_GET_THEIR_TIME
+from logproof.checkers.reference.replication.rules import FOLLOWERS_GET_THEIR_TIME, REGULAR_WORK_GOES_ON
+from logproof.checkers.results.conventions import SLACK
+from logproof.checkers.results.time_bounds import longest_ms
+from logproof.checkers.results.violation import Place, Property, Violation
+from logproof.checkers.simulator.check import Check
+from logproof.checkers.simulator.run import Run
+from logproof.model import protocol
+from logproof.model.cluster import events
+from logproof.model.cluster.messages import FetchRequest, ParkedFetch
+from logproof.model.cluster.replica import Replica
+from logproof.model.events import NEVER, Event
+from logproof.model.protocol import Error, Request, RequestId, Response
+
+LONG_AGO: Final = -NEVER
+MAY_WAIT: Final = protocol.FetchRequest, protocol.ProduceRequest, protocol.DeleteRecordsRequest
+
+
+class LastFetch(NamedTuple):
+    """What a leader has heard of a follower."""
+
+    fetched_ms: int = LONG_AGO
+    offset: int = 0
+    leader_end: int = NEVER
+    caught_up_ms: int = LONG_AGO
+    """The last time at which the leader had nothing that the follower lacks now."""
+
+
+class Waits(Check):
+    """Watches the leaders' timers, and the requests that brokers hold back."""
+
+    def __init__(self, run: Run) -> None:
+        super().__init__(run)
+        self.fetches: dict[tuple[int, int], tuple[int, LastFetch]] = {}
+        """For each partition and follower, the leader epoch of its last fetch, and the fetch."""
+        self.calls: dict[tuple[int, RequestId], tuple[Request, int]] = {}
+        """The requests without a response, and when they have arrived."""
+
+    @classmethod
+    def applies_to(cls, run: Run) -> bool:
+        """The check does not apply to a cluster in which each step of a spec needs an event."""
+        return run.has_cluster and not run.system.cluster.one_step_per_event
+
+    def report(self, rule: Property, replica: Replica, problem: str) -> None:
+        """Note that a replica breaks a rule."""
+        place = replace(self.run.ledger.places[replica.partition], member=f"broker {replica.number}")
+        self.run.report(rule.violated(problem, place))
+
+    def pending(self, stalled: Collection[int]) -> Violation | None:
+        """Nothing else shows a timer that has stopped, until the fault comes that it is there for."""
+        del stalled
+        cluster = self.run.cluster
+        timers = self.run.scheduler.timers()
+        regular_work: list[Event] = [
+            kind(broker.number) for broker in cluster.brokers for kind in (events.SendHeartbeat, events.CheckLogs)
+        ]
+        leaders = (replica for broker in cluster.brokers for replica in broker.replicas.values() if replica.leads)
+        regular_work += [events.CheckIsr(leader.partition, leader.number) for leader in leaders]
+        if (active := cluster.controllers.active(cluster.controllers.newest)) is not None:
+            regular_work.append(events.CheckSessions(cluster.controllers.newest, active.epoch))
+        REGULAR_WORK_GOES_ON.count(len(regular_work))
+        for event in regular_work:
+            if event not in timers:
+                return REGULAR_WORK_GOES_ON.violated(f"no timer runs for {event}")
+        return None
+
+    # -- followers
+
+    def last_fetch(self, leader: Replica, follower: int) -> LastFetch | None:
+        """The follower's last fetch in the leader's epoch."""
+        epoch, fetch = self.fetches.get((leader.partition, follower), (None, None))
+        return fetch if epoch == leader.state.leader_epoch else None
+
+    def count_fetch(self, leader: Replica, request: FetchRequest, now: int) -> None:
+        """A follower is caught up when it has all, and was so at its last fetch if it has all that there was then."""
+        last = self.last_fetch(leader, request.follower) or LastFetch()
+        end = leader.log.end_offset
+        caught_up_ms = last.caught_up_ms
+        if request.offset >= end:
+            caught_up_ms = now
+        elif request.offset >= last.leader_end:
+            caught_up_ms = max(caught_up_ms, last.fetched_ms)
+        fetch = LastFetch(now, request.offset, end, caught_up_ms)
+        self.fetches[leader.partition, request.follower] = leader.state.leader_epoch, fetch
+
+    def check_isr(self, leader: Replica, now: int) -> None:
+        """A leader asks for one removal at a time. After its clock was set back, it may keep a follower for longer."""
+        lag_ms = leader.settings.replica_lag_time_max_ms
+        pending = leader.pending
+        for follower in leader.state.isr:
+            if (last := self.last_fetch(leader, follower)) is None:
+                continue
+            if (
+                pending is not None
+                and follower not in pending.isr
+                and FOLLOWERS_GET_THEIR_TIME.fails_if(now - last.caught_up_ms <= lag_ms)
+            ):
+                self.report(
+                    FOLLOWERS_GET_THEIR_TIME,
+                    leader,
+                    f"it drops broker {follower} after {now - last.caught_up_ms} of {lag_ms} ms",
+                )
+            is_silent = last.offset < leader.log.end_offset and now - last.fetched_ms > longest_ms(lag_ms)
+            if (
+                pending is None
+                and is_silent
+                and FOLLOWERS_GET_THEIR_TIME.fails_if(leader.followers[follower].last_caught_up_ms <= last.fetched_ms)
+            ):
+                self.report(
+                    FOLLOWERS_GET_THEIR_TIME,
+                    leader,
+                    f"it keeps broker {follower}, which has not fetched for {now - last.fetched_ms} ms",
+                )
+
+    # -- what is held back
+
+    def receive_request(self, broker: int, request_id: RequestId, request: Request, now: int) -> None:
+        """Note a request that may wait."""
+        # A write with acks=0 gets no response. The other requests have no `acks`.
+        if type(request) in MAY_WAIT and getattr(request, "acks", 1):  # type: ignore[arg-type]
+            self.calls[broker, request_id] = request, now
+
+    def send_response(self, broker: int, request_id: RequestId, response: Response) -> None:
+        """A response without news must have waited for its time."""
+        request, arrived_ms = self.calls.pop((broker, request_id), (None, 0))
+        if isinstance(request, protocol.ProduceRequest | protocol.DeleteRecordsRequest) and isinstance(
+            response, protocol.ProduceResponse | protocol.OffsetsResponse
+        ):
+            is_idle = any(part.error is Error.REQUEST_TIMED_OUT for part in response.partitions)
+            limit_ms = request.timeout_ms
+        elif isinstance(request, protocol.FetchRequest) and isinstance(response, protocol.FetchResponse):
+            replicas = self.run.cluster.brokers[broker].replicas
+            parts = zip(request.partitions, response.partitions, strict=True)
+            is_idle = all(is_at_the_end(replicas, request, part, result) for part, result in parts)
+            limit_ms = request.max_wait_ms // SLACK  # the setting is a maximum, but a consumer must not spin
+        else:
+            return
+        waited_ms = self.run.now + self.run.scheduler.clocks.get(broker, 0) - arrived_ms
+        if is_idle and REQUESTS_GET_THEIR_TIME.fails_if(limit_ms > 0 and waited_ms < limit_ms):
+            problem = f"it responds without news after {waited_ms} of {limit_ms} ms"
+            self.run.report(REQUESTS_GET_THEIR_TIME.violated(problem, Place(member=f"broker {broker}")))
+
+    def hear_broker(self, controller: int, epoch: int, broker: int | None, now: int) -> None:
+        """Look for what waits at the broker, although it is due."""
+        del controller, epoch, now
+        if broker is not None:
+            self.check_leaders(broker)
+            self.check_parked_requests(broker)
+
+    def check_leaders(self, broker: int) -> None:
+        """A leader has committed what its ISR has, and holds back only the fetches of followers that have all."""
+        for replica in self.run.cluster.brokers[broker].replicas.values():
+            if not replica.leads:
+                continue
+            if NOTHING_DUE_WAITS.fails_if(replica.log.read(replica.high_watermark, 1, replica.next_high_watermark())):
+                self.report(
+                    NOTHING_DUE_WAITS, replica, f"the ISR has offset {replica.high_watermark}, which is not committed"
+                )
+            for follower, fetch in self.run.cluster.partitions[replica.partition].fetches.items():
+                if (
+                    isinstance(fetch, ParkedFetch)
+                    and fetch.leader == broker
+                    and NOTHING_DUE_WAITS.fails_if(fetch.request.offset < replica.log.end_offset)
+                ):
+                    self.report(NOTHING_DUE_WAITS, replica, f"it has records for the fetch of broker {follower}")
+
+    def check_parked_requests(self, broker: int) -> None:
+        """The requests of clients wait only for what has not happened yet."""
+        for request_id, parked in self.run.cluster.brokers[broker].records.parked.items():
+            request, _ = self.calls.get((broker, request_id), (None, 0))
+            replicas = parked.replicas
+            if isinstance(request, protocol.FetchRequest):
+                for replica, part in zip(replicas, request.partitions, strict=True):
+                    if NOTHING_DUE_WAITS.fails_if(has_news(replica, part, is_read_committed=request.is_read_committed)):
+                        self.report(
+                            NOTHING_DUE_WAITS, replica, f"it has news for the fetch of client {request_id.client}"
+                        )
+            elif isinstance(request, protocol.DeleteRecordsRequest):
+                is_decided = all(
+                    not replica.leads or replica.low_watermark(frozenset()) == replica.log.start_offset
+                    for replica in replicas
+                )
+                if NOTHING_DUE_WAITS.fails_if(is_decided):
+                    self.report(
+                        NOTHING_DUE_WAITS,
+                        replicas[0],
+                        f"it knows the outcome of the deletion of client {request_id.client}",
+                    )
+            elif NOTHING_DUE_WAITS.fails_if(
+                all(not replica.leads or replica.high_watermark == replica.log.end_offset for replica in replicas)
+            ):
+                self.report(
+                    NOTHING_DUE_WAITS, replicas[0], f"it knows the outcome of the write of client {request_id.client}"
+                )
+
+
+def is_at_the_end(
+    replicas: Mapping[int, Replica],
+    request: protocol.FetchRequest,
+    part: protocol.FetchPartition,
+    result: protocol.Fetched,
+) -> bool:
+    """Whether a consumer learns nothing of a partition."""
+    if result.error or result.preferred_read_replica is not None:
+        return False
+    end = replicas[part.partition].last_stable_offset if request.is_read_committed else result.high_watermark
+    return part.fetch_offset >= end
+
+
+def has_news(replica: Replica, part: protocol.FetchPartition, *, is_read_committed: bool) -> bool:
+    """Whether a fetch would get records, or learn of another leader. Retention and compaction wake no fetch."""
+    if not (replica.leads or replica.follows):
+        return True
+    if part.current_leader_epoch not in (protocol.NO_EPOCH, replica.state.leader_epoch):
+        return True
+    if is_read_committed:
+        return part.fetch_offset < replica.last_stable_offset and not replica.state.topic.removes_records
+    return part.fetch_offset < replica.high_watermark

@@ -1,0 +1,102 @@
+"""The requests that get their responses at once: for an offset by time or epoch, for metadata, or for a coordinator.
+
+Source: KIP-79 and KIP-207 (ListOffsets); KIP-320 (OffsetForLeaderEpoch); AutoTopicCreationManager of Apache Kafka.
+"""
+
+from __future__ import annotations
+
+from logproof.checkers.reference.log.rules import OFFSETS_ARE_FOUND_BY_TIME
+from logproof.checkers.reference.rebalancing.rules import COORDINATORS_ARE_FOUND
+from logproof.checkers.reference.replication.fuzzers.brokers.pending_requests import access_error
+from logproof.checkers.reference.replication.rules import (
+    BROKERS_REPORT_THEIR_METADATA,
+    LEADER_EPOCHS_FOLLOW_THE_BATCHES,
+)
+from logproof.model import protocol
+from logproof.model.cluster.broker import Broker
+from logproof.model.cluster.replica import Replica
+from logproof.model.log.records.batch import records
+from logproof.model.protocol import OFFSETS_TOPIC, Error
+
+
+def offset_result(leader: Replica, timestamp: int) -> tuple[Error, int]:
+    """The error and the offset that a leader must give in its response to ListOffsets."""
+    log = leader.log
+    if timestamp == protocol.EARLIEST:
+        return Error.NONE, log.start_offset
+    if leader.high_watermark < leader.epoch_start_offset:
+        return Error.OFFSET_NOT_AVAILABLE, protocol.NO_OFFSET
+    if timestamp == protocol.LATEST:
+        return Error.NONE, leader.high_watermark
+    readable = range(log.start_offset, leader.high_watermark)
+    stored = (record for batch in log.batches if batch.header.last_offset in readable for record in records(batch.data))
+    offsets = (record.offset for record in stored if record.offset in readable and record.timestamp >= timestamp)
+    return Error.NONE, min(offsets, default=protocol.NO_OFFSET)
+
+
+def check_offset(broker: Broker, query: protocol.OffsetQuery, result: protocol.FoundOffset) -> None:
+    if error := access_error(broker, query.partition):
+        OFFSETS_ARE_FOUND_BY_TIME.require_equal("the error", result.error, error)
+    else:
+        expected = offset_result(broker.replicas[query.partition], query.timestamp)
+        OFFSETS_ARE_FOUND_BY_TIME.require_equal("the error and the offset", (result.error, result.offset), expected)
+
+
+def check_end_of_epoch(broker: Broker, query: protocol.EpochQuery, result: protocol.FoundOffset) -> None:
+    """The offset lies between the batches up to the epoch and those of later epochs."""
+    rule = LEADER_EPOCHS_FOLLOW_THE_BATCHES
+    rule.require_equal("the error", result.error, access_error(broker, query.partition, query.current_leader_epoch))
+    if result.error or result.offset == protocol.NO_OFFSET:
+        return
+    log = broker.replicas[query.partition].log
+    rule.require(result.leader_epoch <= query.leader_epoch, f"it reports the later epoch {result.leader_epoch}")
+    for header in log.headers():
+        if header.last_offset >= log.start_offset:
+            rule.require_equal(
+                f"whether offset {header.last_offset} is before the end of epoch {query.leader_epoch}",
+                header.last_offset < result.offset,
+                header.leader_epoch <= query.leader_epoch,
+            )
+
+
+def check_coordinator(broker: Broker, response: protocol.FindCoordinatorResponse) -> None:
+    """The topic of the offsets has one partition here."""
+    leader = None
+    if OFFSETS_TOPIC in broker.metadata.topics:
+        (partition,) = broker.metadata.topics[OFFSETS_TOPIC]
+        leader = broker.metadata.partitions[partition].leader
+    else:
+        creation = protocol.CreateTopicsRequest((broker.settings.offsets_topic,))
+        is_created = any(forwarded.request == creation for forwarded in broker.forwarded.values())
+        COORDINATORS_ARE_FOUND.require(is_created, f"{OFFSETS_TOPIC} is missing, and nobody creates it")
+    COORDINATORS_ARE_FOUND.require_equal("the coordinator", None if response.error else response.node_id, leader)
+
+
+def check_metadata(broker: Broker, response: protocol.MetadataResponse) -> None:
+    metadata = broker.metadata
+    alive = set(range(broker.settings.brokers)).difference(metadata.fenced)
+    BROKERS_REPORT_THEIR_METADATA.require_equal("the brokers", sorted(response.brokers), sorted(alive))
+    topics = {topic.name: tuple(part.partition for part in topic.partitions) for topic in response.topics}
+    BROKERS_REPORT_THEIR_METADATA.require_equal("the topics", topics, dict(metadata.topics))
+    parts = [part for topic in response.topics for part in topic.partitions]
+    for part in parts:
+        state = metadata.partitions[part.partition]
+        BROKERS_REPORT_THEIR_METADATA.require_equal(
+            f"partition {part.partition}",
+            (part.leader, part.replicas, part.isr),
+            (state.current_leader, state.replicas, state.isr),
+        )
+
+
+def check_lookup(broker: Broker, request: protocol.Request, response: protocol.Response) -> None:
+    """Check the response to a request, if that is a lookup."""
+    if isinstance(response, protocol.FindCoordinatorResponse):
+        check_coordinator(broker, response)
+    elif isinstance(response, protocol.MetadataResponse):
+        check_metadata(broker, response)
+    elif isinstance(request, protocol.ListOffsetsRequest) and isinstance(response, protocol.OffsetsResponse):
+        for query, result in zip(request.partitions, response.partitions, strict=True):
+            check_offset(broker, query, result)
+    elif isinstance(request, protocol.OffsetForLeaderEpochRequest) and isinstance(response, protocol.OffsetsResponse):
+        for epoch_query, result in zip(request.partitions, response.partitions, strict=True):
+            check_end_of_epoch(broker, epoch_query, result)

@@ -1,0 +1,97 @@
+"""What the controller and the leaders must do in the events that keep sessions and the ISR up to date.
+
+Source: KIP-631 (sessions and controlled shutdown), KIP-455 (reassignments), KIP-497 (changes of the ISR).
+"""
+
+from __future__ import annotations
+
+from logproof.checkers.reference.replication.rules import (
+    REASSIGNMENTS_END_AT_ONCE,
+    SESSIONS_FOLLOW_HEARTBEATS,
+    THE_ISR_FOLLOWS_THE_FETCHES,
+    UNCLEAN_ELECTIONS_ARE_DUE,
+)
+from logproof.checkers.results.conventions import note_convention
+from logproof.checkers.results.time_bounds import Timeout, longest_ms
+from logproof.model.cluster import events
+from logproof.model.cluster.cluster import Cluster
+from logproof.model.cluster.messages import FetchResponse, ParkedFetch
+from logproof.model.cluster.partition_change import is_complete
+from logproof.model.events import Event
+from logproof.model.metadata import Metadata
+
+
+class Reactions:
+    """Checks the cluster after each event."""
+
+    def __init__(self, cluster: Cluster) -> None:
+        self.cluster = cluster
+        self.heard_ms: dict[int, int] = {}
+        """When the controller last heard from each broker. All sessions begin at the first heartbeat or check."""
+
+    def check(self, event: Event, before: Metadata, now: int) -> None:
+        if isinstance(event, events.Heartbeat | events.CheckSessions) and not self.heard_ms:
+            self.heard_ms = dict.fromkeys(range(len(self.cluster.brokers)), now)
+        if isinstance(event, events.Heartbeat):
+            self.heard_ms[event.broker] = now
+            is_fenced = event.broker in self.cluster.metadata.fenced
+            SESSIONS_FOLLOW_HEARTBEATS.require_equal(
+                "whether it is fenced", is_fenced, event.broker in before.shutting_down
+            )
+        elif isinstance(event, events.CheckSessions):
+            self.check_sessions(before, now)
+        elif isinstance(event, events.EndShutdown):
+            self.check_shutdown(event.broker, before)
+        elif isinstance(event, events.AlterPartition) and self.cluster.metadata != before:
+            self.check_reassignment(event.partition)
+        elif isinstance(event, events.CheckIsr) and event.partition in self.cluster.partitions:
+            self.check_shrinking(event, now)
+        elif isinstance(event, events.ServeFetch) and event.partition in self.cluster.partitions:
+            self.check_expansion(event)
+
+    def check_sessions(self, before: Metadata, now: int) -> None:
+        metadata = self.cluster.metadata
+        timeout_ms = self.cluster.settings.broker_session_timeout_ms
+        silent = {
+            broker
+            for broker, heard_ms in self.heard_ms.items()
+            if Timeout.begin(heard_ms, timeout_ms).is_over(now, has_ended=broker in metadata.fenced)
+        }
+        SESSIONS_FOLLOW_HEARTBEATS.require_equal(
+            "the fenced brokers", sorted(metadata.fenced), sorted(before.fenced | silent)
+        )
+        for number, state in metadata.partitions.items():
+            if state.topic.unclean_leader_election_enable and set(state.replicas) - metadata.fenced:
+                UNCLEAN_ELECTIONS_ARE_DUE.require(state.leader is not None, f"partition {number} has no leader")
+
+    def check_reassignment(self, partition: int) -> None:
+        state = self.cluster.metadata.partitions[partition]
+        is_due = (state.adding or state.removing) and is_complete(state.assignment, state.isr)
+        REASSIGNMENTS_END_AT_ONCE.require(not is_due, f"the reassignment of partition {partition} could be complete")
+
+    def check_shutdown(self, number: int, before: Metadata) -> None:
+        unfenced = [broker for broker in self.cluster.brokers if broker.number not in before.fenced]
+        leaders = {replica.state.leader for broker in unfenced for replica in broker.replicas.values()}
+        has_restarted = self.cluster.metadata.broker_epochs[number] > before.broker_epochs[number]
+        may_stop = number in before.shutting_down and number not in leaders
+        note_convention("whether a broker that shuts down has restarted", has_restarted, may_stop)
+
+    def check_shrinking(self, event: events.CheckIsr, now: int) -> None:
+        leader = self.cluster.partitions[event.partition].replicas[event.leader]
+        if leader.leads and leader.pending is None:
+            lag_ms = longest_ms(self.cluster.settings.replica_lag_time_max_ms)
+            for follower in sorted(leader.state.isr - {leader.number}):
+                THE_ISR_FOLLOWS_THE_FETCHES.require(
+                    leader.is_caught_up(follower, now, lag_ms), f"follower {follower} lags, and stays"
+                )
+
+    def check_expansion(self, event: events.ServeFetch) -> None:
+        partition = self.cluster.partitions[event.partition]
+        fetch = partition.fetches[event.follower]
+        if not isinstance(fetch, FetchResponse | ParkedFetch):
+            return
+        leader = partition.leader_in(fetch.request.leader_epoch)
+        if leader is not None and leader.pending is None and fetch.request.offset == leader.log.end_offset:
+            note_convention(
+                "whether a follower that has all is in the ISR", event.follower in leader.state.isr, usual=True
+            )

@@ -1,0 +1,523 @@
+"""The replicas of one partition, step by step, beside plain lists of their batches.
+
+Runs of a cluster seldom restart a replica just after it has compacted the first half of a transaction. These runs do
+little else: they have no clients, no network and no timers. After each step, what a replica knows of producers and
+what it shows to readers must follow from the batches that it has got.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from functools import lru_cache
+from itertools import pairwise, takewhile
+from typing import Final, NamedTuple
+
+from logproof.checkers.reference.aging import age_cluster, draw_first_sequence
+from logproof.checkers.reference.harness import Harness
+from logproof.checkers.reference.log.checks.records.producers import SEQUENCES, Producers
+from logproof.checkers.reference.log.rules import (
+    COMPACTION_LEAVES_THE_LAST_VALUES,
+    FILES_TAKE_EVERY_CHANGE,
+    REPLICAS_REMOVE_WHAT_IS_DUE,
+)
+from logproof.checkers.reference.offsets.mapping.consumer_states import visible_records
+from logproof.checkers.reference.replication.rules import FOLLOWERS_DROP_WHAT_DIVERGES, LEADER_EPOCHS_FOLLOW_THE_BATCHES
+from logproof.checkers.reference.transactions.rules import (
+    CLEANERS_KEEP_LAST_BATCHES,
+    REPLICAS_KNOW_PRODUCER_EPOCHS,
+    REPLICAS_RECOGNISE_RETRIES,
+    REPLICAS_SHOW_WHAT_IS_COMMITTED,
+)
+from logproof.checkers.results.excuses import broken_if
+from logproof.checkers.results.time_bounds import longest_ms
+from logproof.checkers.simulator.bugs import bugs_of
+from logproof.checkers.simulator.faults.disks import KILLED, storage_of
+from logproof.model.cluster import events
+from logproof.model.cluster.cluster import Cluster
+from logproof.model.cluster.log import Log
+from logproof.model.cluster.messages import FetchResponse, OutOfRangeResponse
+from logproof.model.cluster.producer_state import MemoryProducers
+from logproof.model.cluster.replica import Replica
+from logproof.model.cluster.settings import DiskSettings, Settings
+from logproof.model.events import CONTROLLER, Event
+from logproof.model.log.records.batch import Batch, Producer, encode, records
+from logproof.model.log.records.control import ControlType, EndTransaction, encode_control
+from logproof.model.log.records.encoded_batch import EncodedBatch
+from logproof.model.log.records.header import NO_SEQUENCE, BatchHeader
+from logproof.model.log.records.record import Record
+from logproof.model.protocol import Error, FetchPartition, FetchRequest, Topic
+from logproof.specs.catalogue.assumptions import LAST_BATCHES_STAY_LAST
+
+BROKERS: Final = range(3)
+PARTITION: Final = 0
+STEPS: Final = 120
+RECORDS_MAX: Final = 32
+BYTES_OF_A_RECORD_MAX: Final = 40
+"""A segment with this much for each record, and for two more, has room for a batch and its header."""
+NO_PRODUCERS: Final = Producers()
+
+
+class Content(NamedTuple):
+    """What a reader sees of a record."""
+
+    offset: int
+    key: bytes | None
+    value: bytes | None
+
+
+@lru_cache(maxsize=1 << 10)
+def contents_of(data: bytes) -> list[Content]:
+    return [Content(record.offset, record.key, record.value) for record in records(data)]
+
+
+def contents(batches: Iterable[EncodedBatch]) -> list[Content]:
+    """The records in some batches, without markers."""
+    return [record for batch in batches if not batch.header.is_control for record in contents_of(batch.data)]
+
+
+def batches_before(end_offset: int, batches: Iterable[EncodedBatch]) -> list[EncodedBatch]:
+    return [batch for batch in batches if batch.header.next_offset <= end_offset]
+
+
+def last_values(contents: Iterable[Content]) -> dict[bytes | None, bytes]:
+    with_tombstones = {record.key: record.value for record in contents}
+    return {key: value for key, value in with_tombstones.items() if value is not None}
+
+
+def last_batches(headers: Iterable[BatchHeader]) -> dict[int, tuple[int, int]]:
+    """Each producer's last epoch in a log, and the offset of its last batch of records in that epoch, or else -1."""
+    by_producer: dict[int, tuple[int, int]] = {}
+    for header in headers:
+        offset = -1 if header.is_control else header.base_offset
+        last = header.producer_epoch, offset
+        by_producer[header.producer_id] = max(last, by_producer.get(header.producer_id, last))
+    return by_producer
+
+
+def draw_settings(harness: Harness) -> Settings:
+    choices = harness.choices
+    scale = harness.scale
+    domains = harness.domains
+    bugs = bugs_of(harness.bug)
+    is_compacted = not choices.happens("retention", once_in=3)
+    topic = Topic(
+        min_insync_replicas=1,
+        replicas=tuple(BROKERS),
+        is_compacted=is_compacted,
+        retention_ms=None if is_compacted else domains.pick((20, 150), "retention in ms"),
+        delete_retention_ms=domains.pick((0, 0, 30), "life of tombstones in ms", low=0),
+        min_compaction_lag_ms=domains.pick((0, 0, 25), "lag of compaction in ms", low=0) if is_compacted else 0,
+    )
+    has_disks = choices.happens("logs on disks", once_in=2 if scale.is_crowded else 4)
+    return Settings(
+        len(BROKERS),
+        (topic,),
+        disk=DiskSettings(scale.room_for_padding + domains.pick((250, 600), "bytes of a segment", 250, 1 << 20))
+        if has_disks
+        else None,
+        fetch_size=50 if scale.is_crowded else domains.pick((50, 2), "batches of a fetch", high=1000),
+        first_sequence=draw_first_sequence(domains, choices.pick((0, SEQUENCES - 4), "first sequence number")),
+        switches=bugs.cluster,
+        producer_switches=bugs.state,
+    )
+
+
+class ReplicasDriver:
+    """Drives three replicas. The controller and the brokers hear of each other at once."""
+
+    def __init__(self, harness: Harness) -> None:
+        self.choices = harness.choices
+        self.announce = harness.announce
+        self.domains = harness.domains
+        self.scale = harness.scale
+        self.settings = draw_settings(harness)
+        self.topic = self.settings.topics[0]
+        self.cluster = Cluster(self.settings, storage=storage_of(self.settings.disk))
+        self.partition = self.cluster.partitions[PARTITION]
+        age_cluster(self.cluster, harness.scale)
+        self.now = harness.scale.first_ms(approach=300)
+        self.producer_ids = harness.scale.producer_ids(harness.scale.count("producers", 4, above=64))
+        """The first producer has no transactions."""
+        self.history: list[EncodedBatch] = []
+        """The leader's batches as they were appended."""
+        self.received: dict[int, list[EncodedBatch]] = {number: [] for number in BROKERS}
+        """The leader's batches that each replica has received, even if it has removed them since."""
+        self.compacted_to = 0
+        """The highest offset up to which any replica has cleaned."""
+        self.has_paused_follower = False
+        self.producers_cache: dict[tuple[int, bytes], Producers] = {}
+        """The cache of `producers_of`: the state after a batch, by the id of the state before it and the batch."""
+        self.announce(f"a partition {'on disks' if self.settings.disk else 'in memory'} is created: {self.topic}")
+        self.perform(events.ElectFirstLeaders(CONTROLLER))
+
+    def run(self) -> None:
+        weights = {self.write: 3, self.fetch_once: 2, self.clean: 2, self.replicate: 2}
+        weights |= {self.pause: 1, self.elect: 1, self.restart: 1}
+        if self.scale.is_crowded:
+            self.nest_transactions()
+        for _ in range(STEPS):
+            step = self.choices.pick_by_weight(weights, "step")
+            self.now += self.domains.pick((1, 10), "time in ms", low=0)
+            step()
+            if self.choices.happens("a divergence that is deleted", once_in=40):
+                self.overwrite_and_delete()
+
+    @property
+    def leader(self) -> Replica:
+        assert self.partition.state.leader is not None
+        return self.partition.replicas[self.partition.state.leader]
+
+    @property
+    def followers(self) -> list[Replica]:
+        return [replica for replica in self.partition.replicas.values() if replica is not self.leader]
+
+    @property
+    def running_followers(self) -> list[Replica]:
+        return self.followers[1:] if self.has_paused_follower else self.followers
+
+    @property
+    def records_max(self) -> int:
+        """How many records a batch may have. A broker stops at a batch that is larger than a segment."""
+        if self.settings.disk is None:
+            return RECORDS_MAX
+        room = self.settings.disk.segment_bytes - self.scale.room_for_padding
+        return min(room // BYTES_OF_A_RECORD_MAX - 2, RECORDS_MAX)
+
+    def producers_of(self, batches: Iterable[EncodedBatch]) -> Producers:
+        """What some batches say of producers."""
+        producers = NO_PRODUCERS
+        for batch in batches:
+            key = id(producers), batch.data
+            if key not in self.producers_cache:
+                self.producers_cache[key] = producers.after(batch)
+            producers = self.producers_cache[key]
+        return producers
+
+    def perform(self, *steps: Event) -> None:
+        """Perform events. After each, the controller handles all ISR changes, and brokers read all metadata."""
+        for event in steps:
+            self.cluster.perform(event, self.now)
+            for number in BROKERS:
+                if self.partition.requests[number] is not None:
+                    self.cluster.alter_partition(PARTITION, number)
+                    self.partition.take_refusal(number)
+            for broker in self.cluster.brokers:
+                if broker.metadata_offset < len(self.cluster.log):
+                    self.cluster.read_metadata(broker.number, len(self.cluster.log), self.now)
+        self.cluster.effects.clear()
+
+    # -- steps
+
+    def next_batch(self, number: int, producers: Producers, *, must_end: bool) -> Batch:
+        """The next batch of a producer, or the marker of its transaction in either version."""
+        one_of = self.choices.one_of
+        latest = producers.latest.get(number, ())
+        epoch = latest[-1].producer_epoch if latest else 0
+        if number in producers.open and (must_end or self.choices.flag("a marker")):
+            end = EndTransaction(one_of(ControlType.COMMIT, ControlType.ABORT), self.leader.state.leader_epoch)
+            self.announce(f"{self.now} ms: the transaction of producer {number} ends with {end.type.name}")
+            marker = Record(0, self.now, *encode_control(end))
+            producer = Producer(number, epoch + one_of(0, 1), NO_SEQUENCE)
+            return Batch(0, [marker], producer=producer, is_transactional=True, is_control=True)
+        is_transactional = number != self.producer_ids[0]
+        sequence = 0 if is_transactional else self.settings.first_sequence
+        if latest and not latest[-1].is_control:
+            sequence = (latest[-1].base_sequence + latest[-1].record_count) % SEQUENCES
+        value = b"%d" % self.now
+        count = self.domains.number(one_of(1, 1, 2), "records of a batch", high=self.records_max)
+        pairs = [self.draw_key_and_value(value) for _ in range(count)]
+        padding = self.scale.padding(once_in=100)
+        self.announce(f"{self.now} ms: producer {number} writes {pairs}")
+        if padding:
+            pairs[0] = pairs[0][0], value + padding
+        new_records = [Record(offset, self.now, *pair) for offset, pair in enumerate(pairs)]
+        return Batch(0, new_records, producer=Producer(number, epoch, sequence), is_transactional=is_transactional)
+
+    def draw_key_and_value(self, usual_value: bytes) -> tuple[bytes, bytes | None]:
+        one_of = self.choices.one_of
+        key = self.domains.non_null_key(one_of(b"a", b"b", b"c", b"d"), length_max=2)
+        return key, self.domains.payload(one_of(usual_value, usual_value, None), "value", len(usual_value))
+
+    def write(self) -> None:
+        for _ in range(self.domains.number(self.choices.between(1, 3, "batches"), "batches", high=8)):
+            ongoing = self.producers_of(self.history).open
+            self.append_for(self.choices.pick([*self.producer_ids, *ongoing, *ongoing], "producer"))
+        self.compare(self.leader)
+
+    def append_for(self, producer_id: int, *, must_end: bool = False) -> None:
+        leader = self.leader
+        batch = EncodedBatch.of(
+            encode(self.next_batch(producer_id, self.producers_of(self.history), must_end=must_end))
+        )
+        if not batch.header.is_control and self.received[leader.number] == self.history:
+            error = leader.producers.check(batch.header, self.settings.first_sequence)
+            REPLICAS_RECOGNISE_RETRIES.require(
+                error is Error.NONE, f"the leader refuses the next batch with {error.name}"
+            )
+        self.partition.append(leader, batch, acks=1)
+        self.history.append(leader.log.batches[-1])
+        self.received[leader.number].append(self.history[-1])
+
+    def nest_transactions(self) -> None:
+        """All producers begin a transaction, and end them in the reverse order. All of that is replicated."""
+        for producer_id in self.producer_ids:
+            self.append_for(producer_id)
+        for producer_id in reversed(self.producer_ids):
+            self.append_for(producer_id, must_end=True)
+        for _ in range(len(self.history) // self.settings.fetch_size):
+            self.replicate()
+
+    def fetch_once(self) -> None:
+        self.fetch(self.choices.pick(self.running_followers, "follower"))
+
+    def replicate(self) -> None:
+        for follower in self.running_followers * 3:
+            self.fetch(follower)
+
+    def fetch(self, follower: Replica) -> None:
+        number = follower.number
+        log = follower.log
+        self.announce(f"broker {number} fetches at offset {log.end_offset}")
+        self.perform(events.Fetch(PARTITION, number), events.ServeFetch(PARTITION, number))
+        response = self.partition.fetches[number]
+        old_end = log.end_offset
+        old_high_watermark = follower.high_watermark
+        self.perform(events.TakeResponse(PARTITION, number))
+        is_emptied = log.files is not None and log.start_offset == log.end_offset < old_end
+        # An emptied log begins anew without producers, unless the truncation was within its first batch.
+        has_forgotten = is_emptied and not follower.producers.states.entries
+        if has_forgotten or isinstance(response, OutOfRangeResponse):
+            self.received[number].clear()
+        self.received[number] = batches_before(log.end_offset, self.received[number])
+        if isinstance(response, FetchResponse):
+            is_of_leader = all(batch in self.history for batch in self.received[number][-1:])
+            FOLLOWERS_DROP_WHAT_DIVERGES.require(
+                is_of_leader, f"broker {number} goes on after a batch that its leader has never had"
+            )
+            offsets = {batch.header.base_offset for batch in response.batches}
+            self.received[number] += (batch for batch in self.history if batch.header.base_offset in offsets)
+            new_start = min(response.log_start_offset, follower.high_watermark)
+            if new_start and self.partition.state.leader_epoch == follower.state.leader_epoch:
+                REPLICAS_REMOVE_WHAT_IS_DUE.require(
+                    log.start_offset >= new_start, f"the log starts at {log.start_offset}, not at {new_start}"
+                )
+        if (log.end_offset, follower.high_watermark) != (old_end, old_high_watermark):
+            self.compare(follower)
+
+    def pause(self) -> None:
+        """A follower leaves the ISR for a while, or goes on."""
+        self.has_paused_follower = not self.has_paused_follower
+        if self.has_paused_follower:
+            self.announce(f"broker {self.followers[0].number} pauses, and leaves the ISR if it lags")
+            self.perform(events.ShrinkIsr(PARTITION, self.leader.number, self.followers[0].number))
+
+    def elect(self) -> None:
+        """Elect a follower. It fetches first, so that it has no batch that the old leader lacks."""
+        successor = self.choices.pick(self.followers, "follower")
+        self.fetch(successor)
+        received = self.received[successor.number]
+        if not received or received[-1] in self.history:
+            self.announce(f"broker {successor.number} is elected, if it is in the ISR")
+            self.perform(events.Elect(PARTITION, successor.number))
+            self.history = batches_before(self.leader.log.end_offset, self.history)
+
+    def overwrite_and_delete(self) -> None:
+        """A leader is fenced with a batch of its own. Its successor writes at that offset, and deletes that."""
+        old = self.leader
+        self.replicate()
+        if self.topic.is_compacted or self.has_paused_follower or len(self.partition.state.isr) < len(BROKERS):
+            return
+        self.append_for(self.producer_ids[0])
+        self.announce(f"broker {old.number} is fenced")
+        self.perform(events.Fence(old.number))
+        self.history = batches_before(self.leader.log.end_offset, self.history)
+        self.append_for(self.producer_ids[0])
+        for follower in 3 * [follower for follower in self.followers if follower is not old]:
+            self.fetch(follower)
+        self.announce(
+            f"the records before offset {self.leader.high_watermark} are deleted, and broker {old.number} returns"
+        )
+        self.leader.delete_before(self.leader.high_watermark)
+        self.perform(events.Unfence(old.number))
+
+    def restart(self) -> None:
+        """A follower stops cleanly or not. It loses nothing that is committed."""
+        follower = self.choices.pick(self.followers, "follower")
+        number = follower.number
+        log = follower.log
+        loss = None
+        if self.choices.flag("it is killed"):
+            uncommitted = sum(end > self.partition.committed_offset for end in log.ends)
+            loss = KILLED if log.files else self.choices.choose(uncommitted + 1, "lost batches")
+        self.announce(f"broker {number} restarts {'cleanly' if loss is None else 'after it was killed'}")
+        self.perform(events.Fence(number), events.Restart(number, loss), events.Unfence(number))
+        self.received[number] = batches_before(log.end_offset, self.received[number])
+        self.compare(follower)
+
+    def clean(self) -> None:
+        for replica in self.leader, *self.running_followers:
+            if not self.choices.flag("a replica is cleaned"):
+                continue
+            last_batches_before = last_batches(replica.log.headers())
+            self.announce(f"{self.now} ms: broker {replica.number} applies retention and compaction")
+            self.perform(
+                self.choices.one_of(events.CleanLog(replica.number, PARTITION), events.CheckLogs(replica.number))
+            )
+            if self.topic.is_compacted:
+                self.check_last_batches(replica, last_batches_before)
+            if replica.log.files is None or self.is_all_cleanable(replica):
+                self.check_removal(replica)
+            self.check_bookkeeping(replica)
+            self.compacted_to = max(self.compacted_to, replica.log.cleaned_offset)
+            self.compare(replica)
+
+    # -- checks
+
+    def check_last_batches(self, replica: Replica, before: dict[int, tuple[int, int]]) -> None:
+        """A cleaning keeps each producer's last batch, unless the one that the replica has got last was gone before.
+
+        1. A producer writes batch A, a marker, and batch B. B is not committed.
+        2. The cleaner removes A, since B is the last batch.
+        3. B is truncated. The producer's state names A again.
+        4. The next cleaning keeps only A for that producer, and so removes the marker.
+        """
+        after = last_batches(replica.log.headers())
+        received = last_batches(batch.header for batch in self.received[replica.number])
+        for producer_id, last in before.items():
+            broken = broken_if(received.get(producer_id, last) != last, LAST_BATCHES_STAY_LAST)
+            if not CLEANERS_KEEP_LAST_BATCHES.is_excused(broken):
+                what = f"the epoch and the last batch of producer {producer_id} that a new replica would get"
+                CLEANERS_KEEP_LAST_BATCHES.require_equal(what, after.get(producer_id), last)
+
+    def check_bookkeeping(self, replica: Replica) -> None:
+        """Other replicas rely on how far one has cleaned, and readers on its index of aborted transactions."""
+        log = replica.log
+        committed = self.cluster.partitions[PARTITION].committed_offset
+        COMPACTION_LEAVES_THE_LAST_VALUES.require(
+            log.cleaned_offset <= committed, f"it claims to have cleaned up to {log.cleaned_offset}"
+        )
+        markers = [entry.last_offset for entry in log.producers.aborted_transactions(log.start_offset, log.end_offset)]
+        COMPACTION_LEAVES_THE_LAST_VALUES.require_equal("the markers in the index", markers, sorted(set(markers)))
+
+    def is_all_cleanable(self, replica: Replica) -> bool:
+        """Whether no segment has a batch that must stay as it is, and so protects the others."""
+        age_ms = self.topic.retention_ms or self.topic.min_compaction_lag_ms
+        is_old = all(self.now - header.max_timestamp > age_ms for header in replica.log.headers())
+        return is_old and replica.last_stable_offset == replica.log.end_offset
+
+    def check_removal(self, replica: Replica) -> None:
+        """After a cleaning, no committed batch is beyond its retention time, or no old key is there twice."""
+        committed = batches_before(replica.high_watermark, replica.log.batches)
+        if self.topic.retention_ms is not None:
+            age_ms = max((self.now - batch.header.max_timestamp for batch in committed), default=0)
+            REPLICAS_REMOVE_WHAT_IS_DUE.require(
+                age_ms <= longest_ms(self.topic.retention_ms), f"a batch of {age_ms} ms is left"
+            )
+        else:
+            lag_ms = self.topic.min_compaction_lag_ms
+
+            def is_old(batch: EncodedBatch) -> bool:
+                return not lag_ms or self.now - batch.header.max_timestamp >= lag_ms
+
+            old = list(takewhile(is_old, committed))
+            end = replica.log.last_stable_offset(old[-1].header.next_offset if old else 0)
+            keys = [record.key for record in contents(batches_before(end, old))]
+            COMPACTION_LEAVES_THE_LAST_VALUES.require_equal("the keys that are left", keys, list(dict.fromkeys(keys)))
+
+    def compare(self, replica: Replica) -> None:
+        received = self.received[replica.number]
+        if replica.log.files is not None:
+            FILES_TAKE_EVERY_CHANGE.require_equal("the error of the files", replica.log.failure, None)
+        self.compare_epochs(replica.log, received)
+        self.compare_producers(replica, self.producers_of(received))
+        self.compare_reads(replica, self.producers_of(batches_before(replica.high_watermark, received)))
+
+    def compare_epochs(self, log: Log, received: list[EncodedBatch]) -> None:
+        starts = dict(log.all_epochs())
+        for header in log.headers():
+            epoch = max((epoch for epoch, start in starts.items() if start <= header.last_offset), default=None)
+            LEADER_EPOCHS_FOLLOW_THE_BATCHES.require_equal(
+                f"the epoch of offset {header.last_offset}", epoch, header.leader_epoch
+            )
+        for earlier, later in pairwise(batch.header for batch in received):
+            if later.leader_epoch > earlier.leader_epoch:
+                start = starts.get(later.leader_epoch, 0)
+                has_the_gap = start <= max(earlier.next_offset, log.start_offset)
+                LEADER_EPOCHS_FOLLOW_THE_BATCHES.require(
+                    has_the_gap, f"epoch {later.leader_epoch} begins only after a gap, at {start}"
+                )
+
+    def compare_producers(self, replica: Replica, expected: Producers) -> None:
+        """A replica would recognise each retry, and knows the epochs and the open transactions."""
+        actual = replica.producers
+        for number, latest in expected.latest.items():
+            entry = actual.states.entries.get(number)
+            epoch = None if entry is None else entry.epoch
+            REPLICAS_KNOW_PRODUCER_EPOCHS.require_equal(
+                f"the epoch of producer {number}", epoch, latest[-1].producer_epoch
+            )
+            for header in latest:
+                if not header.is_control:
+                    duplicate = actual.find_duplicate(header)
+                    offset = None if duplicate is None else duplicate.first_offset
+                    REPLICAS_RECOGNISE_RETRIES.require_equal(
+                        f"the offset for a retry of producer {number}", offset, header.base_offset
+                    )
+        ongoing = {number: first_offset for first_offset, number in actual.states.ongoing.items()}
+        REPLICAS_SHOW_WHAT_IS_COMMITTED.require_equal("where the open transactions begin", ongoing, expected.open)
+        if isinstance(actual, MemoryProducers):
+            last_snapshot = max(actual.snapshots)
+            REPLICAS_RECOGNISE_RETRIES.require(
+                last_snapshot <= replica.log.end_offset, f"a snapshot at offset {last_snapshot} is beyond the log"
+            )
+
+    def compare_reads(self, replica: Replica, committed: Producers) -> None:
+        """A reader of committed records gets the same, however far it reads at once."""
+        log = replica.log
+        end = replica.last_stable_offset
+        first_open = min((replica.high_watermark, *committed.open.values()))
+        if log.intact_offset <= first_open:
+            REPLICAS_SHOW_WHAT_IS_COMMITTED.require_equal(
+                "the last stable offset", end, max(first_open, log.start_offset)
+            )
+
+        # One long read and many short ones show the same records, and no marker.
+        stable = log.read(log.start_offset, len(log.batches), end)
+        visible = log.committed_only(stable)
+        REPLICAS_SHOW_WHAT_IS_COMMITTED.require(
+            not any(batch.header.is_control for batch in visible), "a marker is shown"
+        )
+        shown = contents(visible)
+        one_by_one = contents(batch for single in stable for batch in log.committed_only([single]))
+        REPLICAS_SHOW_WHAT_IS_COMMITTED.require_equal("what short reads show", one_by_one, shown)
+        self.compare_fetch(replica, shown)
+
+        # These are the records that the leader has appended and no marker has aborted, unless they were cleaned.
+        outcomes = self.producers_of(batches_before(replica.high_watermark, self.history))
+        expected = contents(
+            batch for batch in batches_before(end, self.history) if not outcomes.is_aborted(batch.header)
+        )
+        REPLICAS_SHOW_WHAT_IS_COMMITTED.require_equal(
+            "what is shown, and not committed", sorted(set(shown).difference(expected)), []
+        )
+        if not self.topic.is_compacted:
+            retained = [record for record in expected if record.offset >= log.start_offset]
+            REPLICAS_REMOVE_WHAT_IS_DUE.require_equal("the records", shown, retained)
+        elif replica.high_watermark >= self.partition.committed_offset and end >= self.compacted_to:
+            COMPACTION_LEAVES_THE_LAST_VALUES.require_equal(
+                "the last values", last_values(shown), last_values(expected)
+            )
+
+    def compare_fetch(self, replica: Replica, shown: list[Content]) -> None:
+        """A consumer that skips the aborted transactions of a broker's response gets the same first records."""
+        part = FetchPartition(PARTITION, replica.log.start_offset)
+        request = FetchRequest((part,), max_wait_ms=0, is_read_committed=True)
+        result = self.cluster.brokers[replica.number].records.read(part, request)
+        if shown and (replica.leads or replica.follows):
+            REPLICAS_SHOW_WHAT_IS_COMMITTED.require(
+                bool(result.records), f"a fetch returns no batch, and its error is {result.error.name}"
+            )
+        offsets = [record.offset for record in visible_records(result, offset=0)]
+        REPLICAS_SHOW_WHAT_IS_COMMITTED.require_equal(
+            "the offsets that a consumer takes", offsets, [record.offset for record in shown[: len(offsets)]]
+        )

@@ -1,0 +1,433 @@
+"""What one partition does, as a journal of steps and writes in the state of `specs.replication.kraft`.
+
+For each change, the partition calls a method of `PartitionObserver`. That method appends the spec's action and the
+columns that the change has touched, as `partition_mapping` translates them. `oracle` later checks that the action leads
+to exactly these values.
+
+An append by the leader with index 0, whose log has two batches, gives this entry:
+
+    leader_append, 0,  3,  (entries[2], 2, id, epoch),  (log_end_offset, 1, 3),  (next_record_id, 1, id + 1)
+    action, argument,  number of writes, and each write as (first column, number of values, values)
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_right
+from collections.abc import Iterator, Sized
+from typing import Final
+
+import numpy as np
+
+from logproof.checkers.oracle.oracle import Array, Oracle
+from logproof.checkers.oracle.spec_checker import Journal
+from logproof.checkers.reference.replication.mapping.partition_gaps import (
+    forget_lost_records,
+    removal_steps,
+    response_in_gap,
+    step_after_response,
+)
+from logproof.checkers.reference.replication.mapping.partition_mapping import (
+    BLANK_METADATA,
+    BROKER_EPOCH_AT,
+    ECHOED_FIELDS,
+    ENTRY_COLUMNS,
+    FETCH_COLUMNS,
+    FOLLOWER_COLUMNS,
+    FOLLOWERS_AT,
+    HIGH_WATERMARK_AT,
+    METADATA_COLUMNS,
+    Part,
+    PartitionMapping,
+)
+from logproof.checkers.reference.replication.mapping.partition_resumption import resume, with_history
+from logproof.checkers.reference.replication.mapping.partition_spec import (
+    oracle_for,
+    room_max,
+)
+from logproof.model.cluster.messages import (
+    AnyFetchResponse,
+    DivergingResponse,
+    FetchRequest,
+    FetchResponse,
+    ParkedFetch,
+)
+from logproof.model.cluster.partition import Partition
+from logproof.model.cluster.partition_observer import PartitionObserver
+from logproof.model.log.records.encoded_batch import EncodedBatch
+from logproof.model.metadata import Metadata
+from logproof.model.protocol import NO_EPOCH
+from logproof.specs.language import NONE
+from logproof.specs.replication.kraft import state
+
+FULL: Final = "a partition has more batches or epochs than the spec"
+OTHER_MIN_ISR: Final = "the min.insync.replicas of a partition has changed"
+RESUMED: Final = "the journal of a partition begins in the middle of its life"
+FOR_ONE_MIN_ISR: Final = (
+    "no_acknowledged_record_lost",
+    "replication_quorum_covers_election_quorum",
+    "isr_and_elr_are_valid",
+)
+"""The properties that speak of one value of min.insync.replicas."""
+
+
+class PartitionStates(PartitionObserver, Journal):
+    """Writes the journal of a partition: each change, and the columns of the spec's state that it touches."""
+
+    def __init__(
+        self, partition: Partition, metadata: Metadata, events: Sized | None = None, offset: int | None = None
+    ) -> None:
+        """Observe a partition that has just been created, or from its `settled_offset`. `metadata` is committed.
+
+        With the `events` of a run, the journal ends when min.insync.replicas changes: a saved trace has one value.
+        """
+        self.brokers = list(partition.replicas)
+        self.assigned = frozenset(partition.state.replicas)
+        """The partition's replicas as of the last step."""
+        self.min_isr = partition.state.min_isr
+        self.is_of_a_run = events is not None
+        is_disputed = any(replica.state.min_isr != self.min_isr for replica in partition.replicas.values())
+        self.min_isr_changes = [(0, self.min_isr)] if is_disputed else []
+        """From which position on steps are taken with which min.insync.replicas. Empty while all nodes know one."""
+        oracle = oracle_for(partition.settings, len(self.brokers), self.min_isr)
+        Journal.__init__(self, oracle, () if events is None else events)
+        self.waived = FOR_ONE_MIN_ISR if is_disputed else ()
+        self.has_had_unclean_election = False
+        self.partition = partition
+        self.replicas = partition.replicas
+        self.numbers = oracle.numbers
+        self.mapping = PartitionMapping(partition, metadata, oracle)
+        self.batches: list[EncodedBatch] = []
+        """All batches that leaders have appended, by their numbers."""
+        if offset is None:
+            self.create()
+        else:
+            self.resume(offset)
+        partition.observer = self
+
+    def resume(self, offset: int) -> None:
+        """Begin with the partition as it is. If its last journal has stopped, an election may have been unclean."""
+        earlier = self.partition.observer
+        self.has_had_unclean_election = not isinstance(earlier, PartitionStates) or earlier.has_had_unclean_election
+        self.outside_proof = RESUMED
+        resume(self.mapping, offset)
+        row = self.mapping.read_anew(self.initial)
+        self.initial = with_history(row, self.mapping, self.oracle, is_clean=not self.has_had_unclean_election)
+
+    def use_oracle(self) -> None:
+        """Take the numbers of actions and columns from the oracle, which has been widened."""
+        self.numbers = self.oracle.numbers
+        self.mapping.find_columns(self.oracle)
+
+    def make_room(self) -> None:
+        """Go on at larger bounds, if there are any."""
+        mapping = self.mapping
+        if mapping.room >= (room := room_max(len(mapping.index))):
+            self.stop(FULL)
+        else:
+            self.widen(oracle_for(self.partition.settings, len(mapping.index), self.min_isr, room))
+            self.use_oracle()
+
+    def create(self) -> None:
+        """Write how the first state differs from that of a new cluster. The spec says whether it may."""
+        mapping = self.mapping
+        first = mapping.read_anew(self.initial)
+        changed = np.flatnonzero(first != self.initial).tolist()
+        if changed:
+            for broker, index in mapping.index.items():
+                epoch = mapping.session(broker, mapping.committed.broker_epochs[broker])
+                column = mapping.heads[broker] + BROKER_EPOCH_AT
+                self.add((self.numbers["broker_create_replica"], index, epoch, 1, column, 1, epoch))
+            writes = (number for column in changed for number in (column, 1, int(first[column])))
+            fenced = mapping.members(mapping.committed.fenced)
+            self.add((self.numbers["controller_create_partition"], fenced, len(changed), *writes))
+
+    def stop(self, reason: str) -> None:
+        """Write nothing more."""
+        self.stopped = reason
+        self.partition.observer = PartitionObserver()
+
+    def write(self, action: str, number: int, arguments: tuple[int, ...], *parts: Part) -> None:
+        """Append a step whose first argument is a broker."""
+        self.write_step([self.numbers[action], self.mapping.index[number], *arguments], *parts)
+
+    def write_step(self, step: list[int], *parts: Part) -> None:
+        """Append an action with its arguments. Of these steps, only the controller's read min.insync.replicas."""
+        if self.min_isr_changes or self.partition.state.min_isr != self.min_isr:
+            self.use_min_isr(self.partition.state.min_isr)
+        step.append(len(parts))
+        for part in parts:
+            step += part
+        self.add(step)
+        if self.mapping.epochs >= self.mapping.room - 2:
+            self.make_room()
+
+    def use_min_isr(self, min_isr: int) -> None:
+        """Have the next step checked with min.insync.replicas as the acting node knows it."""
+        current = self.min_isr
+        if self.min_isr_changes:
+            _, current = self.min_isr_changes[-1]
+        if min_isr != current:
+            self.min_isr_changes.append((len(self.journal), min_isr))
+            self.waived = FOR_ONE_MIN_ISR
+
+    def sections(self, start: int, end: int) -> Iterator[tuple[Oracle, int, int]]:
+        """A part of the journal, cut where min.insync.replicas changes."""
+        oracle = self.oracle
+        for position, min_isr in self.min_isr_changes:
+            if position >= end:
+                continue
+            if position > start:
+                yield oracle, start, position
+            start = max(start, position)
+            oracle = oracle_for(self.partition.settings, len(self.mapping.index), min_isr, self.mapping.room)
+        yield oracle, start, end
+
+    # -- the changes; see PartitionObserver
+
+    def append(self, leader: int, action: str = "leader_append") -> None:
+        mapping = self.mapping
+        log = self.replicas[leader].log
+        ends = mapping.batch_ends[leader]
+        if self.min_isr_changes:
+            self.use_min_isr(self.replicas[leader].state.min_isr)
+        header = log.batches[-1].header
+        epoch = mapping.leader_epochs[header.leader_epoch]
+        number = len(mapping.ids)
+        mapping.ids[header.leader_epoch, header.base_offset] = number
+        self.batches.append(log.batches[-1])
+        ends.append(log.end_offset)
+        mapping.whole[leader].entries += number, epoch
+        entry_part = mapping.logs[leader] + ENTRY_COLUMNS * (len(ends) - 1), ENTRY_COLUMNS, number, epoch
+        log_end_part = mapping.heads[leader], 1, len(ends)
+        next_id_part = mapping.next_record, 1, number + 1
+        part_count = 3
+        self.add((self.numbers[action], mapping.index[leader], part_count, *entry_part, *log_end_part, *next_id_part))
+        if number + 2 >= mapping.room:
+            self.make_room()
+
+    def append_with_acks_1(self, leader: int) -> None:
+        self.append(leader, "leader_append_with_acks_1")
+
+    def advance_high_watermark(self, leader: int) -> None:
+        mapping = self.mapping
+        count = bisect_right(mapping.batch_ends[leader], self.replicas[leader].high_watermark)
+        # The spec advances by one batch in a step. Only a log with a gap may skip some, so only there are they
+        # filled in. Elsewhere a jump is written as it is, and the spec refuses it.
+        following = mapping.high_watermarks[leader] + 1
+        first = count
+        if following != count and mapping.whole[leader].gap_end:
+            first = max(min(following, count), 1)
+        mapping.high_watermarks[leader] = count
+        action = self.numbers["leader_advance_high_watermark"]
+        if self.min_isr_changes:
+            self.use_min_isr(self.replicas[leader].state.min_isr)
+        for passed in range(first, count + 1):
+            self.add((action, mapping.index[leader], 1, mapping.heads[leader] + HIGH_WATERMARK_AT, 1, passed))
+
+    def fetch(self, follower: int) -> None:
+        mapping = self.mapping
+        request = self.partition.fetches[follower]
+        assert isinstance(request, FetchRequest)
+        fields = mapping.note_request(request)
+        mapping.fetch_fields[follower] = fields
+        self.add(
+            (
+                self.numbers["follower_fetch"],
+                mapping.index[follower],
+                1,
+                mapping.fetches[follower],
+                FETCH_COLUMNS,
+                *fields,
+            )
+        )
+
+    def serve_fetch(self, leader: int, follower: int) -> None:
+        response = self.partition.fetches[follower]
+        if self.has_had_unclean_election and isinstance(response, FetchResponse | ParkedFetch):
+            request = response.request
+            if request.last_epoch == NO_EPOCH and (step := forget_lost_records(self.mapping, leader, request)):
+                self.write(step.action, leader, step.arguments, *step.parts)
+        self.respond(leader, follower, "leader_handle_fetch")
+
+    def complete_parked_fetch(self, leader: int, follower: int) -> None:
+        self.respond(leader, follower, "leader_answer_parked_fetch")
+
+    def respond(self, leader: int, follower: int, action: str) -> None:
+        """Append the step of a leader that has responded to a fetch. `action` is for a full response without a gap."""
+        mapping = self.mapping
+        response = self.partition.fetches[follower]
+        ends = mapping.batch_ends[leader]
+        assert isinstance(response, ParkedFetch | AnyFetchResponse)
+        echoed = mapping.fetch_fields[follower][ECHOED_FIELDS]
+        entries = list[int]()
+        arguments: tuple[int, ...] = ()
+        if (in_gap := response_in_gap(mapping, leader, follower, response)) is not None:
+            action, arguments, stage, end_offset = in_gap
+            fields = stage, *echoed, NONE, end_offset, 0
+        elif isinstance(response, FetchResponse):
+            high_watermark = bisect_right(ends, response.high_watermark)
+            fields = state.RESPONSE, *echoed, NONE, high_watermark, len(response.batches)
+            entries = mapping.entries(response.batches)
+            available = len(ends) - bisect_right(ends, response.request.offset)
+            if 0 < len(response.batches) < min(available, mapping.fetch_size):
+                action = "leader_answer_with_fewer_records"
+                arguments = (len(response.batches),)
+        elif isinstance(response, DivergingResponse):
+            epoch = mapping.leader_epochs[response.epoch]
+            fields = state.DIVERGING, *echoed, epoch, bisect_right(ends, response.end_offset), 0
+        else:
+            fields = state.PARKED, *echoed, NONE, 0, 0
+        mapping.fetch_fields[follower] = fields
+
+        # The step writes the fetch, what the leader knows of the follower, and the entries of the response.
+        part_count = 3
+        column = mapping.fetches[follower]
+        progress = self.replicas[leader].followers[follower]
+        progress_column = mapping.heads[leader] + FOLLOWERS_AT + FOLLOWER_COLUMNS * mapping.index[follower]
+        follower_end = NONE if progress.log_end_offset is None else bisect_right(ends, progress.log_end_offset)
+        step = [self.numbers[action], mapping.index[leader], mapping.index[follower], *arguments, part_count]
+        step += column, FETCH_COLUMNS, *fields
+        step += progress_column, FOLLOWER_COLUMNS, follower_end, mapping.session(follower, progress.broker_epoch)
+        step += column + FETCH_COLUMNS, len(entries), *entries
+        self.add(step)
+
+    def take_response(self, follower: int, response: AnyFetchResponse) -> None:
+        mapping = self.mapping
+        action = "follower_take_response"
+        arguments: tuple[int, ...] = ()
+        parts: tuple[Part, ...]
+        if (in_gap := step_after_response(mapping, follower)) is not None:
+            action, arguments, parts = in_gap
+        elif isinstance(response, FetchResponse):
+            parts = (mapping.appended_part(follower, response),)
+        else:
+            parts = mapping.cut_parts(follower)
+        parts = *mapping.fetch_parts(follower), mapping.end_part(follower), *parts
+        step = [self.numbers[action], mapping.index[follower], *arguments, len(parts)]
+        for part in parts:
+            step += part
+        self.add(step)
+        if self.replicas[follower].log.intact_offset:  # it may have adopted the leader's log start offset
+            self.remove_records(follower)
+
+    def remove_records(self, number: int) -> None:
+        if not self.stopped:
+            for step in removal_steps(self.mapping, number):
+                self.write(step.action, number, step.arguments, *step.parts)
+
+    def lose_fetch(self, follower: int) -> None:
+        self.write("fetch_is_lost", follower, (), *self.mapping.fetch_parts(follower))
+
+    def read_metadata(self, number: int) -> None:
+        mapping = self.mapping
+        broker_part = mapping.broker_part(number)
+        parts = broker_part, mapping.request_part(number), mapping.blank_metadata_part()
+        _column, _count, *values = broker_part
+        mapping.high_watermarks[number] = values[HIGH_WATERMARK_AT]
+        epoch = mapping.partition_epochs[self.replicas[number].state.partition_epoch]
+        self.write("broker_read_metadata", number, (epoch,), *parts)
+
+    def shrink_isr(self, leader: int, follower: int) -> None:
+        self.write(
+            "leader_request_isr_shrink", leader, (self.mapping.index[follower],), self.mapping.request_part(leader)
+        )
+
+    def expand_isr(self, leader: int, follower: int) -> None:
+        self.write(
+            "leader_request_isr_expand", leader, (self.mapping.index[follower],), self.mapping.request_part(leader)
+        )
+
+    def alter_partition(self, leader: int) -> None:
+        parts = self.mapping.request_part(leader), *self.mapping.controller_parts()
+        self.write_decision("controller_alter_partition", leader, (), *parts)
+
+    def take_refusal(self, leader: int) -> None:
+        self.write("leader_give_up_isr_change", leader, (), self.mapping.request_part(leader))
+
+    def elect(self, leader: int) -> None:
+        self.write("controller_elect_leader", leader, (), *self.mapping.controller_parts())
+
+    def elect_uncleanly(self, leader: int) -> None:
+        self.has_had_unclean_election = True
+        self.is_excused = True
+        self.write("controller_elect_uncleanly", leader, (), *self.mapping.controller_parts())
+
+    def fence(self, number: int, successor: int | None) -> None:
+        arguments = (NONE if successor is None else self.mapping.index[successor],)
+        self.write("controller_fence", number, arguments, *self.mapping.controller_parts())
+
+    def unfence(self, number: int) -> None:
+        self.write("controller_unfence", number, (), *self.mapping.controller_parts())
+
+    def restart(self, number: int) -> None:
+        self.write("broker_restart", number, (), *self.mapping.started_parts(number))
+        self.remove_records(number)
+
+    def restart_uncleanly(self, number: int) -> None:
+        parts = self.mapping.started_parts(number)
+        self.write_decision("broker_restart_uncleanly", number, (len(self.mapping.batch_ends[number]),), *parts)
+        self.remove_records(number)
+
+    def add_replica(self, number: int) -> None:
+        """The spec goes on with one more replica, which has been unassigned from the start, and has read nothing."""
+        mapping = self.mapping
+        index = len(mapping.index)
+        replica = self.replicas[number]
+        settings = self.partition.settings
+        if mapping.room > room_max(index + 1):
+            self.stop(FULL)
+            return
+        self.widen(oracle_for(settings, index + 1, self.min_isr, mapping.room))
+        self.brokers.append(number)
+        mapping.add_replica(number)
+        self.use_oracle()
+        self.keep_metadata()
+        arguments = mapping.session(number, replica.broker_epoch), number in mapping.committed.fenced
+        parts = mapping.broker_part(number), *mapping.controller_parts(), mapping.blank_metadata_part()
+        self.write("controller_add_replica", number, arguments, *parts)
+
+    def keep_metadata(self) -> None:
+        """Take back the writes that have cleared the metadata log. The spec keeps what a new replica has not read."""
+        mapping = self.mapping
+        epochs = mapping.partition_epochs.until(self.partition.state.partition_epoch)
+        for position in self.write_positions():
+            column, count = self.journal[position : position + 2]
+            first_rank = (column - mapping.metadata) // METADATA_COLUMNS
+            record_count = count // METADATA_COLUMNS
+            values = slice(position + 2, position + 2 + count)
+            if 0 <= first_rank < len(epochs) and tuple(self.journal[values]) == BLANK_METADATA * record_count != ():
+                records = map(mapping.metadata_part, epochs[first_rank : first_rank + record_count])
+                self.journal[values] = [value for _column, _count, *record in records for value in record]
+        mapping.metadata_start = 0
+
+    def reassign(self) -> None:
+        if (arguments := self.note_new_replicas()) is not None:
+            self.write_step([self.numbers["controller_reassign"], *arguments], *self.mapping.controller_parts())
+
+    def write_decision(self, action: str, number: int, arguments: tuple[int, ...], *parts: Part) -> None:
+        """Append a step of the controller whose record may also complete a reassignment."""
+        if self.assigned == frozenset(self.partition.state.replicas):
+            self.write(action, number, arguments, *parts)
+        elif (completion := self.note_new_replicas()) is not None:
+            self.write(f"{action}_and_complete", number, (*arguments, *completion), *parts)
+
+    def note_new_replicas(self) -> tuple[int, int] | None:
+        """The replicas that the newest record has removed, and its leader. None if the journal ends here."""
+        new = self.partition.state
+        if self.is_of_a_run and new.min_isr != self.min_isr:
+            self.stop(OTHER_MIN_ISR)
+            return None
+        removed = self.mapping.members(self.assigned.difference(new.replicas))
+        self.assigned = frozenset(new.replicas)
+        return removed, NONE if new.leader is None else self.mapping.index[new.leader]
+
+    def delete_replica(self, number: int) -> None:
+        parts = *self.mapping.cut_parts(number), self.mapping.broker_part(number)
+        self.write("broker_delete_replica", number, (), *parts)
+
+    def readd(self, number: int) -> None:
+        self.write("controller_readd_replica", number, (), *self.mapping.started_parts(number))
+
+    def full_row(self, reported: Array) -> Array | None:
+        """The whole state but its history, read again from the partition."""
+        return None if self.partition.is_deleted else self.mapping.read_anew(reported)[: self.oracle.compared]

@@ -1,0 +1,57 @@
+"""The instance of the spec that checks one partition: its bounds, and how far they can grow."""
+
+from __future__ import annotations
+
+from functools import lru_cache
+from typing import Final
+
+from logproof.checkers.oracle.oracle import Oracle
+from logproof.model.cluster.settings import Settings
+from logproof.specs.language.schema import MAX_VALUES
+from logproof.specs.replication.kraft import whole_protocol, whole_state
+
+RECORDS: Final = 512
+"""For how many batches and changes of a partition the spec has room at first."""
+ROOM_MAX: Final = 4096
+"""The room of the spec that takes over when `RECORDS` is used up, unless a spec can't have that much."""
+FAULTS: Final = 1 << 14
+"""How many faults of each kind a run may have."""
+
+
+def bounds_of(settings: Settings, replicas: int, min_insync_replicas: int, room: int = ROOM_MAX) -> dict[str, int]:
+    """The bounds of the spec, with room for this many batches and changes of the partition."""
+    return {
+        "replicas": replicas,
+        "min_insync_replicas": min_insync_replicas,
+        "log_size": room,
+        "max_records": room,
+        "max_leader_epoch": room,
+        "max_partition_epoch": room,
+        "max_fences": FAULTS,
+        "max_lossy_restarts": FAULTS,
+        "max_clean_restarts": FAULTS // 2,
+        "max_reassignments": FAULTS,
+        "acks_1": 1,
+        "gaps": 1,
+        "fetch_size": settings.fetch_size,
+        "parked_fetches": int(settings.replica_fetch_wait_max_ms is not None),
+    }
+
+
+def oracle_for(settings: Settings, replicas: int, min_insync_replicas: int, room: int = RECORDS) -> Oracle:
+    """The oracle of a partition. It is shared by all partitions with the same bounds, whatever bugs they have."""
+    return oracle_with(**bounds_of(settings, replicas, min_insync_replicas, room))
+
+
+@lru_cache(maxsize=16)
+def oracle_with(**bounds: int) -> Oracle:
+    """The spec that checks clusters with these bounds."""
+    oracle = Oracle(whole_protocol.SPEC, bounds, whole_state.HISTORY, checks_properties=True)
+    oracle.expected = frozenset(action.__name__ for action in whole_protocol.PROTOCOL)
+    return oracle
+
+
+def room_max(replicas: int) -> int:
+    """The most room that the spec can have for a partition."""
+    # All replicas share `MAX_VALUES`. Each needs two for a batch, and some more for its followers and other fields.
+    return min(ROOM_MAX, MAX_VALUES // (2 * replicas) - 2 * replicas - 3)

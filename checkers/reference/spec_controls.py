@@ -1,0 +1,55 @@
+"""Shows that each spec that follows the runs of the cluster can refuse a step.
+
+The saved run of a bug goes on to the harm, and is replayed without the specs. So it does not show that they work.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from contextlib import suppress
+from itertools import islice
+from typing import Final
+
+from logproof.checkers.reference.bugs import REPAIRS_MAX
+from logproof.checkers.results.verdict import UserError
+from logproof.checkers.results.violation import Violation
+from logproof.checkers.simulator.plan import Plan
+from logproof.checkers.simulator.reproduce import repeat
+from logproof.checkers.simulator.saved.file import known_run
+from logproof.checkers.simulator.shrinking.repair import CRASHES, repairs, without_bug
+
+SPEC_CONTROLS: Final[Mapping[str, tuple[str, ...]]] = {
+    "whole_replication": ("high_watermark_is_furthest", "kip_101_lookup", "last_replica_standing"),
+    "quorum": ("no_pre_vote", "leader_forgotten_on_restart", "snapshot_id_off_by_one"),
+    "classic_group_offsets": ("instance_joins_twice", "replaced_without_rebalance", "missed_generation_ignored"),
+    "consumer_group_offsets": ("second_join_refused", "previous_epoch_refused", "revocation_forgotten"),
+    "producer": ("batches_given_up_leave_no_gap", "in_flight_limit_per_connection"),
+    "consumer": ("preferred_replica_kept", "position_not_validated"),
+    "partition_log": ("newest_batch_goes_first", "retry_acknowledged_at_log_end"),
+    "group_offsets": ("processed_before_acknowledgement", "offsets_of_lagging_high_watermark"),
+    "share_partition": ("memory_kept_on_reelection", "start_offset_in_memory"),
+}
+"""For each spec, bugs in whose saved runs it refuses a step. One is enough; the others may survive a legal change."""
+
+
+def find_refusal(spec: str) -> tuple[str, Violation] | None:
+    """A bug, and a step that the spec refuses in its saved run, but not in the same events without the bug."""
+    for bug in SPEC_CONTROLS[spec]:
+        with suppress(UserError):
+            saved = known_run(bug)
+            assert saved is not None
+            for plan in islice(repairs(saved.read_plan(requires_all_steps=False)), REPAIRS_MAX):
+                violation = refusal_in(plan, spec)
+                if violation and not refusal_in(Plan(without_bug(plan.system, bug), plan.steps), spec):
+                    return bug, violation
+    return None
+
+
+def refusal_in(plan: Plan, spec: str) -> Violation | None:
+    with suppress(*CRASHES):
+        simulation = repeat(plan)
+        for violation in simulation.violations:
+            checker = simulation.spec_checker_of(violation)
+            if checker is not None and checker.oracle.instance.spec.name == spec:
+                return simulation.explain(violation)
+    return None

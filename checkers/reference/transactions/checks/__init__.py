@@ -1,0 +1,1 @@
+"""The checks of producers and transactions that watch a run of the cluster."""

@@ -1,0 +1,90 @@
+"""What transaction coordinators believe of their markers, compared at each request with the logs and the network.
+
+The end of a run often hides a wrong belief, because the next coordinator sends all markers again.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from typing import NamedTuple
+
+from logproof.checkers.reference.transactions.rules import (
+    AWAITED_MARKERS_ARE_UNDER_WAY,
+    CONFIRMED_MARKERS_ARE_IN_THE_LOG,
+)
+from logproof.checkers.simulator.check import Check
+from logproof.checkers.simulator.run import Run
+from logproof.model.cluster.partition import Partition
+from logproof.model.cluster.transaction_service import TransactionService
+from logproof.model.group.partitions import partitions_of
+from logproof.model.log.records.encoded_batch import EncodedBatch
+from logproof.model.protocol import Request, RequestId, WriteTxnMarkerRequest
+from logproof.model.transactions.coordinator import Entry
+
+
+class Ending(NamedTuple):
+    """A transaction that one coordinator is ending, and the markers that were committed when it began to."""
+
+    entry: Entry
+    record: object
+    markers: Counter[tuple[int, int]]
+
+
+class Markers(Check):
+    """Watches the coordinators of all running brokers."""
+
+    def __init__(self, run: Run) -> None:
+        super().__init__(run)
+        self.markers = Counter[tuple[int, int]]()
+        """How many markers are committed, by partition and producer id."""
+        self.open_transactions = set[tuple[int, int]]()
+        """The partitions and producer ids whose last committed batch is no marker."""
+        self.endings: dict[tuple[int, str], Ending] = {}
+        """By the broker and the transactional id."""
+        run.ledger.on_commit.append(self.note_commit)
+
+    @classmethod
+    def applies_to(cls, run: Run) -> bool:
+        return run.has_cluster and run.system.cluster.transactions is not None
+
+    def note_commit(self, partition: Partition, batch: EncodedBatch) -> None:
+        key = partition.id, batch.header.producer_id
+        if batch.header.is_control:
+            self.markers[key] += 1
+            self.open_transactions.discard(key)
+        elif batch.header.is_transactional:
+            self.open_transactions.add(key)
+
+    def receive_request(self, _broker: int, _request_id: RequestId, _request: Request, _now: int) -> None:
+        for broker in self.run.cluster.brokers:
+            if broker.transactions is None or broker.has_stopped:
+                continue
+            for coordinator in broker.transactions.coordinators.values():
+                for name, entry in coordinator.entries.items():
+                    if entry.current.is_ending:
+                        self.check_confirmed(self.ending_of(broker.number, name, entry))
+                        self.check_requested(broker.transactions, entry)
+
+    def ending_of(self, broker: int, name: str, entry: Entry) -> Ending:
+        ending = self.endings.get((broker, name))
+        if ending is None or ending.entry is not entry or ending.record is not entry.current:
+            ending = Ending(entry, entry.current, self.markers.copy())
+            self.endings[broker, name] = ending
+        return ending
+
+    def check_confirmed(self, ending: Ending) -> None:
+        """A partition that counts as done has committed a marker since, or has no transaction that needs one."""
+        for partition in partitions_of(ending.entry.confirmed):
+            key = partition, ending.entry.current.producer_id
+            needs_marker = key in self.open_transactions and partition in self.run.cluster.metadata.partitions
+            if CONFIRMED_MARKERS_ARE_IN_THE_LOG.fails_if(needs_marker and self.markers[key] == ending.markers[key]):
+                problem = f"the coordinator takes the marker of producer {key[1]} for written, and the log lacks it"
+                self.run.report(CONFIRMED_MARKERS_ARE_IN_THE_LOG.violated(problem, self.run.ledger.places[partition]))
+
+    def check_requested(self, service: TransactionService, entry: Entry) -> None:
+        requests = (exchange.request for exchange in service.client.exchanges.values() if exchange.done is not None)
+        under_way = {request.partition for request in requests if isinstance(request, WriteTxnMarkerRequest)}
+        for partition in partitions_of(entry.requested):
+            if AWAITED_MARKERS_ARE_UNDER_WAY.fails_if(partition not in under_way):
+                problem = "the coordinator waits for a marker whose request has ended, so it never sends it again"
+                self.run.report(AWAITED_MARKERS_ARE_UNDER_WAY.violated(problem, self.run.ledger.places[partition]))

@@ -1,0 +1,1 @@
+"""Translates what the reference does into steps of the specs of producers and transactions."""

@@ -1,1 +1,0 @@
-"""Producers and consumers in the states of their specs, which check every step."""

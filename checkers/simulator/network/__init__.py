@@ -1,0 +1,1 @@
+"""The simulated network and clock: when each message arrives, and which links lose messages."""

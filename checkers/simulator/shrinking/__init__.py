@@ -1,0 +1,1 @@
+"""From a failing run to the few events that explain it."""

@@ -1,0 +1,32 @@
+"""Why a simulation has its verdict, for the message of a test."""
+
+from __future__ import annotations
+
+from logproof.checkers.search.story import describe_violation
+from logproof.checkers.simulator.shrinking.shrink import shrink
+from logproof.checkers.simulator.simulation import Simulation
+from logproof.checkers.simulator.story import build_story
+from logproof.checkers.simulator.story.text import story_lines
+
+
+def explain(simulation: Simulation, shrink_budget: int = 200_000) -> str:
+    """Why a run has its verdict: the violation and the story of the shrunk run, or else what was examined."""
+    result = simulation.result
+    if result.violation is None or result.plan is None:
+        return "\n".join((result.verdict, *_describe_losses(simulation), *result.scope.lines()))
+    shrunk = shrink(result.plan, result.violation, shrink_budget, checks=simulation.scenario.checks)
+    if shrunk is None:
+        return "\n".join(describe_violation(result.violation))
+    story = build_story(shrunk)
+    return "\n".join((*describe_violation(story.violation), "", *story_lines(story)))
+
+
+def _describe_losses(simulation: Simulation) -> list[str]:
+    """A run can hold although it has lost messages, if its settings promise no more."""
+    if not simulation.state.has_cluster or not simulation.state.is_healed:
+        return []
+    messages = simulation.messages
+    if not messages.lost:
+        return []
+    share = f"{len(messages.lost):,} of {len(messages.acknowledged):,} acknowledged messages"
+    return [f"no longer stored, as the settings and faults allow: {share}, the first is {messages.lost[0]}"]

@@ -1,0 +1,74 @@
+"""What has become of the messages of a run, as its applications have seen it."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import dataclass
+
+from logproof.checkers.reference.cluster.checks.clients import acknowledged
+from logproof.checkers.reference.rebalancing.checks.groups import Groups
+from logproof.checkers.simulator.check import Check
+from logproof.checkers.simulator.history.ledger import read_log
+from logproof.checkers.simulator.run import Run
+from logproof.model.client.applications import Polled
+from logproof.model.client.fetcher import ConsumedRecord
+
+
+@dataclass(frozen=True, slots=True)
+class Messages:
+    """Producers number their messages from 0 on. Each list has these numbers, with repetitions."""
+
+    sent: list[int]
+    """What applications have given to their producers."""
+    acknowledged: list[int]
+    """What producers have reported as written."""
+    stored: list[int]
+    """What is committed in the logs now, partition by partition."""
+    consumed: list[int]
+    """What the consumers without a group have got."""
+    processed: list[int]
+    """What the members of consumer groups have processed."""
+    transformed: list[int]
+    """The message behind each output of processors that the read-committed consumer has got."""
+
+    @property
+    def lost(self) -> list[int]:
+        """The messages that were acknowledged and are not stored, even if retention or compaction has removed them."""
+        return sorted(set(self.acknowledged) - set(self.stored))
+
+
+def messages_of(run: Run, checks: Iterable[Check]) -> Messages:
+    """The messages of a cluster so far. What groups have processed is known only to the check `Groups`."""
+    system = run.deployment
+    ledger = run.ledger
+    logs = (read_log(run.cluster.partitions[number]) for number in ledger.keys if number not in ledger.deleted)
+    groups = (rules.history for check in checks if isinstance(check, Groups) for rules in check.groups.values())
+    return Messages(
+        sent=list(range(system.applications.tickets)),
+        acknowledged=list(acknowledged(system.seen)),
+        stored=numbers_of(record for log in logs for record in log),
+        consumed=numbers_of(record for item in system.seen if isinstance(item, Polled) for record in item.records),
+        processed=numbers_of(record for group in groups for _, record in group.processed),
+        transformed=numbers_of(inputs_of_outputs(run)),
+    )
+
+
+def numbers_of(records: Iterable[ConsumedRecord]) -> list[int]:
+    """The value of a message is its number."""
+    return [int(record.value) for record in records if record.value]
+
+
+def inputs_of_outputs(run: Run) -> list[ConsumedRecord]:
+    """For each output that was read, the input that its transaction has made it from."""
+    if (supervisor := run.deployment.supervisor) is None:
+        return []
+    inputs: dict[bytes | None, ConsumedRecord] = {}
+    for attempt in supervisor.attempts:
+        polled = (record for _, records in attempt.inputs for record in records)
+        inputs.update(zip((output for _, output in attempt.transaction.records), polled, strict=True))
+    return [
+        inputs[record.value]
+        for report in supervisor.reported
+        if isinstance(report.item, Polled)
+        for record in report.item.records
+    ]

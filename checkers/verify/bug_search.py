@@ -1,0 +1,76 @@
+"""Looks for an injected bug from seeds alone. Its saved run does not show that any fuzzer gets there."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from functools import partial
+from pathlib import Path
+from typing import Final
+
+from logproof.checkers.host.cache_folder import cache_folder
+from logproof.checkers.reference.bugs import COMPONENT_SEEDS_PER_ROUND, all_bugs
+from logproof.checkers.reference.fuzzers import is_of_cluster
+from logproof.checkers.results.verdict import UserError
+from logproof.checkers.search.report import report_failure
+from logproof.checkers.search.seeds import FailingRun, run_seed
+from logproof.checkers.search.subject import Subject
+from logproof.checkers.verify.bug_table import injectable_bugs
+from logproof.checkers.verify.check import CheckOutcome, GuaranteeCheck, simulated
+from logproof.checkers.verify.subjects import SUBJECTS
+
+NEED_ANOTHER_BUG: Final = frozenset({"truncation_below_high_watermark"})
+
+
+def search_for(bug: str) -> tuple[Subject, FailingRun] | None:
+    """The first run that fails with a bug and passes without it, among the seeds that `--deep` gives its fuzzers."""
+    runs = [(name, seed) for name in injectable_bugs()[bug].fuzzers for seed in range(SUBJECTS[name].seeds.deep)]
+    for name, seed in sorted(runs, key=turn_of):
+        subject = SUBJECTS[name].with_bug(bug)
+        _, failure = run_seed(subject, seed)
+        if failure is not None:
+            _, failure_without_bug = run_seed(SUBJECTS[name].with_bug(), seed)
+            return (subject, failure) if failure_without_bug is None else None
+    return None
+
+
+def turn_of(run: tuple[str, int]) -> int:
+    """The order of the runs. It gives a fuzzer of a component about as much time as one of the cluster."""
+    name, seed = run
+    return (seed + 1) * COMPONENT_SEEDS_PER_ROUND if is_of_cluster(SUBJECTS[name]) else seed
+
+
+def save_run_of(bug: str) -> Path | None:
+    """Find and shrink a run of a bug, and save it in the cache. None if there is no such bug. Raises UserError."""
+    if bug not in injectable_bugs():
+        return None
+    found = None if bug in NEED_ANOTHER_BUG else search_for(bug)
+    if found is None:
+        raise UserError(f"{bug}: no seed shows this bug alone. {injectable_bugs()[bug].description}")
+    path = cache_folder() / f"{bug}.json"
+    report_failure(*found).save(path)
+    return path
+
+
+def find_from_seeds(bug: str) -> CheckOutcome:
+    found = search_for(bug)
+    if found is None:
+        fuzzers = ", ".join(injectable_bugs()[bug].fuzzers)
+        return CheckOutcome("unknown", "", f"no seed of {fuzzers} fails only with the bug {bug}", caught=bug)
+    subject, run = found
+    summary = f"caught by seed {run.seed} of {subject.name}: {run.violation}"
+    return CheckOutcome("violated", summary, caught=bug, violated=(run.violation.clause, run.violation.property))
+
+
+def checks() -> Iterator[GuaranteeCheck]:
+    """A deep check for each bug with a saved run. The controls of the fuzzers are found from seeds in any budget."""
+    for bug in all_bugs():
+        name = f"bug-{bug.name}-from-seeds"
+        yield GuaranteeCheck(
+            name=name,
+            group=name,
+            command=f"pytest tests/guarantees --bug {bug.name}",
+            evidence=(simulated(bug.guarantee, bug.breaks),),
+            run=partial(find_from_seeds, bug.name),
+            effort="deep",
+            family="fuzzers",
+        )

@@ -1,0 +1,74 @@
+"""All checks of all engines."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import replace
+from types import ModuleType
+from typing import Final
+
+from logproof.checkers.verify import (
+    assignors,
+    bug_search,
+    clients,
+    fuzzing,
+    histories,
+    kafka_assignments,
+    kafka_files,
+    larger_bounds,
+    mathematics,
+    model_checking,
+    partitioning,
+    proofs,
+    schedules,
+    stated_rules,
+    storage,
+)
+from logproof.checkers.verify.check import GuaranteeCheck
+
+SLOW: Final = frozenset({
+    "consumer_group-liveness", "compaction-liveness", "compaction_transactions",
+    "proof-assignor_sticky", "proof-assignor_cooperative_sticky", "reference_log-crashes_leave_a_prefix",
+    "durability-chain_agrees_with_weaker_settings",
+    "proof-sticky_any_group",
+    "proof-range_any_group", "proof-round_robin_any_group", "proof-bounded_loads", "proof-committed_offsets",
+    "proof-old_coordinator", "proof-new_coordinator", "proof-placement", "proof-placement_striped",
+    "isr_contract", "majority_contract", "log_contract", "quorum", "replication_messages", "replication_history",
+    "replication_with_clients",
+    "transactions_version_1-liveness", "exactly_once-liveness", "protocol_upgrade-liveness",
+})  # fmt: skip
+"""The checks that `--quick` leaves out, since cheaper ones give their clauses the same kind of evidence.
+
+An engine may also ask for more effort itself. `logproof verify --fresh --junit FILE` measures each check.
+"""
+
+
+def all_checks() -> tuple[GuaranteeCheck, ...]:
+    """The checks of all engines that concern a guarantee. The others are only tests."""
+    checks = (check for check in engine_checks() if check.guarantees)
+    return tuple(replace(check, effort="default") if check.name in SLOW else check for check in checks)
+
+
+def engine_checks() -> Iterator[GuaranteeCheck]:
+    """The checks as the engines give them. An engine adds its own here."""
+    yield from of_engine(model_checking, "specs/")
+    yield from of_engine(histories)
+    yield from stated_rules.checks()
+    yield from of_engine(proofs, "checkers/prove/", "checkers/assignors/proofs/", "specs/")
+    yield from of_engine(assignors)
+    yield from partitioning.checks()
+    yield from fuzzing.checks()
+    yield from bug_search.checks()
+    yield from of_engine(storage)
+    yield from kafka_files.checks()
+    yield from kafka_assignments.checks()
+    yield from schedules.checks()
+    yield from clients.checks()
+    yield from mathematics.checks()
+    yield from larger_bounds.checks()
+
+
+def of_engine(engine: ModuleType, *imported_by_name: str) -> Iterator[GuaranteeCheck]:
+    """The checks of a module that imports only a part of the model, so that most edits keep their results."""
+    file = engine.__name__.removeprefix("logproof.").replace(".", "/") + ".py"
+    return (replace(check, roots=(file, *imported_by_name)) for check in engine.checks())

@@ -1,0 +1,45 @@
+"""The selection `core`: the guarantees at the centre of the project, and the checks of `verify core --quick`."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from logproof.checkers.prove.catalogue import proofs
+from logproof.checkers.verify.check import Evidence, GuaranteeCheck
+from logproof.specs.catalogue import NAMES as SPEC_NAMES
+from logproof.specs.catalogue.followed import MAIN_SPECS
+from logproof.specs.catalogue.guarantees import CORE_GUARANTEES
+
+CORE_FUZZERS: Final = frozenset({
+    "replication", "cluster", "groups", "at-most-once", "aimed-faults", "group-requests", "elections",
+    "assignor-groups", "assignor-histories",
+})  # fmt: skip
+"""The fuzzers whose runs the main specs follow, and those of the assignors."""
+SUPPORTING_CHECKS: Final = "assignor-"
+"""How the names of the checks begin that try further promises of an assignor, which are evidence for no clause."""
+
+
+def is_in_quick_core(check: GuaranteeCheck) -> bool:
+    """Whether `verify core --quick` runs a check. It has the slow proofs, but not the smaller specs."""
+    if check.effort == "deep" or not check.guarantees & CORE_GUARANTEES:
+        return False
+    if proof := next((evidence.property for evidence in check.evidence if evidence.kind == "P"), None):
+        return is_core_proof(proof)
+    if check.effort != "quick" or check.name.startswith(SUPPORTING_CHECKS):
+        return False
+    if check.name.startswith("fuzz-"):
+        return check.name.removeprefix("fuzz-").rpartition("-")[0] in CORE_FUZZERS
+    if check.name.startswith("control-of-"):
+        return check.name.removeprefix("control-of-") in MAIN_SPECS
+    return not any(map(is_of_smaller_spec, check.evidence))
+
+
+def is_core_proof(name: str) -> bool:
+    """Whether a proof is about a main spec or about an assignor."""
+    proof = proofs()[name]
+    is_of_assignor = proof.spec is None and any(one.startswith("ASSIGN") for one in proof.guarantees)
+    return proof.spec in MAIN_SPECS or is_of_assignor
+
+
+def is_of_smaller_spec(evidence: Evidence) -> bool:
+    return evidence.subject in SPEC_NAMES and evidence.kind == "E" and evidence.subject not in MAIN_SPECS

@@ -1,0 +1,281 @@
+"""Random runs of the reference implementation as evidence. What they support follows from what they have counted."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from functools import partial
+from itertools import islice
+from typing import Final
+
+from logproof.checkers.environment.choices import Choices
+from logproof.checkers.reference.bugs import SavedBugRun, all_bugs, further_runs
+from logproof.checkers.reference.cluster.fuzzers import fault_table
+from logproof.checkers.reference.cluster.fuzzers.aimed_faults import seed_aimed_at
+from logproof.checkers.reference.fuzzers import CLUSTER_GUARANTEES, FUZZERS, is_of_cluster
+from logproof.checkers.reference.spec_controls import SPEC_CONTROLS, find_refusal
+from logproof.checkers.results.quantity import quantity
+from logproof.checkers.results.verdict import UserError
+from logproof.checkers.results.violation import Property
+from logproof.checkers.search.seeds import Totals, run_seeds
+from logproof.checkers.search.subject import Outcome
+from logproof.checkers.search.table import CONTROL_SEEDS, Entry
+from logproof.checkers.search.watched_calls import record_calls
+from logproof.checkers.simulator.result import Result
+from logproof.checkers.verify.check import (
+    EFFORTS,
+    CheckOutcome,
+    Examination,
+    Excused,
+    Goals,
+    GuaranteeCheck,
+    Reach,
+    simulated,
+)
+from logproof.checkers.verify.seeded_trial import outcome_of_failure
+from logproof.specs.catalogue.action_clauses import guarantees_of
+from logproof.specs.catalogue.followed import FOLLOWED_SPECS
+
+FAMILY: Final = "fuzzers"
+SEEDS_OF_A_CHECK: Final = 20
+"""The seeds per check of a cluster fuzzer. A component fuzzer or a deep check gets ten times as many."""
+FEW_RUNS: Final = 2
+"""A check of so few runs is skipped if they are idle or stall. Any change of the model can do that to a seed."""
+EXTRA_SEEDS_MAX: Final = 400
+"""How many more runs the fuzzers may take for the goals that a budget has not reached."""
+FIRST_EXTRA_SEED: Final = 10_000
+FIRST_SEED_AFTER_A_CHANGE: Final = 20_000
+RECORDED_EVERY: Final = 20
+"""One of this many seeds records the functions that it runs. That makes its run about twice as slow."""
+REFRESH_COMMAND: Final = "python tools/refresh_known_runs.py"
+
+
+def checks() -> Iterator[GuaranteeCheck]:
+    """The seeds of each fuzzer by budget with its control, the saved run of each bug, and the control of each spec."""
+    for fuzzer in FUZZERS.values():
+        yield from checks_of(fuzzer)
+    for bug in (*all_bugs(), *further_runs()):
+        evidence = simulated(bug.guarantee, bug.breaks)
+        yield GuaranteeCheck(
+            name=f"bug-{bug.path.stem}",
+            group="bugs",
+            command=f"logproof replay {bug.path.stem}",
+            evidence=(evidence,),
+            run=partial(catch_bug, bug),
+        )
+    for spec, bugs in SPEC_CONTROLS.items():
+        yield GuaranteeCheck(
+            name=f"control-of-{spec}",
+            group="bugs",
+            command=f"logproof replay {bugs[0]}",
+            evidence=(),
+            run=partial(catch_wrong_step, spec),
+            may_examine=guarantees_of(FOLLOWED_SPECS[spec]),
+        )
+
+
+def checks_of(fuzzer: Entry) -> Iterator[GuaranteeCheck]:
+    """Split the seeds that each budget adds to the smaller ones into checks."""
+    # Results are printed when their group ends. Components take little time, so they don't wait for the cluster.
+    quick_group = "fuzz-quick-cluster" if is_of_cluster(fuzzer) else "fuzz-quick-components"
+    for effort, start, end in zip(EFFORTS, (0, *fuzzer.seeds), fuzzer.seeds, strict=False):
+        seeds_per_check = SEEDS_OF_A_CHECK if is_of_cluster(fuzzer) and effort != "deep" else 10 * SEEDS_OF_A_CHECK
+        for first in range(start, end, seeds_per_check):
+            check = check_of_seeds(fuzzer.name, range(first, min(first + seeds_per_check, end)))
+            group = {"quick": quick_group, "deep": check.name}.get(effort, check.group)
+            yield replace(check, group=group, effort=effort)
+            if first == 0:
+                yield replace(check_of_control(fuzzer), group=group, effort=effort)
+
+
+def check_of_control(fuzzer: Entry) -> GuaranteeCheck:
+    command = f"logproof simulate fuzzer {fuzzer.name} --seeds {len(CONTROL_SEEDS)} --bug {fuzzer.control}"
+    check = check_of_seeds(fuzzer.name, CONTROL_SEEDS)
+    return replace(check, name=f"fuzz-{fuzzer.name}-control", command=command, run=partial(find_control, fuzzer.name))
+
+
+def check_of_extra_seeds(name: str) -> GuaranteeCheck:
+    """More seeds for a fuzzer whose runs reach a function that has just changed."""
+    count = SEEDS_OF_A_CHECK if is_of_cluster(FUZZERS[name]) else 10 * SEEDS_OF_A_CHECK
+    return check_of_seeds(name, range(FIRST_SEED_AFTER_A_CHANGE, FIRST_SEED_AFTER_A_CHANGE + count))
+
+
+def seeds_of(check: GuaranteeCheck) -> tuple[str, range] | None:
+    """The fuzzer and the seeds of a check, if it is one of random runs without a bug."""
+    if isinstance(check.run, partial) and check.run.func is fuzz:
+        name, seeds = check.run.args
+        return name, seeds
+    return None
+
+
+def check_of_seeds(name: str, seeds: range) -> GuaranteeCheck:
+    return GuaranteeCheck(
+        name=f"fuzz-{name}-{seeds.start}",
+        group=f"fuzz-{name}",
+        command=f"logproof simulate fuzzer {name} --seed {seeds.start} --seeds {len(seeds)}",
+        evidence=(),
+        run=partial(fuzz, name, seeds),
+        may_examine=FUZZERS[name].guarantees,
+        family=FAMILY,
+    )
+
+
+def fuzz(name: str, seeds: range, bug: str | None = None) -> CheckOutcome:
+    """Run a fuzzer. Some of its seeds record the functions of the model that they call."""
+    subject = FUZZERS[name].with_bug(bug)
+    upcoming_seeds = iter(seeds)
+    functions_by_seed: dict[int, tuple[str, ...]] = {}
+
+    def run_and_record(choices: Choices) -> Outcome:
+        seed = next(upcoming_seeds)
+        if seed % RECORDED_EVERY != 1 or len(seeds) == 1:  # not the first seed, which compiles the specs
+            return subject.run(choices)
+        with record_calls() as functions:
+            outcome = subject.run(choices)
+        functions_by_seed[seed] = tuple(sorted(functions))
+        return outcome
+
+    outcome = outcome_of(name, run_seeds(replace(subject, run=run_and_record), seeds))
+    if undeclared := sorted({examination.guarantee for examination in outcome.examined} - FUZZERS[name].guarantees):
+        problem = f"the fuzzer {name} examines {', '.join(undeclared)}; add that to its entry in the table of fuzzers"
+        return CheckOutcome("unknown", "", problem)
+    has_record = functions_by_seed and outcome.verdict == "holds"
+    return replace(outcome, reach=Reach(name, functions_by_seed)) if has_record else outcome
+
+
+def find_control(name: str) -> CheckOutcome:
+    """Run a fuzzer with its control, exactly as it runs without one. If it finds nothing, its runs give no verdict."""
+    bug = FUZZERS[name].control
+    outcome = fuzz(name, CONTROL_SEEDS, bug)
+    if outcome.verdict == "violated":
+        return CheckOutcome("violated", f"caught: {outcome.problem}", caught=bug, violated=outcome.violated)
+    problem = f"the fuzzer {name} does not find its control {bug} in {len(CONTROL_SEEDS)} seeds, so it may be broken"
+    return CheckOutcome("unknown", "", problem, caught=bug)
+
+
+def outcome_of(name: str, totals: Totals) -> CheckOutcome:
+    """The outcome of a fuzzer's runs. Those that had nothing to examine are skipped, and support nothing."""
+    if totals.failure is not None:
+        return outcome_of_failure(name, totals.failure)
+    goals = Goals(name, tuple(sorted(totals.reached)), tuple(sorted(totals.goals - totals.reached)))
+    runs = totals.examined_runs
+    if totals.verdict != "holds":
+        if totals.runs <= FEW_RUNS and not has_own_gaps(totals):
+            return CheckOutcome("unknown", "skipped: too little to examine", figures={"is_skipped": True}, goals=goals)
+        return CheckOutcome("unknown", "", "; ".join(map(str, totals.scope.gaps)))
+    summary = f"holds in {quantity(runs, 'run')}"
+    figures = {
+        "runs": runs,
+        "skipped_runs": totals.skipped_runs,
+        "largest_sizes": dict(totals.sizes),
+        "counts": dict(totals.counts),
+    }
+    excused = tuple(
+        Excused(key, totals.excused_runs[key], count) for key, count in sorted(totals.assuming_runs.items())
+    )
+    return CheckOutcome(
+        "holds",
+        summary,
+        figures=figures,
+        examined=list_examinations(totals.examined),
+        excused=excused,
+        goals=goals,
+        spec_runs=tuple(totals.spec_runs.elements()),
+    )
+
+
+def has_own_gaps(totals: Totals) -> bool:
+    """Whether a run has left something out for another reason than that it was idle or has stalled."""
+    has_gaps_in_result = isinstance(totals.account, Result) and bool(totals.account.gaps)
+    return has_gaps_in_result or any(not omission.rule for omission in totals.not_examined)
+
+
+def list_examinations(examined: Mapping[Property, int]) -> tuple[Examination, ...]:
+    counts = Counter[tuple[str, str, str]]()
+    for rule, cases in examined.items():
+        counts[rule.clause, rule.name, rule.spec] += cases
+    return tuple(Examination(clause, name, cases, spec) for (clause, name, spec), cases in sorted(counts.items()))
+
+
+def catch_bug(bug: SavedBugRun) -> CheckOutcome:
+    """Replay the saved run of a bug. If that no longer shows the bug, search for another run that does."""
+    with suppress(UserError):
+        if (violation := bug.replay()) is not None:
+            return CheckOutcome(
+                "violated", f"caught: {violation}", caught=bug.name, violated=(violation.clause, violation.property)
+            )
+    rediscovery = bug.find_again()
+    if rediscovery is None:
+        problem = f"it must violate {bug.guarantee} ({bug.breaks}), but neither its saved run nor a new search does"
+        return CheckOutcome("unknown", "", problem, caught=bug.name)
+    violation = rediscovery.violation
+    return CheckOutcome(
+        "violated",
+        f"caught by {rediscovery.origin}: {violation}",
+        caught=bug.name,
+        violated=(violation.clause, violation.property),
+        advice=f"The saved runs of some injected bugs no longer fit, so these were found anew. Run: {REFRESH_COMMAND}",
+    )
+
+
+def catch_wrong_step(spec: str) -> CheckOutcome:
+    """Let a spec follow the saved run of a bug. If it refuses no step, the runs that it follows give no verdict."""
+    refusal = find_refusal(spec)
+    if refusal is None:
+        bugs = SPEC_CONTROLS[spec]
+        problem = f"the spec {spec} refuses no step in the runs of {', '.join(bugs)}, so its check may be broken"
+        return CheckOutcome("unknown", "", problem, caught=bugs[0])
+    bug, violation = refusal
+    violated = violation.clause, violation.property
+    return CheckOutcome("violated", f"caught: {violation}", caught=bug, violated=violated)
+
+
+# ---------------------------------------------------------------------------------------------------------------- goals
+
+
+def check_of_goals(goals: Sequence[Goals]) -> GuaranteeCheck:
+    """The check that follows all runs of a budget, from what each of their checks has reached and missed."""
+    reached = {goal for check_goals in goals for goal in check_goals.reached}
+    missed: dict[str, set[str]] = {}
+    for check_goals in goals:
+        missed.setdefault(check_goals.fuzzer, set()).update(set(check_goals.missed) - reached)
+    missed_by_fuzzer = {name: sorted(fuzzer_goals) for name, fuzzer_goals in sorted(missed.items()) if fuzzer_goals}
+    run = partial(reach_goals, missed_by_fuzzer, len(reached))
+    return GuaranteeCheck(
+        name="fuzz-goals",
+        group="fuzz-goals",
+        command="logproof verify",
+        evidence=(),
+        run=run,
+        effort="gate",
+        may_examine=CLUSTER_GUARANTEES,
+        family=FAMILY,
+    )
+
+
+def reach_goals(missed_by_fuzzer: Mapping[str, Iterable[str]], reached_count: int) -> CheckOutcome:
+    """Run more seeds of the fuzzers that have missed goals. So a harmless edit that moves all runs fails nothing."""
+    missed = {goal for goals in missed_by_fuzzer.values() for goal in goals}
+    figures = {"goals": reached_count + len(missed), "runs": 0}
+    for name, seed in islice(runs_for(missed_by_fuzzer, missed), EXTRA_SEEDS_MAX):
+        totals = run_seeds(FUZZERS[name].with_bug(), [seed])
+        if totals.failure is not None:
+            return outcome_of(name, totals)
+        figures["runs"] += 1
+        missed -= totals.reached
+    if missed:
+        return CheckOutcome("unknown", "", f"no run has reached these goals: {'; '.join(sorted(missed))}")
+    summary = f"all {figures['goals']} goals are reached, with {quantity(figures['runs'], 'more run')}"
+    return CheckOutcome("holds", summary, figures=figures)
+
+
+def runs_for(missed_by_fuzzer: Mapping[str, Iterable[str]], missed: set[str]) -> Iterator[tuple[str, int]]:
+    """Fuzzers and seeds, until the caller has emptied `missed`. A pair of the fault table gets runs of its own."""
+    for attempt in range(EXTRA_SEEDS_MAX):
+        for goal in sorted(missed.intersection(fault_table.GOALS)):
+            yield "one-aimed-fault", seed_aimed_at(goal, attempt)
+        for name, goals in missed_by_fuzzer.items():
+            if missed.intersection(goals).difference(fault_table.GOALS):
+                yield name, FIRST_EXTRA_SEED + attempt

@@ -1,0 +1,141 @@
+"""Results of checks, kept between runs. A result is used again only for the same cache key.
+
+The cache key of a check is the function that it calls with its arguments, the versions of Python and the libraries, and
+the version of the code: all of `checkers/` and `specs/`, and the modules of `model/` that its engine imports.
+The process of a check also reports the code that it has really used, wherever that is, and all else that it has read
+(`checkers.host.watched_reads`). All of it must be unchanged.
+
+Only results that are as expected are kept, and a check that fails deletes its earlier result. A result is not kept if
+a file was changed while the checks ran. `logproof verify --fresh` repeats every check.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Callable, Sequence
+from functools import cache
+from pathlib import Path
+from typing import Any, Final
+
+import msgspec
+
+from logproof.checkers.host.cache_key import CacheKey, digest_of
+from logproof.checkers.host.cache_key.code import installed_versions
+from logproof.checkers.host.cache_key.inputs import input_version
+from logproof.checkers.host.cache_key.source_tree import SourceTree
+from logproof.checkers.host.cache_key.used_modules import outside_code, outside_version, used_model_files
+from logproof.checkers.host.files.atomic_write import write_atomically
+from logproof.checkers.host.watched_reads import READS
+from logproof.checkers.results.verdict import UserError
+from logproof.checkers.verify.check import CheckOutcome, GuaranteeCheck
+
+COPIES: Final = "sources.zst"
+
+
+class UsedCode(msgspec.Struct, frozen=True):
+    """What the process of a check has run and read."""
+
+    model_files: tuple[str, ...] = ()
+    outside_versions: dict[str, str] = {}
+    """For the names of `outside_code`."""
+    inputs: dict[str, str] = {}
+    """For the names of `checkers.host.cache_key.inputs`."""
+
+
+def used_code(roots: tuple[str, ...]) -> UsedCode:
+    """What this process has run so far for the checks with some roots."""
+    with READS.paused():
+        read_files, inputs = READS.versions()
+        model_files = {*used_model_files(roots), *(file for file in read_files if file.startswith("model/"))}
+        outside = {name: outside_version(name) for name in set(outside_code())}
+    return UsedCode(tuple(sorted(model_files)), outside, inputs)
+
+
+class Kept(msgspec.Struct, frozen=True):
+    """A result on the disk."""
+
+    cache_key: CacheKey
+    outcome: CheckOutcome
+    seconds: float
+    used: UsedCode
+
+
+class KeptResults:
+    """The results in a folder. They compare the files of logproof with those that were there when this was made."""
+
+    def __init__(self, folder: Path, *, reuse: bool = True) -> None:
+        """Without `reuse`, earlier results are replaced."""
+        self.folder = folder
+        self.reuse = reuse
+        self.warning = ""
+        """Why results could not be written or deleted."""
+        self.sources = SourceTree(folder / COPIES)
+        self.installed = installed_versions()
+        self._outside_version = cache(outside_version)
+        self._input_version = cache(input_version)
+        self._version_of_files = cache(self.sources.version_of)
+
+    def find(self, check: GuaranteeCheck) -> CheckOutcome | None:
+        """The kept result of a check, if nothing that it depends on has changed."""
+        kept = self._read(check.name) if self.reuse else None
+        return kept.outcome if kept and self._is_valid(kept, check) else None
+
+    def has_changed(self, check: GuaranteeCheck) -> bool:
+        """Whether a check has passed before, and something that it depends on has changed since."""
+        kept = self._read(check.name)
+        return kept is not None and not self._is_valid(kept, check)
+
+    def seconds(self, name: str) -> float:
+        """How long a check took when it last passed; 0 if it never has."""
+        kept = self._read(name)
+        return kept.seconds if kept else 0.0
+
+    def keep(self, results: Sequence[tuple[GuaranteeCheck, CheckOutcome, float]], used: UsedCode) -> None:
+        """Keep the outcomes that are as expected, each with its seconds, unless a file has changed meanwhile."""
+        is_code_known = all(self.installed.parts.values()) and not self.sources.has_changed()
+        for check, outcome, seconds in results:
+            if outcome.problem is not None:
+                self.forget(check.name)
+            elif is_code_known:
+                self._write(check.name, Kept(self._cache_key(check, used), outcome, seconds, used))
+
+    def forget(self, *names: str) -> None:
+        """Delete the results of some checks."""
+        for path in filter(os.path.exists, map(self._path, names)):
+            try:
+                path.unlink(missing_ok=True)
+            except OSError as error:
+                self.warning = f"the cache still has a pass of a check that has failed, so use --fresh: {error}"
+
+    def _write(self, name: str, kept: Kept) -> None:
+        try:
+            self.folder.mkdir(parents=True, exist_ok=True)
+            write_atomically(self._path(name), msgspec.json.encode(kept), is_durable=False)
+        except (OSError, UserError) as error:
+            self.warning = self.warning or f"results are not cached: {error}"
+
+    def _read(self, name: str) -> Kept | None:
+        try:
+            return msgspec.json.decode(self._path(name).read_bytes(), type=Kept)
+        except (OSError, msgspec.MsgspecError):
+            return None
+
+    def _path(self, name: str) -> Path:
+        return self.folder / f"{digest_of([name])}.json"
+
+    def _is_valid(self, kept: Kept, check: GuaranteeCheck) -> bool:
+        outside = kept.used.outside_versions.items()
+        is_outside_same = all(version and version == self._outside_version(name) for name, version in outside)
+        inputs = kept.used.inputs.items()
+        is_outside_same &= all(version and version == self._input_version(name) for name, version in inputs)
+        return kept.outcome.problem is None and is_outside_same and kept.cache_key == self._cache_key(check, kept.used)
+
+    def _cache_key(self, check: GuaranteeCheck, used: UsedCode) -> CacheKey:
+        code = digest_of([self.sources.version_for(check.roots), self._version_of_files(used.model_files)])
+        return self.installed | {"the code": code, "the call": describe_call(check.run)}
+
+
+def describe_call(run: Callable[..., Any]) -> str:
+    """The function that a check calls, with its arguments."""
+    return re.sub(r" at 0x[0-9a-f]+", "", repr(run))

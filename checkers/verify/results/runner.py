@@ -1,0 +1,269 @@
+"""Runs checks in other processes, and yields each result as soon as it is there.
+
+A check that raises an error has the verdict unknown, and so have the checks of a process that dies, for example because
+memory has run out, and those that are not done when the time is up. The other checks are run all the same.
+"""
+
+from __future__ import annotations
+
+import gc
+import traceback
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from concurrent.futures import FIRST_COMPLETED, Future, wait
+from dataclasses import dataclass
+from functools import cached_property, partial
+from math import inf
+from typing import Final, NamedTuple
+
+from logproof.checkers.host.cache_key.code import installed_versions
+from logproof.checkers.host.cache_key.used_modules import RECORD
+from logproof.checkers.host.clock import now
+from logproof.checkers.host.watched_reads import READS
+from logproof.checkers.host.worker_processes import FamilyTask, open_executor, processors
+from logproof.checkers.results.verdict import UserError
+from logproof.checkers.verify.check import EFFORTS, CheckOutcome, Evidence, GuaranteeCheck, simulated
+from logproof.checkers.verify.results.divided import GroupOutcome, submit_in_parts
+from logproof.checkers.verify.results.kept_results import KeptResults, used_code
+
+Group = list[GuaranteeCheck]
+STOPPED: Final = "not run, since -x stops at the first violation"
+
+
+@dataclass(frozen=True)
+class Result:
+    """What came out of a check."""
+
+    check: GuaranteeCheck
+    outcome: CheckOutcome
+    seconds: float = 0.0
+    """How long the check took; nothing if its result was kept from an earlier run."""
+    is_kept: bool = False
+
+    @cached_property
+    def cases(self) -> dict[Evidence, int]:
+        """How often the check's runs have examined each property."""
+        return {
+            simulated(examination.clause, examination.property): examination.cases
+            for examination in self.outcome.examined
+        }
+
+    @cached_property
+    def evidence(self) -> dict[Evidence, None]:
+        """What the check declares, and what its runs have examined, as an ordered set."""
+        if self.outcome.violated is not None and self.outcome.caught is not None:
+            return {simulated(*self.outcome.violated): None}
+        return dict.fromkeys((*self.check.evidence, *self.cases))
+
+    def concerns(self, guarantee: str) -> bool:
+        """Whether the check is evidence for a guarantee, has found it broken, or has ended before it could tell."""
+        if self.outcome.problem is not None and guarantee in (self.outcome.breaks, *self.check.may_examine):
+            return True
+        return any(evidence.guarantee == guarantee for evidence in self.evidence)
+
+
+@dataclass(frozen=True, slots=True)
+class Resources:
+    """What the checks may use."""
+
+    workers: int | None = None
+    """The number of processes; one for each processor if it isn't given."""
+    executor: str | None = None
+    """The address of a Dask cluster that runs the checks instead."""
+    seconds_max: float | None = None
+    stops_at_violation: bool = False
+    started: float | None = None
+    """When `seconds_max` began, if that was before the checks."""
+
+
+UNLIMITED = Resources()
+
+
+@dataclass(frozen=True, slots=True)
+class FollowUp:
+    """Checks that are made from the results of others. They start early, or they would run alone at the end."""
+
+    needs: frozenset[str]
+    """The names of those other checks."""
+    checks: Callable[[Sequence[Result]], Sequence[GuaranteeCheck]]
+
+
+class Backlog:
+    """The groups that have not started."""
+
+    def __init__(self, kept: KeptResults | None, follow_up: FollowUp | None) -> None:
+        self.groups = list[Group]()
+        self._kept = kept
+        self._follow_up = follow_up
+        self._needed = list[Result]()
+
+    def add(self, checks: Sequence[GuaranteeCheck]) -> Iterator[Result]:
+        """Put some checks in front, except those whose results were kept. Yields these results."""
+        waiting = list[GuaranteeCheck]()
+        for check in checks:
+            outcome = self._kept.find(check) if self._kept else None
+            if outcome is None:
+                waiting.append(check)
+            else:
+                yield from self.finish([Result(check, outcome, is_kept=True)])
+        self.groups[:0] = groups_of(waiting, self._kept)
+
+    def finish(self, results: Iterable[Result]) -> Iterator[Result]:
+        """Pass results on, and add the follow-up when it has all that it needs."""
+        for result in results:
+            yield result
+            if self._follow_up is not None and result.check.name in self._follow_up.needs:
+                self._needed.append(result)
+                if len(self._needed) == len(self._follow_up.needs):
+                    yield from self.add(self._follow_up.checks(self._needed))
+
+
+def run_checks(
+    checks: Sequence[GuaranteeCheck],
+    resources: Resources = UNLIMITED,
+    kept: KeptResults | None = None,
+    follow_up: FollowUp | None = None,
+) -> Iterator[Result]:
+    """The results of all checks, as they come. Those that were kept come first.
+
+    Raises UserError if the workers of a Dask cluster have other code, or if none is left.
+    """
+    started = now() if resources.started is None else resources.started
+    backlog = Backlog(kept, follow_up)
+    yield from backlog.add(checks)
+    if not backlog.groups:
+        return
+    workers = resources.workers or processors()
+    submitted_max = 2 * workers if resources.executor is None else inf  # so that no worker waits for this process
+    running: dict[Future[GroupOutcome], Group] = {}
+    processes_each = workers // max(1, sum(map(is_divisible, backlog.groups)))
+    reason = ""
+    with open_executor(resources.executor, workers) as executor:
+        while (running or backlog.groups) and not reason:
+            while backlog.groups and len(running) < submitted_max:
+                group = backlog.groups.pop(0)
+                if processes_each > 1 and is_divisible(group):
+                    future = submit_in_parts(executor, group[0], processes_each)
+                else:
+                    future = executor.submit(task_of(group, stops_at_violation=resources.stops_at_violation))
+                running[future] = group
+            timeout = None if resources.seconds_max is None else max(0.0, started + resources.seconds_max - now())
+            done = wait(running, timeout, FIRST_COMPLETED).done
+            results = [result for future in done for result in results_of(running.pop(future), future, kept)]
+            yield from backlog.finish(results)
+            if not done:
+                reason = f"not done within {resources.seconds_max:g} s"
+            elif resources.stops_at_violation and any(result.outcome.is_violation for result in results):
+                reason = STOPPED
+    for group in (*running.values(), *backlog.groups):
+        yield from without_verdict(group, reason)
+
+
+def is_divisible(group: Group) -> bool:
+    """Whether a group is one long check that several processes can share. Each part repeats some of the work."""
+    return len(group) == 1 and group[0].is_long and group[0].division is not None
+
+
+class Rank(NamedTuple):
+    """The order in which groups start, by the first field that differs. False and small numbers come first."""
+
+    calm: float
+    """The negative of the urgency."""
+    is_unchanged: bool
+    effort: int
+    can_wait: bool
+    """Whether it has neither random runs nor a long check."""
+    is_short: bool
+    is_proof: bool
+    seconds: float
+
+
+def groups_of(checks: Sequence[GuaranteeCheck], kept: KeptResults | None) -> list[Group]:
+    """The checks that share a process. What has changed comes first, then what is cheap, to show failures early.
+
+    Most proofs come last, since they are short, and a deep one can keep several processors busy.
+    """
+    groups: dict[str, Group] = {}
+    for check in checks:
+        groups.setdefault(check.group, []).append(check)
+
+    def rank(group: Group) -> Rank:
+        has_changed = kept is not None and any(kept.has_changed(check) for check in group)
+        return Rank(
+            calm=-max(check.urgency for check in group),
+            is_unchanged=not has_changed,
+            effort=min(EFFORTS.index(check.effort) for check in group),
+            can_wait=not (group[0].may_examine or group[0].is_long),
+            is_short=not group[0].is_long,
+            is_proof=any(evidence.kind == "P" for evidence in group[0].evidence),
+            seconds=sum(kept.seconds(check.name) for check in group) if kept else 0.0,
+        )
+
+    return sorted(groups.values(), key=rank)
+
+
+def task_of(group: Group, *, stops_at_violation: bool = False) -> FamilyTask[GroupOutcome]:
+    """The task that runs a group."""
+    families = {check.family for check in group}
+    family = families.pop() if len(families) == 1 else None
+    runs = [check.run for check in group]
+    roots = tuple({root: None for check in group for root in check.roots})
+    return FamilyTask(family, partial(run_group, runs, roots, stops_at_violation=stops_at_violation))
+
+
+def results_of(group: Group, future: Future[GroupOutcome], kept: KeptResults | None) -> Iterator[Result]:
+    """The results of a group whose process has ended."""
+    error = future.exception()
+    if isinstance(error, UserError):  # of the executor, so the other checks would fare no better
+        raise error
+    if error is not None:
+        if kept:
+            kept.forget(*(check.name for check in group))
+        yield from without_verdict(group, f"{type(error).__name__}: {error}")
+        return
+    outcomes, installed, used = future.result()
+    results = [Result(check, *outcome) for check, outcome in zip(group, outcomes, strict=False)]
+    if kept and installed == kept.installed:
+        kept.keep([(result.check, result.outcome, result.seconds) for result in results], used)
+    elif kept:  # a worker of Dask has other libraries
+        kept.forget(*(result.check.name for result in results if result.outcome.problem is not None))
+    yield from results
+    yield from without_verdict(group[len(results) :], STOPPED)
+
+
+def without_verdict(group: Group, reason: str) -> Iterator[Result]:
+    """The results of checks that were not finished."""
+    return (Result(check, CheckOutcome("unknown", "", reason)) for check in group)
+
+
+# -------------------------------------------------------------------------------------- in the process of the checks
+
+
+def run_group(
+    runs: Sequence[Callable[[], CheckOutcome]], roots: tuple[str, ...], *, stops_at_violation: bool
+) -> GroupOutcome:
+    """Run some checks, one after the other."""
+    gc.collect()  # what an earlier group has left
+    gc.freeze()  # modules and machine code stay, so the collector need not look at them again
+    RECORD.has_run_checks = True
+    READS.include_children()
+    outcomes = []
+    for run in runs:
+        outcome, seconds = run_one(run)
+        outcomes.append((outcome, seconds))
+        if stops_at_violation and outcome.is_violation:
+            break
+    with READS.paused():
+        return outcomes, installed_versions(), used_code(roots)
+
+
+def run_one(run: Callable[[], CheckOutcome]) -> tuple[CheckOutcome, float]:
+    """Run a check. If that raises an error, the verdict is unknown."""
+    started = now()
+    try:
+        outcome = run()
+    except (Exception, SystemExit) as error:  # noqa: BLE001 - whatever it is, it is no verdict, and the other checks go on
+        place = traceback.extract_tb(error.__traceback__)[-1]
+        text = ", ".join((str(error), *getattr(error, "__notes__", ())))
+        problem = f"{type(error).__name__}: {text} ({place.filename}, line {place.lineno})"
+        outcome = CheckOutcome("unknown", "", f"internal error: {problem}")
+    return outcome, now() - started

@@ -1,0 +1,1 @@
+"""Apache Kafka under test: its single classes, its Java clients, and whole servers in virtual time."""

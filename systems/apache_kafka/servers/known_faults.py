@@ -1,0 +1,331 @@
+"""The findings that whole servers can show. Each explains a violation only in a partition that shows its cause."""
+
+from __future__ import annotations
+
+import re
+from collections import defaultdict
+from collections.abc import Callable, Iterator, Sequence
+from functools import cache
+from itertools import pairwise
+from typing import Final, NamedTuple
+
+from logproof.checkers.results.excuses import excuses
+from logproof.systems.apache_kafka.clients.exceptions import DOCUMENTED, OF_PRODUCERS, named_after
+from logproof.systems.apache_kafka.clients.known_faults import STALE_LISTENER
+from logproof.systems.apache_kafka.clients.partitions import partitions_in, words_of
+from logproof.systems.apache_kafka.clients.record import Symptom, first_symptoms
+from logproof.systems.apache_kafka.servers.assumptions import (
+    ANOTHER_REPLICA_SURVIVES,
+    OLD_OFFSETS_COME_IN_TIME,
+    OLD_TRANSACTIONS_END_IN_TIME,
+)
+from logproof.systems.apache_kafka.servers.cluster import HAS_STARTED, host_of
+from logproof.systems.apache_kafka.servers.coordinator_faults import (
+    TRANSACTION_STATES,
+    outdated_completions,
+    uncommitted_decisions,
+    unregistered_writers,
+)
+from logproof.systems.apache_kafka.servers.files import NO_LEADER, PartitionState
+from logproof.systems.apache_kafka.servers.former_coordinators import OFFSETS
+from logproof.systems.apache_kafka.servers.judge import whole_logs
+from logproof.systems.apache_kafka.servers.record import ServersRecord
+from logproof.systems.apache_kafka.servers.settings import FIRST_WITH_FEATURES
+
+FATAL_LATE_COMMIT: Final = "fatal-late-commit"
+INVALID_OFFSET_COMMIT: Final = "TxnOffsetCommitResponse: The producer attempted a transactional operation in an invalid"
+PARTITION: Final = re.compile(r"\b(?:a|b|c|out|__consumer_offsets|__transaction_state)-\d+")
+ROLE_CHANGE: Final = re.compile(r"\b(Leader|Follower) (\S+) .*starts at leader epoch")
+REFUSED_SEQUENCE: Final = re.compile(
+    r"in partition (?P<partition>\S+): (?P<incoming>\d+) \(incoming seq. number\), (?P<last>\d+) \(current end"
+)
+OF_WRONG_MARKERS: Final = frozenset({
+    "transactions_are_whole", "aborted_transactions_are_invisible", "inputs_are_copied_once",
+    "inputs_are_not_passed_over",
+})  # fmt: skip
+"""What a marker violates that ends another transaction than its own."""
+OF_TRANSACTIONS: Final = OF_WRONG_MARKERS | {"no_transaction_hangs", "groups_catch_up"}
+"""What a missing marker violates."""
+OF_WRONG_OFFSETS: Final = frozenset({"inputs_are_copied_once", "inputs_are_not_passed_over", "groups_catch_up"})
+"""What a transaction violates that commits the offsets of an earlier one."""
+OF_INVALID_STATES: Final = frozenset(named_after(OF_PRODUCERS, "InvalidTxnState", call).name for call in DOCUMENTED)
+"""What a coordinator or a leader violates that has another state of a transaction than its producer."""
+OF_UNKNOWN_IDS: Final = frozenset(named_after(OF_PRODUCERS, "InvalidPidMapping", call).name for call in DOCUMENTED)
+"""What a coordinator violates that has lost the record of a transactional id."""
+OF_SECOND_WRITES: Final = frozenset({"sends_are_written_once", "sends_keep_their_order"})
+OF_LOSSES: Final = OF_TRANSACTIONS | OF_INVALID_STATES | OF_UNKNOWN_IDS | OF_SECOND_WRITES | {
+    "leaders_have_acknowledged_records", "keys_keep_their_last_values", "polls_return_the_log", "polls_skip_nothing",
+    "polls_leave_out_aborted_records", "polls_repeat_nothing", "commits_cover_processed_records",
+    "owners_begin_at_a_commit", "coordinator_answer_fetch", "writers_recover",
+    "no_group_id_not_found_exception_from_poll",
+}  # fmt: skip
+"""What the loss of committed records violates. The producers' sequence numbers are lost with them."""
+
+
+def skipped_markers(record: ServersRecord) -> Iterator[str]:
+    for event in record.log_lines("Couldn't find leader endpoint for partitions"):
+        yield from PARTITION.findall(event.words[0])
+
+
+def abandoned_at(record: ServersRecord, api: str) -> list[int]:
+    """The brokers that may have got a request of version 1 of transactions after its sender had given it up."""
+    if record.script.transaction_version > 1 and record.release >= FIRST_WITH_FEATURES:
+        return []
+    events = (event for event in record.events if event.kind == "abandoned" and event.words[0] == api)
+    return [record.script.nodes[event.words[-1]] for event in events]
+
+
+def delayed_markers(record: ServersRecord) -> Iterator[str]:
+    brokers = abandoned_at(record, "WriteTxnMarkers")
+    return (state.name for state in record.changes if state.leader in brokers and not state.name.startswith("__t"))
+
+
+def returning_leaders(record: ServersRecord) -> Iterator[str]:
+    """A broker has become the leader twice in a row, and another one has led in between."""
+    leads_since: dict[tuple[str, str], float] = {}
+    for seconds, host, kind, words in record.events:
+        if kind == "starts":
+            leads_since = {place: since for place, since in leads_since.items() if place[0] != host}
+        if kind != "output" or not (change := ROLE_CHANGE.search(words[0])):
+            continue
+        role, name = change.groups()
+        since = leads_since.pop((host, name), seconds)
+        if role == "Leader":
+            leads_since[host, name] = seconds
+            leaders = {state.leader for state in record.states_of(name) if since < state.ms / 1000 < seconds}
+            if leaders - {NO_LEADER, record.script.nodes[host]}:
+                yield name
+
+
+def removed_replicas(record: ServersRecord) -> Iterator[str]:
+    """A broker has stayed in the ELR while it was no replica, and was elected from there."""
+    removed: dict[str, set[int]] = {}
+    for state in record.changes:
+        earlier = removed.get(state.name, set())
+        if state.leader in earlier:
+            yield state.name
+        removed[state.name] = {broker for broker in state.elr if broker in earlier or broker not in state.replicas}
+
+
+def only_removed_candidates(record: ServersRecord) -> Iterator[str]:
+    """In the end, the ELR has only brokers that are no replicas. The controller waits for these for ever."""
+    last_states = {state.name: state for state in record.changes}
+    return (name for name, state in last_states.items() if state.elr and set(state.elr).isdisjoint(state.replicas))
+
+
+def deleted_divergences(record: ServersRecord) -> Iterator[str]:
+    """Records were deleted while a replica was outside the ISR that had left it with a change of the leader."""
+    for event in record.events:
+        if event.kind != "delete records":
+            continue
+        for name in PARTITION.findall(" ".join(event.words)):
+            states = [state for state in record.states_of(name) if state.ms / 1000 <= event.seconds]
+            absent = set[int]()
+            for before, after in pairwise(states):
+                if before.leader != after.leader:
+                    absent.update(before.replicas)
+                absent.difference_update(after.isr)
+            if absent:
+                yield name
+
+
+def forgotten_expansions(record: ServersRecord) -> Iterator[str]:
+    """A leader has applied its own old change while it asked for a larger ISR, whose new member was elected next."""
+    requests = [event for event in record.events if event.kind == "request" and event.words[0] == "AlterPartition"]
+    for event in record.log_lines("Skipped the become-leader"):
+        broker = record.script.nodes[event.process]
+        sent_at = [sent.seconds for sent in requests if sent.process == event.process and sent.seconds <= event.seconds]
+        for name in PARTITION.findall(event.words[0])[:1]:
+            states = record.states_of(name)
+            for before, grown in pairwise(states):
+                is_pending = sent_at and before.ms / 1000 <= sent_at[-1] and event.seconds < grown.ms / 1000
+                successors = [state.leader for state in states if state.ms > grown.ms and state.leader != broker]
+                is_elected = set(successors[:1]) & (set(grown.isr) - set(before.isr))
+                if is_pending and is_elected and next_leader_lacks_record(record, name, event.seconds, grown.ms / 1000):
+                    yield name
+
+
+def next_leader_lacks_record(record: ServersRecord, partition: str, since: float, until: float) -> bool:
+    """Whether a record was acknowledged between two times, at an offset that the next leader's log does not reach."""
+    values = {event.words[0] for event in record.events if event.kind == "sends" and event.words[1] == partition}
+    events = (event for event in record.events if event.kind == "acknowledged" and since <= event.seconds <= until)
+    offsets = [int(event.words[1]) for event in events if event.words[0] in values]
+    lines = (event.words[0] for event in record.log_lines(f"Leader {partition} ") if event.seconds > until)
+    start = re.search(r"from offset (\d+)", next(lines, ""))
+    return start is not None and any(offset >= int(start[1]) for offset in offsets)
+
+
+def batches_missing_in_snapshots(record: ServersRecord) -> Iterator[str]:
+    """A leader has loaded its producers from a snapshot, and then called a batch of its log out of sequence."""
+    for event in record.log_lines("Out of order sequence number"):
+        refusal = REFUSED_SEQUENCE.search(event.words[0])
+        if refusal and int(refusal["incoming"]) <= int(refusal["last"]):
+            loads = record.log_lines(f"partition={refusal['partition']}] Loading producer state from snapshot")
+            if any(load.process == event.process and load.seconds <= event.seconds for load in loads):
+                yield refusal["partition"]
+
+
+def overtaken_first_batches(record: ServersRecord) -> Iterator[str]:
+    """A leader has refused a producer's first batch, since it had accepted a later one (KAFKA-15591)."""
+    refusals = (REFUSED_SEQUENCE.search(event.words[0]) for event in record.log_lines("Out of order sequence number"))
+    partitions = {refusal["partition"] for refusal in refusals if refusal and int(refusal["incoming"]) == 0}
+    return (name for name in sorted(partitions) if begins_with_later_record(record, name))
+
+
+def begins_with_later_record(record: ServersRecord, partition: str) -> bool:
+    """Whether the log has a producer's first record of a partition only after another one of that producer."""
+    values = list(whole_logs(record).get(partition, {}).values())
+    sent = defaultdict[str, list[str]](list)
+    for event in record.events:
+        if event.kind == "sends" and event.words[1] == partition:
+            sent[event.process].append(event.words[0])
+    return any(set(later) & set(values[: values.index(first)]) for first, *later in sent.values() if first in values)
+
+
+def late_epoch_checkpoints(record: ServersRecord) -> Iterator[str]:
+    """A new replica has failed to rename its checkpoint, and its broker has had an earlier replica of that name."""
+    for event in record.log_lines("leader-epoch-checkpoint <- NoSuchFileException"):
+        for name in PARTITION.findall(event.words[0])[:1]:
+            creations = record.log_lines(f"Created log for partition {name} ")
+            if sum(other.process == event.process and other.seconds <= event.seconds for other in creations) > 1:
+                yield name
+
+
+def lost_verifications(record: ServersRecord) -> Iterator[str]:
+    """A leader has refused a batch as unverified, and has got a new replica since a failing record was sent."""
+    sends = {}
+    for event in record.events:
+        if event.kind == "sends":
+            sends[event.process, event.words[0]] = event
+        elif event.kind == "failed" and "InvalidTxnStateException:" in event.words:
+            send = sends[event.process, event.words[0]]
+            name = send.words[1]
+            during = send.seconds, event.seconds
+            refusal = f"{name} <- InvalidTxnStateException: Record was not part of an ongoing transaction"
+            creation = f"Created log for partition {name} "
+            if record.hosts_that_log(refusal, *during) & record.hosts_that_log(creation, *during):
+                yield name
+
+
+def lost_last_replicas(record: ServersRecord) -> Iterator[str]:
+    """The partitions whose last replica in sync was a broker that had lost its power, and that had no other candidate.
+
+    An eligible leader replica (KIP-966) has all committed records, unless it drops out before a leader is elected.
+    """
+    for index, event in enumerate(record.events):
+        if event.kind != "fault:" or event.words[0] != "cut power":
+            continue
+        broker = record.script.nodes[event.process]
+        later = (other for other in record.events[index:] if other.process == event.process)
+        back = next((other for other in later if HAS_STARTED in str(other)), record.events[-1])
+        for name in dict.fromkeys(state.name for state in record.changes):
+            states = states_until_leader(record.states_of(name), event.seconds, back.seconds)
+            was_last = any(state.isr == (broker,) for state in states)
+            if was_last and any({*state.isr, *state.elr} <= {broker} for state in states):
+                yield name
+
+
+def states_until_leader(states: Sequence[PartitionState], since: float, until: float) -> Sequence[PartitionState]:
+    """The states between two seconds, from the last one with an ISR before them to the next one with a leader."""
+    earlier = (index for index, state in enumerate(states) if state.isr and state.ms / 1000 <= since)
+    last = sum(state.ms / 1000 <= until for state in states)
+    while 0 < last < len(states) and states[last - 1].leader == NO_LEADER:
+        last += 1
+    return states[max(earlier, default=0) : last]
+
+
+def is_fatal_late_commit(record: ServersRecord, symptom: Symptom) -> bool:
+    """A commit was refused, since the coordinator had aborted that very transaction for its timeout."""
+    if symptom.violation.property not in OF_INVALID_STATES:
+        return False
+    *earlier, error = record.events[: symptom.events]
+    begins = [event.seconds for event in earlier if (event.process, event.kind) == (error.process, "begins")]
+    refusals = record.log_lines(f"TransactionalId: {host_of(error.process)}'s state is ")
+    program = next(program for program in record.script.programs if program.name == host_of(error.process))
+    due = max(begins, default=0) + int(program.settings.get("transaction.timeout.ms", 60_000)) / 1000
+    return any(due <= event.seconds <= error.seconds and "ABORT," in event.words[0].upper() for event in refusals)
+
+
+class KnownFault(NamedTuple):
+    """The partitions that show the cause of a finding, and the properties that it can violate."""
+
+    finding: str
+    partitions: Callable[[ServersRecord], Iterator[str]]
+    properties: frozenset[str]
+
+
+KNOWN_FAULTS: Final = (
+    KnownFault("skipped-marker", skipped_markers, OF_TRANSACTIONS | {"writers_recover"}),
+    KnownFault("removed-replica", removed_replicas, OF_LOSSES),
+    KnownFault(
+        "removed-replica", only_removed_candidates, frozenset({"partitions_get_leaders", "no_transaction_hangs"})
+    ),
+    KnownFault("late-epoch-checkpoint", late_epoch_checkpoints, frozenset({"no_server_exits"})),
+    KnownFault("suspended-producer", batches_missing_in_snapshots, OF_SECOND_WRITES),
+    KnownFault("P08", overtaken_first_batches, OF_SECOND_WRITES),
+    KnownFault("lost-verification", lost_verifications, OF_INVALID_STATES),
+    KnownFault("delayed-marker", delayed_markers, OF_WRONG_MARKERS | OF_INVALID_STATES),
+    KnownFault("uncommitted-decision", uncommitted_decisions, OF_TRANSACTIONS | {"writers_recover"}),
+    KnownFault("outdated-completion", outdated_completions, frozenset({"writers_recover"})),
+    KnownFault("unregistered-leader", unregistered_writers, frozenset({"replicas_get_in_sync"})),
+    KnownFault("returning-leader", returning_leaders, OF_LOSSES),
+    KnownFault("forgotten-expansion", forgotten_expansions, OF_LOSSES),
+    KnownFault(
+        "deleted-divergence",
+        deleted_divergences,
+        OF_TRANSACTIONS | {"leaders_have_acknowledged_records", "replicas_get_in_sync"},
+    ),
+)
+FINDINGS_OF_SERVERS: Final = frozenset({FATAL_LATE_COMMIT, STALE_LISTENER, *(fault.finding for fault in KNOWN_FAULTS)})
+
+
+def kind_of(symptom: Symptom) -> str:
+    """Its property. The producer reports the invalid state of a commit of offsets as a plain KafkaException."""
+    if INVALID_OFFSET_COMMIT in symptom.violation.found:
+        return named_after(OF_PRODUCERS, "InvalidTxnState", "sendOffsetsToTransaction").name
+    return symptom.violation.property
+
+
+def partitions_behind(record: ServersRecord, symptom: Symptom) -> set[str]:
+    """The partitions in which a fault can have caused a symptom."""
+    violation = symptom.violation
+    if violation.property in OF_UNKNOWN_IDS:
+        return {TRANSACTION_STATES}
+    if INVALID_OFFSET_COMMIT in violation.found:
+        return {OFFSETS, TRANSACTION_STATES}
+    names = partitions_in(violation, record.events, PARTITION.findall(violation.found))
+    if not names:  # it names a program, which any of its partitions can stop
+        words = words_of(violation)
+        names = {event.words[1] for event in record.events if event.kind == "sends" and host_of(event.process) in words}
+        if any(program.name in words and program.has_transactions for program in record.script.programs):
+            names.add(TRANSACTION_STATES)
+    if violation.guarantee in ("TXN-4", "GRP-5", "OFF-1"):
+        names |= {"out-0", OFFSETS}
+    return names | {TRANSACTION_STATES} if violation.property in OF_TRANSACTIONS | OF_INVALID_STATES else names
+
+
+def is_excused_by_late_request(record: ServersRecord, name: str) -> bool:
+    """In version 1 of transactions, a late request belongs to whichever transaction is open."""
+    has_late_end = name in OF_WRONG_MARKERS | OF_INVALID_STATES and abandoned_at(record, "EndTxn")
+    has_late_offsets = name in OF_WRONG_OFFSETS and abandoned_at(record, "TxnOffsetCommit")
+    return excuses(OLD_TRANSACTIONS_END_IN_TIME, has_late_end) or excuses(OLD_OFFSETS_COME_IN_TIME, has_late_offsets)
+
+
+def explain(record: ServersRecord) -> list[Symptom]:
+    """The first symptom of each property and finding, without those that an assumption excuses."""
+    symptoms = []
+    for assumption in ANOTHER_REPLICA_SURVIVES, OLD_TRANSACTIONS_END_IN_TIME, OLD_OFFSETS_COME_IN_TIME:
+        excuses(assumption, is_broken=False)
+    partitions_with = cache(lambda cause: set(cause(record)))
+    for symptom in record.symptoms:
+        name = kind_of(symptom)
+        partitions = partitions_behind(record, symptom)
+        has_lost_last_replica = name in OF_LOSSES and partitions & partitions_with(lost_last_replicas)
+        if excuses(ANOTHER_REPLICA_SURVIVES, has_lost_last_replica):
+            continue
+        fitting = (fault for fault in KNOWN_FAULTS if name in fault.properties)
+        causes = (fault.finding for fault in fitting if partitions & partitions_with(fault.partitions))
+        finding = FATAL_LATE_COMMIT if is_fatal_late_commit(record, symptom) else symptom.finding or next(causes, None)
+        if finding or not is_excused_by_late_request(record, name):
+            symptoms.append(symptom._replace(finding=finding))
+    return first_symptoms(symptoms)

@@ -1,0 +1,241 @@
+"""Plays the steps of a script: it waits for events, causes faults and ends them, and gives the operator work."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable
+from dataclasses import dataclass
+from functools import partial
+from typing import Final
+
+from logproof.systems.apache_kafka.servers.cluster import Cluster, describe_message
+from logproof.systems.apache_kafka.servers.files import NO_LEADER
+from logproof.systems.apache_kafka.servers.operations import OPERATIONS, begin_operation
+from logproof.systems.apache_kafka.servers.script import API_KEYS, METADATA_FETCH, Step
+from logproof.systems.apache_kafka.servers.settings import BROKER_PORT, CONTROLLER_PORT
+
+CRASHES: Final = ("kill", "kill at write", "stop", "cut power", "fail disk")
+STATE_POLL_MS: Final = 10
+LATE_MS_MAX: Final = 1000
+ANY: Final = r"\S+"
+
+
+@dataclass(eq=False, slots=True)
+class Fault:
+    """A fault that has not ended."""
+
+    step: Step
+    host: str
+    undo: Callable[[], None]
+    has_hit: bool = True
+    """False for a hold that still waits for its message."""
+
+
+class Player:
+    """Plays the steps of one run."""
+
+    def __init__(self, cluster: Cluster) -> None:
+        self._cluster = cluster
+        self._world = cluster.world
+        self._faults: list[Fault] = []
+        self._roles: dict[str, str] = {}
+        """The sender and the receiver of the last event that a step has waited for."""
+
+    def play(self) -> None:
+        cluster = self._cluster
+        self._set_delays(are_on=cluster.script.delays_threads)
+        for step in cluster.script.steps:
+            if not self._perform(step):
+                cluster.note("", "missed:", str(step))
+        longest_ms = max((fault.step.ms for fault in self._faults), default=0)
+        cluster.wait(lambda: not any(fault.step.ms and fault.has_hit for fault in self._faults), longest_ms)
+        self._end_all(lambda _fault: True)
+        self._set_delays(are_on=False)
+
+    def _set_delays(self, *, are_on: bool) -> None:
+        self._cluster.delays_threads = are_on
+        for host in self._cluster.nodes:
+            self._world.send("delay threads" if are_on else "calm", host)
+
+    def _perform(self, step: Step) -> bool:
+        """Returns False if a wait ends in vain, or a fault finds no target."""
+        host = self._resolve(step.host)
+        peer = self._resolve(step.peer)
+        if host is None or peer is None:
+            return False
+        if step.action.startswith("await"):
+            return self._await(step, host, peer)
+        if step.action == "sleep":
+            self._cluster.sleep(step.ms)
+        elif step.action.startswith("hold"):
+            self._hold(step, host, peer)
+        elif step.action == "release":
+            self._end_first_hold(step.subject, host)
+        elif step.action == "heal":
+            self._end_all(lambda fault: fault.host == host and not fault.step.action.startswith("hold"))
+        elif step.action in OPERATIONS:
+            return begin_operation(self._cluster, step)
+        else:
+            return self._hit(step, host, peer)
+        return True
+
+    def _resolve(self, name: str) -> str | None:
+        """The host that has a role now."""
+        role, _, partition = name.partition(" of ")
+        if partition:
+            state = self._cluster.metadata.partitions().get(partition)
+            if state is None:
+                return None
+            brokers = (broker for broker in (*state.isr, *state.replicas) if broker != state.leader)
+            broker = state.leader if role == "leader" else next(brokers, NO_LEADER)
+            return None if broker == NO_LEADER else f"n{broker}"
+        if name in ("sender", "receiver"):
+            return self._roles.get(name)
+        return self._cluster.controller if name == "controller" else name
+
+    # -- waits
+
+    def _await(self, step: Step, host: str, peer: str) -> bool:
+        cluster = self._cluster
+        if step.action == "await operator":
+            return cluster.await_operator(step.ms)
+        if step.action == "await hold":
+            holds = [fault for fault in self._faults if fault.step.action.startswith("hold")]
+            wanted = [fault for fault in holds if step.subject in ("", fault.step.subject)]
+            return bool(wanted) and cluster.wait(lambda: wanted[-1].has_hit, step.ms, step.ms)
+        if step.action == "await change":
+            before = len(cluster.metadata.changes())
+            return cluster.wait(lambda: len(cluster.metadata.changes()) > before, step.ms, STATE_POLL_MS)
+        if step.action in ("await leader", "await isr"):
+            return cluster.wait(partial(self._has_state, step), step.ms, STATE_POLL_MS)
+        matches: list[str] = []
+        name = cluster.watch(pattern_of(step, host, peer), matches.append)
+        cluster.wait(lambda: matches, step.ms, step.ms)
+        self._world.send("release", name)
+        for notice in matches:
+            self._note_match(notice, "awaited:")
+        return bool(matches)
+
+    def _has_state(self, step: Step) -> bool:
+        state = self._cluster.metadata.partitions().get(step.subject)
+        if state is None:
+            return False
+        if step.action == "await isr":
+            return set(state.isr) == set(step.brokers)
+        return state.leader in (step.brokers or (NO_LEADER,))
+
+    def _note_match(self, notice: str, kind: str) -> None:
+        what, sender, text = notice.split(" ", 2)
+        words = (text,) if what == "output" else describe_message(text)
+        self._roles = {"sender": sender, "receiver": sender if what == "output" else words[-1]}
+        self._cluster.note(sender, kind, what, *words)
+
+    # -- faults
+
+    def _hold(self, step: Step, host: str, peer: str) -> None:
+        def begin(notice: str) -> None:
+            fault.has_hit = True
+            self._note_match(notice, "fault: the network holds its")
+            self._end_in_time(fault)
+
+        name = self._cluster.watch(pattern_of(step, host, peer), begin, holds=True)
+        fault = Fault(step, host, partial(self._world.send, "release", name), has_hit=False)
+        self._faults.append(fault)
+
+    def _hit(self, step: Step, host: str, peer: str) -> bool:
+        cluster = self._cluster
+        if host not in cluster.running or (step.action in CRASHES and not self._may_crash(step, host)):
+            return False
+        if step.action == "tell":
+            self._world.send("input", host, step.subject)
+            return True
+        cluster.note(host, "fault:", step.action, *filter(None, [peer and f"to {peer}"]))
+        if step.action == "reset connections":
+            self._world.send(step.action, host)
+            return True
+        undo = self._crash(step, host) if step.action in CRASHES else self._disturb(step, host, peer)
+        fault = Fault(step, host, undo)
+        self._faults.append(fault)
+        self._end_in_time(fault)
+        return True
+
+    def _may_crash(self, step: Step, host: str) -> bool:
+        """The reader must see all records before they are deleted, the operator must stay, and no client has a disk."""
+        program = self._cluster.programs.get(host)
+        if program is None:
+            return host in self._cluster.nodes
+        return program.family != "reader" and step.action in ("kill", "stop")
+
+    def _crash(self, step: Step, host: str) -> Callable[[], None]:
+        cluster = self._cluster
+        cluster.kept_down.add(host)
+        if step.action == "stop":
+            self._world.send("terminate", host)
+        elif step.action == "fail disk":
+            self._world.send("fail disk", host)
+        elif step.action == "kill at write":
+            self._world.send("kill at write", host, max(step.number, 1))
+        else:
+            self._world.send("kill" if step.action == "kill" else "cut power", host)
+            cluster.note(host, "killed")
+            cluster.running.discard(host)
+        return partial(self._restart, step, host)
+
+    def _restart(self, step: Step, host: str) -> None:
+        cluster = self._cluster
+        self._world.send("kill at write", host, 0)
+        if step.action == "fail disk":  # Kafka uses a failed directory only after a restart
+            self._world.send("kill", host)
+            self._world.send("repair disk", host)
+            cluster.running.discard(host)
+        if not any(fault.host == host and fault.step.action in CRASHES for fault in self._faults):
+            cluster.kept_down.discard(host)
+            cluster.start(host)
+
+    def _disturb(self, step: Step, host: str, peer: str) -> Callable[[], None]:
+        send = self._world.send
+        if step.action == "pause":
+            send("pause", host)
+            return partial(send, "resume", host)
+        if step.action == "delay packets":
+            send("delay packets", host, LATE_MS_MAX)
+            return partial(send, "delay packets", host, 0)
+        others = [peer] if peer else list(self._cluster.nodes)
+        routes = [(host, other) for other in others if other != host]
+        if step.action == "isolate":
+            routes += [(other, host) for _, other in routes]
+        for route in routes:
+            send("cut", *route)
+
+        def reconnect() -> None:
+            for route in routes:
+                send("reconnect", *route)
+
+        return reconnect
+
+    def _end_in_time(self, fault: Fault) -> None:
+        if fault.step.ms:
+            self._cluster.after(fault.step.ms, partial(self._end_all, lambda other: other is fault))
+
+    def _end_first_hold(self, api: str, host: str) -> None:
+        holds = [fault for fault in self._faults if fault.step.subject == api and host in ("", fault.host)]
+        self._end_all(lambda fault: fault in holds[:1])
+
+    def _end_all(self, is_over: Callable[[Fault], bool]) -> None:
+        for fault in list(filter(is_over, self._faults)):
+            self._faults.remove(fault)
+            if fault.has_hit:
+                self._cluster.note(fault.host, "fault ends:", fault.step.action, fault.step.subject)
+            fault.undo()
+
+
+def pattern_of(step: Step, host: str, peer: str) -> str:
+    """The pattern of the notices that a step waits for."""
+    if step.action == "await output":
+        return f"output {host or ANY} .*?{re.escape(step.subject)}"
+    ports = {"Fetch": BROKER_PORT, METADATA_FETCH: CONTROLLER_PORT}
+    port = str(ports.get(step.subject, ""))[:-1]  # the last digit is the id of the node
+    key = API_KEYS["Fetch" if step.subject in ports else step.subject]
+    if step.action.endswith("request"):
+        return f"request {host or ANY} {peer or ANY} {key} {port}"
+    return f"response {peer or ANY} {host or ANY} {key} {port}"

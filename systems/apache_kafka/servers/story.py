@@ -1,0 +1,91 @@
+"""Tells a run: its faults, and the requests, states and log lines that bear on a symptom."""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from collections.abc import Collection
+from itertools import dropwhile, groupby
+from typing import Final
+
+from logproof.checkers.search.story import number_steps
+from logproof.systems.apache_kafka.clients.record import Event, Symptom
+from logproof.systems.apache_kafka.servers.known_faults import PARTITION, partitions_behind
+from logproof.systems.apache_kafka.servers.operations import OPERATIONS
+from logproof.systems.apache_kafka.servers.record import CALM, ServersRecord
+
+ALWAYS_TOLD: Final = ("fault", "awaited", "killed", "exit", "uncaught", "error", "missed:", CALM, *OPERATIONS)
+"""The beginnings of kinds of event."""
+TOLD_REQUESTS: Final = ("AlterPartition", "DeleteRecords")
+HARMFUL_IF_LATE: Final = ("WriteTxnMarkers", "EndTxn", "TxnOffsetCommit", "OffsetCommit", "AlterPartition")
+TOLD_LINES: Final = re.compile(
+    r"^logs error (?!.*(BROKER_HEARTBEAT|but it was missing|NotEnoughReplicas))|due to timeout|'s state is "
+    r"|Leader \S+ .*starts at leader epoch|Truncating to offset|below high watermark|Couldn't find leader"
+    r"|marked as failed|Incremented log start offset"
+)
+COMPLAINT: Final = re.compile(r"^logs (warn|error) |Rejecting|failed")
+COMPLAINTS_TOLD: Final = 3
+CHARACTERS_MAX: Final = 200
+
+
+def is_told(event: Event, partitions: Collection[str]) -> bool:
+    if event.kind == "output":
+        names = set(PARTITION.findall(event.words[0]))
+        return bool(TOLD_LINES.search(event.words[0])) and (not names or not names.isdisjoint(partitions))
+    if event.kind in ("request", "abandoned"):
+        return event.words[0] in (TOLD_REQUESTS if event.kind == "request" else HARMFUL_IF_LATE)
+    return event.kind.startswith(ALWAYS_TOLD)
+
+
+def relevant_events(record: ServersRecord, partitions: Collection[str], values: Collection[str]) -> list[Event]:
+    """The events about some partitions and records, with the ends of the transactions of these records."""
+    events = []
+    in_transaction = set[str]()
+    for event in record.events:
+        has_value = event.kind != "accepted" and any(word in values for word in event.words)
+        is_end = event.kind in ("committed", "aborted") and event.process in in_transaction
+        if has_value:
+            in_transaction.add(event.process)
+        elif is_end:
+            in_transaction.remove(event.process)
+        if has_value or is_end or is_told(event, partitions):
+            events.append(event._replace(kind="") if event.kind == "output" else event)
+    states = (state for state in record.changes if state.name in partitions)
+    events += (Event(state.ms / 1000, "controller:", str(state)) for state in states)
+    events.sort(key=lambda event: event.seconds)
+    return [next(repeats) for _, repeats in groupby(events, key=lambda event: event[1:])]
+
+
+def line_of(event: Event) -> str:
+    line = re.sub(r" with topic id \S+|, dir=[^\]]+", "", str(event))
+    return line if len(line) <= CHARACTERS_MAX else f"{line[:CHARACTERS_MAX]} ..."
+
+
+def lasting_complaints(record: ServersRecord) -> list[str]:
+    """What the servers log again and again after the faults. It often says why a cluster does not recover."""
+    calm_events = dropwhile(lambda event: event.kind != CALM, record.events)
+    complaints = (event for event in calm_events if event.kind == "output" and COMPLAINT.search(event.words[0]))
+    counts = Counter[str]()
+    examples = {}
+    for event in complaints:
+        form = re.sub(r"\d+", "", event.words[0])
+        counts[form] += 1
+        examples[form] = event._replace(kind="")
+    frequent = counts.most_common(COMPLAINTS_TOLD)
+    return [
+        f"{count} times after the faults: {line_of(examples[form]).strip()}" for form, count in frequent if count > 1
+    ]
+
+
+def tell(record: ServersRecord, symptom: Symptom) -> list[str]:
+    """A loss shows only at the end, so the story does not stop at the acknowledgement."""
+    values = set(re.findall(r"\bp\w+\.\d+", symptom.violation.found))
+    events = relevant_events(record, partitions_behind(record, symptom), values)
+    script = record.script
+    programs = ", ".join(f"{program.name} ({program.family})" for program in script.programs)
+    complaints = lasting_complaints(record) if symptom.violation.check == "convergence" else []
+    return [
+        *number_steps(list(map(line_of, events))),
+        *complaints,
+        f"nodes: {', '.join(script.nodes)}; programs: {programs}",
+    ]

@@ -1,1 +1,0 @@
-"""Tests of `checkers/crash_consistency`."""

@@ -1,0 +1,53 @@
+"""A leader may send fewer records than fit a response. It must not send none, too many, or the wrong ones."""
+
+import ast
+from contextlib import contextmanager
+
+import pytest
+
+from logproof.checkers.reference.fuzzers import FUZZERS
+from logproof.checkers.search.seeds import run_seeds
+from tests.mutation.mutants import install, restore, source_of
+
+pytestmark = pytest.mark.slow
+
+SERVED = "self.log.serve(request.offset, self.settings.fetch_size)"
+ACQUIRED = "islice(available, count)"
+
+
+@contextmanager
+def changed_model(file, old, new):
+    source = source_of(file)
+    assert source.count(old) == 1, "the model has changed: write the change anew"
+    before = install(file, ast.parse(source.replace(old, new)))
+    try:
+        yield
+    finally:
+        restore(before)
+
+
+def failure_of(fuzzer, seed):
+    return run_seeds(FUZZERS[fuzzer].with_bug(), [seed]).failure
+
+
+@pytest.mark.parametrize(("fuzzer", "seed"), [("replication", 0), ("groups", 1)], ids=["whole logs", "logs with gaps"])
+def test_a_leader_may_send_fewer_batches(fuzzer, seed):
+    with changed_model("cluster/replica.py", SERVED, f"{SERVED}[:2]"):
+        assert failure_of(fuzzer, seed) is None
+
+
+@pytest.mark.parametrize("kept", ["[:0]", "[-1:]"], ids=["no batch", "only the last batch"])
+def test_a_leader_must_send_the_next_batch(kept):
+    with changed_model("cluster/replica.py", SERVED, SERVED + kept):
+        assert "REP-4" in str(failure_of("replication", 0).violation)
+
+
+def test_a_leader_may_hand_out_fewer_records_to_a_share_group():
+    with changed_model("share/share_partition.py", ACQUIRED, "islice(available, min(count, 1))"):
+        assert failure_of("share-groups", 1) is None
+
+
+@pytest.mark.parametrize("limits", ["0", "count + 1", "1, count"], ids=["none", "too many", "not the first"])
+def test_a_share_group_gets_the_first_records_up_to_its_limit(limits):
+    with changed_model("share/share_partition.py", ACQUIRED, f"islice(available, {limits})"):
+        assert "leader_acquire" in str(failure_of("share-groups", 1).violation)

@@ -1,0 +1,126 @@
+"""The main specs alone catch the injectable bugs of the core clauses, and the reference really follows them."""
+
+import os
+import shutil
+import subprocess
+import sys
+from dataclasses import replace
+from importlib import import_module
+from pathlib import Path
+
+import pytest
+
+import logproof
+from logproof.checkers.reference.bugs import all_bugs
+from logproof.checkers.simulator.bugs import PROFILES, bugs_of
+from logproof.checkers.simulator.options import RunOptions
+from logproof.checkers.simulator.profiles import draw_scenario
+from logproof.checkers.simulator.reproduce import Search
+from logproof.checkers.simulator.saved.file import known_run
+from logproof.checkers.simulator.scenario import SPECS
+from logproof.checkers.simulator.simulation import Simulation
+
+CORE_GUARANTEES = {
+    *(f"LOG-{number}" for number in (1, 2, 3, 7)),
+    *(f"REP-{number}" for number in range(1, 8)),
+    *(f"OFF-{number}" for number in range(1, 6)),
+    *(f"GRP-{number}" for number in range(1, 5)),
+}
+NOT_OF_A_CORE_CLAUSE = {"fetch_returns_nothing"}
+"""It violates LOG-1.read."""
+SEEDS = range(40)
+OF_THE_CONTROLLER_ALONE = "only the fuzzer `elections` can inject it, and its judge lets such a run go on to the loss"
+MISSES = {
+    "abandoned_join_replaces_member": "the specs have no request that arrives after its client has given it up",
+    "client_leader_epoch_ignored": "no spec has the leader epochs in the requests of clients",
+    "member_ids_not_checked": "the spec of classic groups has no limit on the size of a group",
+    "elr_kept_when_disabled": OF_THE_CONTROLLER_ALONE,
+    "min_isr_change_keeps_partition_epoch": OF_THE_CONTROLLER_ALONE,
+    "removed_replica_stays_in_elr": OF_THE_CONTROLLER_ALONE,
+}
+"""The bugs that no spec refuses, and why."""
+TOO_STRICT = {
+    "partition_log": ("log/partition_log.py", "if offset < reader.position and", "if offset <= reader.position and"),
+    "whole_replication": (
+        "replication/kraft/protocol.py",
+        "replica.followers[r].log_end_offset <= offset:",
+        "replica.followers[r].log_end_offset <= offset + 1:",
+    ),
+    "group_offsets": (
+        "offsets/group/coordinator.py",
+        "if request.stage != state.STORED and",
+        "if request.stage != 0 and",
+    ),
+    "classic_group_offsets": (
+        "rebalancing/classic/with_offsets.py",
+        "generation == current_generation and",
+        "generation > current_generation and",
+    ),
+    "consumer_group_offsets": (
+        "rebalancing/consumer/coordinator.py",
+        "if epoch > member_epoch:",
+        "if epoch >= member_epoch:",
+    ),
+}
+"""For each main spec: a file, a guard in it, and a guard that also refuses legal steps."""
+
+
+def is_refusal(violation):
+    return violation is not None and violation.check in ("spec", "journal")
+
+
+def is_caught_by_specs(bug):
+    """In the bug's saved run, or in a few random runs. No hand-written rule and no history is checked."""
+    if bug not in PROFILES:
+        return False
+    failure = Search(checks=SPECS).reproduce(known_run(bug).read_plan())
+    if is_refusal(failure and failure.violation):
+        return True
+    for seed in SEEDS:
+        scenario = draw_scenario(seed, RunOptions(PROFILES[bug], bugs_of(bug)))
+        simulation = Simulation(replace(scenario, checks=SPECS), seed)
+        simulation.run()
+        if any(map(is_refusal, simulation.violations)):
+            return True
+    return False
+
+
+@pytest.mark.deep
+def test_the_specs_alone_catch_nine_of_ten_bugs_of_the_core_clauses():
+    bugs = {bug.name for bug in all_bugs() if bug.guarantee in CORE_GUARANTEES} - NOT_OF_A_CORE_CLAUSE
+    missed = {bug for bug in bugs if not is_caught_by_specs(bug)}
+    assert missed == MISSES.keys()
+    assert len(missed) <= len(bugs) / 10
+
+
+@pytest.mark.deep
+@pytest.mark.parametrize("spec", TOO_STRICT)
+def test_a_guard_that_is_too_strict_refuses_the_unchanged_reference(spec, tmp_path):
+    file, guard, strict_guard = TOO_STRICT[spec]
+    copy = shutil.copytree(Path(logproof.__file__).resolve().parent, tmp_path / "logproof")
+    for part in "checkers", "model", "reports", "specs", "systems":
+        shutil.copytree(import_module(f"logproof.{part}").__path__[0], copy / part, dirs_exist_ok=True)
+    source = (copy / "specs" / file).read_text()
+    assert source.count(guard) == 1
+    (copy / "specs" / file).write_text(source.replace(guard, strict_guard))
+
+    command = [sys.executable, "-c", PRINT_THE_REFUSING_SPEC]
+    environment = {**os.environ, "PYTHONPATH": str(tmp_path)}
+    result = subprocess.run(command, env=environment, cwd=tmp_path, capture_output=True, text=True, check=True)  # noqa: S603
+    assert result.stdout.split() == [spec]
+
+
+PRINT_THE_REFUSING_SPEC = """
+from dataclasses import replace
+from logproof.checkers.simulator.options import RunOptions
+from logproof.checkers.simulator.profiles import draw_scenario
+from logproof.checkers.simulator.scenario import SPECS
+from logproof.checkers.simulator.simulation import Simulation
+
+for seed in range(20):
+    simulation = Simulation(replace(draw_scenario(seed, RunOptions("groups")), checks=SPECS), seed)
+    simulation.run()
+    if simulation.violations:
+        print(simulation.spec_checker_of(simulation.violations[0]).oracle.instance.spec.name)
+        break
+"""

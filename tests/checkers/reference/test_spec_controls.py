@@ -1,0 +1,28 @@
+"""Each spec that follows the runs of the cluster has a control, although saved runs are replayed without the specs."""
+
+from __future__ import annotations
+
+import pytest
+
+from logproof.checkers.oracle.spec_checker import SpecChecker
+from logproof.checkers.reference.spec_controls import SPEC_CONTROLS, find_refusal, refusal_in
+from logproof.checkers.simulator.saved.evidence import SUBJECTS
+from logproof.checkers.simulator.saved.file import known_run
+from logproof.specs.catalogue.followed import FOLLOWED_SPECS
+
+
+def test_each_spec_has_controls():
+    assert SPEC_CONTROLS.keys() == FOLLOWED_SPECS.keys() <= SUBJECTS.keys()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("spec", SPEC_CONTROLS)
+def test_the_spec_refuses_a_step_of_each_control(spec):
+    assert [bug for bug in SPEC_CONTROLS[spec] if not refusal_in(known_run(bug).read_plan(), spec)] == []
+    assert find_refusal(spec)[0] == SPEC_CONTROLS[spec][0]
+
+
+@pytest.mark.slow
+def test_a_spec_that_allows_everything_has_no_control(monkeypatch):
+    monkeypatch.setattr(SpecChecker, "find_wrong_step", lambda *_, **_named: None)
+    assert find_refusal("quorum") is None

@@ -1,0 +1,99 @@
+"""Checks are run in other processes. Whatever happens to one, the others have their results."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+
+from logproof.checkers.verify.check import CheckOutcome
+from logproof.checkers.verify.results.kept_results import KeptResults, UsedCode
+from logproof.checkers.verify.results.runner import FollowUp, Resources, groups_of, run_checks, task_of
+from tests.checkers.verify.results.processes import append_line, check, die, fail, hold, sleep_for_ever
+
+
+@pytest.mark.slow
+def test_what_happens_to_one_check_does_not_touch_the_others() -> None:
+    checks = [
+        check("dies", "1", die),
+        check("shares its process", "1", hold, "x"),
+        check("raises", "2", int, "x"),
+        check("holds", "2", hold, "fine"),
+        check("fails", "3", fail, "wrong"),
+    ]
+    results = {r.check.name: r.outcome for r in run_checks(checks, Resources(workers=2))}
+    assert {name: (outcome.verdict, outcome.exit_code) for name, outcome in results.items()} == {
+        "dies": ("unknown", 2),
+        "shares its process": ("unknown", 2),
+        "raises": ("unknown", 2),
+        "holds": ("holds", 0),
+        "fails": ("violated", 1),
+    }
+    assert results["dies"].problem == "ProcessDied: its process ended with exit code -9"
+    assert str(results["raises"].problem).startswith("internal error: ValueError: invalid literal for int()")
+
+
+def test_what_is_not_done_in_time_is_unknown() -> None:
+    checks = [check("never ends", "1", sleep_for_ever), check("never begins", "2", hold, "x")]
+    results = list(run_checks(checks, Resources(workers=1, seconds_max=0.1)))
+    assert [(result.check.name, result.outcome) for result in results] == [
+        (one.name, CheckOutcome("unknown", "", "not done within 0.1 s")) for one in checks
+    ]
+
+
+@pytest.mark.slow
+def test_only_what_has_changed_or_failed_is_repeated(tmp_path: Path) -> None:
+    trace = tmp_path / "trace"
+    checks = [check("counted", "1", append_line, trace), check("fails", "1", fail, "wrong")]
+    for runs, reuse in ((1, True), (1, True), (2, False), (2, True)):
+        kept = KeptResults(tmp_path / "results", reuse=reuse)
+        results = {result.check.name: result for result in run_checks(checks, Resources(workers=1), kept)}
+        assert trace.read_text().count("run") == runs
+        assert results["counted"].outcome == hold("once more")
+        assert results["fails"].outcome == fail("wrong")
+        assert not results["fails"].is_kept
+
+
+@pytest.mark.slow
+def test_a_follow_up_overtakes_waiting_checks_and_is_kept_like_them(tmp_path):
+    def count(results):
+        return [check("follows", "follows", hold, str(len(results)))]
+
+    checks = [check(name, name, hold, "x") for name in "abcdefg"]
+    for is_kept in (False, True):
+        results = list(run_checks(checks, Resources(workers=1), KeptResults(tmp_path), FollowUp({"a", "b"}, count)))
+        assert [(it.outcome, it.is_kept) for it in results[:-1] if it.check.name == "follows"] == [(hold("2"), is_kept)]
+        assert len(results) == 8
+
+
+def test_a_group_has_a_family_only_if_all_its_checks_have_it():
+    plain = check("plain", "1", hold, "x")
+    member = replace(plain, family="quorum")
+    families = [task_of(group).family for group in ([member, member], [member, plain], [plain])]
+    assert families == ["quorum", None, None]
+
+
+@pytest.mark.slow
+def test_what_has_changed_comes_first_and_then_what_is_cheap(tmp_path):
+    slow, fast, changed, new = (check(name, name, hold, "x") for name in ("slow", "fast", "changed", "new"))
+    kept = KeptResults(tmp_path, reuse=False)
+    for one, seconds in ((slow, 9.0), (fast, 1.0), (check("changed", "changed", hold, "before"), 20.0)):
+        kept.keep([(one, hold("x"), seconds)], UsedCode())
+    groups = groups_of([replace(new, effort="default"), slow, fast, changed], kept)
+    assert [first.name for first, *_ in groups] == ["changed", "fast", "slow", "new"]
+
+
+def test_a_group_stops_at_its_first_violation_if_that_is_asked():
+    checks = [check("fails", "1", fail, "wrong"), check("never ends", "1", sleep_for_ever)]
+    failed, stopped = run_checks(checks, Resources(workers=1, seconds_max=60, stops_at_violation=True))
+    assert failed.outcome == fail("wrong")
+    assert stopped.outcome == CheckOutcome("unknown", "", "not run, since -x stops at the first violation")
+
+
+@pytest.mark.slow
+def test_nothing_more_runs_after_the_first_violation_if_that_is_asked():
+    checks = [check("fails", "first", fail, "wrong"), *(check(name, name, hold, "x") for name in "abcdef")]
+    results = list(run_checks(checks, Resources(workers=1, stops_at_violation=True)))
+    assert results[0].outcome == fail("wrong")
+    assert (len(results), results[-1].outcome.problem) == (7, "not run, since -x stops at the first violation")

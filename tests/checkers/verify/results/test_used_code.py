@@ -1,0 +1,100 @@
+"""A kept result depends on the code that its check has really run, however the check has got to that code."""
+
+import os
+import subprocess
+import sys
+
+import pytest
+
+PROGRAM = """
+import pathlib, sys
+from logproof.checkers.host.worker_processes import prepare_processes
+from logproof.checkers.verify.check import CheckOutcome, GuaranteeCheck
+from logproof.checkers.verify.results.kept_results import KeptResults
+from logproof.checkers.verify.results.runner import Resources, run_checks
+
+def limit():
+    return open("outside/limit").read()
+
+def run():
+    STATEMENT
+    return CheckOutcome("holds", "")
+
+if __name__ == "__main__":
+    prepare_processes(sys.argv[1])
+    kept = KeptResults(pathlib.Path("results"))
+    (result,) = run_checks([GuaranteeCheck("it", "", "", (), run, roots=())], Resources(workers=1), kept)
+    print(result.outcome.verdict, result.is_kept, *kept._read("it").used.model_files)
+"""
+
+
+def run(folder, statement, preloaded="json", **variables):
+    (folder / "program.py").write_text(PROGRAM.replace("STATEMENT", statement))
+    command = [sys.executable, "program.py", preloaded]
+    done = subprocess.run(command, cwd=folder, env=os.environ | variables, capture_output=True, text=True, check=True)  # noqa: S603
+    return done.stdout.split()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("statement", ["import outside.ticks", "import runpy; runpy.run_path('outside/ticks.py')"])
+def test_a_change_outside_the_model_repeats_a_check(tmp_path, statement):
+    (tmp_path / "outside").mkdir()
+    (tmp_path / "outside/ticks.py").write_text("STEP = 1")
+    assert [run(tmp_path, statement) for _ in range(2)] == [["holds", "False"], ["holds", "True"]]
+    (tmp_path / "outside/ticks.py").write_text("STEP = 22")
+    assert run(tmp_path, statement) == ["holds", "False"]
+
+
+@pytest.mark.slow
+def test_a_module_of_the_model_counts_although_no_source_names_it(tmp_path):
+    statement = "import pkgutil; pkgutil.resolve_name('.'.join(['logproof', 'model', 'theory', 'clocks']))"
+    files = run(tmp_path, statement)
+    assert ("model/theory/clocks.py" in files, "model/cluster/broker.py" in files) == (True, False)
+
+
+@pytest.mark.slow
+def test_what_is_only_loaded_in_advance_does_not_count(tmp_path):
+    files = run(tmp_path, "pass", preloaded="logproof.checkers.verify.preloaded")
+    assert (files[0], "model/cluster/broker.py" in files) == ("holds", False)
+
+
+IN_A_CHILD = """from logproof.checkers.host.worker_processes import process_pool
+    with process_pool(1) as pool: pool.submit(limit).result()"""
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("statement", "changed"),
+    [
+        ("limit()", "outside/limit"),
+        ("exec(limit())", "outside/limit"),
+        (IN_A_CHILD, "outside/limit"),
+        ("pathlib.Path('outside/switch').exists()", "outside/switch"),
+        ("list(pathlib.Path('outside').iterdir())", "outside/switch"),
+        ("import contextlib\n    with contextlib.suppress(ImportError): import faster", "faster.py"),
+        ("import os; os.getenv('LIMIT')", "LIMIT"),
+    ],
+    ids=["a file", "exec", "a child", "a missing file", "a folder", "an optional import", "a variable"],
+)
+def test_a_change_of_anything_that_a_check_has_read_repeats_it(tmp_path, statement, changed):
+    (tmp_path / "outside").mkdir()
+    (tmp_path / "outside/limit").write_text("1")
+    assert [run(tmp_path, statement, OTHER=value)[1] for value in "12"] == ["False", "True"]
+    if changed != "LIMIT":
+        (tmp_path / changed).write_text("22")
+    assert run(tmp_path, statement, LIMIT="22")[:2] == ["holds", "False"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("statement", ["import ctypes; ctypes.CDLL(None)", "import os; os.system('true')"])
+def test_a_check_whose_reads_are_not_known_is_always_repeated(tmp_path, statement):
+    assert [run(tmp_path, statement)[:2] for _ in range(2)] == [["holds", "False"]] * 2
+
+
+@pytest.mark.slow
+def test_workers_run_the_code_of_their_program_also_within_a_second_checkout(tmp_path):
+    (tmp_path / "second/logproof").mkdir(parents=True)
+    (tmp_path / "second/logproof/__init__.py").write_text("open('imported', 'w')")
+    (tmp_path / "program.py").write_text(PROGRAM.replace("STATEMENT", "pass"))
+    subprocess.run([sys.executable, "../program.py", "json"], cwd=tmp_path / "second", check=True)
+    assert not (tmp_path / "second/imported").exists()

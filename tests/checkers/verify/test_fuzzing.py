@@ -1,0 +1,233 @@
+"""Simulated evidence follows from what runs have counted, and from the bugs that violate what they have counted."""
+
+import json
+from collections import Counter
+from dataclasses import replace
+
+import pytest
+
+from logproof.checkers.reference import bugs
+from logproof.checkers.reference.bugs import SavedBugRun, all_bugs
+from logproof.checkers.reference.cluster.fuzzers.outcome import TOLERANCES, UNFOLLOWED
+from logproof.checkers.reference.fuzzers import FUZZERS, LOG_BUGS
+from logproof.checkers.reference.replication.rules import NODES_RAISE_NO_EXCEPTION
+from logproof.checkers.results.violation import Property
+from logproof.checkers.search.seeds import run_seeds
+from logproof.checkers.search.subject import Outcome
+from logproof.checkers.search.table import Seeds
+from logproof.checkers.simulator.bugs import HARMLESS, PARTS
+from logproof.checkers.simulator.result import Result as Counts
+from logproof.checkers.verify import catalogue, fuzzing
+from logproof.checkers.verify.check import Goals
+from logproof.checkers.verify.results.runner import Backlog, Result, run_one
+from logproof.cli import verify
+from logproof.cli.simulate.property_names import properties_in
+from logproof.specs.catalogue.guarantees import CLAUSES, GUARANTEES, Clause, Guarantee
+from tests.command_line import logproof, logproof_json
+
+TXN_8 = Guarantee("TXN-8", "TXN", "", "", frozenset("S"), clauses=(Clause("TXN-8", "A send takes one ms."),))
+FAST = Property("TXN-8", "sends_are_fast", "a send takes one ms")
+OTHER = Property("TXN-1", "no_duplicates", "a batch is appended once")
+
+
+def add_fuzzer(monkeypatch, run):
+    toy = replace(
+        FUZZERS["producer"], name="toy", seeds=Seeds(4, 4, 4, 4), run=run, guarantees=frozenset({"TXN-1", "TXN-8"})
+    )
+    monkeypatch.setitem(FUZZERS, "toy", toy)
+    return toy
+
+
+def run_here(checks, _resources, _kept, follow_up):
+    backlog = Backlog(None, follow_up)
+    yield from backlog.add(checks)
+    while backlog.groups:
+        yield from backlog.finish(Result(check, *run_one(check.run)) for check in backlog.groups.pop(0))
+
+
+@pytest.fixture
+def verify_txn_8(monkeypatch):
+    """Verify a new guarantee with a fuzzer that claims it, and with bugs whose runs violate some properties."""
+
+    def run(outcome, violated):
+        toy = add_fuzzer(monkeypatch, lambda _, bug: Outcome(OTHER.violated("it is there twice")) if bug else outcome)
+        monkeypatch.setitem(GUARANTEES, "TXN-8", TXN_8)
+        monkeypatch.setitem(CLAUSES, "TXN-8", TXN_8.clauses[0])
+        monkeypatch.setattr(fuzzing, "FUZZERS", {"toy": toy})
+        monkeypatch.setattr(
+            fuzzing, "all_bugs", lambda: [SavedBugRun("slow", rule.guarantee, rule.name) for rule in violated]
+        )
+        monkeypatch.setattr(SavedBugRun, "replay", lambda _: violated[0].violated("it takes 2 ms"))
+        monkeypatch.setattr(catalogue, "all_checks", lambda: tuple(fuzzing.checks()))
+        monkeypatch.setattr(verify, "run_checks", run_here)
+        code, found = logproof_json("verify", "TXN-8")
+        return code, found["guarantees"][0]["verdict"]
+
+    return run
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("examined", "violated"),
+    [
+        pytest.param({OTHER: 5}, [], id="no check at all"),
+        pytest.param({OTHER: 5}, [FAST], id="never examined"),
+        pytest.param({OTHER: 5, FAST: 0}, [FAST], id="no case"),
+        pytest.param({FAST: 5}, [], id="no bug"),
+        pytest.param({FAST: 5, OTHER: 5}, [OTHER], id="a bug of another guarantee"),
+        pytest.param({FAST: 5}, [replace(FAST, name="another")], id="a bug of an unexamined property"),
+    ],
+)
+def test_a_guarantee_is_unknown_without_cases_or_without_a_bug(examined, violated, verify_txn_8):
+    assert verify_txn_8(Outcome(examined=examined), violated) == (2, "unknown")
+
+
+@pytest.mark.slow
+def test_it_holds_with_both_and_says_how_often_it_was_examined(verify_txn_8):
+    assert verify_txn_8(Outcome(examined={FAST: 5, OTHER: 1}), [FAST]) == (0, "holds")
+    lines = logproof("verify", "TXN-8", "--verbose")[1]
+    assert [line.strip() for line in lines if " S reference" in line] == [
+        "S reference.sends_are_fast: examined 20 times; catches slow"
+    ]
+
+
+def test_a_goal_that_no_run_reaches_leaves_it_unknown(verify_txn_8):
+    assert verify_txn_8(Outcome(examined={FAST: 5}, goals=frozenset({"a rare state"})), [FAST])[0] == 2
+
+
+@pytest.mark.parametrize(
+    "left_out",
+    [
+        {"account": Counts(runs=1, events=9, stalled_runs=1, stalls=Counter(["no broker is left"]))},
+        {"not_examined": (UNFOLLOWED,), "tolerances": TOLERANCES},
+    ],
+    ids=["stalled", "unfollowed"],
+)
+def test_runs_that_mostly_leave_something_out_give_no_verdict(left_out, verify_txn_8):
+    assert verify_txn_8(Outcome(examined={FAST: 5}, **left_out), [FAST]) == (2, "unknown")
+
+
+def test_a_few_runs_with_nothing_to_examine_are_a_skip_and_many_are_unknown(monkeypatch):
+    add_fuzzer(monkeypatch, lambda *_: Outcome())
+    few = fuzzing.fuzz("toy", range(2))
+    assert (few.verdict, few.figures, few.examined) == ("unknown", {"is_skipped": True}, ())
+    assert fuzzing.fuzz("toy", range(9)).problem == "9 of 9 runs: there was nothing to examine"
+
+
+def test_more_seeds_run_only_for_the_goals_that_all_checks_have_missed(monkeypatch):
+    add_fuzzer(monkeypatch, lambda choices, _: Outcome(reached=frozenset({f"goal {choices.seed() % 10}"})))
+    goals = Goals("toy", ("goal 9",), ("goal 2", "goal 8")), Goals("toy", ("goal 8",), ("goal 2", "goal 9"))
+    assert fuzzing.check_of_goals(goals).run().summary == "all 3 goals are reached, with 3 more runs"
+
+
+def test_a_bug_counts_only_for_the_property_that_it_violates():
+    bug = next(bug for bug in all_bugs() if bug.name == "former_leader_keeps_leading")
+    assert (bug.guarantee, fuzzing.catch_bug(bug).problem) == ("REP-7", None)
+    assert fuzzing.catch_bug(replace(bug, guarantee="REP-6")).violated == ("REP-7", bug.breaks)
+
+
+@pytest.mark.slow
+def test_a_bug_whose_saved_run_no_longer_fits_is_found_anew(tmp_path, monkeypatch):
+    saved = json.loads((bugs.KNOWN_RUNS / "high_watermark_is_furthest.json").read_text())
+    monkeypatch.setattr(bugs, "KNOWN_RUNS", tmp_path)
+    bug = SavedBugRun("high_watermark_is_furthest", saved["violation"]["guarantee"], saved["property"])
+    monkeypatch.setattr(bugs, "all_bugs", lambda: (bug,))
+    for events, origin in (([saved["events"][-1], *saved["events"]], "its saved events"), ([], "seed")):
+        bug.path.write_text(json.dumps(saved | {"events": events}))
+        outcome = fuzzing.catch_bug(bug)
+        assert (outcome.problem, origin in outcome.summary, "refresh_known_runs" in outcome.advice) == (
+            None,
+            True,
+            True,
+        )
+    monkeypatch.setattr(bugs, "ROUNDS_MAX", 0)
+    assert fuzzing.catch_bug(bug).is_unknown
+
+
+def test_a_fuzzer_that_does_not_find_its_control_gives_no_verdict(verify_txn_8, monkeypatch):
+    monkeypatch.setattr(fuzzing, "CONTROL_SEEDS", range(0))
+    assert verify_txn_8(Outcome(examined={FAST: 5}), [FAST]) == (2, "unknown")
+
+
+def test_a_fuzzer_cannot_be_registered_without_a_control():
+    with pytest.raises(ValueError, match="its control '' must be a bug that it can inject"):
+        replace(FUZZERS["producer"], control="")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("guarantee", ["LOG-8", "PART-4", "GRP-3"])
+def test_with_the_assertions_switched_off_there_is_no_verdict(guarantee, monkeypatch):
+    monkeypatch.setattr(Property, "require", lambda rule, *_, **_named: rule.count())
+    monkeypatch.setattr(Property, "require_equal", lambda rule, *_: rule.count())
+    monkeypatch.setattr(fuzzing, "CONTROL_SEEDS", range(2))
+    checks = tuple(check for check in fuzzing.checks() if check.group == "fuzz-quick-components")
+    monkeypatch.setattr(catalogue, "all_checks", lambda: checks)
+    monkeypatch.setattr(verify, "run_checks", run_here)
+    code, lines = logproof("verify", guarantee)
+    assert (code, "does not find its control" in " ".join(lines)) == (2, True)
+
+
+def test_every_switch_has_a_saved_run_or_a_trial():
+    needs_another_bug = "truncation_below_high_watermark"
+    of_trials = {"recovery_cuts_any_damage", "failed_log_goes_on"}
+    assert {*PARTS, *LOG_BUGS} - {bug.name for bug in all_bugs()} == {needs_another_bug, *of_trials, *HARMLESS}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", FUZZERS)
+def test_a_fuzzer_repeats_and_is_selected_for_all_that_it_examines(name):
+    first, second = (run_seeds(FUZZERS[name].with_bug(), range(1, 3)) for _ in range(2))
+    assert first == second
+    assert set() < {rule.guarantee for rule in first.examined} <= FUZZERS[name].guarantees
+
+
+@pytest.mark.deep
+def test_the_gate_examines_every_property():
+    packages = (f"logproof.checkers.{name}" for name in ("simulator", "oracle", "reference"))
+    # A schedule comes from the spec, so no random run has one.
+    due = {rule for rule in properties_in(*packages) if rule.check != "schedule"}
+    due.remove(NODES_RAISE_NO_EXCEPTION)  # it only names a crash of the model, and is evidence for no clause
+    for seed, name in sorted((seed, name) for name, fuzzer in FUZZERS.items() for seed in range(fuzzer.seeds.gate)):
+        if any(rule.guarantee in FUZZERS[name].guarantees for rule in due):
+            examined = run_seeds(FUZZERS[name].with_bug(), range(seed, seed + 1)).examined
+            due -= {rule for rule, count in examined.items() if count}
+    assert due == set()
+
+
+@pytest.mark.slow
+def test_a_missed_pair_of_the_fault_table_gets_a_run_of_its_own():
+    outcome = fuzzing.reach_goals({"aimed-faults": ["a crash after a request DeleteRecords"]}, reached_count=0)
+    assert outcome.verdict == "holds"
+    assert outcome.figures["runs"] <= 5
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("fuzzer", "seed"),
+    [
+        pytest.param("share-requests", 7312006, id="a topic with a small max.message.bytes"),
+        pytest.param("transaction-requests", 7312014, id="a coordinator that has just become active"),
+        pytest.param("group-member", 4016315516, id="a member that leaves before its first poll"),
+    ],
+)
+def test_a_rare_run_raises_no_false_alarm(fuzzer, seed):
+    assert fuzzing.fuzz(fuzzer, range(seed, seed + 1)).problem is None
+
+
+@pytest.mark.slow
+def test_a_follower_resets_no_position_although_the_leader_changes_before_its_response():
+    assert fuzzing.fuzz("consumer", range(9100019, 9100020)).verdict == "holds"
+
+
+def test_a_member_reads_again_what_it_gets_back_after_a_lost_commit():
+    assert fuzzing.fuzz("group-member", range(4016315211, 4016315212)).verdict == "holds"
+
+
+def test_only_fuzzers_that_can_inject_a_bug_look_for_it():
+    pairs = [(bug, name) for bug in bugs.PARTS for name in bugs.fuzzers_for(bug)]
+    assert [(bug, name) for bug, name in pairs if bug not in FUZZERS[name].bugs] == []
+
+
+def test_a_fuzzer_that_examines_more_than_its_entry_says_gives_no_verdict(monkeypatch):
+    add_fuzzer(monkeypatch, lambda *_: Outcome(examined={FAST.about("REP-1"): 1}))
+    assert "examines REP-1; add that to its entry" in fuzzing.fuzz("toy", range(3)).problem

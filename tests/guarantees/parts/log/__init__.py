@@ -1,1 +1,0 @@
-"""The log on its disk."""

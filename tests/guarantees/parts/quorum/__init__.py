@@ -1,1 +1,0 @@
-"""The quorum of controllers."""
