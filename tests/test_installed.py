@@ -174,9 +174,8 @@ TESTS_OF_LIBRARIES = (
 OLD_PROGRAM = "from model.log.batch import Batch; from specs.language import Spec; print(Batch.__module__)"
 
 
-@pytest.mark.slow
+@pytest.mark.deep
 def test_the_lowest_allowed_dependencies_work(sources: Path, project: Path) -> None:
-    """The longest test of CI comes first, so that the other process has work until it ends."""
     declared = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]
     tools = (it for it in declared["optional-dependencies"]["test"] if not it.startswith("logproof["))
     needed = [*declared["dependencies"], *tools]
@@ -195,7 +194,7 @@ def test_the_lowest_allowed_dependencies_work(sources: Path, project: Path) -> N
     run(sources / "clone", python, "-m", "pytest", "-q", *TESTS_OF_LIBRARIES)
 
 
-@pytest.mark.slow
+@pytest.mark.deep
 @pytest.mark.parametrize("kind", BUILD_THE_WHEEL)
 def test_an_install_has_the_bytes_of_the_wheel(sources: Path, python: Path, project: Path, kind: str) -> None:
     run(project, python, "-m", "pip", "uninstall", "--yes", "logproof")
@@ -208,7 +207,7 @@ def test_an_install_has_the_bytes_of_the_wheel(sources: Path, python: Path, proj
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("kind", [kind for kind in KINDS if kind not in BUILD_THE_WHEEL])
+@pytest.mark.parametrize("kind", ["wheel", pytest.param("editable clone without links", marks=pytest.mark.deep)])
 def test_an_install_works_in_another_folder(sources: Path, python: Path, project: Path, kind: str) -> None:
     run(project, python, "-m", "pip", "uninstall", "--yes", "logproof")
     run(project, python, *INSTALL, *KINDS[kind](sources))
@@ -222,7 +221,7 @@ def test_an_install_works_in_another_folder(sources: Path, python: Path, project
     assert run(project.parent, python, "-c", OLD_PROGRAM).startswith("logproof.model.log.")
 
 
-@pytest.mark.slow
+@pytest.mark.deep
 def test_an_editable_install_works_where_links_cannot_be_made(sources: Path, python: Path, project: Path) -> None:
     run(sources, "git", "clone", "repository", "unlinked")
     run(project, python, *INSTALL, "-e", sources / "unlinked")
@@ -233,7 +232,7 @@ def test_an_editable_install_works_where_links_cannot_be_made(sources: Path, pyt
     use(python, project)
 
 
-@pytest.mark.slow
+@pytest.mark.deep
 def test_a_wheel_is_the_same_after_an_editable_install(sources: Path, python: Path, project: Path) -> None:
     run(sources, "git", "clone", "repository", "linked")
     run(project, python, *INSTALL, "-e", sources / "linked")

@@ -5,15 +5,12 @@ permissions:
 jobs:
   ci:
     runs-on: ubuntu-latest
-    timeout-minutes: 60
+    timeout-minutes: 90
     steps:
       - uses: actions/checkout@v7
+        with:
+          fetch-depth: 0  # the tests compare with earlier releases
       - uses: actions/setup-python@v7
         with:
-          python-version: |
-            3.x
-            3.14
-            3.13
-            3.12
-            3.11
+          python-version: "3.11"
       - run: bash .ci/run

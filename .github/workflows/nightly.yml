@@ -28,6 +28,20 @@ jobs:
         with:
           path: ~/.cache/logproof
           key: long-tests-${{ github.run_id }}
+  platforms:
+    runs-on: ubuntu-latest
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v7
+      - uses: actions/setup-python@v7
+        with:
+          python-version: |
+            3.x
+            3.14
+            3.13
+            3.12
+            3.11
+      - run: bash .ci/platforms
   fresh-seeds:
     runs-on: ubuntu-latest
     timeout-minutes: 180

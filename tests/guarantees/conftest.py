@@ -25,7 +25,7 @@ from logproof.testing.spec_assertion import explore_everything
 from tests.guarantees.claims import Claim
 from tests.guarantees.injected_bugs import find_injected_bug
 from tests.guarantees.machines import run_machine
-from tests.guarantees.shared_outcomes import outcome_of
+from tests.guarantees.shared_outcomes import outcome_of, verified_outcome
 from tests.guarantees.summary import BROKEN, CAUSE, CHECK, FAILING_SEED, OUTCOME
 
 
@@ -77,7 +77,8 @@ def run_check(request, bug, session_folder):
     def run(check):
         for expected in bug.violations_of(check) if bug else ():
             fail_if_violated(expected.instance, search_violation(expected).verdict)
-        outcome = outcome_of(check, session_folder)
+        outcome = None if bug else verified_outcome(check)
+        outcome = outcome or outcome_of(check, session_folder)
         subject = check.evidence[0].subject if check.evidence else None
         if outcome.problem and outcome.verdict == "violated" and outcome.caught is None and subject in NAMES:
             instance = at(find_spec(subject), **outcome.figures.get("bounds", {}))

@@ -1,6 +1,7 @@
-"""Runs each check once in a session, although several tests and processes need its outcome."""
+"""Runs each check once, although several tests and processes need its outcome, and `logproof verify` may have it."""
 
 from dataclasses import replace
+from functools import cache
 from hashlib import sha256
 from multiprocessing.reduction import ForkingPickler
 
@@ -8,6 +9,20 @@ import msgspec
 
 from logproof.checkers.host.files.atomic_write import write_atomically
 from logproof.checkers.verify.check import CheckOutcome
+from logproof.checkers.verify.results.kept_results import KeptResults
+from logproof.cli.verify import results_folder
+
+
+@cache
+def results_of_verify():
+    """The results that `logproof verify` has kept in the cache of the tests. None if it has not run there."""
+    return KeptResults(results_folder()) if results_folder().is_dir() else None
+
+
+def verified_outcome(check):
+    """The outcome of a check that `logproof verify` has passed for the same code, or None."""
+    kept = results_of_verify()
+    return None if kept is None else kept.find(check)
 
 
 def outcome_of(check, folder):
