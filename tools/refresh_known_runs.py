@@ -37,7 +37,7 @@ from logproof.checkers.simulator.simulation import Simulation
 from logproof.model.deployment import System
 from logproof.model.events import Message
 from logproof.specs.log import partition_log
-from logproof.specs.offsets.group import protocol as group_offsets
+from logproof.specs.offsets.group_offsets import protocol as group_offsets
 from logproof.specs.rebalancing.consumer import with_offsets as consumer_group
 
 SHRINK_BUDGET: Final = 200_000

@@ -19,7 +19,7 @@ from logproof.checkers.verify.model_checking import ExpectedViolation, expected_
 from logproof.model.cluster.switches import NO_BUGS, Switches
 from logproof.specs.catalogue.action_clauses import guarantees_of
 from logproof.specs.language.instance import at
-from logproof.specs.replication.kraft import protocol
+from logproof.specs.replication.small import messages as protocol
 
 SUBJECT = "cluster"
 AT_STAKE = guarantees_of(protocol.SPEC)

@@ -125,7 +125,7 @@ AMENDMENTS: Final[Mapping[str, Callable[[ModuleType], None]]] = {
     "logproof.checkers.simulator.simulation": add_old_simulation_members,
     "logproof.specs.language": add_old_names,
     "logproof.specs.language.spec": take_old_arguments,
-    "logproof.specs.replication.properties": add_old_names,
+    "logproof.specs.replication.small.isr.properties": add_old_names,
     "logproof.systems.custom_system": accept_old_methods,
     "logproof.systems.system": add_old_names,
 }

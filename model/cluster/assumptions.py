@@ -3,7 +3,7 @@
 Version 1 holds only if no request to end a transaction, no marker and no offset arrives after its sender has given it
 up, and if no replaced coordinator responds; see `specs.transactions.version_1`. Switches let the first two arrive.
 In both versions, a replaced coordinator of a group tells no processor an offset; see
-`specs.offsets.replaced_group_coordinator`.
+`specs.offsets.findings.replaced_group_coordinator`.
 
 Source: KIP-890; KAFKA-17754.
 """

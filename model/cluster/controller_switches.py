@@ -1,7 +1,7 @@
 """The harmful rules of Apache Kafka's controller, as bugs that can be added to the reference controller.
 
 With all of them, the reference decides as Apache Kafka 4.4.0 does. Each has an ablation of the same name in
-`specs.replication.kraft.administration`, and a page in docs/findings.
+`specs.replication.findings.administration`, and a page in docs/findings.
 """
 
 from __future__ import annotations

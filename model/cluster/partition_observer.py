@@ -6,7 +6,7 @@ from logproof.model.cluster.messages import AnyFetchResponse
 
 
 class PartitionObserver:
-    """The observer of one partition. Each method is a step of `specs.replication.kraft`, and gets brokers' numbers."""
+    """The observer of one partition. Each method is a step of `whole_replication`, and gets brokers' numbers."""
 
     def append(self, leader: int) -> None:
         """A leader has appended a batch with acks=all."""

@@ -1,7 +1,7 @@
 """Known bugs that can be added to the cluster. Each is checked at the guard that it disables.
 
-A bug has the same name as the ablation that describes it, in `specs.replication.kraft`, `specs.replication` or
-`specs.replication.alter_partition`. Some have no ablation.
+A bug has the same name as the ablation that describes it, in `specs.replication.whole_replication`, `specs.replication`
+or `specs.replication.small.alter_partition`. Some have no ablation.
 
 Other known bugs of replication have no place here. KIP-320 also fences the requests that advance the high watermark,
 extend the ISR and look up where logs diverge; under KRaft all of these are one fetch, so `unfenced_fetch` stands for

@@ -11,7 +11,7 @@ from logproof.checkers.verify.results.coverage import Coverage
 from logproof.checkers.verify.results.main_spec_runs import MainSpecRuns, count_main_spec_runs
 from logproof.checkers.verify.results.runner import Result
 from logproof.specs.log import partition_log
-from logproof.specs.replication.kraft import with_clients
+from logproof.specs.replication.whole_replication import with_clients
 
 
 def describe_main_specs(coverage: Coverage, results: Sequence[Result]) -> Iterator[str]:

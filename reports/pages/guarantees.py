@@ -19,7 +19,7 @@ from logproof.reports.evidence.text import describe, describe_lacks, summary, ve
 from logproof.reports.pages.page import render_page
 from logproof.specs.catalogue.guarantees import AREAS, KINDS, Kind
 from logproof.specs.catalogue.known_bugs import KNOWN_BUGS
-from logproof.specs.replication.protocol import SPEC as REPLICATION
+from logproof.specs.replication.small.isr.protocol import SPEC as REPLICATION
 
 
 @dataclass(frozen=True, slots=True)

@@ -8,10 +8,10 @@ from typing import Final
 from logproof.specs.language import Spec
 from logproof.specs.log import partition_log
 from logproof.specs.offsets import consumer
-from logproof.specs.offsets.group import protocol as group_offsets
+from logproof.specs.offsets.group_offsets import protocol as group_offsets
 from logproof.specs.quorum import protocol as quorum
 from logproof.specs.rebalancing import classic_group_offsets, consumer_group_offsets, share_partition
-from logproof.specs.replication.kraft import whole_protocol
+from logproof.specs.replication.whole_replication import spec as whole_protocol
 from logproof.specs.transactions import producer
 
 FOLLOWED_SPECS: Final[Mapping[str, Spec]] = {

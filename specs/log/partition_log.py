@@ -6,7 +6,7 @@ from its position on, in their order, and misses only those that compaction may 
 removes only committed records from the start of its log.
 
 This spec has no protocol, so its theorems repeat its guards. How a record comes to be committed is up to replication,
-whose main spec follows the same runs, and refines this one (`specs.replication.kraft.with_clients`).
+whose main spec follows the same runs, and refines this one (`specs.replication.whole_replication.with_clients`).
 
 Source: the Apache Kafka documentation, Guarantees, Replication and Log Compaction; KIP-98, KIP-107.
 Left out: unclean elections; which records a transaction hides (see `specs.transactions.read_committed`); when a

@@ -1,8 +1,8 @@
 """The positions of consumers, with every step that the reference consumer takes.
 
-This is the consumer of `specs.offsets.position_validation`, in the variant of Apache Kafka that compares only end
-offsets. It also has what that leaves out: responses that arrive late, records that wait for the application, offsets
-without records, followers to read from, and every auto.offset.reset.
+This is the consumer of `specs.offsets.findings.position_validation`, in the variant of Apache Kafka that compares only
+end offsets. It also has what that leaves out: responses that arrive late, records that wait for the application,
+offsets without records, followers to read from, and every auto.offset.reset.
 
 Source: KIP-320, KIP-392; SubscriptionState and FetchCollector of Apache Kafka's consumer.
 Left out: time, and the brokers.

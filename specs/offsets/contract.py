@@ -9,7 +9,7 @@ offset than before.
 Apache Kafka checks the generation of a commit, but not whether the member owns the partition. For such a coordinator,
 leave out the parameter `member` of `commit`. Log `process` only for at-least-once delivery of offsets without gaps.
 
-Source: org.apache.kafka.coordinator.group.OffsetMetadataManager. `specs.offsets.protocol` refines it.
+Source: org.apache.kafka.coordinator.group.OffsetMetadataManager. `specs.offsets.small.protocol` refines it.
 Left out: when offsets may expire; transactional commits; answers of a coordinator that has been replaced.
 """
 
@@ -31,7 +31,7 @@ from logproof.specs.language import (
     bound,
     members_of,
 )
-from logproof.specs.offsets.state import GENERATION, MAX_RECORDS, MEMBER, OFFSET
+from logproof.specs.offsets.small.state import GENERATION, MAX_RECORDS, MEMBER, OFFSET
 
 PARTITIONS = bound("partitions", 1, low=1, high=3, doc="partitions that the group consumes")
 PARTITION = Id("partition", PARTITIONS)

@@ -14,7 +14,7 @@ The coordinator accepts a commit only from a member of the current generation.
     committed_offsets           rebalancing/: the handover of the partition, which both protocols share
     members, removal, offsets_  offsets/group/: `members`, `removal`, `coordinator` and `properties` of `group_offsets`
 
-Source: as `specs.rebalancing.classic` and `specs.offsets.group`.
+Source: as `specs.rebalancing.classic` and `specs.offsets.group_offsets`.
 Left out: what these two specs leave out; liveness, which `classic_group` has; the offsets of further partitions.
 """
 
@@ -22,10 +22,10 @@ from __future__ import annotations
 
 from logproof.specs.language import Expect, Spec
 from logproof.specs.language.redeclare import redeclare
-from logproof.specs.offsets.group import coordinator as offsets_coordinator
-from logproof.specs.offsets.group import members, removal
-from logproof.specs.offsets.group import properties as offsets_properties
-from logproof.specs.offsets.group import protocol as group_offsets
+from logproof.specs.offsets.group_offsets import coordinator as offsets_coordinator
+from logproof.specs.offsets.group_offsets import members, removal
+from logproof.specs.offsets.group_offsets import properties as offsets_properties
+from logproof.specs.offsets.group_offsets import protocol as group_offsets
 from logproof.specs.rebalancing import changing_topics, committed_offsets
 from logproof.specs.rebalancing.classic import (
     consumers,

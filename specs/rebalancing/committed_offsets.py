@@ -1,4 +1,4 @@
-"""How both protocols of groups include `specs.offsets.group`: the partition goes from one member to the next.
+"""How both protocols of groups include `specs.offsets.group_offsets`: the partition goes from one member to the next.
 
 The coordinator hands the partition to a member when it sends that member an assignment with the partition. All commits
 that members have sent before are late from then on. Two rules keep the commits of different owners apart:
@@ -16,9 +16,9 @@ from collections.abc import Callable
 
 from logproof.specs.catalogue.action_clauses import upholds_as
 from logproof.specs.language import NONE, Array, Bool, Nested, Record, SetOf, action, bound, contains
-from logproof.specs.offsets.group import coordinator, members, properties, protocol
-from logproof.specs.offsets.group import state as offsets
-from logproof.specs.offsets.group.state import COMMIT, MAX_COMMITS, MEMBER, VERSION
+from logproof.specs.offsets.group_offsets import coordinator, members, properties, protocol
+from logproof.specs.offsets.group_offsets import state as offsets
+from logproof.specs.offsets.group_offsets.state import COMMIT, MAX_COMMITS, MEMBER, VERSION
 
 READING = bound(
     "reading", 1, low=0, high=1, doc="1: the owners of one partition read it and commit; 0 makes a search smaller"

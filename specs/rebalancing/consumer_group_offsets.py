@@ -15,7 +15,7 @@ epoch. The coordinator accepts a commit only from a member that has had the part
 
 The bound `commits` belongs to the simpler commits of `consumer_group`, and has no effect here.
 
-Source: as `specs.rebalancing.consumer` and `specs.offsets.group`.
+Source: as `specs.rebalancing.consumer` and `specs.offsets.group_offsets`.
 Left out: what these two specs leave out; liveness, which `consumer_group` has; the offsets of further partitions.
 """
 
@@ -23,10 +23,10 @@ from __future__ import annotations
 
 from logproof.specs.language import Expect, Spec
 from logproof.specs.language.redeclare import redeclare
-from logproof.specs.offsets.group import coordinator as offsets_coordinator
-from logproof.specs.offsets.group import members, removal
-from logproof.specs.offsets.group import properties as offsets_properties
-from logproof.specs.offsets.group import protocol as group_offsets
+from logproof.specs.offsets.group_offsets import coordinator as offsets_coordinator
+from logproof.specs.offsets.group_offsets import members, removal
+from logproof.specs.offsets.group_offsets import properties as offsets_properties
+from logproof.specs.offsets.group_offsets import protocol as group_offsets
 from logproof.specs.rebalancing import committed_offsets
 from logproof.specs.rebalancing.committed_offsets import READING
 from logproof.specs.rebalancing.consumer import (

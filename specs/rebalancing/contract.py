@@ -7,7 +7,7 @@ they have ceased to. Joining and heartbeats need no steps, so eager, cooperative
 An expelled member may go on consuming for a while; its commits must be fenced (`specs.offsets.contract`). If a group
 hands over partitions without waiting for their old owners, and relies on that fencing alone, log only `assign`.
 
-Source: KIP-429, KIP-848. `specs.rebalancing.cooperative.protocol` refines it.
+Source: KIP-429, KIP-848. `specs.rebalancing.small.cooperative.protocol` refines it.
 Left out: how balanced an assignment is (see `logproof assignor`).
 """
 
@@ -15,7 +15,7 @@ from __future__ import annotations
 
 from logproof.specs.contract_rules import Rule, enforce
 from logproof.specs.language import NONE, Array, Expect, Int, Maybe, Record, Spec, ablation, action, members_of
-from logproof.specs.rebalancing.cooperative.protocol import MAX_GENERATION, MEMBER, MEMBERS, OWNED, PARTITION
+from logproof.specs.rebalancing.small.cooperative.protocol import MAX_GENERATION, MEMBER, MEMBERS, OWNED, PARTITION
 
 GENERATION = Int(0, MAX_GENERATION)
 

@@ -1,7 +1,7 @@
 """A share group in one partition, with every step that the reference cluster takes (KIP-932).
 
-This is `specs.rebalancing.share_group`, where its rules are explored, for all records of a partition at once. It also
-has what that leaves out: members, the time of locks, acknowledgements that are being written, responses of the
+This is `specs.rebalancing.findings.share_group`, where its rules are explored, for all records of a partition at once.
+It also has what that leaves out: members, the time of locks, acknowledgements that are being written, responses of the
 coordinator that overtake each other, and retention. It is an oracle for runs, and is not explored.
 
 The group's state is what its log has committed. Each record of that log is the next version. A request or a record

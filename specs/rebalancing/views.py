@@ -6,7 +6,7 @@ from collections.abc import Callable
 from typing import Any
 
 from logproof.specs.language.views import GroupView, MemberShare, names_in
-from logproof.specs.offsets.group.view import with_offsets
+from logproof.specs.offsets.group_offsets.view import with_offsets
 from logproof.specs.rebalancing.classic import state as classic
 from logproof.specs.rebalancing.consumer import state as consumer
 

@@ -13,7 +13,7 @@ The steps are the same in both versions of transactions. That messages count for
 
 Source: KIP-98, KIP-447; OffsetMetadataManager (validateTransactionalOffsetCommit, fetchOffsets with require_stable) of
 Apache Kafka; the JIRA issues that are named below.
-Left out: offsets and groups that expire meanwhile, which `specs.offsets.transactional_offsets` has.
+Left out: offsets and groups that expire meanwhile, which `specs.offsets.findings.transactional_offsets` has.
 """
 
 from __future__ import annotations

@@ -17,7 +17,7 @@ from logproof.checkers.explore.search.breadth_first import Search
 from logproof.checkers.explore.search.properties import choose_properties
 from logproof.checkers.host.clock import now
 from logproof.specs.language.instance import Instance, at
-from logproof.specs.replication.protocol import SPEC
+from logproof.specs.replication.small.isr.protocol import SPEC
 
 SIZES = {
     "3/2/2/2": ((3, 2, 2, 2), False, 737_794),

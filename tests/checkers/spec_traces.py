@@ -7,7 +7,7 @@ from functools import cache
 from logproof.checkers.host.load_spec import instantiate
 from logproof.checkers.results.verdict import Trace, TraceStep, Violated
 from logproof.specs.language.instance import Instance, Step
-from logproof.specs.replication.protocol import SPEC
+from logproof.specs.replication.small.isr.protocol import SPEC
 
 REPLICATION_BOUNDS = {"replicas": 2, "log_size": 1, "max_records": 1, "max_leader_epoch": 2}
 

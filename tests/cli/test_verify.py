@@ -24,7 +24,7 @@ from logproof.specs.catalogue import NAMES, find_spec
 from logproof.specs.catalogue.followed import MAIN_SPECS
 from logproof.specs.catalogue.guarantees import CORE_GUARANTEES, GUARANTEES
 from logproof.specs.log.log_order import SPEC as LOG_ORDER
-from logproof.specs.replication.alter_partition import SPEC as ALTER_PARTITION
+from logproof.specs.replication.small.alter_partition import SPEC as ALTER_PARTITION
 from tests.command_line import logproof, logproof_json
 
 ROOT = Path(__file__).parents[2]
@@ -308,7 +308,7 @@ def test_one_cause_has_one_annotation_at_the_property_that_is_broken(monkeypatch
     give(monkeypatch, LOST, MISSED, UNKNOWN, UNKNOWN)
     error, warning = [line for line in logproof("verify", "--format", "github")[1] if line.startswith("::")]
     file, line = re.match(r"::error file=(.+?),line=(\d+),title=check 0::", error).groups()
-    assert file == "specs/replication/properties.py"
+    assert file == "specs/replication/small/isr/properties.py"
     assert (ROOT / file).read_text().splitlines()[int(line) - 1].startswith("def strong_isr(")
     assert (error[-20:], warning[-20:]) == ("%0Alikewise: check 1", "%0Alikewise: check 3")
 

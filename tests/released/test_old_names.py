@@ -186,9 +186,9 @@ def test_the_pth_file_leaves_the_module_of_a_user_alone_if_logproof_is_gone(tmp_
     ("old", "new"),
     [
         ("specs.log_order", "specs.log.log_order"),
-        ("specs.kraft_replication.protocol", "specs.replication.kraft.protocol"),
+        ("specs.kraft_replication.protocol", "specs.replication.small.messages"),
         ("specs.groups.classic.protocol", "specs.rebalancing.classic.protocol"),
-        ("specs.groups.deleted_topic_offsets", "specs.offsets.deleted_topic_offsets"),
+        ("specs.groups.deleted_topic_offsets", "specs.offsets.findings.deleted_topic_offsets"),
         ("specs.clients.producer", "specs.transactions.producer"),
         ("specs.guarantees", "specs.catalogue.guarantees"),
         ("model.controller.metadata", "model.metadata"),
@@ -201,4 +201,4 @@ def test_a_module_of_release_0_5_is_found_under_its_old_name(old, new):
 
 def test_names_of_release_0_5_that_have_moved_to_another_module_are_still_in_their_old_one():
     assert import_module("logproof.specs.catalogue").properties is properties
-    assert import_module("logproof.checkers.reference.fuzzer").Fuzzer is Subject
+    assert import_module("logproof.checkers.fuzzers.fuzzer").Fuzzer is Subject

@@ -124,7 +124,7 @@ def test_ci_annotates_the_changed_function_and_the_guard_and_saves_the_run_for_u
     places = [re.match(r"::error file=(.+?),line=(\d+),", annotation).groups() for annotation in annotations]
     function, guard = ((file, (ROOT / file).read_text().splitlines()[int(line) - 1]) for file, line in places)
     assert function == ("model/cluster/replica.py", "    def next_high_watermark(self) -> int:")
-    assert guard[0].startswith("specs/replication/kraft/")
+    assert guard[0].startswith("specs/replication/whole_replication/")
     assert "log_end_offset" in guard[1]
     saved = re.search(r"to reproduce: logproof replay (logproof-failures/\S+\.json)", annotations[0])[1]
     assert logproof("replay", saved)[0] == 1

@@ -7,7 +7,7 @@ import pytest
 from logproof.checkers.explore.explore import explore
 from logproof.checkers.results.verdict import Holds, Unknown, Violated
 from logproof.specs.language.instance import at
-from logproof.specs.offsets.position_validation import SPEC
+from logproof.specs.offsets.findings.position_validation import SPEC
 
 
 @pytest.mark.parametrize(

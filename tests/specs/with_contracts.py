@@ -9,14 +9,14 @@ from logproof.specs.language import NONE, Bool, Nested, action, contains
 from logproof.specs.log import contract as log_contract
 from logproof.specs.log import log_order
 from logproof.specs.offsets import contract as offsets_contract
-from logproof.specs.offsets import protocol as offsets
-from logproof.specs.offsets import state as offsets_state
+from logproof.specs.offsets.small import protocol as offsets
+from logproof.specs.offsets.small import state as offsets_state
 from logproof.specs.rebalancing import contract as group_contract
-from logproof.specs.rebalancing.cooperative import protocol as cooperative
-from logproof.specs.replication import protocol as replication
-from logproof.specs.replication import state as replication_state
+from logproof.specs.rebalancing.small.cooperative import protocol as cooperative
 from logproof.specs.replication.contract import isr, logs
-from logproof.specs.replication.state import EPOCH, REPLICA
+from logproof.specs.replication.small.isr import protocol as replication
+from logproof.specs.replication.small.isr import state as replication_state
+from logproof.specs.replication.small.isr.state import EPOCH, REPLICA
 
 
 def together(spec, state, actions, invariant, **changes):

@@ -14,7 +14,7 @@ from logproof.checkers.prove.every_size.included import ProtocolProof
 from logproof.checkers.prove.every_size.obligations import Theorem
 from logproof.specs.language import insert
 from logproof.specs.language.instance import at
-from logproof.specs.offsets.group.properties import commits_come_in_turn
+from logproof.specs.offsets.group_offsets.properties import commits_come_in_turn
 from logproof.specs.rebalancing import committed_offsets, handover_invariant
 from logproof.specs.rebalancing.classic import (
     commit_invariant,

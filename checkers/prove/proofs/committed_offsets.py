@@ -1,6 +1,6 @@
 """The proof of committed offsets: fencing, the two client disciplines, and expiry.
 
-The invariant is that of `specs.offsets.inductive_invariant`. Each ablation of `specs.offsets` must
+The invariant is that of `specs.offsets.small.inductive_invariant`. Each ablation of `specs.offsets` must
 break the proof. `BREAKS` says where, so that a negative control checks only one obligation.
 """
 
@@ -18,10 +18,10 @@ from logproof.checkers.prove.induction.parallel import Task, prove_sections
 from logproof.checkers.prove.proof import Proof, ProofResult
 from logproof.specs.language.history import with_history
 from logproof.specs.language.instance import FIXED, at
-from logproof.specs.offsets import acknowledged_commits
-from logproof.specs.offsets import protocol as offsets
-from logproof.specs.offsets.inductive_invariant import CONJUNCTS, SAFETY, UNBOUNDED
-from logproof.specs.offsets.state import BROKERS, State
+from logproof.specs.offsets.small import acknowledged_commits
+from logproof.specs.offsets.small import protocol as offsets
+from logproof.specs.offsets.small.inductive_invariant import CONJUNCTS, SAFETY, UNBOUNDED
+from logproof.specs.offsets.small.state import BROKERS, State
 
 SIZE = 2
 """The number of members and of brokers."""

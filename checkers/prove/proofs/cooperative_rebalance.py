@@ -1,8 +1,8 @@
 """The proof of cooperative rebalances: no member gets a partition before the other has revoked it.
 
-The invariant is that of `specs.rebalancing.cooperative.inductive_invariant`. Each ablation of
-`specs.rebalancing.cooperative` must break the proof. `BREAKS` says where, so that a negative control checks only one
-obligation.
+The invariant is that of `specs.rebalancing.small.cooperative.inductive_invariant`. Each ablation of
+`specs.rebalancing.small.cooperative` must break the proof. `BREAKS` says where, so that a negative control checks only
+one obligation.
 """
 
 from __future__ import annotations
@@ -18,8 +18,8 @@ from logproof.checkers.prove.induction.induction import Invariant
 from logproof.checkers.prove.induction.parallel import Task, prove_sections
 from logproof.checkers.prove.proof import Proof, ProofResult
 from logproof.specs.language.instance import FIXED, at
-from logproof.specs.rebalancing.cooperative import protocol as cooperative_rebalance
-from logproof.specs.rebalancing.cooperative.inductive_invariant import CONJUNCTS, UNBOUNDED
+from logproof.specs.rebalancing.small.cooperative import protocol as cooperative_rebalance
+from logproof.specs.rebalancing.small.cooperative.inductive_invariant import CONJUNCTS, UNBOUNDED
 
 MEMBERS = 3
 PARTITIONS = 2

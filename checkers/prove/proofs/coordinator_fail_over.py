@@ -1,7 +1,7 @@
 """The proofs that acknowledged commits survive a fail-over of the coordinator whose log is replicated.
 
 `committed_offsets` takes the coordinator's log for one durable value. These proofs cover what that leaves out. Their
-invariants are those of `specs.offsets.fail_over_invariants`.
+invariants are those of `specs.offsets.small.fail_over_invariants`.
 """
 
 from __future__ import annotations
@@ -11,9 +11,9 @@ from logproof.checkers.prove.every_size.dropped_effects import DroppedEffect
 from logproof.checkers.prove.every_size.included import ProtocolProof
 from logproof.checkers.prove.every_size.obligations import Theorem
 from logproof.specs.language.instance import at
-from logproof.specs.offsets import coordinator_high_watermark as new
-from logproof.specs.offsets import replaced_group_coordinator as old
-from logproof.specs.offsets.fail_over_invariants import NEW_COORDINATOR, OLD_COORDINATOR
+from logproof.specs.offsets.findings import coordinator_high_watermark as new
+from logproof.specs.offsets.findings import replaced_group_coordinator as old
+from logproof.specs.offsets.small.fail_over_invariants import NEW_COORDINATOR, OLD_COORDINATOR
 
 
 def new_coordinator_theorem(variant: str) -> Theorem:

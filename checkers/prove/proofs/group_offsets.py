@@ -1,4 +1,4 @@
-"""The proof of the main spec of offsets. The invariant is that of `specs.offsets.group.inductive_invariant`."""
+"""The proof of the main spec of offsets. The invariant is that of `specs.offsets.group_offsets.inductive_invariant`."""
 
 from __future__ import annotations
 
@@ -7,9 +7,9 @@ from logproof.checkers.prove.every_size.dropped_effects import DroppedEffect
 from logproof.checkers.prove.every_size.included import ProtocolProof
 from logproof.checkers.prove.every_size.obligations import Theorem
 from logproof.specs.language.instance import at
-from logproof.specs.offsets.group import coordinator, members, removal
-from logproof.specs.offsets.group.protocol import SPEC
-from logproof.specs.offsets.group.state import MAX_OFFSET, State
+from logproof.specs.offsets.group_offsets import coordinator, members, removal
+from logproof.specs.offsets.group_offsets.protocol import SPEC
+from logproof.specs.offsets.group_offsets.state import MAX_OFFSET, State
 
 
 def offsets_theorem(variant: str) -> Theorem:

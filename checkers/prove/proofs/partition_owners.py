@@ -18,7 +18,7 @@ from logproof.checkers.prove.induction.induction import Invariant
 from logproof.checkers.prove.induction.parallel import Task, prove_sections
 from logproof.checkers.prove.proof import Proof, ProofResult
 from logproof.specs.language.instance import FIXED, at, variants
-from logproof.specs.offsets.group.properties import commits_come_in_turn
+from logproof.specs.offsets.group_offsets.properties import commits_come_in_turn
 from logproof.specs.rebalancing import committed_offsets, consumer_group_offsets, handover_invariant
 from logproof.specs.rebalancing.consumer import (
     ablations,

@@ -1,9 +1,9 @@
 """Proofs of ISR replication: one leader per epoch, the prefix property of logs, and no loss of committed records.
 
-The invariant is that of `specs.replication.inductive_invariant`. One of its conjuncts is the first half of LOG-3: if
-two logs have a record of the same epoch at an offset, they are equal up to this offset. Each historic version, and each
-ablation of `specs.replication` except one, must break the proof. `BROKEN_VARIANTS` says where, so that a negative
-control checks only one obligation.
+The invariant is that of `specs.replication.small.isr.inductive_invariant`. One of its conjuncts is the first half of
+LOG-3: if two logs have a record of the same epoch at an offset, they are equal up to this offset. Each historic
+version, and each ablation of `specs.replication` except one, must break the proof. `BROKEN_VARIANTS` says where, so
+that a negative control checks only one obligation.
 
 This spec has atomic reads and no crashes. `replication_messages` proves the clauses on the detailed spec.
 
@@ -25,11 +25,15 @@ from logproof.checkers.prove.induction.parallel import Task, prove_sections
 from logproof.checkers.prove.proof import Proof, ProofResult
 from logproof.specs.language import Variant, action
 from logproof.specs.language.instance import FIXED, at
-from logproof.specs.replication import inductive_invariant as replication_induction
-from logproof.specs.replication import kip_320_first_design as first_design
-from logproof.specs.replication import protocol as replication
-from logproof.specs.replication.properties import high_watermark_never_regresses, one_leader_per_epoch, strong_isr
-from logproof.specs.replication.state import REPLICA
+from logproof.specs.replication.small.isr import inductive_invariant as replication_induction
+from logproof.specs.replication.small.isr import kip_320_first_design as first_design
+from logproof.specs.replication.small.isr import protocol as replication
+from logproof.specs.replication.small.isr.properties import (
+    high_watermark_never_regresses,
+    one_leader_per_epoch,
+    strong_isr,
+)
+from logproof.specs.replication.small.isr.state import REPLICA
 
 UNBOUNDED = ("max_records", "max_leader_epoch")
 REPLICAS = 3

@@ -1,7 +1,7 @@
 """The proofs that replication by messages loses no acknowledged record, with KRaft, the ELR and lossy restarts.
 
-The first is about the main spec, with the invariant of `specs.replication.kraft.proved_protocol`. The second repeats
-its core for `specs.replication.kraft.changing_settings`. Each ablation of these specs is a negative control.
+The first is about the main spec, with the invariant of `specs.replication.whole_replication.proof.theorem`. The second
+repeats its core for `specs.replication.small.changing_settings`. Each ablation of these specs is a negative control.
 """
 
 from __future__ import annotations
@@ -17,15 +17,18 @@ from logproof.specs.catalogue.hypotheses import OF_ACKNOWLEDGED_RECORDS
 from logproof.specs.language import Variant
 from logproof.specs.language.history import with_history
 from logproof.specs.language.instance import at
-from logproof.specs.replication.kraft import (
-    changing_settings,
-    controller,
-    protocol,
-    state,
-    whole_protocol,
+from logproof.specs.replication.small import changing_settings
+from logproof.specs.replication.small import messages as protocol
+from logproof.specs.replication.whole_replication import controller, state
+from logproof.specs.replication.whole_replication import spec as whole_protocol
+from logproof.specs.replication.whole_replication.ablations import TWO_RECORDS
+from logproof.specs.replication.whole_replication.proof.theorem import (
+    CONJUNCTS,
+    CONSEQUENCES,
+    SPEC,
+    STEP_LEMMAS,
+    STEP_PROPERTIES,
 )
-from logproof.specs.replication.kraft.ablations import TWO_RECORDS
-from logproof.specs.replication.kraft.proved_protocol import CONJUNCTS, CONSEQUENCES, SPEC, STEP_LEMMAS, STEP_PROPERTIES
 
 SMALL_BOUNDS = {
     "log_size": 2,

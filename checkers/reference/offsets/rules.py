@@ -1,6 +1,6 @@
 """The hand-written properties of offsets (OFF), in the order of their clauses.
 
-The other checks of these clauses are the actions of `specs.offsets.group` and `specs.offsets.consumer`.
+The other checks of these clauses are the actions of `specs.offsets.group_offsets` and `specs.offsets.consumer`.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """The hand-written properties of replication (REP), in the order of their clauses.
 
-The other checks of these clauses are the actions of `specs.replication.kraft.whole_protocol`.
+The other checks of these clauses are the actions of `specs.replication.whole_replication.spec`.
 """
 
 from __future__ import annotations

@@ -41,12 +41,12 @@ from logproof.specs.language.renamed_bounds import old_bounds
 from logproof.specs.language.schema import show_path
 from logproof.specs.log import partition_log
 from logproof.specs.offsets import consumer
-from logproof.specs.offsets.group import protocol as group_offsets
+from logproof.specs.offsets.group_offsets import protocol as group_offsets
 from logproof.specs.quorum import protocol as quorum
 from logproof.specs.rebalancing import changing_topics, classic_group_offsets, consumer_group_offsets, share_partition
 from logproof.specs.rebalancing.classic import with_offsets as classic_group
 from logproof.specs.rebalancing.consumer import with_offsets as consumer_group
-from logproof.specs.replication.kraft import unsafe_gaps, whole_state
+from logproof.specs.replication.whole_replication import unsafe_gaps, whole_state
 from logproof.specs.transactions import producer
 
 

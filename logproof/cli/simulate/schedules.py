@@ -25,7 +25,7 @@ from logproof.model.cluster.switches import NO_BUGS, Switches
 from logproof.reports.gallery import FOLDER
 from logproof.reports.text_table import Row, lines_of, widths_of
 from logproof.specs.language.instance import at
-from logproof.specs.replication.kraft import protocol
+from logproof.specs.replication.small import messages as protocol
 
 WIDTH = 120
 

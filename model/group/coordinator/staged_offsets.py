@@ -1,7 +1,7 @@
 """The offsets that transactions have staged at a group's coordinator. They count once their commit marker is written.
 
 Of two records for a partition, the later one in the log counts, whichever marker comes first: compaction keeps only
-that one. See `specs.offsets.transactional_offsets`.
+that one. See `specs.offsets.findings.transactional_offsets`.
 
 Source: OffsetMetadataManager of Apache Kafka (pendingTransactionalOffsets, replayEndTransactionMarker); KIP-447.
 """

@@ -19,7 +19,7 @@ documentation, "Log Compaction"; Redpanda, "A compaction bug in Kafka and its fi
 replicas, which Apache Kafka lacks.
 Left out: transactions (see `specs.log.compaction_transactions`), dirty ratio and lag (a cleaning may happen at any
 time), zombies (a replica that does not know the leader's epoch yet neither cleans nor serves), the order of messages
-between replicas (a follower reads its leader's log atomically; see `specs.replication.kraft`).
+between replicas (a follower reads its leader's log atomically; see `specs.replication.whole_replication`).
 """
 
 from __future__ import annotations

@@ -8,7 +8,7 @@ or has brought it along from the generation before. The coordinator sends the pa
 from __future__ import annotations
 
 from logproof.specs.language import NONE, contains
-from logproof.specs.offsets.group.state import NO_OWNER, SENT
+from logproof.specs.offsets.group_offsets.state import NO_OWNER, SENT
 from logproof.specs.rebalancing.classic.inductive_invariant import has_claimed
 from logproof.specs.rebalancing.classic.state import (
     ASSIGNED,

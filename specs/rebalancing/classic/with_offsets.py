@@ -1,20 +1,21 @@
 """The state of `classic_group_offsets`, and the actions that touch both the group and the offsets of its partition.
 
-Each action here takes a step of `specs.rebalancing.classic` or of `specs.offsets.group`, and adds the other half.
+Each action here takes a step of `specs.rebalancing.classic` or of `specs.offsets.group_offsets`, and adds the other
+half.
 
 Source: ClassicGroup.validateOffsetCommit and ConsumerCoordinator.onJoinPrepare of Apache Kafka.
 """
 
 # mypy: disable-error-code="arg-type"
-# The functions of `specs.offsets.group` and of `committed_offsets` take any state that has their fields.
+# The functions of `specs.offsets.group_offsets` and of `committed_offsets` take any state that has their fields.
 
 from __future__ import annotations
 
 from logproof.specs.catalogue.action_clauses import upholds, upholds_as
 from logproof.specs.language import NONE, Array, Bool, Expect, Maybe, Nested, ablation, action, contains, insert
-from logproof.specs.offsets.group import coordinator as offsets_coordinator
-from logproof.specs.offsets.group import members
-from logproof.specs.offsets.group.state import COMMIT, MAX_COMMITS, METADATA, OFFSET, Offsets
+from logproof.specs.offsets.group_offsets import coordinator as offsets_coordinator
+from logproof.specs.offsets.group_offsets import members
+from logproof.specs.offsets.group_offsets.state import COMMIT, MAX_COMMITS, METADATA, OFFSET, Offsets
 from logproof.specs.rebalancing import committed_offsets
 from logproof.specs.rebalancing.classic import consumers, coordinator, joining, state, static_members
 from logproof.specs.rebalancing.classic.state import GENERATION, MEMBER, MEMBERS, PARTITION

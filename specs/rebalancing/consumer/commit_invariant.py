@@ -9,7 +9,7 @@ Source: as `specs.rebalancing.consumer`; KIP-1251.
 from __future__ import annotations
 
 from logproof.specs.language import NONE, contains
-from logproof.specs.offsets.group.state import NO_OWNER, SENT
+from logproof.specs.offsets.group_offsets.state import NO_OWNER, SENT
 from logproof.specs.rebalancing.committed_offsets import READING
 from logproof.specs.rebalancing.consumer import state
 from logproof.specs.rebalancing.consumer.state import MEMBERS, PARTITIONS

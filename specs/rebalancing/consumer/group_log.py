@@ -4,7 +4,8 @@ Each action here takes a step of the coordinator, and writes the records of just
 a step before its records are committed, so a step whose records are lost has never happened.
 
 Source: GroupCoordinatorRecordHelpers and GroupMetadataManager.replay of Apache Kafka.
-Left out: compaction of the log (see `specs.rebalancing.group_log_replay`); the log and the fail-over with renumbered=1.
+Left out: compaction of the log (see `specs.rebalancing.findings.group_log_replay`); the log and the fail-over with
+renumbered=1.
 """
 
 from __future__ import annotations

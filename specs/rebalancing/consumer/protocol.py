@@ -10,8 +10,8 @@ assumes fairness of `coordinator_handle_heartbeat`, which does all that it can. 
 largest searches leave them out with delays=0. The proof, and the runs that this spec follows, have them.
 
 Consumers may pause at any point, leave, or crash. Heartbeats and their responses may be late or lost. A coordinator
-that fails over has all of this state in its log (see `specs.rebalancing.group_log_replay`), and asks each consumer to
-name its partitions. So consumers name them in every heartbeat here.
+that fails over has all of this state in its log (see `specs.rebalancing.findings.group_log_replay`), and asks each
+consumer to name its partitions. So consumers name them in every heartbeat here.
 
 Two rules keep two consumers from committing the same partition at the same time, and either of them suffices:
 

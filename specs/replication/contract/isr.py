@@ -6,7 +6,7 @@ decides on the ISR logs `change_isr` before anybody acts on the new ISR. At firs
 that always waits for all replicas needs no `change_isr`. A replica need not flush before it acknowledges: the spec
 objects only when the last copy of a committed record is lost, or a replica without it becomes the leader.
 
-Source: KIP-101, KIP-320, KIP-966. `specs.replication.protocol` refines it.
+Source: KIP-101, KIP-320, KIP-966. `specs.replication.small.isr.protocol` refines it.
 Left out: what `specs.replication.contract.logs` leaves out.
 """
 
@@ -15,7 +15,7 @@ from __future__ import annotations
 from logproof.specs.contract_rules import Rule, enforce
 from logproof.specs.language import Expect, Maybe, SetOf, Spec, ablation, action, contains, insert, members_of
 from logproof.specs.replication.contract import logs
-from logproof.specs.replication.state import OFFSET, REPLICA, REPLICAS
+from logproof.specs.replication.small.isr.state import OFFSET, REPLICA, REPLICAS
 
 COMMIT_WITHOUT_THE_ISR = ablation(
     "commit_without_the_isr",

@@ -7,7 +7,7 @@ records that it concerns, and not to the length of the logs.
 A log keeps the records that its replica has deleted or has in a snapshot, since they can't be lost any more. So a
 replica that skips records gets those of the committed log.
 
-Source: the properties of `specs.replication.properties`; Ongaro and Ousterhout, Raft, figure 3 and section 7.
+Source: the properties of `specs.replication.small.isr.properties`; Ongaro and Ousterhout, Raft, figure 3 and section 7.
 Left out: unclean election.
 """
 
@@ -15,7 +15,15 @@ from __future__ import annotations
 
 from logproof.specs.contract_rules import Rule, enforce
 from logproof.specs.language import NONE, Array, Bool, Expect, Id, Int, Maybe, Record, ablation, action, bound
-from logproof.specs.replication.state import EPOCH, LOG_SIZE, MAX_LEADER_EPOCH, MAX_RECORDS, OFFSET, REPLICA, REPLICAS
+from logproof.specs.replication.small.isr.state import (
+    EPOCH,
+    LOG_SIZE,
+    MAX_LEADER_EPOCH,
+    MAX_RECORDS,
+    OFFSET,
+    REPLICA,
+    REPLICAS,
+)
 
 MAX_DETAILS = bound("max_details", 1, low=1, high=8, doc="steps that give a record's epoch, a digest or voters")
 

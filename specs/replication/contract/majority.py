@@ -31,7 +31,7 @@ from logproof.specs.language import (
     members_of,
 )
 from logproof.specs.replication.contract import logs
-from logproof.specs.replication.state import OFFSET, REPLICA, REPLICAS
+from logproof.specs.replication.small.isr.state import OFFSET, REPLICA, REPLICAS
 
 LEARNERS_COUNT = ablation(
     "learners_count",

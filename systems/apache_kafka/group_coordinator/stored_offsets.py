@@ -3,7 +3,7 @@
 It knows only the requests and their responses. The spec has no offsets that a transaction has only staged, so these
 are kept here until the marker.
 
-Source: `specs.offsets.group`; KIP-447 (offsets in transactions).
+Source: `specs.offsets.group_offsets`; KIP-447 (offsets in transactions).
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ from logproof.checkers.results.violation import Property
 from logproof.model.group.settings import Settings
 from logproof.model.protocol import NO_EPOCH, Error
 from logproof.specs.language import NONE
-from logproof.specs.offsets.group.state import EMPTY, SUBSCRIBED
+from logproof.specs.offsets.group_offsets.state import EMPTY, SUBSCRIBED
 from logproof.systems.apache_kafka.classes.assumptions import EMPTY_GROUPS_GET_NO_COMMITS
 from logproof.systems.apache_kafka.classes.random_requests import Data
 from logproof.systems.apache_kafka.group_coordinator.mirrored_group import TOPIC_IDS

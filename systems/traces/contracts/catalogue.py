@@ -15,11 +15,11 @@ from logproof.specs.language import Bool, Id, Int, SetOf, Spec
 from logproof.specs.language.rebinding import outer_value
 from logproof.specs.log import contract as log
 from logproof.specs.offsets import contract as offsets
-from logproof.specs.offsets.state import GENERATION, MEMBER
-from logproof.specs.offsets.state import OFFSET as GROUP_OFFSET
+from logproof.specs.offsets.small.state import GENERATION, MEMBER
+from logproof.specs.offsets.small.state import OFFSET as GROUP_OFFSET
 from logproof.specs.rebalancing import contract as group
 from logproof.specs.replication.contract import isr, logs, majority
-from logproof.specs.replication.state import EPOCH, OFFSET, REPLICA, REPLICAS
+from logproof.specs.replication.small.isr.state import EPOCH, OFFSET, REPLICA, REPLICAS
 from logproof.systems.traces.contracts import clients, commits, groups, replicas
 from logproof.systems.traces.contracts.replica_logs import ReplicaLogs
 from logproof.systems.traces.contracts.watcher import Watcher

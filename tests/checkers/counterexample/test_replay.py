@@ -13,7 +13,7 @@ from logproof.checkers.counterexample.validation import instance_of, violation_o
 from logproof.checkers.host.load_spec import instantiate
 from logproof.checkers.results.verdict import Trace, TraceStep, UserError, Violated
 from logproof.specs.language.instance import Instance, Step
-from logproof.specs.replication import protocol as replication
+from logproof.specs.replication.small.isr import protocol as replication
 from tests.checkers import toys
 from tests.checkers.spec_traces import REPLICATION_BOUNDS, faulty_trace, replication_violation, trace_of
 from tests.checkers.zero_division import DIVIDED

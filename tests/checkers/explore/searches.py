@@ -10,7 +10,7 @@ from logproof.checkers.explore.options import Exploration, SearchOptions
 from logproof.checkers.explore.search.breadth_first import Search
 from logproof.checkers.results.verdict import Violated
 from logproof.specs.language.instance import FIXED, Instance, at
-from logproof.specs.replication.protocol import SPEC
+from logproof.specs.replication.small.isr.protocol import SPEC
 
 SMALL = (2, 2, 2, 1)
 """Bounds of replication, in the order of their declaration, that most tests share: they are compiled once."""

@@ -13,7 +13,7 @@ from logproof.checkers.explore.liveness.state_graph import search_for_graph, sta
 from logproof.checkers.explore.options import SearchOptions
 from logproof.specs.language.instance import Instance, at
 from logproof.specs.log import log_order
-from logproof.specs.replication import alter_partition
+from logproof.specs.replication.small import alter_partition
 from tests.checkers.explore.searches import replication
 
 

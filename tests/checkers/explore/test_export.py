@@ -19,7 +19,7 @@ from logproof.checkers.explore.options import SearchOptions
 from logproof.checkers.results.verdict import UserError
 from logproof.specs.language.instance import at
 from logproof.specs.log import log_order
-from logproof.specs.replication import protocol as replication
+from logproof.specs.replication.small.isr import protocol as replication
 from tests.checkers import toys
 from tests.checkers.explore.lively import LAMP
 

@@ -12,7 +12,7 @@ from logproof.checkers.counterexample.shrink import shrink, violating_prefix
 from logproof.checkers.explore.random_walk import WalkResult, walk
 from logproof.checkers.results.verdict import Trace, Unknown, UserError, Violated
 from logproof.specs.language.instance import Instance, at
-from logproof.specs.replication import protocol as replication
+from logproof.specs.replication.small.isr import protocol as replication
 from tests.checkers import toys
 from tests.checkers.explore.lively import LAMP, WORK
 from tests.checkers.explore.test_export import environment

@@ -9,7 +9,7 @@ import pytest
 
 from logproof.checkers.host.load_spec import describe_ablations, further_ablations, instantiate, load_spec
 from logproof.checkers.results.verdict import UserError
-from logproof.specs.replication import protocol as replication
+from logproof.specs.replication.small.isr import protocol as replication
 from tests.checkers import toys
 
 
@@ -21,7 +21,8 @@ def test_a_file_is_run_with_its_directory_importable(tmp_path: Path) -> None:
     (tmp_path / "beside_it.py").write_text("from logproof.specs.log.log_order import SPEC\n", encoding="utf-8")
     path = tmp_path / "own.py"
     path.write_text(
-        "from beside_it import SPEC\nfrom logproof.specs.replication.protocol import SPEC as OTHER\n", encoding="utf-8"
+        "from beside_it import SPEC\nfrom logproof.specs.replication.small.isr.protocol import SPEC as OTHER\n",
+        encoding="utf-8",
     )
     before = list(sys.path)
     assert load_spec(f"{path}:SPEC").name == "log_order"

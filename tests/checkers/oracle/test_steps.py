@@ -8,7 +8,7 @@ from itertools import pairwise
 from logproof.checkers.counterexample.refinement import RefinementCheck
 from logproof.checkers.host.load_spec import instantiate
 from logproof.specs.language import Refinement
-from logproof.specs.replication import history_variables as replication_history
+from logproof.specs.replication.small.isr import history_variables as replication_history
 from tests.checkers import toys
 from tests.checkers.spec_traces import REPLICATION_BOUNDS, replication_violation, trace_of
 

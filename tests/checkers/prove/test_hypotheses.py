@@ -11,7 +11,7 @@ from logproof.checkers.reference.assumed import clauses_assuming
 from logproof.checkers.verify.proofs import problem_of
 from logproof.specs.catalogue.guarantees import CLAUSES
 from logproof.specs.catalogue.hypotheses import CONDITIONS
-from logproof.specs.offsets.group.properties import commits_come_in_turn
+from logproof.specs.offsets.group_offsets.properties import commits_come_in_turn
 
 OFFSETS = proofs()["group_offsets"]
 CLASSIC = proofs()["classic_group_offsets"]

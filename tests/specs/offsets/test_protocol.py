@@ -9,9 +9,9 @@ import pytest
 
 from logproof.specs.language import NONE
 from logproof.specs.language.instance import Instance, Step, at, variants
-from logproof.specs.offsets.properties import fenced_commits_change_nothing
-from logproof.specs.offsets.protocol import SPEC
-from logproof.specs.offsets.state import OUT, OWNER, REVOKED, REVOKING
+from logproof.specs.offsets.small.properties import fenced_commits_change_nothing
+from logproof.specs.offsets.small.protocol import SPEC
+from logproof.specs.offsets.small.state import OUT, OWNER, REVOKED, REVOKING
 
 
 def taken(instance: Instance, steps: Sequence[str], *, at_most_once: bool = False) -> Any:

@@ -9,7 +9,7 @@ import pytest
 from logproof.checkers.explore.explore import explore
 from logproof.checkers.results.verdict import Holds, Violated
 from logproof.specs.language.instance import at
-from logproof.specs.rebalancing.static_restart import SPEC
+from logproof.specs.rebalancing.findings.static_restart import SPEC
 
 
 @pytest.mark.deep

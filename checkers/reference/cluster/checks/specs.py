@@ -40,7 +40,7 @@ RECENT_EFFECTS = 50
 
 
 class PartitionSpecs(Check):
-    """`specs.replication.kraft` for each partition."""
+    """`specs.replication.whole_replication` for each partition."""
 
     def begin(self) -> None:
         for partition in self.run.cluster.partitions.values():

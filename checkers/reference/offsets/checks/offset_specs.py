@@ -40,7 +40,7 @@ from logproof.model.protocol import (
     Response,
 )
 from logproof.specs.catalogue.assumptions import CLEAN_ELECTIONS, GROUP_STAYS, Assumption
-from logproof.specs.offsets.group import state
+from logproof.specs.offsets.group_offsets import state
 
 EXPIRY: Final = ("coordinator_expire_offset",)
 DELETION: Final = ("operator_delete_offset",)
@@ -78,7 +78,7 @@ def subscribed_topics(values: Values, settings: Settings) -> frozenset[str] | No
 
 
 class OffsetSpecs(Check):
-    """`specs.offsets.group` for each partition for which any group has an offset or an owner."""
+    """`specs.offsets.group_offsets` for each partition for which any group has an offset or an owner."""
 
     def __init__(self, run: Run) -> None:
         super().__init__(run)

@@ -1,1 +1,1 @@
-"""The committed offsets of groups, as journals of `specs.offsets.group`."""
+"""The committed offsets of groups, as journals of `specs.offsets.group_offsets`."""

@@ -18,7 +18,7 @@ from logproof.model.group.settings import Settings
 from logproof.model.protocol import NO_EPOCH, NO_OFFSET
 from logproof.specs.language import NONE
 from logproof.specs.language.schema import MAX_VALUES
-from logproof.specs.offsets.group import protocol, state
+from logproof.specs.offsets.group_offsets import protocol, state
 
 NUMBER_MAX: Final = (1 << 30) - 1
 PAST_MS: Final = 1 << 28

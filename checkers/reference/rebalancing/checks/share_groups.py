@@ -1,4 +1,4 @@
-"""The properties of `specs.rebalancing.share_group`, for what the members of share groups have seen.
+"""The properties of `specs.rebalancing.findings.share_group`, for what the members of share groups have seen.
 
 A leader that was replaced and does not know it may still give out a record that its successor has confirmed. So a
 record counts as delivered again only if it comes from the leader that has confirmed it, or from a later one.

@@ -1,4 +1,4 @@
-"""The event of the reference cluster for each step of `specs.replication.kraft`.
+"""The event of the reference cluster for each step of `specs.replication.whole_replication`.
 
 This is the inverse of `cluster_states`, for a cluster with one partition. With it, any walk through the spec is a
 schedule for the cluster. The cluster must take one step for each event (see `Settings.one_step_per_event`).

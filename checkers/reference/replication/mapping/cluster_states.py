@@ -1,4 +1,4 @@
-"""What one partition does, as a journal of steps and writes in the state of `specs.replication.kraft`.
+"""What one partition does, as a journal of steps and writes in the state of `specs.replication.whole_replication`.
 
 For each change, the partition calls a method of `PartitionObserver`. That method appends the spec's action and the
 columns that the change has touched, as `partition_mapping` translates them. `oracle` later checks that the action leads
@@ -57,7 +57,7 @@ from logproof.model.log.records.encoded_batch import EncodedBatch
 from logproof.model.metadata import Metadata
 from logproof.model.protocol import NO_EPOCH
 from logproof.specs.language import NONE
-from logproof.specs.replication.kraft import state
+from logproof.specs.replication.whole_replication import state
 
 FULL: Final = "a partition has more batches or epochs than the spec"
 OTHER_MIN_ISR: Final = "the min.insync.replicas of a partition has changed"

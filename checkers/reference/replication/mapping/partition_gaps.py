@@ -30,7 +30,7 @@ from logproof.model.cluster.messages import (
     ParkedFetch,
 )
 from logproof.specs.language import NONE
-from logproof.specs.replication.kraft import state
+from logproof.specs.replication.whole_replication import state
 
 
 class GapResponse(NamedTuple):

@@ -1,9 +1,9 @@
-"""The refinement mapping from one partition of the reference cluster to the state of `specs.replication.kraft`.
+"""The refinement mapping from one partition of the reference cluster to the state of `whole_replication`.
 
 The spec's state is one flat row of integers, whose cells are called columns. Most methods translate one part of the
 partition. `read_anew` maps the whole state, which finds changes that nobody has reported.
 
-The numbers that are added to a column follow the order of the fields in `specs.replication.kraft.state`:
+The numbers that are added to a column follow the order of the fields in `specs.replication.whole_replication.state`:
 
     heads[b]    0 log_end_offset, 1 high_watermark, 2 broker_epoch, 3 partition_epoch, 4 epoch_start_offset,
                 and from 5 on, two for each follower
@@ -45,7 +45,7 @@ from logproof.model.log.records.encoded_batch import EncodedBatch
 from logproof.model.metadata import Metadata
 from logproof.model.protocol import Error
 from logproof.specs.language import NONE
-from logproof.specs.replication.kraft import state
+from logproof.specs.replication.whole_replication import state
 
 Part = tuple[int, ...]
 """A write: a column, the number of values, and the values from there on. A negative number clears this many columns."""

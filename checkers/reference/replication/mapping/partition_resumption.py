@@ -20,7 +20,7 @@ from logproof.model.cluster.messages import (
 from logproof.model.cluster.partition import Partition
 from logproof.model.protocol import NO_EPOCH
 from logproof.specs.language import NONE
-from logproof.specs.replication.kraft import state
+from logproof.specs.replication.whole_replication import state
 
 
 def settled_offset(partition: Partition) -> int | None:

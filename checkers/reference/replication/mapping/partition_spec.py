@@ -8,7 +8,8 @@ from typing import Final
 from logproof.checkers.oracle.oracle import Oracle
 from logproof.model.cluster.settings import Settings
 from logproof.specs.language.schema import MAX_VALUES
-from logproof.specs.replication.kraft import whole_protocol, whole_state
+from logproof.specs.replication.whole_replication import spec as whole_protocol
+from logproof.specs.replication.whole_replication import whole_state
 
 RECORDS: Final = 512
 """For how many batches and changes of a partition the spec has room at first."""

@@ -12,7 +12,7 @@ from typing import Final, NamedTuple
 
 from logproof.checkers.reference.replication.fuzzers.controller.calls import Partition
 from logproof.specs.language import NONE
-from logproof.specs.replication.kraft import state
+from logproof.specs.replication.whole_replication import state
 from logproof.systems.apache_kafka.classes.brokers import replica_steps
 from logproof.systems.apache_kafka.classes.brokers.replica_steps import Fetch, Log, Ranks, require
 from logproof.systems.apache_kafka.classes.brokers.state import Replica, SentFetch, ServedFetch

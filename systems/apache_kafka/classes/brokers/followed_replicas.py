@@ -1,6 +1,6 @@
 """Lets the main spec of replication judge each change of a replica, by what its broker knows.
 
-Source: `specs.replication.kraft.whole_protocol`.
+Source: `specs.replication.whole_replication.spec`.
 Left out: the partition of `__transaction_state`; where a follower goes on whose offset is out of range.
 """
 

@@ -3,7 +3,7 @@
 The spec gets only the offsets and epochs that the step compares, numbered in their order. So one of its records stands
 for all records between two such offsets.
 
-Source: `specs.replication.kraft.whole_protocol`.
+Source: `specs.replication.whole_replication.spec`.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from typing import Any, Final, NamedTuple
 from logproof.checkers.oracle.single_step import Refused
 from logproof.checkers.reference.replication.mapping.replication_steps import ReplicationSteps
 from logproof.specs.language import NONE, members_of
-from logproof.specs.replication.kraft import state
+from logproof.specs.replication.whole_replication import state
 
 REPLICAS: Final = 3
 CACHED_STEPS: Final = 1 << 14

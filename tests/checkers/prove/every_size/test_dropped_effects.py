@@ -5,7 +5,7 @@ import pytest
 from logproof.checkers.prove.catalogue import proofs
 from logproof.checkers.prove.every_size.included import ProtocolProof
 from logproof.checkers.prove.proofs import committed_offsets, replication_messages
-from logproof.specs.replication.kraft import whole_protocol
+from logproof.specs.replication.whole_replication import spec as whole_protocol
 
 PROTOCOL_PROOFS = [proof.run for proof in proofs().values() if isinstance(proof.run, ProtocolProof)]
 ONLY_FORBID = {

@@ -17,7 +17,8 @@ from logproof.checkers.prove.translation.comparison import compare_on_walks
 from logproof.specs.catalogue.guarantees import CLAUSES, GUARANTEES, guarantee_id
 from logproof.specs.language.history import without_update
 from logproof.specs.language.instance import FIXED, Instance
-from logproof.specs.replication.kraft import protocol, whole_protocol
+from logproof.specs.replication.small import messages as protocol
+from logproof.specs.replication.whole_replication import spec as whole_protocol
 
 PROOFS = {name: proof.run for name, proof in proofs().items() if isinstance(proof.run, ProtocolProof)}
 

@@ -9,8 +9,8 @@ from logproof.checkers.prove.induction.bounded import SafetyProperties, k_induct
 from logproof.checkers.results.verdict import Holds, Unknown, Violated
 from logproof.checkers.verify.model_checking import ExpectedViolation, expected_violations
 from logproof.specs.language.instance import at
-from logproof.specs.rebalancing.cooperative.protocol import SPEC as COOPERATIVE_REBALANCE
-from logproof.specs.replication.alter_partition import SPEC as ALTER_PARTITION
+from logproof.specs.rebalancing.small.cooperative.protocol import SPEC as COOPERATIVE_REBALANCE
+from logproof.specs.replication.small.alter_partition import SPEC as ALTER_PARTITION
 from tests.checkers.prove import injected
 
 

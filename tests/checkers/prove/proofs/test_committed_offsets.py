@@ -11,8 +11,8 @@ from logproof.checkers.prove.induction.parallel import Task, run_section
 from logproof.checkers.prove.proofs.committed_offsets import BREAKS, PROOFS, committed_offsets_invariant
 from logproof.checkers.results.verdict import Holds
 from logproof.specs.language.instance import FIXED, at, variants
-from logproof.specs.offsets import inductive_invariant as offsets_induction
-from logproof.specs.offsets import protocol as offsets
+from logproof.specs.offsets.small import inductive_invariant as offsets_induction
+from logproof.specs.offsets.small import protocol as offsets
 
 
 @pytest.mark.deep

@@ -12,8 +12,8 @@ from logproof.checkers.prove.induction.parallel import Task, run_section
 from logproof.checkers.prove.proofs.cooperative_rebalance import BREAKS, handover_invariant
 from logproof.checkers.results.verdict import Holds
 from logproof.specs.language.instance import FIXED, at, variants
-from logproof.specs.rebalancing.cooperative import inductive_invariant as cooperative_rebalance_induction
-from logproof.specs.rebalancing.cooperative import protocol as cooperative_rebalance
+from logproof.specs.rebalancing.small.cooperative import inductive_invariant as cooperative_rebalance_induction
+from logproof.specs.rebalancing.small.cooperative import protocol as cooperative_rebalance
 
 
 @pytest.mark.slow

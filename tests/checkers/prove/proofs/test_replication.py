@@ -19,8 +19,8 @@ from logproof.checkers.prove.proofs.replication import (
 from logproof.checkers.results.verdict import Holds
 from logproof.specs.language import Ablation
 from logproof.specs.language.instance import FIXED, at
-from logproof.specs.replication import inductive_invariant as replication_induction
-from logproof.specs.replication import protocol as replication
+from logproof.specs.replication.small.isr import inductive_invariant as replication_induction
+from logproof.specs.replication.small.isr import protocol as replication
 
 
 @pytest.mark.parametrize("breaks", BROKEN_VARIANTS[:1], ids=lambda breaks: breaks.variant)

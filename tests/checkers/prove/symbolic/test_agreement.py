@@ -17,9 +17,9 @@ from logproof.checkers.prove.symbolic.values import SymbolicBool, SymbolicInt, S
 from logproof.specs.catalogue import NAMES, find_spec
 from logproof.specs.language import Record, Spec
 from logproof.specs.language.instance import Instance, at, variants
-from logproof.specs.offsets import inductive_invariant as offsets_induction
-from logproof.specs.rebalancing.cooperative import inductive_invariant as cooperative_rebalance_induction
-from logproof.specs.replication import inductive_invariant as replication_induction
+from logproof.specs.offsets.small import inductive_invariant as offsets_induction
+from logproof.specs.rebalancing.small.cooperative import inductive_invariant as cooperative_rebalance_induction
+from logproof.specs.replication.small.isr import inductive_invariant as replication_induction
 from tests.checkers.prove import deceptive, injected
 from tests.checkers.prove.agreement import Agreement, agreement
 from tests.checkers.prove.deceptive import spec as spec_of

@@ -25,8 +25,8 @@ from logproof.checkers.results.verdict import Unknown, Violated
 from logproof.specs.catalogue import find_spec
 from logproof.specs.language import Int, OutOfRange, Spec, SpecError
 from logproof.specs.language.instance import FIXED, at
-from logproof.specs.rebalancing.cooperative import protocol as cooperative_rebalance
-from logproof.specs.replication.properties import strong_isr
+from logproof.specs.rebalancing.small.cooperative import protocol as cooperative_rebalance
+from logproof.specs.replication.small.isr.properties import strong_isr
 from tests.checkers.prove import deceptive, injected
 from tests.checkers.prove.agreement import agreement
 from tests.checkers.prove.deceptive import spec

@@ -42,12 +42,12 @@ MISSES = {
 TOO_STRICT = {
     "partition_log": ("log/partition_log.py", "if offset < reader.position and", "if offset <= reader.position and"),
     "whole_replication": (
-        "replication/kraft/protocol.py",
+        "replication/small/messages.py",
         "replica.followers[r].log_end_offset <= offset:",
         "replica.followers[r].log_end_offset <= offset + 1:",
     ),
     "group_offsets": (
-        "offsets/group/coordinator.py",
+        "offsets/group_offsets/coordinator.py",
         "if request.stage != state.STORED and",
         "if request.stage != 0 and",
     ),

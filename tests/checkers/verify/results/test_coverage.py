@@ -14,7 +14,7 @@ from logproof.specs.catalogue.guarantees import GUARANTEES
 from logproof.specs.language import Eventually, SpecError
 from logproof.specs.language.instance import variants
 from logproof.specs.language.properties import properties
-from logproof.specs.replication.protocol import SPEC
+from logproof.specs.replication.small.isr.protocol import SPEC
 from tests.checkers import toys
 
 

@@ -3,7 +3,7 @@
 The spec takes the step that the call stands for. Then it may elect a leader and remove replicas, as the controller has.
 It must come to the same leader, ISR and ELR. A controller may refuse any request, and may begin further epochs.
 
-Source: `specs.replication.kraft.whole_protocol`.
+Source: `specs.replication.whole_replication.spec`.
 Left out: the order of the replicas; when a reassignment ends; what a change of the settings does to the ELR.
 """
 
@@ -22,7 +22,7 @@ from logproof.checkers.reference.replication.rules import (
 )
 from logproof.checkers.results.violation import Property
 from logproof.specs.language import NONE, contains, insert, members_of, remove
-from logproof.specs.replication.kraft import properties, state
+from logproof.specs.replication.whole_replication import properties, state
 
 OLD_EPOCH: Final = 1
 """The leader epoch, the partition epoch and each broker epoch before the decision. An outdated one is 0."""

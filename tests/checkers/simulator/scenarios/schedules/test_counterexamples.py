@@ -16,7 +16,8 @@ from logproof.checkers.simulator.scenarios.schedules.counterexamples import foll
 from logproof.model.cluster.switches import NO_BUGS, Switches
 from logproof.reports.gallery import FOLDER
 from logproof.specs.language.instance import Instance
-from logproof.specs.replication.kraft import protocol, whole_protocol
+from logproof.specs.replication.small import messages as protocol
+from logproof.specs.replication.whole_replication import spec as whole_protocol
 
 UNSEEN = ("unseen",)
 EXPECTED = {

@@ -15,7 +15,7 @@ from logproof.model.cluster.replica import Replica
 from logproof.model.metadata import Records
 from logproof.specs.language import Record
 from logproof.specs.language.instance import Step, at
-from logproof.specs.replication.kraft import protocol
+from logproof.specs.replication.small import messages as protocol
 
 PRODUCE = Partition.produce
 

@@ -1,0 +1,171 @@
+"""The coordinators of `group_offsets`: they store commits, acknowledge them, answer fetches, and fail over.
+
+Source: OffsetMetadataManager and CoordinatorRuntime of Apache Kafka.
+"""
+
+from __future__ import annotations
+
+from logproof.specs.catalogue.action_clauses import upholds
+from logproof.specs.language import NONE, Maybe, action
+from logproof.specs.offsets.group_offsets import ablations, state
+from logproof.specs.offsets.group_offsets.state import (
+    COMMIT,
+    MAX_COMMITS,
+    MAX_WRITES,
+    MEMBER,
+    METADATA,
+    OFFSET,
+    VERSION,
+    WATCHED_OFFSET,
+    Offsets,
+    State,
+)
+
+
+@upholds("OFF-1.last")
+@action(offset=Maybe(OFFSET), metadata=METADATA)
+def client_send_commit(s: State, offset: int, metadata: int) -> bool:
+    """A client that is no member commits any offset, as kafka-consumer-groups.sh does."""
+    o = s.offsets
+    if o.sent >= MAX_COMMITS or not state.count_fault(o):
+        return False
+    o.commits[o.sent].stage = state.SENT
+    o.commits[o.sent].offset = offset
+    o.commits[o.sent].metadata = metadata
+    o.sent = o.sent + 1
+    o.is_passed_over = o.is_passed_over or offset > WATCHED_OFFSET
+    o.is_overwritten = True
+    return True
+
+
+@upholds("OFF-1.last")
+@action(offset=Maybe(OFFSET), metadata=METADATA)
+def transaction_commit(s: State, offset: int, metadata: int) -> bool:
+    """The marker of a transaction commits the offset that the transaction has staged."""
+    o = s.offsets
+    if o.end >= MAX_WRITES or not state.count_fault(o):
+        return False
+    state.store(o, offset, metadata, NONE)
+    o.is_passed_over = o.is_passed_over or offset > WATCHED_OFFSET
+    o.is_overwritten = True
+    return True
+
+
+@upholds("OFF-1.last")
+@action(commit=COMMIT, offset=Maybe(OFFSET), metadata=METADATA)
+def coordinator_write_commit(s: State, commit: int, offset: int, metadata: int) -> bool:
+    """A coordinator appends a commit to its log. Whose commits it accepts is up to the protocol of the group."""
+    request = s.offsets.commits[commit]
+    if request.stage != state.SENT or request.offset != offset or request.metadata != metadata:
+        return False
+    request.stage = state.WRITTEN
+    return True
+
+
+@upholds("OFF-1.last")
+@action(commit=COMMIT)
+def coordinator_refuse_commit(s: State, commit: int) -> bool:
+    """A coordinator refuses a commit, and has written nothing of it."""
+    return s.offsets.commits[commit].stage == state.SENT
+
+
+@upholds("OFF-1.kept")
+@action(commit=COMMIT)
+def log_store_commit(s: State, commit: int) -> bool:
+    """The high watermark of the coordinator's log passes a commit."""
+    o = s.offsets
+    request = o.commits[commit]
+    if request.stage != state.WRITTEN or o.end >= MAX_WRITES:
+        return False
+    if request.member != NONE:
+        o.is_contested = o.is_contested or has_other_committer(o, request.member, request.fetched_version)
+        o.is_reordered = o.is_reordered or undoes_later_commit(o, commit)
+    state.store(o, request.offset, request.metadata, request.member)
+    request.stage = state.STORED
+    request.version = o.end
+    return True
+
+
+def has_other_committer(o: Offsets, member: int, version: int) -> bool:
+    """Whether the log has a commit of another member after a version."""
+    return any(o.log[v].member not in (NONE, member) for v in range(MAX_WRITES + 1) if version < v <= o.end)
+
+
+def undoes_later_commit(o: Offsets, commit: int) -> bool:
+    """Whether a commit moves the offset back, and its member has sent a later commit that is stored already."""
+    request = o.commits[commit]
+    return request.offset < state.committed_offset(o) and any(
+        o.commits[later].member == request.member and o.commits[later].stage >= state.STORED
+        for later in range(MAX_COMMITS)
+        if later > commit
+    )
+
+
+@upholds("OFF-1.kept")
+@action(commit=COMMIT)
+def coordinator_acknowledge(s: State, commit: int) -> bool:
+    """A coordinator acknowledges a commit that is stored. From then on, it answers with no earlier version."""
+    o = s.offsets
+    request = o.commits[commit]
+    if request.stage != state.STORED and not (request.stage == state.WRITTEN and ablations.ANSWERED_BEFORE_COMMIT):
+        return False
+    request.stage = state.ACKNOWLEDGED
+    o.known = max(o.known, request.version)
+    o.answered = NONE
+    if request.is_current:
+        position = o.positions[request.member]
+        position.acknowledged = max(position.acknowledged, request.offset)
+    return True
+
+
+@upholds("OFF-1.last", "OFF-1.kept")
+@action(member=Maybe(MEMBER), version=VERSION, offset=Maybe(OFFSET), metadata=METADATA)
+def coordinator_answer_fetch(s: State, member: int, version: int, offset: int, metadata: int) -> bool:
+    """The coordinator tells a member that has no position yet, or any other client, what a version of its log says.
+
+    A new coordinator does not know which writes the earlier ones have acknowledged, so it waits for all of them.
+    """
+    o = s.offsets
+    if version < o.inherited and not ablations.OFFSETS_OF_LAGGING_HIGH_WATERMARK:
+        return False  # OFF-1.kept: the answer lacks what an earlier coordinator has stored
+    if version < o.known or not state.says(o, version, offset, metadata):
+        return False
+    if not (state.count_fault(o) if member == NONE else send_answer(o, member, version)):
+        return False
+    o.known = version
+    o.answered = version
+    return True
+
+
+def send_answer(o: Offsets, member: int, version: int) -> bool:
+    """Send a version of the log to a member that waits for its position."""
+    position = o.positions[member]
+    if position.stage not in (state.OWNER, state.FETCHED):
+        return False
+    position.stage = state.FETCHED
+    position.fetched = o.log[version].offset
+    position.metadata = o.log[version].metadata
+    position.version = version
+    return True
+
+
+@upholds("OFF-1")
+@action(version=VERSION, offset=Maybe(OFFSET), metadata=METADATA)
+def former_coordinator_answer_fetch(s: State, version: int, offset: int, metadata: int) -> bool:
+    """A coordinator that was replaced, and does not know it, answers with any old version, as Apache Kafka's does."""
+    return version <= s.offsets.inherited and state.says(s.offsets, version, offset, metadata)
+
+
+@upholds("OFF-1.kept", "GRP-4")
+@action()
+def coordinator_load_offsets(s: State) -> bool:
+    """A fail-over: the log of the new coordinator has what is stored, and lacks what is only written."""
+    o = s.offsets
+    if not state.count_fault(o):
+        return False
+    o.inherited = o.end
+    o.known = 0
+    for commit in range(MAX_COMMITS):
+        if o.commits[commit].stage == state.WRITTEN:
+            o.commits[commit].stage = state.LOST
+    return True

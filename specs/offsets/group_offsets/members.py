@@ -1,0 +1,193 @@
+"""The members of `group_offsets`: they take the partition, begin at its committed offset, process and commit.
+
+Who may take the partition is up to the protocol of the group. Which records a position yields is said in
+`specs.log.partition_log`, and when a position is reset in `specs.offsets.consumer`.
+
+Source: KafkaConsumer, ConsumerCoordinator and CommitRequestManager of Apache Kafka.
+"""
+
+from __future__ import annotations
+
+from logproof.specs.catalogue.action_clauses import upholds
+from logproof.specs.language import NONE, Maybe, action
+from logproof.specs.offsets.group_offsets import ablations, state
+from logproof.specs.offsets.group_offsets.state import (
+    MAX_COMMITS,
+    MEMBER,
+    METADATA,
+    OFFSET,
+    VERSION,
+    WATCHED_OFFSET,
+    Offsets,
+    Position,
+    State,
+)
+
+
+@upholds("OFF-2.next")
+@action(member=MEMBER)
+def member_take(s: State, member: int) -> bool:
+    """A member takes the partition. It has no position yet."""
+    position = s.offsets.positions[member]
+    if position.stage != state.NO_OWNER:
+        return False
+    position.stage = state.OWNER
+    return True
+
+
+def move(position: Position, offset: int) -> None:
+    """Let a member read from an offset on, as if it had committed that."""
+    position.stage = state.READING
+    position.fetched = NONE
+    position.metadata = 0
+    position.received = offset
+    position.processed = offset
+    position.acknowledged = offset
+    position.sent = NONE
+    position.is_reset = False
+
+
+@upholds("OFF-2.next", "OFF-2.all", "OFF-2.once")
+@action(member=MEMBER, offset=Maybe(OFFSET), metadata=METADATA)
+def member_begin(s: State, member: int, offset: int, metadata: int) -> bool:
+    """A member begins at the offset that the coordinator has answered. Without an offset, it tries offset 0."""
+    position = s.offsets.positions[member]
+    if position.stage != state.FETCHED or position.fetched != offset or position.metadata != metadata:
+        return False
+    move(position, max(offset, 0))
+    return True
+
+
+@upholds("OFF-2.all")
+@action(member=MEMBER, version=VERSION, offset=Maybe(OFFSET), metadata=METADATA)
+def member_begin_at_outdated_answer(s: State, member: int, version: int, offset: int, metadata: int) -> bool:
+    """A member begins at the answer of a replaced coordinator, or at one from before it took the partition."""
+    o = s.offsets
+    position = o.positions[member]
+    if position.stage not in (state.OWNER, state.FETCHED) or not state.says(o, version, offset, metadata):
+        return False
+    move(position, max(offset, 0))
+    position.version = o.end
+    o.is_answer_outdated = True
+    return state.count_fault(o)
+
+
+@upholds("OFF-2.all")
+@action(member=MEMBER, end=OFFSET)
+def member_receive(s: State, member: int, end: int) -> bool:
+    """A poll returns the next records of the partition."""
+    position = s.offsets.positions[member]
+    if position.stage != state.READING or end <= position.received:
+        return False
+    position.received = end
+    return True
+
+
+@upholds("OFF-2.all", "OFF-2.once")
+@action(member=MEMBER, end=OFFSET)
+def member_process(s: State, member: int, end: int) -> bool:
+    """The application processes records that it has received."""
+    o = s.offsets
+    position = o.positions[member]
+    if position.is_reset:
+        return process_after_reset(o, end)
+    if not position.processed < end <= position.received:
+        return False  # OFF-2.once: the member has processed these records already, or has not received them
+    if o.commits_first and end > position.acknowledged and not ablations.PROCESSED_BEFORE_ACKNOWLEDGEMENT:
+        return False  # OFF-2.once: no commit of these records is acknowledged
+    if position.processed <= WATCHED_OFFSET < end:
+        o.times_processed = min(o.times_processed + 1, 2)
+    position.processed = end
+    return True
+
+
+def process_after_reset(o: Offsets, end: int) -> bool:
+    """After a reset, the records that a member has held back for their commit may lie anywhere around its position.
+
+    For example, it has received the records 3 and 4, and retention moves its position to 9. The acknowledgement of
+    offset 5 then releases both. OFF-2.once assumes that no position is reset.
+    """
+    if end == WATCHED_OFFSET + 1:
+        o.times_processed = min(o.times_processed + 1, 2)
+    return end > 0
+
+
+@upholds("OFF-2")
+@action(member=MEMBER, offset=OFFSET)
+def member_reset_position(s: State, member: int, offset: int) -> bool:
+    """The position does not exist in the partition. The member follows auto.offset.reset, or a truncation (KIP-320)."""
+    o = s.offsets
+    position = o.positions[member]
+    if position.stage != state.READING or not state.count_fault(o):
+        return False
+    move(position, offset)
+    position.is_reset = o.commits_first
+    outdate_commits(o, member)
+    o.is_passed_over = o.is_passed_over or offset > WATCHED_OFFSET
+    o.is_reset = True
+    return True
+
+
+@upholds("OFF-2.all", "OFF-2.next")
+@action(member=MEMBER, offset=OFFSET, metadata=METADATA)
+def member_send_commit(s: State, member: int, offset: int, metadata: int) -> bool:
+    """A member commits what it has processed. If it commits first, it commits what it has received."""
+    o = s.offsets
+    position = o.positions[member]
+    may_be_ahead = o.commits_first or ablations.COMMIT_OF_PREFETCHED_RECORDS
+    if position.stage != state.READING or o.sent >= MAX_COMMITS:
+        return False
+    if offset > (position.received if may_be_ahead else position.processed):
+        return False  # OFF-2.all: the commit covers records that are not processed
+    if offset < max(position.acknowledged, position.sent):
+        return False  # OFF-2.next: the commit goes back
+    request = o.commits[o.sent]
+    request.stage = state.SENT
+    request.member = member
+    request.offset = offset
+    request.metadata = metadata
+    request.fetched_version = position.version
+    request.is_current = True
+    o.sent = o.sent + 1
+    position.sent = offset
+    return True
+
+
+@upholds("OFF-2")
+@action(member=MEMBER)
+def member_drop(s: State, member: int) -> bool:
+    """A member hears that it has lost the partition, or it crashes."""
+    if s.offsets.positions[member].stage == state.NO_OWNER:
+        return False
+    drop_position(s.offsets, member)
+    return True
+
+
+@upholds("OFF-2.next")
+@action(member=MEMBER)
+def member_hand_over(s: State, member: int) -> bool:
+    """A member gives up the partition in good order: its last commit covers all that it has received.
+
+    Whether that commit succeeds is not up to the member. If it fails, the next owner repeats records.
+    """
+    o = s.offsets
+    position = o.positions[member]
+    if position.sent != NONE and position.received > position.sent and not ablations.PROCESSING_WHILE_REVOKING:
+        return False
+    if position.sent != NONE and state.committed_offset(o) == position.sent:
+        o.stop = position.received
+    return member_drop(s, member)
+
+
+def drop_position(o: Offsets, member: int) -> None:
+    move(o.positions[member], 0)
+    o.positions[member].stage = state.NO_OWNER
+    o.positions[member].version = 0
+    outdate_commits(o, member)
+
+
+def outdate_commits(o: Offsets, member: int) -> None:
+    """The commits for whose acknowledgement a member still waits say nothing about its next position."""
+    for commit in range(MAX_COMMITS):
+        if o.commits[commit].member == member and o.commits[commit].stage != state.ACKNOWLEDGED:
+            o.commits[commit].is_current = False

@@ -1,0 +1,159 @@
+"""What must hold in `group_offsets`, and what must be possible.
+
+The properties of OFF-2 speak of one record, at `watched_offset`. The proof is for each value of that bound.
+Each condition that excuses a property is a function of its own, which names the assumption or the proofs behind it.
+"""
+
+from __future__ import annotations
+
+from logproof.specs.catalogue import assumptions
+from logproof.specs.catalogue.hypotheses import assumed, proved_by
+from logproof.specs.language import NONE
+from logproof.specs.offsets.group_offsets import state
+from logproof.specs.offsets.group_offsets.state import MEMBERS, WATCHED_OFFSET, State
+
+
+@assumed(assumptions.ONLY_MEMBERS_COMMIT)
+def only_members_have_committed(s: State) -> bool:
+    return not s.offsets.is_overwritten
+
+
+@assumed(assumptions.NO_POSITION_RESET)
+def no_position_was_reset(s: State) -> bool:
+    return not s.offsets.is_reset
+
+
+@assumed(assumptions.ONLY_MEMBERS_COMMIT, assumptions.NO_POSITION_RESET)
+def nobody_has_passed_over_the_record(s: State) -> bool:
+    return not s.offsets.is_passed_over
+
+
+@assumed(assumptions.CURRENT_COORDINATOR_ANSWERS)
+def members_have_begun_at_current_answers(s: State) -> bool:
+    return not s.offsets.is_answer_outdated
+
+
+@assumed(assumptions.CURRENT_COORDINATOR_ANSWERS)
+def is_answer_current(before: State, after: State) -> bool:
+    """Of a step in which a member begins: only a beginning at an outdated answer counts as a fault."""
+    return after.offsets.faults == before.offsets.faults
+
+
+@assumed(assumptions.COMMITS_KEEP_THEIR_ORDER)
+def commits_have_kept_their_order(s: State) -> bool:
+    return not s.offsets.is_reordered
+
+
+@proved_by("classic_group_offsets", "partition_owners")
+def commits_come_in_turn(s: State) -> bool:
+    """OFF-1.fenced, OFF-2: between a member's fetch of the offset and its commit, no other member's commit is stored.
+
+    Here any member may commit at any time, so this is a hypothesis. It is an invariant of both specs of groups.
+    """
+    return not s.offsets.is_contested
+
+
+def acknowledged_commits_are_kept(s: State) -> bool:
+    """OFF-1.kept: the log has each acknowledged commit, whichever broker is the coordinator by now."""
+    o = s.offsets
+    return all(
+        0 < commit.version <= o.end and o.log[commit.version].offset == commit.offset
+        for commit in o.commits
+        if commit.stage == state.ACKNOWLEDGED
+    )
+
+
+def answers_have_acknowledged_commits(s: State) -> bool:
+    """OFF-1.last: the coordinator answers with the last acknowledged commit, or with a later write."""
+    o = s.offsets
+    return o.answered == NONE or all(
+        0 < commit.version <= o.answered for commit in o.commits if commit.stage == state.ACKNOWLEDGED
+    )
+
+
+def answers_never_go_back(before: State, after: State) -> bool:
+    """OFF-1.last: an answer has no earlier version than the answer before it, also after a fail-over."""
+    return after.offsets.answered == NONE or after.offsets.answered >= before.offsets.answered
+
+
+def is_at_least_once(s: State) -> bool:
+    """Whether members commit after processing, and nobody has skipped the watched record on purpose."""
+    return not s.offsets.commits_first and nobody_has_passed_over_the_record(s)
+
+
+def no_record_is_skipped(s: State) -> bool:
+    """OFF-2.all: if members commit after processing, neither a commit nor a member passes an unprocessed record."""
+    o = s.offsets
+    is_passed = state.committed_offset(o) > WATCHED_OFFSET or any(
+        position.processed > WATCHED_OFFSET for position in o.positions
+    )
+    return not is_at_least_once(s) or not is_passed or o.times_processed > 0
+
+
+def is_at_most_once(s: State) -> bool:
+    """Whether members commit first, and nothing has happened after which Kafka delivers committed records again."""
+    return (
+        s.offsets.commits_first
+        and only_members_have_committed(s)
+        and no_position_was_reset(s)
+        and members_have_begun_at_current_answers(s)
+        and commits_have_kept_their_order(s)
+        and commits_come_in_turn(s)
+    )
+
+
+def no_record_is_processed_twice(s: State) -> bool:
+    """OFF-2.once: if members commit before processing, no record is processed twice."""
+    return not is_at_most_once(s) or s.offsets.times_processed <= 1
+
+
+def next_owner_goes_on(before: State, after: State) -> bool:
+    """OFF-2.next: the next owner begins just where the last one has stopped: it neither repeats nor skips a record.
+
+    Another write ends the handover. An answer that lacks the last write was given before that write was acknowledged
+    (`answers_have_acknowledged_commits`), so its member is not the next owner after an orderly handover.
+    """
+    o = before.offsets
+    if o.stop == NONE or not is_answer_current(before, after):
+        return True
+    return all(
+        after.offsets.positions[m].received == o.stop and after.offsets.positions[m].processed == o.stop
+        for m in range(MEMBERS)
+        if o.positions[m].stage == state.FETCHED and after.offsets.positions[m].stage == state.READING
+        if o.positions[m].version == o.end
+    )
+
+
+def offsets_expire_when_due(before: State, after: State) -> bool:
+    """OFF-3: an offset expires only if it is old, and its group has been empty for as long or reads other topics."""
+    o = before.offsets
+    if after.offsets.end == o.end or not after.offsets.log[after.offsets.end].is_expiry:
+        return True
+    has_been_empty = o.membership == state.EMPTY and o.clock - o.emptied > o.retention
+    return o.clock - o.log[o.end].time > o.retention and (has_been_empty or o.membership == state.UNSUBSCRIBED)
+
+
+def deleted_topics_have_no_offsets(s: State) -> bool:
+    """OFF-5: once the coordinator has looked at the offsets after the deletion of a topic, the topic has none."""
+    return not s.offsets.is_cleaned or state.committed_offset(s.offsets) == NONE
+
+
+def new_topics_have_no_offsets(s: State) -> bool:
+    """OFF-5: a new topic of the same name begins without a committed offset."""
+    return s.offsets.offset_of_new_topic == NONE
+
+
+def partition_is_handed_over(s: State) -> bool:
+    """A member has begun where an earlier owner has stopped after some records."""
+    o = s.offsets
+    return o.stop > 0 and any(position.received == o.stop for position in o.positions)
+
+
+def record_is_processed_twice(s: State) -> bool:
+    """Members that commit after processing have repeated a record."""
+    return not s.offsets.commits_first and s.offsets.times_processed == 2
+
+
+def record_is_processed_after_its_commit(s: State) -> bool:
+    """A member that commits first has processed a record."""
+    return is_at_most_once(s) and s.offsets.times_processed == 1

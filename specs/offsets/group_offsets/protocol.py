@@ -1,0 +1,103 @@
+"""The committed offset of a group in one partition, and the positions of the members that read the partition.
+
+A member takes the partition, asks the coordinator for the committed offset, and begins there. It receives records,
+processes them, and commits. A coordinator writes each commit to its log, and acknowledges it when the followers have
+it. A fail-over loses the writes that they lack. An offset is removed when it expires, on request, or with its topic.
+
+Any member may take the partition at any time here, and the coordinator may accept any commit. The protocols of groups
+restrict both: see `classic_group_offsets` and `consumer_group_offsets` in `specs.rebalancing`, which include these
+actions. Offsets of different partitions don't depend on each other, so an instance of this spec follows each partition
+of each group in a run of the reference.
+
+`SPEC` below lists all actions and properties, each with the module of this folder in which it is written.
+
+Source: KIP-211, KIP-496, KIP-516; OffsetMetadataManager and CoordinatorRuntime of Apache Kafka; its documentation,
+Message Delivery Semantics.
+Left out: offsets that a transaction has only staged (see `specs.offsets.findings.transactional_offsets`); unclean
+elections in the coordinator's log; which records a poll returns.
+"""
+
+from __future__ import annotations
+
+from logproof.specs.catalogue.action_clauses import upholds
+from logproof.specs.language import Bool, Spec, action
+from logproof.specs.offsets.group_offsets import coordinator, inductive_invariant, members, properties, removal, state
+from logproof.specs.offsets.group_offsets.view import offsets_view
+
+
+@upholds("OFF-1")
+@action(commits_first=Bool())
+def initial(s: state.State, commits_first: bool) -> None:
+    """The group has no offset, and no member."""
+    s.offsets.commits_first = commits_first
+
+
+SPEC = Spec(
+    name="group_offsets",
+    doc="The committed offset of a group: commits, fetches, fail-over, expiry, and the positions of members.",
+    state=state.State,
+    initial=initial,
+    actions=(
+        members.member_take,
+        members.member_begin,
+        members.member_begin_at_outdated_answer,
+        members.member_receive,
+        members.member_process,
+        members.member_reset_position,
+        members.member_send_commit,
+        members.member_hand_over,
+        members.member_drop,
+        coordinator.client_send_commit,
+        coordinator.transaction_commit,
+        coordinator.coordinator_write_commit,
+        coordinator.coordinator_refuse_commit,
+        coordinator.log_store_commit,
+        coordinator.coordinator_acknowledge,
+        coordinator.coordinator_answer_fetch,
+        coordinator.former_coordinator_answer_fetch,
+        coordinator.coordinator_load_offsets,
+        removal.coordinator_read_clock,
+        removal.group_change_members,
+        removal.coordinator_expire_offset,
+        removal.operator_delete_offset,
+        removal.operator_delete_topic,
+        removal.coordinator_clean_deleted_topic,
+        removal.operator_create_topic,
+        removal.coordinator_answer_for_new_topic,
+    ),
+    invariants=(
+        properties.acknowledged_commits_are_kept,
+        properties.answers_have_acknowledged_commits,
+        properties.no_record_is_skipped,
+        properties.no_record_is_processed_twice,
+        properties.deleted_topics_have_no_offsets,
+        properties.new_topics_have_no_offsets,
+    ),
+    step_properties=(
+        properties.answers_never_go_back,
+        properties.next_owner_goes_on,
+        properties.offsets_expire_when_due,
+    ),
+    auxiliary_invariants=inductive_invariant.CONJUNCTS,
+    reachable=(
+        properties.partition_is_handed_over,
+        properties.record_is_processed_twice,
+        properties.record_is_processed_after_its_commit,
+    ),
+    vacuous_if_zero=(
+        (members.member_begin_at_outdated_answer, state.MAX_FAULTS),
+        (members.member_reset_position, state.MAX_FAULTS),
+        (coordinator.client_send_commit, state.MAX_FAULTS),
+        (coordinator.transaction_commit, state.MAX_FAULTS),
+        (coordinator.coordinator_load_offsets, state.MAX_FAULTS),
+        (removal.coordinator_read_clock, state.MAX_TIME),
+        (removal.group_change_members, state.MAX_TIME),
+        (removal.coordinator_expire_offset, state.MAX_TIME),
+        (removal.operator_delete_offset, state.MAX_FAULTS),
+        (removal.operator_delete_topic, state.MAX_FAULTS),
+        (removal.coordinator_clean_deleted_topic, state.MAX_FAULTS),
+        (removal.operator_create_topic, state.MAX_FAULTS),
+        (removal.coordinator_answer_for_new_topic, state.MAX_FAULTS),
+    ),
+    view=offsets_view,
+)

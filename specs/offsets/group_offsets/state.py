@@ -1,0 +1,183 @@
+"""The state of `group_offsets`: one partition of one group, with its log of offsets and its members' positions.
+
+Source: OffsetMetadataManager and CoordinatorRuntime of Apache Kafka; SubscriptionState of its consumer.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from logproof.specs.language import NONE, Array, Bool, Id, Int, Maybe, Nested, Record, bound
+
+MEMBERS = bound("members", 2, low=1, high=60, doc="member ids")
+MAX_OFFSET = bound("max_offset", 1, low=1, high=6, doc="the end of the partition")
+MAX_COMMITS = bound("max_commits", 1, low=1, high=6, doc="commits that are sent")
+MAX_WRITES = bound("max_writes", 2, low=1, high=6, doc="offsets and tombstones in the coordinator's log")
+MAX_FAULTS = bound(
+    "max_faults", 1, low=0, high=6, doc="fail-overs, resets of positions, outdated answers, and requests from outside"
+)
+MAX_TIME = bound("max_time", 0, low=0, high=6, doc="the latest time; with 0, no offset expires")
+MAX_METADATA = bound("max_metadata", 0, low=0, high=3, doc="leader epochs and metadata that come with an offset")
+WATCHED_OFFSET = bound("watched_offset", 0, low=0, high=5, doc="the record whose processing is counted")
+
+MEMBER = Id("member", MEMBERS)
+OFFSET = Int(0, MAX_OFFSET)
+METADATA = Int(0, MAX_METADATA)
+TIME = Int(0, MAX_TIME)
+VERSION = Int(0, MAX_WRITES)
+"""A number of writes: version n is what the log says after its first n writes."""
+COMMIT = Int(0, MAX_COMMITS - 1)
+
+# The stages of a commit.
+UNSENT: Final = 0
+SENT: Final = 1
+WRITTEN: Final = 2
+"""A coordinator has appended the commit to its log. A fail-over may still lose it."""
+LOST: Final = 3
+STORED: Final = 4
+"""The high watermark of the coordinator's log has passed the commit."""
+ACKNOWLEDGED: Final = 5
+
+# The stages of a position.
+NO_OWNER: Final = 0
+OWNER: Final = 1
+"""The member believes that it owns the partition, and asks for the committed offset."""
+FETCHED: Final = 2
+"""The coordinator's answer is on its way."""
+READING: Final = 3
+
+# Who is in the group.
+EMPTY: Final = 0
+UNSUBSCRIBED: Final = 1
+"""The group has members, and none of them has subscribed to the topic of the partition."""
+SUBSCRIBED: Final = 2
+MEMBERSHIP = Int(EMPTY, SUBSCRIBED, names=("EMPTY", "UNSUBSCRIBED", "SUBSCRIBED"))
+
+
+class Write(Record):
+    """An offset in the coordinator's log, or a tombstone."""
+
+    offset = Maybe(OFFSET)
+    metadata = METADATA
+    time = TIME
+    member = Maybe(MEMBER)
+    is_expiry = Bool()
+
+
+class Commit(Record):
+    """An OffsetCommit request of a member, or of another client."""
+
+    stage = Int(UNSENT, ACKNOWLEDGED, names=("UNSENT", "SENT", "WRITTEN", "LOST", "STORED", "ACKNOWLEDGED"))
+    member = Maybe(MEMBER)
+    offset = Maybe(OFFSET)
+    metadata = METADATA
+    version = VERSION
+    """The version that the commit has made, once it is stored."""
+    fetched_version = VERSION
+    """The version that its member had fetched when it took the partition."""
+    is_current = Bool()
+    """The member has kept its position since it sent the commit, until now or until the acknowledgement."""
+
+
+class Position(Record):
+    """How far a member has come since it took the partition. All offsets are exclusive ends."""
+
+    stage = Int(NO_OWNER, READING, names=("NO_OWNER", "OWNER", "FETCHED", "READING"))
+    version = VERSION
+    """The version of the log that the coordinator has answered with."""
+    fetched = Maybe(OFFSET)
+    metadata = METADATA
+    """The coordinator's answer, until the member begins to read."""
+    received = OFFSET
+    processed = OFFSET
+    sent = Maybe(OFFSET)
+    """The offset of the member's last commit."""
+    acknowledged = OFFSET
+    """The highest of its commits that are acknowledged. Before any, the offset at which it has begun."""
+    is_reset = Bool()
+    """The member commits first, and its position was reset. It may still hold records that it has received before."""
+
+
+class Offsets(Record):
+    """The committed offset of a partition, and those who read and write it."""
+
+    commits_first = Bool()
+    """Members commit records before they process them (at most once), and not afterwards (at least once)."""
+    log = Array(Write, MAX_WRITES + 1)
+    """What each version says. Version 0 has no offset."""
+    end = VERSION
+    known = VERSION
+    """The version that the current coordinator has shown to be committed."""
+    inherited = VERSION
+    """The version that the earlier coordinators have left."""
+    answered = Maybe(VERSION)
+    """The version of the current coordinator's last answer, if no commit was acknowledged since."""
+    commits = Array(Commit, MAX_COMMITS)
+    sent = Int(0, MAX_COMMITS)
+    positions = Array(Position, MEMBER)
+    clock = TIME
+    retention = TIME
+    membership = MEMBERSHIP
+    emptied = TIME
+    """When the last member has left."""
+    is_topic_deleted = Bool()
+    is_cleaned = Bool()
+    """The coordinator has looked for the offsets of deleted topics, and nobody has committed since."""
+    is_topic_recreated = Bool()
+    """A new topic has the name of the deleted one, and another topic id."""
+    offset_of_new_topic = Maybe(OFFSET)
+    """What the coordinator has answered for the new topic, before anybody has committed for it."""
+    stop = Maybe(OFFSET)
+    """Where the last owner has stopped, if it has handed the partition over and nobody has committed since."""
+    times_processed = Int(0, 2)
+    """How often the watched record was processed; 2 stands for any larger number."""
+    is_passed_over = Bool()
+    """A reset of a position, or a commit from outside the group, has passed the watched record."""
+    is_overwritten = Bool()
+    """The offset was removed, or a client that is no member has committed."""
+    is_reset = Bool()
+    """The position of a member was reset."""
+    is_answer_outdated = Bool()
+    """A member has begun at the answer of a replaced coordinator, or at one from before it took the partition."""
+    is_reordered = Bool()
+    """A commit has moved the offset back, because it was stored after a later commit of the same member."""
+    is_contested = Bool()
+    """A member's commit is stored although another member has committed since the version that it had fetched."""
+    faults = Int(0, MAX_FAULTS)
+
+
+class State(Record):
+    """The specs of groups have the same field beside their own."""
+
+    offsets = Nested(Offsets)
+
+
+def count_fault(o: Offsets) -> bool:
+    """Count a fail-over or another fault, if the bounds allow one more."""
+    if o.faults >= MAX_FAULTS:
+        return False
+    o.faults = o.faults + 1
+    return True
+
+
+def committed_offset(o: Offsets) -> int:
+    """The offset that the log has now, or NONE."""
+    return o.log[o.end].offset
+
+
+def says(o: Offsets, version: int, offset: int, metadata: int) -> bool:
+    """Whether a committed version of the log has an offset."""
+    return version <= o.end and o.log[version].offset == offset and o.log[version].metadata == metadata
+
+
+def store(o: Offsets, offset: int, metadata: int, member: int) -> None:
+    """Let the high watermark pass another write."""
+    o.end = o.end + 1
+    write = o.log[o.end]
+    write.offset = offset
+    write.metadata = metadata
+    write.time = o.clock
+    write.member = member
+    write.is_expiry = False
+    o.stop = NONE
+    o.is_cleaned = False

@@ -1,0 +1,1 @@
+"""The specs of groups that each explain a finding or a published bug."""

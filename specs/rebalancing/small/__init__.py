@@ -1,0 +1,1 @@
+"""Small specs of groups, each about one idea."""

@@ -1,0 +1,1 @@
+"""The specs of replication that explain findings about the controller alone."""

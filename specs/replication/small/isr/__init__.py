@@ -1,0 +1,1 @@
+"""The small spec `replication`, which has no messages. Read `protocol` first."""

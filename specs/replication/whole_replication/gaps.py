@@ -1,0 +1,272 @@
+"""The actions of the main spec of replication for retention and compaction, and for fetches that meet their gaps.
+
+The *gap* of a log is its part below `intact_offset`. There the replica may lack records, and does not know exactly
+where leader epochs end. The spec's `entries` keep what is removed, or was never fetched. So the properties need no
+exception: for them, a follower that starts over at its leader's log start offset has the leader's records up to there.
+
+A response that touches a gap stands for a prefix of the leader's log, which the spec keeps in `prefixes`.
+
+Source: AbstractFetcherThread (fetchOffsetAndTruncate), LeaderEpochFileCache and LogCleaner of Apache Kafka; KIP-107.
+Left out: which records are due for removal (see `specs.log.retention` and `specs.log.compaction`).
+"""
+
+from __future__ import annotations
+
+from logproof.specs.catalogue.action_clauses import upholds
+from logproof.specs.language import NONE, Bool, Expect, ablation, action, contains
+from logproof.specs.replication.replica_log import Log, copy_prefix, epoch_before, first_offset_above_epoch
+from logproof.specs.replication.small import messages as protocol
+from logproof.specs.replication.whole_replication import state
+from logproof.specs.replication.whole_replication.state import OFFSET, REPLICA
+from logproof.specs.replication.whole_replication.whole_state import GAPS, State, are_elections_clean, may_drop_records
+
+RETENTION_BEYOND_HIGH_WATERMARK = ablation(
+    "retention_beyond_high_watermark",
+    "Retention removes old records that are not committed yet.",
+    Expect("logs_start_below_high_watermark", 4, {"gaps": 1}),
+    Expect("only_acknowledged_records_are_removed", 4, {"gaps": 1}),
+)
+ANY_TRUNCATION_IN_GAP = ablation(
+    "any_truncation_in_gap",
+    "A follower that can't look up where the logs diverge also drops records that its leader has.",
+    Expect("leader_completeness", 15, {"gaps": 1, "max_fences": 0, "max_reassignments": 0}),
+)
+
+# --------------------------------------------------------------------------------------------------------- every broker
+
+
+@upholds("LOG-7.bound")
+@action(replica=REPLICA, start=OFFSET)
+def replica_advance_log_start(s: State, replica: int, start: int) -> bool:
+    """Retention or DeleteRecords removes the first records of a log, or a follower adopts its leader's log start."""
+    log = s.replicas[replica]
+    if GAPS == 0 or not log.log_start_offset < start <= log.log_end_offset:
+        return False
+    if start > log.high_watermark and not RETENTION_BEYOND_HIGH_WATERMARK:
+        return False
+    log.log_start_offset = start
+    log.intact_offset = max(log.intact_offset, start)
+    return True
+
+
+@upholds("REP-4")
+@action(replica=REPLICA, end=OFFSET)
+def replica_compact(s: State, replica: int, end: int) -> bool:
+    """Compaction removes some records below an offset, which is at most the high watermark."""
+    log = s.replicas[replica]
+    if GAPS == 0 or not log.intact_offset < end <= log.high_watermark:
+        return False
+    log.intact_offset = end
+    return True
+
+
+@upholds("LOG-7.forward")
+@action(replica=REPLICA, start=OFFSET)
+def broker_recover_removed_records(s: State, replica: int, start: int) -> bool:
+    """A crash has undone a removal, so a broker that restarts finds an earlier log start offset."""
+    log = s.replicas[replica]
+    if not contains(s.controller.fenced, replica) or start >= log.log_start_offset:
+        return False
+    log.log_start_offset = start
+    return True
+
+
+# ----------------------------------------------------------------------------------------------------------- the leader
+
+
+def is_asked(s: State, leader: int, follower: int, stage: int) -> bool:
+    """Whether a leader has a fetch of its own epoch at a stage, and logs may have gaps."""
+    fetch = s.fetches[follower]
+    return GAPS == 1 and fetch.stage == stage and protocol.leads_in(s, leader, fetch.leader_epoch)
+
+
+def send_prefix(s: State, leader: int, follower: int, stage: int, end: int) -> None:
+    """Respond to a fetch with what the leader has left of its log up to an offset."""
+    s.fetches[follower].stage = stage
+    s.fetches[follower].epoch = NONE
+    s.fetches[follower].end_offset = end
+    copy_prefix(s.replicas[leader], s.prefixes[follower], end)
+    s.prefixes[follower].intact_offset = min(s.replicas[leader].intact_offset, end)
+
+
+def share_no_record(log: Log, other: Log, first: int) -> bool:
+    """Whether two logs have no record in common from an offset on."""
+    end = min(log.log_end_offset, other.log_end_offset)
+    return all(log.entries[offset].id != other.entries[offset].id for offset in range(first, end))
+
+
+def is_empty(log: state.Replica) -> bool:
+    return log.log_start_offset == log.log_end_offset
+
+
+@upholds("REP-4", "REP-1")
+@action(leader=REPLICA, follower=REPLICA, is_outside=Bool())
+def leader_answer_with_log_start(s: State, leader: int, follower: int, is_outside: bool) -> bool:
+    """A leader does not count a fetch, and tells the follower to start over where the leader's log starts.
+
+    It does so if the offset is outside its log (OFFSET_OUT_OF_RANGE), and may do so if it has no record left to compare
+    with. Either way the follower has none of the records that the leader still has. After an unclean election, the
+    follower's empty log may also end beyond the leader's.
+    """
+    if not is_asked(s, leader, follower, state.REQUEST):
+        return False
+    if not is_outside and contains(state.view(s, leader).isr, follower):
+        return False  # it has the committed records, and would forget what it knows of their producers
+    start = s.replicas[leader].log_start_offset
+    is_leftover = not are_elections_clean(s) and is_empty(s.replicas[follower]) and may_drop_records(s, follower, 0)
+    if not share_no_record(s.replicas[follower], s.replicas[leader], start) and not is_leftover:
+        return False  # REP-1: the follower would drop records that the leader has
+    send_prefix(s, leader, follower, state.OUT_OF_RANGE, start)
+    return True
+
+
+@upholds("REP-4")
+@action(leader=REPLICA, follower=REPLICA, end=OFFSET)
+def leader_answer_from_gap(s: State, leader: int, follower: int, end: int) -> bool:
+    """A leader counts a fetch in its gap as any other, and sends what compaction has left up to `end`."""
+    fetch = s.fetches[follower]
+    log = s.replicas[leader]
+    is_request = is_asked(s, leader, follower, state.REQUEST)
+    if not (is_request or is_asked(s, leader, follower, state.PARKED)) or fetch.offset > log.intact_offset:
+        return False
+    if not fetch.offset <= end <= min(log.log_end_offset, log.intact_offset + state.FETCH_SIZE):
+        return False
+    if is_request:
+        if protocol.diverges(fetch, log):
+            return False
+        protocol.count_fetch(fetch, log.followers[follower])
+    send_prefix(s, leader, follower, state.RESPONSE_WITH_GAP, end)
+    fetch.end_offset = log.high_watermark
+    return True
+
+
+@upholds("REP-4")
+@action(leader=REPLICA, follower=REPLICA)
+def leader_guess_divergence(s: State, leader: int, follower: int) -> bool:
+    """A leader says that the logs diverge, and can only guess where: the epoch of the fetch ends in a gap.
+
+    It may be wrong. What matters is how far the follower truncates, which `follower_truncate_in_gap` limits.
+    """
+    fetch = s.fetches[follower]
+    log = s.replicas[leader]
+    if not is_asked(s, leader, follower, state.REQUEST):
+        return False
+    ends_in_own_gap = first_offset_above_epoch(log, fetch.epoch) <= log.intact_offset
+    if not ends_in_own_gap and fetch.offset > s.replicas[follower].intact_offset:
+        return False
+    send_prefix(s, leader, follower, state.DIVERGING_IN_GAP, log.log_end_offset)
+    return True
+
+
+# -------------------------------------------------------------------------------------------------------- the followers
+
+
+def may_take(s: State, follower: int, stage: int) -> bool:
+    """Whether a follower has a response of some kind that is not outdated, and logs may have gaps."""
+    has_response = GAPS == 1 and s.fetches[follower].stage == stage
+    return has_response and state.follows(s, follower) and protocol.is_answer_now(s, follower)
+
+
+def drop_response(s: State, follower: int) -> None:
+    state.drop_fetch(s.fetches[follower])
+    copy_prefix(s.replicas[follower], s.prefixes[follower], 0)
+    s.prefixes[follower].intact_offset = 0
+
+
+def start_over(log: state.Replica, source: Log, start: int) -> None:
+    """Empty a log, and let it go on at an offset of another log."""
+    copy_prefix(source, log, start)
+    log.log_start_offset = start
+    log.intact_offset = start
+    log.high_watermark = start
+
+
+@upholds("REP-4", high_watermark="REP-2")
+@action(follower=REPLICA)
+def follower_start_over(s: State, follower: int) -> bool:
+    """A follower empties its log, and goes on at the leader's log start offset."""
+    if not may_take(s, follower, state.OUT_OF_RANGE):
+        return False
+    start_over(s.replicas[follower], s.prefixes[follower], s.fetches[follower].end_offset)
+    drop_response(s, follower)
+    return True
+
+
+@upholds("REP-4", "LOG-3.agree", high_watermark="REP-2")
+@action(follower=REPLICA, intact_offset=OFFSET)
+def follower_append_from_gap(s: State, follower: int, intact_offset: int) -> bool:
+    """A follower appends what compaction has left, and so gets a gap where its leader has one."""
+    if not may_take(s, follower, state.RESPONSE_WITH_GAP):
+        return False
+    log = s.replicas[follower]
+    prefix = s.prefixes[follower]
+    committed_end = min(s.fetches[follower].end_offset, prefix.log_end_offset)
+    if intact_offset > max(log.intact_offset, prefix.intact_offset, committed_end):
+        return False  # it lacks a record that may not be committed
+    copy_prefix(prefix, log, prefix.log_end_offset)
+    log.intact_offset = max(log.intact_offset, intact_offset)
+    log.high_watermark = protocol.adopted_high_watermark(s.fetches[follower], log)
+    drop_response(s, follower)
+    return True
+
+
+def keeps_common_records(s: State, follower: int, end: int) -> bool:
+    """Whether a follower that truncates to an offset keeps all that its response has not shown to diverge."""
+    fetch = s.fetches[follower]
+    if fetch.stage == state.DIVERGING:
+        return end >= protocol.truncation_offset(fetch, s.replicas[follower])
+    return share_no_record(s.replicas[follower], s.prefixes[follower], end)
+
+
+@upholds("REP-4", "REP-1", "LOG-7.forward", high_watermark="REP-2")
+@action(follower=REPLICA, end=OFFSET)
+def follower_truncate_in_gap(s: State, follower: int, end: int) -> bool:
+    """A follower truncates its log by a guess: its leader's, or its own if the epoch of the response ends in its gap.
+
+    It may cut too little, since its next fetch is checked again. It may cut too much only if nobody relies on it. An
+    empty log has nothing to cut, so the follower only forgets its last epoch.
+    """
+    log = s.replicas[follower]
+    fetch = s.fetches[follower]
+    ends_in_own_gap = min(first_offset_above_epoch(log, fetch.epoch), fetch.end_offset) <= log.intact_offset
+    is_own_guess = may_take(s, follower, state.DIVERGING) and ends_in_own_gap
+    if not is_own_guess and not may_take(s, follower, state.DIVERGING_IN_GAP):
+        return False
+    if end > log.log_end_offset or (end == log.log_end_offset and not is_empty(log)):
+        return False
+    if end < log.log_start_offset and are_elections_clean(s):
+        return False  # LOG-7.forward: the log would start earlier than before
+    if (
+        not keeps_common_records(s, follower, end)
+        and not may_drop_records(s, follower, end)
+        and not ANY_TRUNCATION_IN_GAP
+    ):
+        return False  # REP-1: the follower drops records that its leader has, and that may be acknowledged
+    state.truncate(log, end)
+    drop_response(s, follower)
+    return True
+
+
+@upholds("REP-9")
+@action(leader=REPLICA, follower=REPLICA, offset=OFFSET)
+def follower_forget_lost_records(s: State, leader: int, follower: int, offset: int) -> bool:
+    """A follower with an empty log has removed records that an unclean election has lost. Its fetch has no epoch.
+
+    No broker can notice that. So before the leader counts the fetch, at `offset` of its own log, the leader's records
+    take the place of the removed ones in the spec.
+    """
+    fetch = s.fetches[follower]
+    log = s.replicas[follower]
+    if are_elections_clean(s) or not is_asked(s, leader, follower, state.REQUEST):
+        return False
+    if contains(state.maximal_isr(s, leader), follower) or offset > s.replicas[leader].log_end_offset:
+        return False
+    if protocol.is_answer_now(s, follower):
+        if not is_empty(log) or not may_drop_records(s, follower, 0):
+            return False
+        start_over(log, s.replicas[leader], offset)
+    elif fetch.leader_epoch == state.view(s, follower).leader_epoch and log.log_end_offset >= offset:
+        return False  # an outdated fetch must stay outdated
+    fetch.offset = offset
+    fetch.epoch = epoch_before(s.replicas[leader], offset)
+    return True

@@ -1,0 +1,1 @@
+"""The inductive invariant of the main spec of replication. `theorem` puts it together."""

@@ -1,0 +1,226 @@
+"""The main spec of replication with its inductive invariant. The theorem has all its actions and all its properties.
+
+`acknowledged_records` has most of the invariant. This module adds what gaps, reassignments and unclean elections need.
+What is said of acknowledged records is proved until the first unclean election, and all else is proved without that
+condition.
+
+A follower's log equals its leader's up to the offset of a fetch that the leader has counted. That would also be true
+if followers never truncated, and the leader counted nothing. So REP-4 is completed here: each response that tells a
+follower of diverging logs makes its log shorter, and after finitely many of them, the logs do not diverge.
+
+Source: the conjuncts are ours.
+Left out: which acknowledged records are safe after an unclean election (REP-9). That is only explored.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+from functools import wraps
+
+from logproof.specs.language import NONE, HistoryVariables, count
+from logproof.specs.replication.replica_log import last_epoch
+from logproof.specs.replication.small import messages as protocol
+from logproof.specs.replication.small import unclean_election
+from logproof.specs.replication.whole_replication import conditional_properties as whole_properties
+from logproof.specs.replication.whole_replication import gaps, properties, reassignment
+from logproof.specs.replication.whole_replication import spec as whole_protocol
+from logproof.specs.replication.whole_replication.proof import acknowledged_records, history_variables
+from logproof.specs.replication.whole_replication.proof.history_variables import (
+    State,
+    epoch_of,
+    note_election,
+    note_lost_records,
+)
+from logproof.specs.replication.whole_replication.proof.matching_logs import is_current, is_prefix
+from logproof.specs.replication.whole_replication.state import (
+    DIVERGING,
+    MIN_INSYNC_REPLICAS,
+    OUT_OF_RANGE,
+    REPLICAS,
+    REQUEST,
+    RESPONSE_WITH_GAP,
+    current,
+    holds,
+    leads,
+)
+from logproof.specs.replication.whole_replication.whole_state import are_elections_clean, may_drop_records
+
+# ----------------------------------------------------------------------------------------------------------- truncation
+
+
+def note_response(before: State, s: State, follower: int) -> None:
+    is_shorter = s.replicas[follower].log_end_offset < before.replicas[follower].log_end_offset
+    if before.fetches[follower].stage == DIVERGING and not is_shorter:
+        s.has_kept_diverging_log = True
+
+
+def diverging_responses_cut_the_log(s: State) -> bool:
+    """Such a response names an earlier epoch than the follower's last one, or an earlier end of that epoch."""
+    return all(
+        fetch.offset > 0
+        and (
+            fetch.epoch < last_epoch(s.replicas[r])
+            or (fetch.epoch == last_epoch(s.replicas[r]) and fetch.end_offset < fetch.offset)
+        )
+        for r, fetch in enumerate(s.fetches)
+        if fetch.stage == DIVERGING and is_current(s, r)
+    )
+
+
+def diverging_followers_truncate(s: State) -> bool:
+    """REP-4: a follower that takes a response which says that its log diverges removes at least one record."""
+    return not s.has_kept_diverging_log
+
+
+def fetches_of_this_session_are_current(s: State) -> bool:
+    """The part of `trusted_fetches_are_current` that needs no heirs."""
+    return all(
+        fetch.offset == s.replicas[r].log_end_offset
+        for r, fetch in enumerate(s.fetches)
+        if fetch.stage == REQUEST
+        and fetch.leader_epoch == epoch_of(s, r)
+        and fetch.broker_epoch == s.replicas[r].broker_epoch
+    )
+
+
+def followers_keep_what_is_counted(s: State) -> bool:
+    """The part of `trusted_followers_keep_their_prefix` that needs no heirs."""
+    return all(
+        acknowledged_records.keeps(s, r, offset, log.entries[offset].id)
+        for leader, log in enumerate(s.replicas)
+        for r in range(REPLICAS)
+        for offset in range(log.followers[r].log_end_offset)
+        if leads(s, leader) and epoch_of(s, r) == epoch_of(s, leader)
+        if log.followers[r].broker_epoch == s.replicas[r].broker_epoch
+    )
+
+
+# -------------------------------------------------------------------------------------------------------- reassignments
+
+
+def note_restart_and_election(before: State, s: State, replica: int, kept: int, *_: int) -> None:
+    note_lost_records(before, s, replica, kept)
+    note_election(before, s)
+
+
+def note_dropped_records(before: State, s: State, replica: int, *_: int) -> None:
+    """A replica on which nobody relies has truncated its log. It is no heir any more."""
+    if may_drop_records(before, replica, s.replicas[replica].log_end_offset):
+        s.elected[replica] = NONE
+
+
+def enough_can_be_elected(s: State) -> bool:
+    """Only an unclean restart takes the ISR and the ELR together below min.insync.replicas, and only by one."""
+    eligible = count(current(s).isr | s.controller.elr)
+    return s.has_had_too_few_replicas or eligible + s.lossy_restarts >= MIN_INSYNC_REPLICAS
+
+
+def new_partitions_have_no_leader(s: State) -> bool:
+    """Nothing has happened to a partition whose metadata has not changed yet."""
+    return s.controller.partition_epoch > 0 or (
+        s.controller.elr == 0 and not any(current(s).leader == r for r in range(REPLICAS))
+    )
+
+
+# ----------------------------------------------------------------------------------------------------------------- gaps
+
+
+def prefixes_are_of_the_epoch_log(s: State) -> bool:
+    """A response that touches a gap stands for a prefix of its leader's log, as long as the response says."""
+    return all(
+        is_prefix(s.prefixes[r], s.epoch_logs[fetch.leader_epoch])
+        and s.prefixes[r].intact_offset <= s.prefixes[r].log_end_offset
+        and (fetch.offset if fetch.stage == RESPONSE_WITH_GAP else fetch.end_offset) <= s.prefixes[r].log_end_offset
+        for r, fetch in enumerate(s.fetches)
+        if fetch.stage >= OUT_OF_RANGE
+    )
+
+
+def prefixes_lack_only_acknowledged_records(s: State) -> bool:
+    """The gap that a follower gets from its leader has only acknowledged records."""
+    return all(
+        holds(s.prefixes[r], offset, s.acknowledged[offset])
+        for r, fetch in enumerate(s.fetches)
+        if fetch.stage == RESPONSE_WITH_GAP
+        for offset in range(s.prefixes[r].intact_offset)
+    )
+
+
+def offsets_are_within_logs(s: State) -> bool:
+    """Neither the high watermark nor a gap is beyond the end of its log."""
+    return all(
+        max(log.high_watermark, log.log_start_offset, log.intact_offset) <= log.log_end_offset for log in s.replicas
+    )
+
+
+# ---------------------------------------------------------------------------------------------------------- the theorem
+
+
+def while_clean(invariant: Callable[[State], bool]) -> Callable[[State], bool]:
+    """An invariant that need hold only until the first unclean election."""
+
+    @wraps(invariant)
+    def holds_while_clean(s: State) -> bool:
+        return not are_elections_clean(s) or invariant(s)
+
+    return holds_while_clean
+
+
+def for_clean_steps(step_property: Callable[[State, State], bool]) -> Callable[[State, State], bool]:
+    """A step property that need hold only before the first unclean election."""
+
+    @wraps(step_property)
+    def holds_while_clean(before: State, after: State) -> bool:
+        return not are_elections_clean(after) or step_property(before, after)
+
+    return holds_while_clean
+
+
+CONJUNCTS = (
+    *acknowledged_records.OF_ANY_ELECTIONS,
+    new_partitions_have_no_leader,
+    offsets_are_within_logs,
+    prefixes_are_of_the_epoch_log,
+    fetches_of_this_session_are_current,
+    followers_keep_what_is_counted,
+    diverging_responses_cut_the_log,
+    diverging_followers_truncate,
+    *map(while_clean, acknowledged_records.OF_CLEAN_ELECTIONS),
+    while_clean(enough_can_be_elected),
+    while_clean(prefixes_lack_only_acknowledged_records),
+    whole_properties.only_acknowledged_records_are_removed,
+)
+CONSEQUENCES = (
+    *acknowledged_records.LEMMAS_OF_ANY_ELECTIONS,
+    properties.follower_prefix,
+    *map(while_clean, acknowledged_records.LEMMAS_OF_CLEAN_ELECTIONS),
+    while_clean(whole_properties.leader_completeness),
+    whole_properties.isr_has_what_leaders_expose,
+    whole_properties.no_acknowledged_record_lost,
+    whole_properties.exposed_records_are_acknowledged,
+    whole_properties.logs_agree_below_high_watermark,
+    while_clean(properties.replication_quorum_covers_election_quorum),
+)
+STEP_LEMMAS = (*acknowledged_records.STEP_LEMMAS, for_clean_steps(whole_properties.acknowledged_records_are_final))
+STEP_PROPERTIES = (
+    properties.high_watermark_never_regresses,
+    properties.small_isrs_commit_nothing,
+    properties.outdated_fetches_are_refused,
+    properties.outdated_isr_changes_are_refused,
+    for_clean_steps(acknowledged_records.refines_log_order),
+)
+UPDATES: dict[Callable[..., bool], Callable[..., None]] = {
+    **history_variables.UPDATES,
+    unclean_election.leader_advance_high_watermark: history_variables.note_acknowledgement,
+    protocol.follower_take_response: note_response,
+    reassignment.controller_create_partition: note_election,
+    reassignment.controller_add_replica: history_variables.note_blocked_records,
+    reassignment.controller_reassign: note_election,
+    reassignment.controller_alter_partition_and_complete: note_election,
+    reassignment.broker_restart_uncleanly_and_complete: note_restart_and_election,
+    reassignment.broker_delete_replica: note_dropped_records,
+    gaps.follower_truncate_in_gap: note_dropped_records,
+}
+
+SPEC = replace(whole_protocol.SPEC, history_variables=HistoryVariables(State, UPDATES))

@@ -1,0 +1,262 @@
+"""The properties of `whole_replication`, the states that must be reachable, and the mapping to `log.log_order`.
+
+Source: KIP-966; Vanlightly's prose on the correctness of Kafka replication (leader candidate completeness, replication
+quorum superset, unclean exclusion); Gustafson's published specs for the log properties.
+Left out: liveness, such as an ISR that grows again, or a record that is acknowledged in the end.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from logproof.specs.language import NONE, contains, count, is_subset
+from logproof.specs.replication.replica_log import same_entry
+from logproof.specs.replication.whole_replication import state
+from logproof.specs.replication.whole_replication.state import LOG_SIZE, MIN_INSYNC_REPLICAS, REPLICAS, State
+
+if TYPE_CHECKING:
+    from logproof.specs.log import log_order
+
+
+def is_electable(s: State, replica: int) -> bool:
+    """Whether a replica is in the controller's ISR or ELR, and may become leader, now or when its broker is back."""
+    return contains(state.current(s).isr | s.controller.elr, replica)
+
+
+def leader_completeness(s: State) -> bool:
+    """REP-1: every replica that can be elected cleanly has every acknowledged record."""
+    return all(
+        state.holds(s.replicas[r], offset, s.acknowledged[offset])
+        for offset in range(LOG_SIZE)
+        if s.acknowledged[offset] != NONE
+        for r in range(REPLICAS)
+        if is_electable(s, r)
+    )
+
+
+def no_acknowledged_record_lost(s: State) -> bool:
+    """REP-6.loss: if fewer than min.insync.replicas restarts lost records, some log has each acknowledged record."""
+    return s.lossy_restarts >= MIN_INSYNC_REPLICAS or all(
+        s.acknowledged[offset] == NONE
+        or any(state.holds(s.replicas[r], offset, s.acknowledged[offset]) for r in range(REPLICAS))
+        for offset in range(LOG_SIZE)
+    )
+
+
+def exposed_records_are_acknowledged(s: State) -> bool:
+    """REP-2.safe: every record below a leader's high watermark is acknowledged, so all leaders show the same."""
+    return all(
+        state.holds(s.replicas[leader], offset, s.acknowledged[offset])
+        for leader in range(REPLICAS)
+        if state.leads(s, leader)
+        for offset in range(s.replicas[leader].high_watermark)
+    )
+
+
+def isr_has_what_leaders_expose(s: State) -> bool:
+    """REP-3: if a broker believes that it leads, the controller's ISR has every record below its high watermark."""
+    return all(
+        state.holds(s.replicas[r], offset, s.replicas[leader].entries[offset].id)
+        for leader in range(REPLICAS)
+        if state.leads(s, leader)
+        for r in range(REPLICAS)
+        if contains(state.current(s).isr, r)
+        for offset in range(s.replicas[leader].high_watermark)
+    )
+
+
+def logs_agree_below_high_watermark(s: State) -> bool:
+    """LOG-3.agree: two replicas agree on every record that is below both of their high watermarks."""
+    return all(
+        same_entry(s.replicas[a], s.replicas[b], offset)
+        for a in range(REPLICAS)
+        for b in range(REPLICAS)
+        if a != b
+        for offset in range(min(s.replicas[a].high_watermark, s.replicas[b].high_watermark))
+    )
+
+
+def logs_start_below_high_watermark(s: State) -> bool:
+    """LOG-7.bound: the log start offset of a replica is at most its high watermark."""
+    return all(log.log_start_offset <= log.high_watermark for log in s.replicas)
+
+
+def log_matching(s: State) -> bool:
+    """LOG-3.epoch: if two replicas have records of the same epoch at an offset, their logs are equal up to there.
+
+    It is enough that they have the same record there and just before, since the rule then applies to that offset.
+    """
+    return all(
+        same_entry(s.replicas[a], s.replicas[b], offset)
+        and same_entry(s.replicas[a], s.replicas[b], max(offset - 1, 0))
+        for a in range(REPLICAS)
+        for b in range(REPLICAS)
+        if a != b
+        for offset in range(min(s.replicas[a].log_end_offset, s.replicas[b].log_end_offset))
+        if s.replicas[a].entries[offset].epoch == s.replicas[b].entries[offset].epoch
+    )
+
+
+def epochs_never_decrease(s: State) -> bool:
+    """LOG-3: leader epochs never decrease along a log. Every lookup of where two logs part relies on this."""
+    return all(
+        s.replicas[r].entries[offset - 1].epoch <= s.replicas[r].entries[offset].epoch
+        for r in range(REPLICAS)
+        for offset in range(1, s.replicas[r].log_end_offset)
+    )
+
+
+def follower_prefix(s: State) -> bool:
+    """REP-4: a follower's log equals the leader's up to the offset that the leader has recorded for it."""
+    return all(
+        same_entry(s.replicas[leader], s.replicas[follower], offset)
+        for leader in range(REPLICAS)
+        if state.leads(s, leader)
+        for follower in range(REPLICAS)
+        if state.view(s, follower).leader_epoch == state.view(s, leader).leader_epoch
+        and s.replicas[leader].followers[follower].broker_epoch == s.replicas[follower].broker_epoch
+        for offset in range(s.replicas[leader].followers[follower].log_end_offset)
+    )
+
+
+def replication_quorum_covers_election_quorum(s: State) -> bool:
+    """REP-6.commit: a leader that is up to date, and may commit, waits for every replica that can be elected.
+
+    It may commit while the ISR that it knows has at least min.insync.replicas members. With a smaller ISR, the ELR may
+    hold a replica that is not in the maximal ISR, and leaders don't know the ELR.
+    """
+    return all(
+        is_subset(state.current(s).isr | s.controller.elr, state.maximal_isr(s, leader))
+        for leader in range(REPLICAS)
+        if state.leads(s, leader)
+        and state.view(s, leader).leader_epoch == state.current(s).leader_epoch
+        and count(state.view(s, leader).isr) >= MIN_INSYNC_REPLICAS
+    )
+
+
+def isr_and_elr_are_valid(s: State) -> bool:
+    """REP-6: ISR and ELR have no common member, and the ELR is empty while the ISR has min.insync.replicas members."""
+    return state.current(s).isr & s.controller.elr == 0 and (
+        s.controller.elr == 0 or count(state.current(s).isr) < MIN_INSYNC_REPLICAS
+    )
+
+
+def isr_is_unfenced(s: State) -> bool:
+    """REP-5.fenced: no fenced replica is in the ISR, so any member that is elected is available."""
+    return state.current(s).isr & s.controller.fenced == 0
+
+
+def leader_is_in_isr(s: State) -> bool:
+    """REP-1: the controller's leader, if there is one, is in its ISR."""
+    return state.current(s).leader == NONE or contains(state.current(s).isr, state.current(s).leader)
+
+
+def one_leader_per_epoch(s: State) -> bool:
+    """REP-7: no two brokers believe that they lead in the same epoch."""
+    return all(
+        state.view(s, a).leader_epoch != state.view(s, b).leader_epoch
+        for a in range(REPLICAS)
+        if state.leads(s, a)
+        for b in range(REPLICAS)
+        if b != a and state.leads(s, b)
+    )
+
+
+def high_watermark_never_regresses(before: State, after: State) -> bool:
+    """REP-2.forward: the high watermark of a leader does not go back within an epoch."""
+    return all(
+        after.replicas[r].high_watermark >= before.replicas[r].high_watermark
+        for r in range(REPLICAS)
+        if state.leads(before, r)
+        and state.leads(after, r)
+        and state.view(before, r).leader_epoch == state.view(after, r).leader_epoch
+    )
+
+
+def small_isrs_commit_nothing(before: State, after: State) -> bool:
+    """REP-6.commit: a leader whose ISR is too small commits nothing, and appends only records with acks=1."""
+    return all(
+        after.replicas[r].high_watermark <= log.high_watermark
+        and (state.ACKS_1 == 1 or after.replicas[r].log_end_offset <= log.log_end_offset)
+        for r, log in enumerate(before.replicas)
+        if state.leads(before, r) and count(state.view(before, r).isr) < MIN_INSYNC_REPLICAS
+    )
+
+
+def outdated_fetches_are_refused(before: State, after: State) -> bool:
+    """REP-5.leader: a fetch is served only if a broker leads in the leader epoch of the fetch."""
+    return all(
+        any(
+            state.leads(before, r) and state.view(before, r).leader_epoch == fetch.leader_epoch for r in range(REPLICAS)
+        )
+        for follower, fetch in enumerate(before.fetches)
+        if fetch.stage in (state.REQUEST, state.PARKED)
+        if after.fetches[follower].stage not in (fetch.stage, state.NOTHING)
+    )
+
+
+def outdated_isr_changes_are_refused(before: State, after: State) -> bool:
+    """REP-5.isr: the controller accepts a change only at its partition epoch, and at a new member's broker epoch."""
+    return all(
+        request.partition_epoch == before.controller.partition_epoch
+        and all(
+            before.replicas[r].broker_epoch == request.broker_epoch
+            for r in range(REPLICAS)
+            if contains(request.isr & ~state.current(before).isr, r)
+        )
+        for leader, request in enumerate(before.requests)
+        if request.stage == state.REQUEST and after.requests[leader].stage == state.ACCEPTED
+    )
+
+
+def acknowledged_records_are_final(before: State, after: State) -> bool:
+    """LOG-1.final: the acknowledged record at an offset never changes."""
+    return all(
+        before.acknowledged[offset] == NONE or after.acknowledged[offset] == before.acknowledged[offset]
+        for offset in range(LOG_SIZE)
+    )
+
+
+# ------------------------------------------------------------------------------------------------- what must be met
+
+
+def record_is_acknowledged(s: State) -> bool:
+    """The high watermark of a leader has advanced."""
+    return s.acknowledged[0] != NONE
+
+
+def zombie_leader(s: State) -> bool:
+    """Two brokers believe at the same time that they are the leader."""
+    return any(state.leads(s, a) and state.leads(s, b) for a in range(REPLICAS) for b in range(REPLICAS) if a != b)
+
+
+def log_diverges(s: State) -> bool:
+    """A leader has told a follower that their logs diverge."""
+    return any(s.fetches[r].stage == state.DIVERGING for r in range(REPLICAS))
+
+
+def isr_is_empty(s: State) -> bool:
+    """The controller has fenced the last member of the ISR."""
+    return state.current(s).isr == 0
+
+
+def replica_is_in_elr(s: State) -> bool:
+    """A replica has left the ISR, but is known to have all acknowledged records."""
+    return s.controller.elr != 0
+
+
+def isr_change_is_refused(s: State) -> bool:
+    """The controller has refused a leader's request to add a member to the ISR."""
+    return any(s.requests[r].stage == state.REFUSED for r in range(REPLICAS))
+
+
+# ------------------------------------------------------------------------------------------------------ seen from above
+
+
+def committed_log(s: State, log: log_order.State) -> None:
+    """LOG-1.final, LOG-2.total: at each offset, users see the record that was acknowledged there."""
+    log.produced = s.next_record_id
+    for offset in range(LOG_SIZE):
+        log.committed[offset] = s.acknowledged[offset]
+        if s.acknowledged[offset] != NONE:
+            log.high_watermark = offset + 1

@@ -1,0 +1,307 @@
+"""The state of `whole_replication`: the metadata log, the brokers, their messages, and functions that read them.
+
+A broker's view of the partition is the record of the controller's metadata log that it has read last. Each replica has
+at most one fetch and one AlterPartition request in flight, like the fetcher threads and the AlterPartition manager of
+Apache Kafka. An older fetch that a newer one overtakes would be refused by its fetch session (KIP-227), so it counts as
+lost.
+
+Source: KIP-966 (eligible leader replicas), KIP-903 (broker epochs in fetches), KIP-497 (AlterPartition), KIP-595
+(diverging epochs in fetch responses); kafka.cluster.Partition, kafka.cluster.Replica and
+org.apache.kafka.controller.ReplicationControlManager of Apache Kafka; Vanlightly's published spec of KIP-966 in TLA+.
+Left out: the broker to which a fetch is sent. The fetch has a leader epoch, in which at most one broker is the leader.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from logproof.specs.catalogue.action_clauses import upholds
+from logproof.specs.language import NONE, Array, Id, Int, Maybe, Nested, Record, SetOf, bound, insert
+from logproof.specs.replication.replica_log import Log
+from logproof.specs.replication.whole_replication import ablations
+
+REPLICAS = bound("replicas", 2, low=1, high=5, doc="replicas of the partition")
+LOG_SIZE = bound("log_size", 1, low=1, high=6, doc="records that fit a log")
+MAX_RECORDS = bound("max_records", 1, low=1, high=6, doc="records ever written")
+MAX_LEADER_EPOCH = bound("max_leader_epoch", 2, low=0, high=6, doc="the last leader epoch; the first is 0")
+MAX_PARTITION_EPOCH = bound("max_partition_epoch", 4, low=1, high=14, doc="the last partition epoch; the first is 0")
+MIN_INSYNC_REPLICAS = bound("min_insync_replicas", 1, low=1, high=5, doc="min.insync.replicas of the topic")
+MAX_FENCES = bound("max_fences", 2, low=0, high=6, doc="how often the controller fences a broker")
+MAX_LOSSY_RESTARTS = bound("max_lossy_restarts", 1, low=0, high=3, doc="unclean restarts, which may lose records")
+MAX_CLEAN_RESTARTS = bound("max_clean_restarts", 1, low=0, high=3, doc="clean restarts, which lose nothing")
+MAX_REASSIGNMENTS = bound(
+    "max_reassignments", 1, low=0, high=3, doc="reassignments that remove a follower and add it again, empty"
+)
+FETCH_SIZE = bound("fetch_size", 1, low=1, high=6, doc="records that fit a fetch response")
+PARKED_FETCHES = bound("parked_fetches", 0, low=0, high=1, doc="1 if a leader holds back fetches until it has news")
+ACKS_1 = bound("acks_1", 0, low=0, high=1, doc="1 if there are also producers that don't wait for the ISR")
+
+REPLICA = Id("replica", REPLICAS)
+EPOCH = Int(0, MAX_LEADER_EPOCH)
+PARTITION_EPOCH = Int(0, MAX_PARTITION_EPOCH)
+BROKER_EPOCH = Int(0, MAX_LOSSY_RESTARTS + MAX_CLEAN_RESTARTS)
+OFFSET = Int(0, LOG_SIZE)
+RECORD = Int(0, MAX_RECORDS - 1)
+
+# The stages of a fetch and of an AlterPartition request. Both begin with NOTHING and REQUEST.
+NOTHING: Final = 0
+REQUEST: Final = 1
+"""A fetch or an AlterPartition request that its receiver has not handled yet."""
+RESPONSE: Final = 2
+"""A fetch response with the leader's high watermark, and records if there are any."""
+DIVERGING: Final = 3
+"""A fetch response that tells the follower to truncate: the logs diverge at `end_offset` or before it."""
+PARKED: Final = 4
+"""A fetch at the end of the leader's log, which the leader has counted and not responded to yet."""
+OUT_OF_RANGE: Final = 5
+"""A fetch response that tells the follower to start over at `end_offset`, where the leader's log starts."""
+DIVERGING_IN_GAP: Final = 6
+"""As DIVERGING, from a leader that no longer knows exactly where the logs diverge. Its log ends at `end_offset`."""
+RESPONSE_WITH_GAP: Final = 7
+"""As RESPONSE, from a part of the log that compaction has thinned out. Only `gaps` has these three stages."""
+STAGES: Final = (
+    "NOTHING", "REQUEST", "RESPONSE", "DIVERGING", "PARKED", "OUT_OF_RANGE", "DIVERGING_IN_GAP", "RESPONSE_WITH_GAP",
+)  # fmt: skip
+ACCEPTED: Final = 2
+"""An accepted AlterPartition request. The leader learns of it from the response or from the metadata log."""
+REFUSED: Final = 3
+"""An AlterPartition request that was refused because a member is not eligible. The response is in flight."""
+
+
+class Entry(Record):
+    """A record in a log. Past the end of the log all fields are 0.
+
+    The id distinguishes records for the properties; the protocol does not use it.
+    """
+
+    id = RECORD
+    epoch = EPOCH
+
+
+class Follower(Record):
+    """What a leader knows of a follower: where it fetched last in this leader epoch, and with which broker epoch."""
+
+    log_end_offset = Maybe(OFFSET)
+    broker_epoch = BROKER_EPOCH
+
+
+class Replica(Record):
+    """A broker and its replica. `partition_epoch` is the last record of the metadata log that the broker has read.
+
+    `epoch_start_offset` is the log end offset at which a leader's epoch began; 0 for other replicas.
+    The replica has no record below `log_start_offset`, and may lack any below `intact_offset`. `entries` keeps them all
+    the same, so that the properties can speak of them. Only the actions of `gaps` raise these two offsets.
+    """
+
+    entries = Array(Entry, LOG_SIZE)
+    log_end_offset = OFFSET
+    high_watermark = OFFSET
+    broker_epoch = BROKER_EPOCH
+    partition_epoch = PARTITION_EPOCH
+    epoch_start_offset = OFFSET
+    followers = Array(Follower, REPLICA)
+    log_start_offset = OFFSET
+    intact_offset = OFFSET
+
+
+class Fetch(Record):
+    """A follower's fetch. In a request, `offset` is its log end offset and `epoch` the epoch of its last record.
+
+    In a response, `entries` has the records from `offset` on, and `end_offset` is the leader's high watermark. If the
+    logs diverge, `epoch` is the leader's largest epoch that is not above the requested one, and `end_offset` is where
+    this epoch ends.
+    """
+
+    stage = Int(NOTHING, RESPONSE_WITH_GAP, names=STAGES)
+    leader_epoch = EPOCH
+    broker_epoch = BROKER_EPOCH
+    offset = OFFSET
+    epoch = Maybe(EPOCH)
+    end_offset = OFFSET
+    entry_count = Int(0, FETCH_SIZE)
+    entries = Array(Entry, FETCH_SIZE)
+
+
+class AlterPartition(Record):
+    """A leader's request to change the ISR. `broker_epoch` is that of the new member, if there is one."""
+
+    stage = Int(NOTHING, REFUSED, names=("NOTHING", "REQUEST", "ACCEPTED", "REFUSED"))
+    isr = SetOf(REPLICA)
+    partition_epoch = PARTITION_EPOCH
+    leader_epoch = EPOCH
+    broker_epoch = BROKER_EPOCH
+
+
+class Partition(Record):
+    """A record of the metadata log: the state of the partition from one partition epoch on.
+
+    The ELR is left out, because brokers don't use it.
+    """
+
+    leader = Maybe(REPLICA)
+    leader_epoch = Maybe(EPOCH)
+    isr = SetOf(REPLICA)
+
+
+class Controller(Record):
+    """What the controller knows besides its metadata log. It also knows the broker epochs, which the brokers hold."""
+
+    partition_epoch = PARTITION_EPOCH
+    elr = SetOf(REPLICA)
+    fenced = SetOf(REPLICA)
+
+
+class State(Record):
+    """The partition. A record of `metadata`, indexed by partition epoch, is cleared when every broker has read past it.
+
+    `acknowledged[offset]` is the record that was acknowledged last at this offset. Only the properties use it.
+    """
+
+    replicas = Array(Replica, REPLICA)
+    fetches = Array(Fetch, REPLICA)
+    requests = Array(AlterPartition, REPLICA)
+    controller = Nested(Controller)
+    metadata = Array(Partition, MAX_PARTITION_EPOCH + 1)
+    next_record_id = Int(0, MAX_RECORDS)
+    acknowledged = Array(Maybe(RECORD), LOG_SIZE)
+    fences = Int(0, MAX_FENCES)
+    lossy_restarts = Int(0, MAX_LOSSY_RESTARTS)
+    reassignments = Int(0, MAX_REASSIGNMENTS)
+
+
+@upholds("REP-1")
+def initial(s: State) -> None:
+    """A new partition: the logs are empty, there is no leader yet, and all replicas are in the ISR."""
+    for r in range(REPLICAS):
+        s.metadata[0].isr = insert(s.metadata[0].isr, r)
+
+
+# ------------------------------------------------------------------------------------------------------- who knows what
+
+
+def current(s: State) -> Partition:
+    """The partition as the controller knows it, which is its true state."""
+    return s.metadata[s.controller.partition_epoch]
+
+
+def view(s: State, replica: int) -> Partition:
+    """The partition as a broker knows it."""
+    return s.metadata[s.replicas[replica].partition_epoch]
+
+
+def leads(s: State, replica: int) -> bool:
+    """Whether a broker believes that it is the leader. It may be the true leader or a zombie."""
+    return view(s, replica).leader == replica
+
+
+def follows(s: State, replica: int) -> bool:
+    """Whether a broker knows a leader other than itself."""
+    return view(s, replica).leader != NONE and view(s, replica).leader != replica
+
+
+def request_isr(s: State, leader: int, isr: int, broker_epoch: int) -> None:
+    """Send an AlterPartition request that is based on the metadata that the leader has read."""
+    request = s.requests[leader]
+    request.stage = REQUEST
+    request.isr = isr
+    request.partition_epoch = s.replicas[leader].partition_epoch
+    request.leader_epoch = view(s, leader).leader_epoch
+    request.broker_epoch = broker_epoch
+
+
+def awaits_controller(s: State, leader: int) -> bool:
+    """Whether a leader waits for a response to its request: it has read no newer record of the partition since."""
+    request = s.requests[leader]
+    return request.stage != NOTHING and request.partition_epoch == s.replicas[leader].partition_epoch
+
+
+def maximal_isr(s: State, leader: int) -> int:
+    """KIP-497: the ISR that the leader knows and, while a request is pending, also the members of the requested ISR."""
+    if awaits_controller(s, leader) and not ablations.HIGH_WATERMARK_OVER_CURRENT_ISR:
+        return view(s, leader).isr | s.requests[leader].isr
+    return view(s, leader).isr
+
+
+# ------------------------------------------------------------------------------------------------------------- the logs
+
+
+def truncate(log: Replica, end_offset: int) -> None:
+    """Remove all records from an offset on, and lower the other offsets of the log if necessary."""
+    for offset in range(LOG_SIZE):
+        if offset >= end_offset:
+            log.entries[offset].id = 0
+            log.entries[offset].epoch = 0
+    log.log_end_offset = min(log.log_end_offset, end_offset)
+    log.high_watermark = min(log.high_watermark, log.log_end_offset)
+    log.log_start_offset = min(log.log_start_offset, log.log_end_offset)
+    log.intact_offset = min(log.intact_offset, log.log_end_offset)
+
+
+def holds(log: Log, offset: int, record: int) -> bool:
+    """Whether a log has a given record at an offset."""
+    return bool(offset < log.log_end_offset and log.entries[offset].id == record)
+
+
+# --------------------------------------------------------------------------------------------------- what is forgotten
+
+
+def drop_fetch(fetch: Fetch) -> None:
+    """Clear a fetch that is no longer in flight."""
+    fetch.stage = NOTHING
+    fetch.leader_epoch = 0
+    fetch.broker_epoch = 0
+    fetch.offset = 0
+    fetch.epoch = NONE
+    fetch.end_offset = 0
+    fetch.entry_count = 0
+    for k in range(FETCH_SIZE):
+        fetch.entries[k].id = 0
+        fetch.entries[k].epoch = 0
+
+
+def drop_request(request: AlterPartition) -> None:
+    """Clear an AlterPartition request that is no longer in flight."""
+    request.stage = NOTHING
+    request.isr = 0
+    request.partition_epoch = 0
+    request.leader_epoch = 0
+    request.broker_epoch = 0
+
+
+def drop_answered_request(s: State, replica: int) -> None:
+    """Clear a request that the controller has responded to, if the broker has read newer metadata since."""
+    if s.requests[replica].stage != REQUEST and not awaits_controller(s, replica):
+        drop_request(s.requests[replica])
+
+
+def drop_read_metadata(s: State) -> None:
+    """Clear the records of the metadata log that every broker has read past."""
+    oldest = s.controller.partition_epoch
+    for r in range(REPLICAS):
+        oldest = min(oldest, s.replicas[r].partition_epoch)
+    for epoch in range(MAX_PARTITION_EPOCH + 1):
+        if epoch < oldest:
+            s.metadata[epoch].leader = NONE
+            s.metadata[epoch].leader_epoch = NONE
+            s.metadata[epoch].isr = 0
+
+
+def forget_followers(s: State, replica: int) -> None:
+    """Clear what a leader knows of its followers."""
+    for r in range(REPLICAS):
+        s.replicas[replica].followers[r].log_end_offset = NONE
+        s.replicas[replica].followers[r].broker_epoch = 0
+
+
+def reset_broker(s: State, replica: int) -> None:
+    """Set a broker to the state after a restart: it has read all metadata, and waits for no response.
+
+    Requests that it sent before may still arrive.
+    """
+    s.replicas[replica].partition_epoch = s.controller.partition_epoch
+    s.replicas[replica].epoch_start_offset = 0
+    forget_followers(s, replica)
+    drop_answered_request(s, replica)
+    if s.fetches[replica].stage != REQUEST:
+        drop_fetch(s.fetches[replica])
+    drop_read_metadata(s)
