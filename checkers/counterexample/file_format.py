@@ -65,6 +65,8 @@ class Counterexample:
     fault: str | None = None
     file: str = "counterexample"
     """The name of the file that it was read from, for messages."""
+    release: str = ""
+    """Set by the migration if only the spec of an earlier release has these steps. It is not saved."""
 
     @property
     def depth(self) -> int:

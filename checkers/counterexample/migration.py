@@ -9,8 +9,9 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Final
 
+from logproof.checkers.counterexample.earlier_editions import from_earlier_release
 from logproof.checkers.counterexample.file_format import Change, Counterexample, RecordedStep, changes
-from logproof.checkers.counterexample.offsets_migration import is_of_release_0_8, migrate_offsets
+from logproof.specs.catalogue import NAMES, OLD_NAMES, find_spec
 from logproof.specs.language import NONE
 
 LATER_BOUNDS: Final = {"fetch_size": 1, "parked_fetches": 0, "acks_1": 0}
@@ -21,43 +22,28 @@ REPLICAS_MAX: Final = 64
 """A file with more is refused later, for its bound."""
 LATER_BOUNDS_OF_TRANSACTIONS: Final = {"version": 2, "max_expirations": 0}
 """With these bounds, `transactions` is the spec that it was before it had them."""
-LATER_BOUNDS_OF_GROUPS: Final = {
-    "classic_group": {"new_leaders": 0},
-    "classic_group_offsets": {"new_leaders": 0},
-    "consumer_group": {"delays": 0},
-    "consumer_group_offsets": {"delays": 0},
-}
-"""With these bounds, the specs of groups are those that they were before they had them."""
 APPEND_BELOW_MIN_ISR: Final = "leader_append_with_acks_1"
-UNSAFE_GAP_ACTIONS: Final = frozenset({
-    "leader_answer_across_gap", "leader_answer_out_of_range", "leader_answer_diverging_in_gap", "follower_cross_gap",
-    "follower_truncate_into_gap",
-})  # fmt: skip
-"""The actions that `whole_replication` had up to release 0.8."""
-CHANGES_OF_REPLICAS: Final = frozenset({
-    "controller_create_partition", "controller_reassign", "controller_alter_partition_and_complete",
-    "broker_restart_uncleanly_and_complete",
-})  # fmt: skip
-TOO_FEW_REPLICAS: Final = "has_had_too_few_replicas"
 
 
 def migrate(counterexample: Counterexample) -> Counterexample:
-    """A stored counterexample in the terms of today's spec.
+    """A stored counterexample in the terms of today's spec."""
+    counterexample = with_later_layout(counterexample)
+    if counterexample.subject not in (*NAMES, *OLD_NAMES):
+        return counterexample
+    return from_earlier_release(counterexample, find_spec(counterexample.subject))
+
+
+def with_later_layout(counterexample: Counterexample) -> Counterexample:
+    """A counterexample after those changes up to release 0.8 that no spec declares.
 
     In `replication_messages`, a fetch response had room for one record, in its fields `id` and `epoch`, and a broker
     read one record of the metadata log at a time. A leader also appended while its ISR was below the minimum, as it now
     does only with acks=1.
     """
-    if later_bounds := LATER_BOUNDS_OF_GROUPS.get(counterexample.subject):
-        counterexample = replace(counterexample, bounds=later_bounds | dict(counterexample.bounds))
-    if is_of_release_0_8(counterexample.subject, counterexample.bounds):
-        return migrate_offsets(counterexample)
     if counterexample.subject == "transactions":
         return replace(counterexample, bounds=LATER_BOUNDS_OF_TRANSACTIONS | dict(counterexample.bounds))
     if counterexample.subject in ("isr_contract", "majority_contract"):
         return with_snapshots_and_voters(counterexample)
-    if counterexample.subject == "whole_replication":
-        return with_safe_gaps(with_eligible_replicas_noted(counterexample))
     if counterexample.subject != "replication_messages" or LATER_BOUNDS.keys() & counterexample.bounds.keys():
         return counterexample
     state = dict(counterexample.initial)
@@ -112,33 +98,6 @@ def fields_of_fetch(fetch: str, record: int, epoch: int) -> dict[str, int]:
     else:
         fields = {"epoch": NONE, "entry_count": 1, "entries[0].id": record, "entries[0].epoch": epoch}
     return {f"{fetch}.{name}": value for name, value in fields.items()}
-
-
-def with_safe_gaps(counterexample: Counterexample) -> Counterexample:
-    """A counterexample of `whole_replication`, for the spec that has all its actions."""
-    if any(step.action in UNSAFE_GAP_ACTIONS for step in counterexample.steps):
-        return replace(counterexample, subject="whole_replication_with_unsafe_gaps")
-    return counterexample
-
-
-def with_eligible_replicas_noted(counterexample: Counterexample) -> Counterexample:
-    """A counterexample of `whole_replication`, which now notes when too few replicas have become eligible."""
-    minimum = counterexample.bounds.get("min_insync_replicas", 0)
-
-    def has_too_few(state: Mapping[str, int]) -> bool:
-        isr = state.get(f"metadata[{state.get('controller.partition_epoch', 0)}].isr", 0)
-        return (isr | state.get("controller.elr", 0)).bit_count() < minimum
-
-    state = dict(counterexample.initial)
-    if has_too_few(state):
-        return replace(counterexample, initial=state | {TOO_FEW_REPLICAS: 1})
-    steps = list(counterexample.steps)
-    for number, step in enumerate(steps):
-        state |= {path: after for path, (_, after) in step.changed.items()}
-        if step.action in CHANGES_OF_REPLICAS and has_too_few(state):
-            steps[number] = RecordedStep(step.action, step.parameters, {**step.changed, TOO_FEW_REPLICAS: (0, 1)})
-            break
-    return replace(counterexample, steps=tuple(steps))
 
 
 def with_snapshots_and_voters(counterexample: Counterexample) -> Counterexample:

@@ -14,6 +14,7 @@ from logproof.checkers.counterexample.migration import migrate
 from logproof.checkers.host.load_spec import instantiate, load_spec, resolve_subject
 from logproof.checkers.results.verdict import Trace, TraceStep, UserError, Violated
 from logproof.specs.language import Record, SpecError
+from logproof.specs.language.editions import edition_of
 from logproof.specs.language.instance import Instance, Step
 from logproof.specs.language.properties import DEADLOCK, FAULTS, properties
 from logproof.specs.language.renamed_properties import current_property
@@ -25,7 +26,8 @@ def instance_of(counterexample: Counterexample) -> Instance:
     counterexample = migrate(counterexample)
     try:
         spec = load_spec(resolve_subject(counterexample.file, counterexample.subject))
-        instance = instantiate(spec, counterexample.bounds, counterexample.variant, counterexample.ablations)
+        edition = edition_of(spec, counterexample.release)
+        instance = instantiate(edition.spec, counterexample.bounds, counterexample.variant, counterexample.ablations)
         _ = instance.packing, instance.actions  # both are computed on demand, and may raise SpecError
     except (UserError, SpecError) as error:
         raise UserError(f"{counterexample.file}: {error}") from error

@@ -118,7 +118,7 @@ def instantiate(spec: Spec, bounds: Mapping[str, int], variant: str = FIXED, abl
         return instance
     # A variant holds `Ablation` objects. They are typed as bool, as `ablation` returns them, for specs to test them.
     all_ablations = (*instance.variant.ablations, *(cast("bool", declared[name]) for name in further))
-    return Instance(spec, instance.bounds, replace(instance.variant, ablations=all_ablations))
+    return Instance(instance.spec, instance.bounds, replace(instance.variant, ablations=all_ablations))
 
 
 def further_ablations(instance: Instance) -> tuple[str, ...]:

@@ -213,7 +213,7 @@ def json_head(instance: Instance, verdict: Verdict) -> dict[str, Any]:
         "spec": instance.spec.name,
         "variant": instance.variant.name,
         "ablation": "+".join(further_ablations(instance)) or None,
-        "bounds": instance.bounds,
+        "bounds": instance.spec.all_changes.with_old_bounds(instance.bounds),
         "verdict": verdict.verdict,
         "property": verdict.broken if isinstance(verdict, Violated) else None,
         "reason": verdict.reason if isinstance(verdict, Unknown) else None,

@@ -22,9 +22,9 @@ from logproof.reports.spec_description import (
 )
 from logproof.specs.catalogue import all_specs
 from logproof.specs.language import Bound, Spec, Variant
+from logproof.specs.language.changes import known_renames
 from logproof.specs.language.instance import variants
 from logproof.specs.language.properties import first_sentence, properties
-from logproof.specs.language.renamed_bounds import old_bounds
 from logproof.specs.language.renamed_properties import PROPERTIES
 
 
@@ -84,7 +84,7 @@ def format_bound(bound: Bound) -> str:
 
 def as_json(spec: Spec) -> dict[str, Any]:
     bounds = {bound.name: bound for bound in spec.bounds}
-    bounds |= {old: bounds[new] for old, new in old_bounds(bounds).items()}
+    bounds |= {old: bounds[new] for old, new in known_renames(spec.all_changes.renamed_bounds, bounds).items()}
     by_name = dict(properties(spec))
     by_old_name = {old: by_name[PROPERTIES[old]] for old in STILL_LISTED if PROPERTIES[old] in by_name}
     return {

@@ -9,11 +9,10 @@ from collections import Counter
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass, field, replace
 
-from logproof.api import instance_of
 from logproof.checkers.environment.choices import Choices, EveryPath
 from logproof.checkers.environment.recorded_files.calls import without_flushes
 from logproof.specs.language import Spec
-from logproof.specs.language.instance import FIXED
+from logproof.testing.earlier_classes import fitting_schedules, note_release, schedules_of
 from logproof.testing.notes import note
 from logproof.testing.program_in_step import Adapter, ProgramInStep
 from logproof.testing.schedule import Schedule
@@ -64,7 +63,20 @@ def assert_in_step(
 
     """
     __tracebackhide__ = True
-    schedule = Schedule(instance_of(spec, FIXED, ablations, bounds), actions)
+    errors = []
+    for schedule in fitting_schedules(schedules_of(spec, actions, ablations, bounds), adapter):
+        try:
+            tried = _try_all_lengths(schedule, adapter, length)
+        except Exception as error:  # noqa: BLE001 - raised below, unless the class is in step with an earlier release
+            errors.append(error)
+        else:
+            note_release(schedule, adapter)
+            return tried
+    raise errors[0]
+
+
+def _try_all_lengths(schedule: Schedule, adapter: Adapter, length: int) -> Programs:
+    __tracebackhide__ = True
     first = ProgramInStep(schedule, adapter)  # it is refused here if it lacks something
     first.end()
 
@@ -73,8 +85,7 @@ def assert_in_step(
     for steps in range(1, length + 1):
         tried = _try_programs(schedule, adapter, steps)
 
-    impossible = schedule.instance.impossible
-    never_taken = [name for name in first.actions if name not in tried.steps and name not in impossible]
+    never_taken = [name for name in first.actions if name not in tried.steps and name not in schedule.impossible]
     if never_taken:
         advice = "ask for longer ones, or name the other actions with actions=(...)"
         raise AssertionError(f"no verdict: no program of {length} steps takes {', '.join(never_taken)}; {advice}")
@@ -100,7 +111,7 @@ def _try_programs(schedule: Schedule, adapter: Adapter, steps: int) -> Programs:
         finally:
             program.end()
         for taken in program.steps:
-            (refusal_counts if taken.was_refused else action_counts)[taken.move.step.action] += 1
+            (refusal_counts if taken.was_refused else action_counts)[taken.move.method] += 1
         return None
 
     paths = EveryPath(run_program, PROGRAMS_MAX)

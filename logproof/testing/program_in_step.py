@@ -75,8 +75,7 @@ class ProgramInStep:
         """The methods whose results were awaited; "" stands for the adapter itself."""
         try:
             self.object = self._call("", adapter)
-            hidden = getattr(self.object, "hidden_actions", ())
-            self._hidden = (hidden,) if isinstance(hidden, str) else tuple(hidden)
+            self._hidden = (*hidden_actions_of(self.object), *schedule.since.hidden_actions)
             self._refusal: Any = getattr(self.object, "refuses_with", UNDECLARED)
             self.actions = tuple(name for name in schedule.actions if name not in self._hidden)
             """The actions whose methods are called."""
@@ -183,7 +182,7 @@ class ProgramInStep:
         __tracebackhide__ = True
         errors = self._refusing_errors
         try:
-            result = self._call(move.step.action, getattr(self.object, move.step.action), **move.arguments)
+            result = self._call(move.method, getattr(self.object, move.method), **move.arguments)
         except errors:
             return True
         return type(result) is type(self._refusal) and not errors and bool(result == self._refusal)
@@ -217,7 +216,7 @@ class ProgramInStep:
         if not isinstance(actual, dict) or not actual:
             raise UserError(f"{name_of(self._adapter)}.state() returned {actual!r}, but must return a dict of fields")
         differences = []
-        for name, value in actual.items():
+        for name, value in self._schedule.instance.spec.all_changes.current_state(actual).items():
             shape = struct_of(state).by_name.get(name)
             if shape is None:
                 known = ", ".join(struct_of(state).by_name)
@@ -256,7 +255,7 @@ class ProgramInStep:
         head = f"{'async ' if self._awaited else ''}def test_found_by_logproof():"
         lines = ["", head, f"    system = {await_prefix['']}{name_of(self._adapter)}()"]
         for number, (call, move, was_refused) in enumerate(self.steps, start=1):
-            statement = f"{await_prefix[move.step.action]}system.{call}"
+            statement = f"{await_prefix[move.method]}system.{call}"
             if was_refused and self._refusing_errors:
                 lines += ["    with pytest.raises(system.refuses_with):", f"        {statement}"]
             elif was_refused:
@@ -265,6 +264,11 @@ class ProgramInStep:
                 keeps_result = number == len(self.steps) and last_line.startswith("    assert result")
                 lines.append(f"    {'result = ' if keeps_result else ''}{statement}")
         return "\n".join([*lines, *filter(None, [last_line]), ""])
+
+
+def hidden_actions_of(system: object) -> tuple[str, ...]:
+    hidden = getattr(system, "hidden_actions", ())
+    return (hidden,) if isinstance(hidden, str) else tuple(hidden)
 
 
 def name_of(adapter: Adapter) -> str:

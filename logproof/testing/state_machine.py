@@ -3,17 +3,17 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
+from functools import cache
 from typing import Any, cast
 
 from hypothesis import Phase, settings, strategies
 from hypothesis.stateful import RuleBasedStateMachine, precondition, rule
 
-from logproof.api import instance_of
 from logproof.specs.language import Spec
-from logproof.specs.language.instance import FIXED
+from logproof.testing.earlier_classes import fitting_schedules, note_release, schedules_of
 from logproof.testing.notes import note, note_missing
 from logproof.testing.program_in_step import Adapter, ProgramInStep, name_of
-from logproof.testing.schedule import Schedule
+from logproof.testing.schedule import Move, Schedule
 
 PHASES = [phase for phase in Phase if phase is not Phase.explain]
 """Hypothesis need not explain a failure by lines of code: the program explains it."""
@@ -22,11 +22,14 @@ PHASES = [phase for phase in Phase if phase is not Phase.explain]
 class StateMachine(RuleBasedStateMachine):
     """A program of a class and a spec in step, whose steps Hypothesis chooses."""
 
-    schedule: Schedule
+    find_schedule: Callable[[], Schedule]
+    """Called only when a test runs, since it may have to make an object."""
     adapter: Adapter
 
     def __init__(self) -> None:
         super().__init__()
+        self.schedule = self.find_schedule()
+        note_release(self.schedule, self.adapter)
         self.program = ProgramInStep(self.schedule, self.adapter)
         if self.program.note:
             note(self.program.note)
@@ -36,8 +39,12 @@ class StateMachine(RuleBasedStateMachine):
 
     def bindings(self, action: str) -> list[dict[str, int]]:
         """The parameters with which an action is on offer, as far as they agree with those drawn."""
-        enabled = (dict(move.step.parameters) for move in self.program.offers.values() if move.step.action == action)
+        enabled = (self._binding(move) for move in self.program.offers.values() if move.method == action)
         return [binding for binding in enabled if self.drawn.items() <= binding.items()]
+
+    def _binding(self, move: Move) -> dict[str, int]:
+        values = dict(move.step.parameters)
+        return {name: values[in_spec] for name, in_spec in self.schedule.parameters_of(move.method).items()}
 
     def take(self, action: str, parameters: dict[str, int]) -> None:
         """Take a step. Where the spec allows no further one, a new program begins."""
@@ -46,7 +53,7 @@ class StateMachine(RuleBasedStateMachine):
         calls = (
             call
             for call, move in self.program.offers.items()
-            if move.step.action == action and dict(move.step.parameters) == parameters
+            if move.method == action and self._binding(move) == parameters
         )
         self.program.take(next(calls))
         if not self.program.steps[-1].was_refused:
@@ -58,7 +65,7 @@ class StateMachine(RuleBasedStateMachine):
     def teardown(self) -> None:
         self.program.end()
         instance = self.schedule.instance
-        expected = (action for action in self.program.actions if action not in instance.impossible)
+        expected = (action for action in self.program.actions if action not in self.schedule.impossible)
         never_taken = (action for action in expected if action not in self.taken_actions)
         note_missing(f"actions of {instance.spec.name} that no program has taken", never_taken)
 
@@ -75,16 +82,23 @@ def state_machine(
     Hypothesis generates programs, shrinks one that fails, and retries it next time. Its settings are in
     `TestLog.settings`.
     """
-    schedule = Schedule(instance_of(spec, FIXED, ablations, bounds))
-    members: dict[str, Any] = {"schedule": schedule, "adapter": staticmethod(adapter), "__module__": __name__}
-    for action in schedule.instance.actions:
-        members[action.name] = make_rule(action.name, [name for name, _ in action.parameters])
+    schedules = schedules_of(spec, None, ablations, bounds)
+    find_schedule = cache(lambda: fitting_schedules(schedules, adapter)[0])
+    members: dict[str, Any] = {
+        "find_schedule": staticmethod(find_schedule),
+        "adapter": staticmethod(adapter),
+        "__module__": __name__,
+    }
+    calls = ((action, tuple(one.parameters_of(action))) for one in schedules for action in one.all_actions)
+    for action, parameters in dict.fromkeys(calls):
+        name = f"{action}_with_{'_'.join(parameters)}" if action in members else action
+        members[name] = make_rule(action, parameters)
     machine = cast("type[StateMachine]", type(f"{name_of(adapter)}Machine", (StateMachine,), members))
     machine.TestCase.settings = settings(machine.TestCase.settings, phases=PHASES)
     return machine
 
 
-def make_rule(action: str, parameters: list[str]) -> Callable[..., None]:
+def make_rule(action: str, parameters: tuple[str, ...]) -> Callable[..., None]:
     """The rule for an action. It can be chosen while the action is enabled."""
 
     def take(machine: StateMachine, **values: int) -> None:
@@ -92,7 +106,7 @@ def make_rule(action: str, parameters: list[str]) -> Callable[..., None]:
         machine.take(action, values)
 
     def is_enabled(machine: StateMachine) -> bool:
-        return bool(machine.bindings(action))
+        return any(tuple(binding) == parameters for binding in machine.bindings(action))
 
     take.__name__ = action
     arguments: dict[str, Any] = {name: draw_parameter(action, name) for name in parameters}

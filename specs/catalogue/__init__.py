@@ -76,13 +76,12 @@ MODULES = {
 }
 """The module of each spec below `logproof.specs`. The spec is its `SPEC`."""
 NAMES = tuple(MODULES)
-FOR_STORED_FILES = {"whole_replication_with_unsafe_gaps": "replication.whole_replication.unsafe_gaps"}
-"""The specs that only the counterexamples of earlier releases need. No list shows them."""
+OLD_NAMES = {"whole_replication_with_unsafe_gaps": "whole_replication"}
 
 
 def find_spec(name: str) -> Spec:
     """The spec with a name. Raises SpecError if there is none."""
-    module = MODULES.get(name) or FOR_STORED_FILES.get(name)
+    module = MODULES.get(OLD_NAMES.get(name, name))
     if module is None:
         choices = f"choose from {', '.join(NAMES)}, or name your own: path/to/file.py:NAME"
         raise SpecError(f"unknown spec {name!r}; {hint_for(name, NAMES, choices)}")

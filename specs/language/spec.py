@@ -11,6 +11,7 @@ from functools import cached_property
 from typing import Any, TypeVar
 
 from logproof.specs.language.arguments import FUNCTION, TEXT, Kind, check_arguments, instance_of, show
+from logproof.specs.language.changes import ChangesSince, combine
 from logproof.specs.language.constants import Ablation, Bound, Expect, Operand, SpecError
 from logproof.specs.language.elements import element_domains
 from logproof.specs.language.factory_names import name_apart
@@ -219,6 +220,8 @@ class Spec:
     """Further fields that only proofs have."""
     view: Callable[[Any], View] | None = field(default=None, kw_only=True)
     """What the picture of a counterexample shows of a state. Without it, the page has only the changed fields."""
+    changes: tuple[ChangesSince, ...] = field(default=(), kw_only=True)
+    """How an included spec has changed since earlier releases, the newest first."""
 
     def __post_init__(self) -> None:
         """Check the arguments, and give functions of the same factory different names."""
@@ -250,6 +253,7 @@ class Spec:
             "auxiliary_invariants": FUNCTION,
             "lemmas": FUNCTION,
             "step_lemmas": FUNCTION,
+            "changes": instance_of(ChangesSince, "a ChangesSince(...)"),
             "declared": Kind(
                 "what bound(...) or ablation(...) returned", lambda item: isinstance(item, Bound | Ablation)
             ),
@@ -313,6 +317,11 @@ class Spec:
             if not any(isinstance(constant, Bound) for constant in self.declared):
                 raise
             return UsedConstants(())
+
+    @cached_property
+    def all_changes(self) -> ChangesSince:
+        """The changes since the oldest release."""
+        return combine(self.changes)
 
     @property
     def records(self) -> tuple[type[Record], ...]:

@@ -19,7 +19,16 @@ Left out: what the modules of the single parts leave out.
 from __future__ import annotations
 
 from logproof.specs.language import Expect, Spec, Variant
-from logproof.specs.quorum import ablations, elections, properties, replication, snapshots, state, voter_changes
+from logproof.specs.quorum import (
+    ablations,
+    changes,
+    elections,
+    properties,
+    replication,
+    snapshots,
+    state,
+    voter_changes,
+)
 
 SPEC = Spec(
     name="quorum",
@@ -80,4 +89,5 @@ SPEC = Spec(
         ),
     ),
     columns="voters",
+    changes=(changes.SINCE_0_8,),
 )

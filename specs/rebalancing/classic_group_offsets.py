@@ -28,6 +28,7 @@ from logproof.specs.offsets.group_offsets import properties as offsets_propertie
 from logproof.specs.offsets.group_offsets import protocol as group_offsets
 from logproof.specs.rebalancing import changing_topics, committed_offsets
 from logproof.specs.rebalancing.classic import (
+    changes,
     consumers,
     coordinator,
     joining,
@@ -144,4 +145,5 @@ SPEC = Spec(
     defaults={"partitions": 1, "instances": 0, "max_disturbances": 0, "max_writes": 1, "max_faults": 0},
     columns="consumers",
     view=also_offsets(classic_view),
+    changes=changes.CHANGES,
 )

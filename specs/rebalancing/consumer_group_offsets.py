@@ -13,7 +13,7 @@ epoch. The coordinator accepts a commit only from a member that has had the part
     committed_offsets           rebalancing/: the handover of the partition, which both protocols share
     members, removal, offsets_  offsets/group/: `members`, `removal`, `coordinator` and `properties` of `group_offsets`
 
-The bound `commits` belongs to the simpler commits of `consumer_group`, and has no effect here.
+With `commits=1`, the spec also has the simpler commits of `consumer_group` (see `consumer.changes`).
 
 Source: as `specs.rebalancing.consumer` and `specs.offsets.group_offsets`.
 Left out: what these two specs leave out; liveness, which `consumer_group` has; the offsets of further partitions.
@@ -30,6 +30,7 @@ from logproof.specs.offsets.group_offsets import protocol as group_offsets
 from logproof.specs.rebalancing import committed_offsets
 from logproof.specs.rebalancing.committed_offsets import READING
 from logproof.specs.rebalancing.consumer import (
+    changes,
     consumers,
     group_log,
     main_properties,
@@ -144,4 +145,5 @@ SPEC = Spec(
     defaults={"commits": 0, "instances": 0, "max_disturbances": 0, "max_writes": 1, "max_faults": 0},
     columns="members",
     view=also_offsets(consumer_view),
+    changes=changes.CHANGES,
 )

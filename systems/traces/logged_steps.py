@@ -12,7 +12,6 @@ from logproof.checkers.results.verdict import UserError
 from logproof.specs.language import NONE
 from logproof.specs.language.instance import Instance
 from logproof.specs.language.nearest_names import hint_for
-from logproof.specs.language.renamed_bounds import current_state
 from logproof.specs.language.schema import MAX_INT, Path, Scalar
 from logproof.systems.traces.ids import Numbering, name_of
 from logproof.systems.traces.layout import Layout
@@ -131,7 +130,7 @@ class Translator:
             else:
                 values[name] = self._number(layout.scalar, logged, name)
         binding = tuple(values.values())
-        state = current_state(self.spec_name, line.state)
+        state = self.machine.changes.current_state(line.state)
         expected = list(self._expected((), self.machine.layout, state, "the state")) if state else []
         return LoggedStep(line, action.name, binding, None not in binding, arguments, expected)
 

@@ -156,6 +156,7 @@ class Machine:
         functions.replacements.update(replacements or {})
         self._functions = functions
         self.rules = functions.rules
+        self.changes = spec.all_changes
         self.layout = layout_of(spec.state, functions.bounds)
         self.initial = functions.action_of(spec.initial, functions.rebind(spec.initial), INITIAL)
         actions = (functions.action_of(source, functions.rebind(source)) for source in functions.declared_actions)

@@ -40,7 +40,6 @@ from logproof.checkers.host.cache_key import CacheKey, digest_of
 from logproof.checkers.host.files.atomic_write import is_replaceable, refuse_unwritable, temporary_file
 from logproof.checkers.results.verdict import UserError
 from logproof.specs.language.instance import Instance
-from logproof.specs.language.renamed_bounds import old_bounds
 
 FORMAT = "logproof-checkpoint"
 VERSION = 2
@@ -210,8 +209,8 @@ class Checkpoint:
         differences = set(self.cache_key.differences(saved))
         if not is_included(self.search.instance) or differences & ARGUMENT_PARTS:
             return False
-        bounds = self.search.instance.bounds
-        with_old_names = bounds | {old: bounds[new] for old, new in old_bounds(bounds).items()}
+        instance = self.search.instance
+        with_old_names = instance.spec.all_changes.with_old_bounds(instance.bounds)
         has_its_bounds = set(saved.parts["bounds"].split()) <= {f"{name}={n}" for name, n in with_old_names.items()}
         return has_its_bounds and bool(differences - READABLE_PARTS)
 

@@ -13,9 +13,9 @@ from typing import Any, Final, NamedTuple, cast
 import numpy as np
 
 from logproof.checkers.counterexample.conditions import find_guard
+from logproof.checkers.counterexample.earlier_editions import names_in_steps, rename_fields, rename_step
 from logproof.checkers.counterexample.faults import FAULT_ERRORS
 from logproof.checkers.counterexample.file_format import Change, changes, fields_of, read_integers, read_step
-from logproof.checkers.counterexample.offsets_migration import rename_in_step
 from logproof.checkers.counterexample.validation import TraceBuilder
 from logproof.checkers.history.logs.settings import Settings as HistorySettings
 from logproof.checkers.host.files.json_input import Node
@@ -36,8 +36,9 @@ from logproof.checkers.simulator.saved.settings import FETCH_SIZE_MAX, REPLICAS_
 from logproof.model.cluster.settings import Settings
 from logproof.specs.catalogue.followed import MAIN_SPECS
 from logproof.specs.language import Record, Spec, SpecError
+from logproof.specs.language.changes import ChangesSince, known_renames
+from logproof.specs.language.editions import editions_of
 from logproof.specs.language.instance import FIXED, Instance, Step, variants
-from logproof.specs.language.renamed_bounds import old_bounds
 from logproof.specs.language.schema import show_path
 from logproof.specs.log import partition_log
 from logproof.specs.offsets import consumer
@@ -46,7 +47,8 @@ from logproof.specs.quorum import protocol as quorum
 from logproof.specs.rebalancing import changing_topics, classic_group_offsets, consumer_group_offsets, share_partition
 from logproof.specs.rebalancing.classic import with_offsets as classic_group
 from logproof.specs.rebalancing.consumer import with_offsets as consumer_group
-from logproof.specs.replication.whole_replication import unsafe_gaps, whole_state
+from logproof.specs.replication.whole_replication import spec as whole_protocol
+from logproof.specs.replication.whole_replication import whole_state
 from logproof.specs.transactions import producer
 
 
@@ -74,7 +76,7 @@ SUBJECTS: Final[Mapping[str, Subject]] = {
     subject.spec.name: subject
     for subject in (
         Subject(
-            unsafe_gaps.SPEC,  # the main spec, and the actions that traces up to release 0.8 may have
+            whole_protocol.SPEC,
             tuple(whole_state.HISTORY),
             bounds_of(LARGEST_CLUSTER, REPLICAS_MAX, REPLICAS_MAX),
             later_bounds={"gaps": 1},
@@ -156,14 +158,34 @@ class CheckedTrace(NamedTuple):
 
 
 def check_saved_trace(node: Node) -> CheckedTrace:
-    """Let the spec take the steps of a saved trace, in plain Python. Raises UserError if it does not fit the spec."""
+    """Let the spec take the steps of a saved trace, in plain Python. Raises UserError if it does not fit the spec.
+
+    The trace of an earlier release gets the edition of the spec that takes most of its steps.
+    """
     fields = node.fields(("subject", "bounds", "initial", "steps"))
     if fields["subject"].text() not in SUBJECTS:
         fields["subject"].refuse(f"must be one of {', '.join(SUBJECTS)}")
     subject = SUBJECTS[fields["subject"].text()]
-    instance = read_instance(subject, fields["bounds"])
-    builder = TraceBuilder(node.file, instance)
-    initial_fields = read_integers(fields["initial"])
+    steps = tuple(map(read_step, fields["steps"].items()))
+    names = names_in_steps(steps, subject.spec) | set(fields["bounds"].mapping())
+    editions = list(editions_of(subject.spec))
+    fitting = [edition for edition in editions if edition.fits(names)] or editions[:1]
+    since = fitting[-1].changes
+    checked = []
+    for edition in fitting:
+        instance = read_instance(subject._replace(spec=edition.spec), fields["bounds"])
+        checked.append(take_saved_steps(fields, instance, subject.history, since))
+        if len(checked[-1].trace.steps) == len(steps):
+            break
+    return max(checked, key=lambda one: len(one.trace.steps))
+
+
+def take_saved_steps(
+    fields: Mapping[str, Node], instance: Instance, history: tuple[str, ...], since: ChangesSince
+) -> CheckedTrace:
+    """Take the steps up to the first wrong one. `since` has the changes of the spec since the trace was saved."""
+    builder = TraceBuilder(fields["steps"].file, instance)
+    initial_fields = rename_fields(read_integers(fields["initial"]), since)
     if "first_epoch" in instance.bounds:  # release 0.8 had no log of the group
         initial_fields.setdefault("log.epoch", initial_fields.get("epoch", 0))
     initial = builder.initial(initial_fields)
@@ -173,7 +195,7 @@ def check_saved_trace(node: Node) -> CheckedTrace:
     steps = list[TraceStep]()
     problem = ""
     for place in fields["steps"].items():
-        reported = rename_in_step(read_step(place))
+        reported = rename_step(read_step(place), since)
         steps.append(builder.entry(place.place, reported))
         after = state_after(instance, state, steps[-1].step)
         if isinstance(after, str):
@@ -181,7 +203,7 @@ def check_saved_trace(node: Node) -> CheckedTrace:
         else:
             expected = changes(fields_of(instance, state), fields_of(instance, after))
             before, state = state, after
-            problem = describe_difference(reported.changed, expected, subject.history)
+            problem = describe_difference(reported.changed, rename_fields(expected, since), history)
         if problem:
             break
 
@@ -209,8 +231,9 @@ def find_false_property(instance: Instance, before: Record, after: Record) -> st
 def read_instance(subject: Subject, node: Node) -> Instance:
     """The spec at the bounds of a file. Bounds that the file lacks have their defaults."""
     bounds = {bound.name: bound.default for bound in subject.spec.bounds} | dict(subject.later_bounds)
-    renamed = old_bounds(bounds)
-    given = {renamed.get(name, name): value for name, value in node.fields((), (*bounds, *renamed)).items()}
+    renamed = known_renames(subject.spec.all_changes.renamed_bounds, bounds)
+    names = *bounds, *renamed, *subject.spec.all_changes.removed_bounds
+    given = {renamed.get(name, name): value for name, value in node.fields((), names).items()}
     for bound in subject.spec.bounds:
         if bound.name in given:
             bounds[bound.name] = given[bound.name].integer()

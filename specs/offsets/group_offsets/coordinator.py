@@ -160,12 +160,15 @@ def former_coordinator_answer_fetch(s: State, version: int, offset: int, metadat
 @action()
 def coordinator_load_offsets(s: State) -> bool:
     """A fail-over: the log of the new coordinator has what is stored, and lacks what is only written."""
-    o = s.offsets
-    if not state.count_fault(o):
+    if not state.count_fault(s.offsets):
         return False
+    load_offsets(s.offsets)
+    return True
+
+
+def load_offsets(o: Offsets) -> None:
     o.inherited = o.end
     o.known = 0
     for commit in range(MAX_COMMITS):
         if o.commits[commit].stage == state.WRITTEN:
             o.commits[commit].stage = state.LOST
-    return True

@@ -21,7 +21,15 @@ from __future__ import annotations
 
 from logproof.specs.catalogue.action_clauses import upholds
 from logproof.specs.language import Bool, Spec, action
-from logproof.specs.offsets.group_offsets import coordinator, inductive_invariant, members, properties, removal, state
+from logproof.specs.offsets.group_offsets import (
+    changes,
+    coordinator,
+    inductive_invariant,
+    members,
+    properties,
+    removal,
+    state,
+)
 from logproof.specs.offsets.group_offsets.view import offsets_view
 
 
@@ -100,4 +108,5 @@ SPEC = Spec(
         (removal.coordinator_answer_for_new_topic, state.MAX_FAULTS),
     ),
     view=offsets_view,
+    changes=(changes.SINCE_0_8,),
 )

@@ -23,8 +23,8 @@ from logproof.specs.language import Expect, Spec, Variant, action, contains
 from logproof.specs.language.redeclare import redeclare
 from logproof.specs.replication.small import messages as protocol
 from logproof.specs.replication.small import unclean_election
+from logproof.specs.replication.whole_replication import changes, controller, gaps, properties, reassignment, state
 from logproof.specs.replication.whole_replication import conditional_properties as whole_properties
-from logproof.specs.replication.whole_replication import controller, gaps, properties, reassignment, state
 from logproof.specs.replication.whole_replication.state import REPLICA
 from logproof.specs.replication.whole_replication.view import logs_view
 from logproof.specs.replication.whole_replication.whole_state import GAPS, State, initial
@@ -178,4 +178,5 @@ SPEC = Spec(
     defaults={"max_partition_epoch": 2, "max_clean_restarts": 0},
     columns="replicas",
     view=logs_view,
+    changes=changes.CHANGES,
 )

@@ -1,17 +1,14 @@
-"""The main spec of replication with the five actions that crossed a gap up to release 0.8, for stored files.
+"""The five actions of `whole_replication` that crossed a gap up to release 0.8.
 
-These actions allow more than is safe, and nothing explores, proves or follows them. A stored counterexample or trace
-that has one of them is replayed on this spec.
+These actions allow more than is safe, and nothing explores, proves or follows them. They are for the traces, classes
+and counterexamples of that release.
 """
 
 from __future__ import annotations
 
-from dataclasses import replace
-
 from logproof.specs.catalogue.action_clauses import upholds
 from logproof.specs.language import NONE, Bool, Maybe, action
 from logproof.specs.replication.small import messages as protocol
-from logproof.specs.replication.whole_replication import spec as whole_protocol
 from logproof.specs.replication.whole_replication import state
 from logproof.specs.replication.whole_replication.gaps import may_take
 from logproof.specs.replication.whole_replication.state import EPOCH, OFFSET, REPLICA
@@ -115,4 +112,3 @@ ACROSS_GAPS = (
     follower_cross_gap,
     follower_truncate_into_gap,
 )
-SPEC = replace(whole_protocol.SPEC, actions=(*whole_protocol.SPEC.actions, *ACROSS_GAPS))

@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from typing import Any, Literal
 
 from logproof.specs.language import Bool, Id, Int, Maybe, SetOf
+from logproof.specs.language.changes import ChangesSince, known_renames
 from logproof.specs.language.instance import Instance
 from logproof.systems.traces.contracts.catalogue import (
     APPEND_IN_EPOCH,
@@ -31,6 +32,8 @@ class Signature:
     """The fields of the state that a line could have beside "state" by mistake."""
     needs_whole_form: bool = False
     """Whether a logger's line with this name is the step only if it has all required parameters."""
+    old_parameters: dict[str, str] = field(default_factory=dict)
+    """Today's name for each earlier name of a parameter."""
 
 
 Vocabulary = Mapping[str, Signature]
@@ -56,11 +59,14 @@ def zero_of(domain: object) -> Any:
 
 
 def vocabulary_of(instances: Sequence[Instance]) -> dict[str, Signature]:
+    """The signatures by the names of their actions, also those of earlier releases."""
     vocabulary: dict[str, Signature] = {}
     for instance in instances:
         contract = contract_of(instance.spec)
         optional = {} if contract is None else contract.optional
-        functions = {INITIAL: instance.spec.initial} | {action.__name__: action for action in instance.declared_actions}
+        changes = instance.spec.all_changes
+        actions = *instance.declared_actions, *changes.all_removed_actions
+        functions = {INITIAL: instance.spec.initial} | {action.__name__: action for action in actions}
         for action in (*functions, *optional):
             if contract is not None and action == APPEND_IN_EPOCH:
                 continue
@@ -73,4 +79,17 @@ def vocabulary_of(instances: Sequence[Instance]) -> dict[str, Signature]:
                 signature.kinds.setdefault(name, kind_of(domain))
                 if name not in optional.get(action, ()) or action in NEEDS_ALL_PARAMETERS:
                     signature.required[name] = zero_of(domain)
+        add_earlier_names(vocabulary, changes)
     return vocabulary
+
+
+def add_earlier_names(vocabulary: dict[str, Signature], changes: ChangesSince) -> None:
+    for action, renames in changes.renamed_parameters.items():
+        if signature := vocabulary.get(action):
+            signature.old_parameters |= known_renames(renames, signature.kinds)
+    for action, earlier in changes.changed_actions:
+        if signature := vocabulary.get(action.__name__):
+            for name, domain in getattr(earlier, "domains", {}).items():
+                signature.kinds.setdefault(name, kind_of(domain))
+    for old, new in known_renames(changes.renamed_actions, vocabulary).items():
+        vocabulary[old] = vocabulary[new]

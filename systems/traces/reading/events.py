@@ -20,7 +20,6 @@ from typing import Any, Final
 from logproof.checkers.results.verdict import UserError
 from logproof.specs.language.instance import Instance, at
 from logproof.specs.language.nearest_names import hint_for, letters_of
-from logproof.specs.language.renamed_bounds import current_parameter
 from logproof.systems.traces.contracts.catalogue import CONTRACTS
 from logproof.systems.traces.contracts.vocabulary import Kind, Signature, vocabulary_of
 from logproof.systems.traces.ids import name_of
@@ -84,6 +83,8 @@ class EventReader:
         """For a step's name, the first line that was taken for the program's own event of that name."""
         self.incomplete_steps: set[tuple[str, int]] = set()
         """The files and lines of a logger that have nothing but some parameters of a step that needs all."""
+        self.written_names: set[str] = set()
+        """The actions and parameters as the lines name them, which tells for which release a trace may be written."""
         self._specs = " or ".join(instance.spec.name for instance in instances)
         self._has_other_lines = has_other_lines
         self._of_contracts = vocabulary_of([at(contract.spec) for contract in CONTRACTS])
@@ -110,8 +111,9 @@ class EventReader:
 
     def _check_settings(self) -> None:
         signatures = (*self.vocabulary.values(), *self._of_contracts.values())
-        actions = dict.fromkeys(signature.action for signature in signatures)
-        names = dict.fromkeys(("action", "clock", *Stream._fields, *(n for s in signatures for n in s.kinds)))
+        actions = dict.fromkeys((*self.vocabulary, *self._of_contracts))
+        parameters = (name for signature in signatures for name in (*signature.kinds, *signature.old_parameters))
+        names = dict.fromkeys(("action", "clock", *Stream._fields, *parameters))
         wanted = [(action, "action", actions) for action in self.settings.events.values()]
         for key, value in self.settings.fields.items():
             if isinstance(value, dict):
@@ -146,6 +148,7 @@ class EventReader:
                         self.skip(short_json(event))
                         return None
                     del fields[key]
+                    self.written_names.add(self.settings.events.get(event, event))
                     self.has_only_own_form &= key == "action"
                     self.missing.note_step(logged, signature.action, file)
                     return self._line(signature, fields, file, number)
@@ -237,10 +240,13 @@ class EventReader:
         if key not in meanings:
             of_action = self.settings.fields.get(signature.action)
             name = (self._renamed | (of_action if isinstance(of_action, dict) else {})).get(key, key)
-            name = current_parameter(signature.action, name, signature.kinds)
-            known = STREAM_KEYS | {letters_of(parameter): parameter for parameter in signature.kinds}
-            meaning = name if name in signature.kinds else known.get(letters_of(name), "")
-            meanings[key] = "" if key in self.settings.ignore else sys.intern(meaning)
+            parameters = *signature.old_parameters, *signature.kinds
+            known = STREAM_KEYS | {letters_of(parameter): parameter for parameter in parameters}
+            written = name if name in parameters else known.get(letters_of(name), "")
+            if key in self.settings.ignore:
+                written = ""
+            self.written_names.add(f"{signature.action}.{written}")
+            meanings[key] = sys.intern(signature.old_parameters.get(written, written))
         return meanings[key]
 
     def _line(self, signature: Signature, fields: Fields, file: str, number: int) -> Line:
