@@ -2,18 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from contextlib import ExitStack, suppress
+from collections.abc import Callable, Sized
+from contextlib import ExitStack, nullcontext, suppress
 from dataclasses import dataclass
 from functools import cached_property
 from itertools import count
-from typing import Final, Protocol
+from typing import Final, NamedTuple, Protocol
 
 from logproof.checkers.environment.choices import Choices, Record, choices_from_record
 from logproof.checkers.environment.domains import Domains
 from logproof.checkers.environment.scale import Scale
 from logproof.checkers.oracle.spec_checker import SpecChecker
-from logproof.checkers.results.violation import PropertyViolated, count_examined
+from logproof.checkers.results.batch_bytes import without_batch_bytes
+from logproof.checkers.results.violation import PropertyViolated, Violation, count_examined, going_on_after_delays
 from logproof.checkers.search.story import number_steps
 from logproof.checkers.search.subject import Outcome
 from logproof.checkers.simulator.exceptions import violation_from
@@ -59,23 +60,45 @@ def take_steps(create: Callable[[Harness], Driver], harness: Harness) -> None:
         raise PropertyViolated(violation) from error
 
 
+class Finding(NamedTuple):
+    """A violation, and how many steps the run had by then."""
+
+    violation: Violation
+    steps: int
+    follows_delay: bool = False
+
+
+def find_violation(create: Callable[[Harness], Driver], harness: Harness, steps: Sized) -> Finding | None:
+    """Run a driver. After a violation of timing or progress it goes on, and a later violation of safety comes first."""
+    delays = list[Finding]()
+    try:
+        with going_on_after_delays(lambda violation: delays.append(Finding(violation, len(steps)))):
+            take_steps(create, harness)
+    except PropertyViolated as error:
+        if not (delays and error.violation.is_about_progress):
+            return Finding(error.violation, len(steps), follows_delay=bool(delays))
+    except (AssertionError, AttributeError, LookupError, TypeError, ValueError):
+        if not delays:  # otherwise the driver has relied on what the violated rule demands
+            raise
+    return delays[0] if delays else None
+
+
 def run_driver(create: Callable[[Harness], Driver], choices: Choices, bug: str | None) -> Outcome:
     steps: list[object] = []
     harness = Harness(choices, bug, steps.append, may_be_wide=True)
     with count_examined() as examined:
-        try:
-            take_steps(create, harness)
-        except PropertyViolated as error:
-            failed = FailedDriver(create, choices.record, bug, steps)
-            return Outcome(
-                error.violation,
-                examined,
-                size=len(steps),
-                story=failed.build_story,
-                repeat=failed.repeat,
-                retrace=failed.retrace,
-            )
-    return Outcome(None, examined, sizes=harness.scale.sizes)
+        finding = find_violation(create, harness, steps)
+    if finding is None:
+        return Outcome(None, examined, sizes=harness.scale.sizes)
+    failed = FailedDriver(create, choices.record, bug, steps[: finding.steps], finding.follows_delay)
+    return Outcome(
+        finding.violation,
+        examined,
+        size=finding.steps,
+        story=failed.build_story,
+        repeat=failed.repeat,
+        retrace=failed.retrace,
+    )
 
 
 @dataclass(frozen=True, slots=True)
@@ -86,6 +109,8 @@ class FailedDriver:
     record: Record
     bug: str | None
     steps: list[object]
+    follows_delay: bool = False
+    """Whether the run has gone on after a violation of timing or progress."""
 
     def repeat(self, before_step: Callable[[], None], last_steps: int = 1) -> None:
         """Run again, and call a function before each of the last steps."""
@@ -101,7 +126,8 @@ class FailedDriver:
         numbers = count(1)
         choices = choices_from_record(self.record)
         harness = Harness(choices, self.bug, lambda _step: begin_step(next(numbers)), may_be_wide=True)
-        with suppress(PropertyViolated):
+        going_on = going_on_after_delays(lambda _violation: None) if self.follows_delay else nullcontext()
+        with suppress(PropertyViolated), going_on:
             take_steps(self.create, harness)
 
     def build_story(self) -> list[str]:
@@ -119,7 +145,7 @@ class FailedDriver:
         lines = number_steps(self.steps)
         lines.append("the functions of the model that the last steps and their checks have called:")
         for step, calls in zip(self.steps[-STEPS_TRACED:], traces, strict=True):
-            lines.append(f"  {str(step).strip()}")
+            lines.append(f"  {without_batch_bytes(str(step).strip())}")
             lines += (f"    {line}" for line in calls.lines())
         return lines
 

@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
+import builtins
 from collections import Counter
-from collections.abc import Container, Iterable, Iterator
+from collections.abc import Callable, Container, Iterable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import asdict, dataclass, field, replace
+from itertools import count
 from os.path import commonprefix
 from typing import Final, Literal
 
+from logproof.checkers.results.batch_bytes import without_batch_bytes
 from logproof.checkers.results.excuses import Named, excuses
 
 CheckKind = Literal["spec", "journal", "rule", "service", "clients", "convergence", "time", "schedule"]
@@ -36,6 +39,8 @@ class Place:
 NOWHERE: Final = Place()
 VALUE_CHARACTERS_MAX: Final = 2000
 EXCERPT_CHARACTERS: Final = 200
+PROGRESS: Final = frozenset({"REP-8", "GRP-5", "QUO-6", "TXN-6", "QUE-2", "CLI-2", "CLI-1.due", "LOG-1.read"})
+"""The guarantees and clauses that say that something happens, or when. All others say that nothing bad happens."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,6 +71,12 @@ class Violation:
     def __str__(self) -> str:
         place = f" at {self.place}" if str(self.place) else ""
         return f"{self.guarantee} ({self.property}){place}: {self.found}"
+
+    @builtins.property
+    def is_about_progress(self) -> bool:
+        """Whether something is only late or missing. A run then goes on, since the same bug may also do harm."""
+        is_late = self.check in ("time", "convergence")
+        return is_late or not PROGRESS.isdisjoint((self.guarantee, self.clause, self.supports))
 
     def as_json(self) -> dict[str, object]:
         """All fields but those that follow from the property."""
@@ -116,7 +127,7 @@ class Property:
             property=self.name,
             place=place,
             expected=self.expected,
-            found=found,
+            found=without_batch_bytes(found),
             check=self.check,
             clause=self.clause,
             supports=self.supports,
@@ -144,16 +155,16 @@ class Property:
         return bool(is_wrong)
 
     def require(self, holds: object, found: str) -> None:
-        """Count a case. Raises PropertyViolated unless it holds."""
+        """Count a case. Raises PropertyViolated unless it holds; but see `going_on_after_delays`."""
         self.count()
         if not holds:
-            raise PropertyViolated(self.violated(found))
+            end_run(self.violated(found))
 
     def require_equal(self, what: str, found: object, right: object) -> None:
         """Count a case. Raises PropertyViolated, with both values, unless they are equal."""
         self.count()
         if found != right:
-            raise PropertyViolated(self.violated(f"{what}: {describe_difference(found, right)}"))
+            end_run(self.violated(f"{what}: {describe_difference(found, right)}"))
 
 
 def are_excused(rules: Iterable[Property], broken: Container[Named]) -> bool:
@@ -164,9 +175,9 @@ def are_excused(rules: Iterable[Property], broken: Container[Named]) -> bool:
 
 def describe_difference(found: object, right: object) -> str:
     """Both values. Of long ones, only the parts around their first difference."""
-    texts = f"{found}", f"{right}"
+    texts = without_batch_bytes(f"{found}"), without_batch_bytes(f"{right}")
     if max(map(len, texts)) <= VALUE_CHARACTERS_MAX:
-        return f"{found}, where {right} would be right"
+        return f"{texts[0]}, where {texts[1]} would be right"
     start = max(len(commonprefix(texts)) - EXCERPT_CHARACTERS // 2, 0)  # noqa: RUF071 - they are no paths
     found_part, right_part = (text[start : start + EXCERPT_CHARACTERS] for text in texts)
     return f"from character {start:,} on, {found_part} ..., where {right_part} ... would be right"
@@ -178,6 +189,36 @@ class PropertyViolated(Exception):
     def __init__(self, violation: Violation) -> None:
         super().__init__(violation)
         self.violation = violation
+
+
+DELAYS_MAX: Final = 50
+"""After so many, a run ends all the same. It may be in a loop that only such a rule ends."""
+_on_delay: ContextVar[Callable[[Violation], None] | None] = ContextVar("on delay", default=None)
+
+
+def end_run(violation: Violation) -> None:
+    """Raise PropertyViolated, unless the violation is about progress and the run is to go on after those."""
+    on_delay = _on_delay.get()
+    if on_delay is None or not violation.is_about_progress:
+        raise PropertyViolated(violation)
+    on_delay(violation)
+
+
+@contextmanager
+def going_on_after_delays(note: Callable[[Violation], None]) -> Iterator[None]:
+    """Within this block, `require` ends a run only for a rule of safety. It passes other violations to `note`."""
+    delays = count(1)
+
+    def on_delay(violation: Violation) -> None:
+        note(violation)
+        if next(delays) >= DELAYS_MAX:
+            raise PropertyViolated(violation)
+
+    token = _on_delay.set(on_delay)
+    try:
+        yield
+    finally:
+        _on_delay.reset(token)
 
 
 _examined: ContextVar[Counter[Property] | None] = ContextVar("examined", default=None)

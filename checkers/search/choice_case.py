@@ -51,9 +51,10 @@ class ChoiceCase(SavableCase):
     def play(self) -> ChoiceCase | None:
         choices = choices_from_script(script_of(self.run.record))
         outcome = self.subject.run(choices)
-        if outcome.violation is None or outcome.violation.property != self.run.violation.property:
+        found, wanted = outcome.violation, self.run.violation
+        if found is None or (found.property, found.clause) != (wanted.property, wanted.clause):
             return None
-        return replace(self, run=FailingRun(self.run.seed, choices.record, outcome.violation, outcome))
+        return replace(self, run=FailingRun(self.run.seed, choices.record, found, outcome))
 
     def simpler(self, best: Callable[[], ChoiceCase]) -> Iterator[ChoiceCase]:
         def one_round() -> Iterator[ChoiceCase]:

@@ -9,6 +9,7 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from functools import partial
+from typing import Final
 
 from logproof.checkers.environment.choices import Record, choices_from_seed
 from logproof.checkers.results.excuses import collect_excuses
@@ -19,6 +20,9 @@ from logproof.checkers.results.verdict import VerdictName
 from logproof.checkers.results.violation import Property, Violation
 from logproof.checkers.search.subject import Account, Outcome, Subject
 from logproof.checkers.search.workers import Workers
+
+LATE_RUNS_MAX: Final = 5
+"""A search for harm ends after so many runs that were only late. One that never converges takes long."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -73,6 +77,13 @@ class Totals:
         self.spec_runs.update(outcome.spec_runs)
         if outcome.account is not None:
             self.account = outcome.account if self.account is None else self.account + outcome.account
+
+    def note_failure(self, failure: FailingRun) -> bool:
+        """Keep the first harm, or else the first failure. Returns whether a search for harm is over."""
+        is_harm = not failure.violation.is_about_progress
+        if self.failure is None or is_harm:
+            self.failure = failure
+        return is_harm or self.violated_runs >= LATE_RUNS_MAX
 
     @property
     def examined_runs(self) -> int:
@@ -132,6 +143,18 @@ def run_seeds(subject: Subject, seeds: Iterable[int]) -> Totals:
     """Run one seed after the other, up to the first violation."""
     totals = Totals()
     totals.failure = next(failing_runs(subject, seeds, totals), None)
+    return totals
+
+
+def run_seeds_to_harm(subject: Subject, seeds: Iterable[int]) -> Totals:
+    """Run seeds up to the first violation of safety. Some failures of timing or progress don't end the search.
+
+    A bug that makes one run late often does harm in another, and that is what a report should name.
+    """
+    totals = Totals()
+    for failure in failing_runs(subject, seeds, totals):
+        if totals.note_failure(failure):
+            break
     return totals
 
 

@@ -6,6 +6,7 @@ from collections.abc import Iterator, Sequence
 from textwrap import wrap
 from typing import Final
 
+from logproof.checkers.results.batch_bytes import without_batch_bytes
 from logproof.checkers.results.printable import printable
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.violation import Violation
@@ -44,7 +45,8 @@ def describe_promise(violation: Violation, *, is_brief: bool) -> tuple[str, str]
 
 def number_steps(steps: Sequence[object]) -> list[str]:
     """A story: a heading with the number of steps, and a numbered line for each step."""
-    return [f"{quantity(len(steps), 'step')}:", *(f"{number:>4}  {step}" for number, step in enumerate(steps, 1))]
+    lines = (without_batch_bytes(f"{number:>4}  {step}") for number, step in enumerate(steps, 1))
+    return [f"{quantity(len(steps), 'step')}:", *lines]
 
 
 def end_of_story(story: Sequence[str]) -> list[str]:

@@ -14,6 +14,7 @@ from logproof.checkers.reference.quorum.mapping.quorum_oracle import ENTRIES, EP
 from logproof.checkers.reference.quorum.rules import A_MAJORITY_COMMITS, CONTROLLERS_CONVERGE
 from logproof.checkers.reference.replication.rules import HEALTHY_CLUSTERS_SERVE
 from logproof.checkers.results.excuses import Named, broken_if, collect_excuses
+from logproof.checkers.results.scope import NotExamined
 from logproof.checkers.results.violation import Violation, count_examined
 from logproof.checkers.simulator.check import Check
 from logproof.checkers.simulator.network.links import both_ways, draw_order
@@ -32,6 +33,8 @@ Advance = Callable[[int, Callable[[], bool]], bool]
 EVENTS_MAX = 15_000
 EVENTS_PER_PARTITION = 3_000
 QUORUM_EVENTS_MAX = 3_000
+LONG_TIMEOUTS_FACTOR: Final = 8
+"""A system gets so many times more events while its timeouts run. If they have not ended then, it has no verdict."""
 CLIENTS_OF_A_SMALL_RUN: Final = 8
 """With more clients, the same time takes more events, since each client sends heartbeats and fetches."""
 MEMBERS_LEFT_MIN: Final = 2
@@ -95,21 +98,51 @@ class ClusterHealing:
             return limit_ms is not None and run.now > calm_ms + limit_ms
 
         def is_over() -> bool:
-            with count_examined(), collect_excuses():  # only the last look is a case, so these counts are dropped
-                pending = self.pending(missing)
+            pending = self.peek(missing)
             return pending is None or is_late(pending)
 
         run.cut(links)
         crowding = max(len(run.deployment.clients) // CLIENTS_OF_A_SMALL_RUN, 1)
-        events_max = events_max or crowding * EVENTS_MAX + EVENTS_PER_PARTITION * len(run.cluster.partitions)
-        checks_hold = self.advance(events_max, is_over)
+        usual_events = crowding * EVENTS_MAX + EVENTS_PER_PARTITION * len(run.cluster.partitions)
+        checks_hold = self.advance(events_max or usual_events, is_over)
+        is_too_early = False
+        if checks_hold and events_max is None:
+            checks_hold, is_too_early = self.wait_out_timeouts(missing, calm_ms, LONG_TIMEOUTS_FACTOR * usual_events)
         run.connect(links)
         pending = self.pending(missing) if checks_hold else None
+        if pending is not None and is_too_early:
+            reason = f"after {len(run.events) - start:,} events, the timeouts of its settings have not ended"
+            run.gaps.append(NotExamined(f"whether {pending.expected} ({pending.found})", reason))
+            run.is_unconverged = True
+            return None
         if checks_hold and pending is None and not missing:
             pending = self.send_to_controller()
         if pending is None:
             return None
         return replace(pending, check="time" if is_late(pending) else "convergence", event=start, missing=missing)
+
+    def peek(self, missing: Collection[int]) -> Violation | None:
+        """What is pending. Only the last look is a case, so this one counts for nothing."""
+        with count_examined(), collect_excuses():
+            return self.pending(missing)
+
+    def wait_out_timeouts(self, missing: Collection[int], calm_ms: int, events_max: int) -> tuple[bool, bool]:
+        """Go on while something is pending that the settings allow to take so long, such as a session of 45 s.
+
+        Returns whether the checks hold, and whether the events have run out before that time. Nodes that exchange
+        messages for ever within one moment are stuck, however long their timeouts are.
+        """
+        run = self.run
+
+        def is_decided() -> bool:
+            pending = self.peek(missing)
+            return pending is None or run.now > calm_ms + convergence.patience_ms(run.system, pending)
+
+        if is_decided():
+            return True, False
+        start_ms = run.now
+        checks_hold = self.advance(events_max, is_decided)
+        return checks_hold, run.now > start_ms and not is_decided()
 
     def send_to_controller(self) -> Violation | None:
         """The operator does not try again. So if it has asked for anything, a request must now reach the controller."""

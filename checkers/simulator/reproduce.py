@@ -62,6 +62,8 @@ class Search:
     healing_events: int | None = None
     origin: str = ""
     """If the violation is an exception, this can say which one is wanted; see `origin_of`."""
+    clause: str = ""
+    """Which clause is wanted, if any. The guards of one action of a spec may uphold several."""
 
     def reproduce(self, plan: Plan) -> Failure | None:
         """Perform the steps that are possible. If the violation shows at an event, the plan ends there."""
@@ -83,7 +85,8 @@ class Search:
         return None
 
     def is_wanted(self, violation: Violation) -> bool:
-        return self.name in ("", violation.property) and self.origin in ("", origin_of(violation))
+        is_same_rule = self.name in ("", violation.property) and self.clause in ("", violation.clause)
+        return is_same_rule and self.origin in ("", origin_of(violation))
 
     def violations_at(self, simulation: Simulation, replay: Replay, stage: Stage) -> list[Violation]:
         """All violations that show at a stage."""

@@ -76,6 +76,8 @@ class Run:
         self.applied = Counter[str]()
         """How often each kind of action has happened."""
         self.is_healed = False
+        self.is_unconverged = False
+        """Whether healing has run out of events while a timeout was still running."""
         self.arriving: HandleRequest | None = None
         """The request at which a fault is triggered right now. A fault that takes it out sets this to None."""
         self.affected: tuple[int, int | None] | None = None

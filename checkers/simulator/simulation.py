@@ -176,7 +176,7 @@ class Simulation:
         return not self._check_journals(is_last=True)
 
     def run(self) -> Simulation:
-        """Run the whole scenario: its events under faults, and then the healing. It ends at the first violation.
+        """Run the whole scenario: its events under faults, and then the healing. It ends at the first harm.
 
         An exception of the model is a violation. An exception of a check is raised.
         """
@@ -211,6 +211,7 @@ class Simulation:
         run = self.state
         healing = self.healing
         run.is_healed = True
+        run.is_unconverged = False
         self.scheduler.fates = PROMPT
         self.end_faults()
         stuck = healing.converge(missing, events_max) if missing else None
@@ -222,7 +223,11 @@ class Simulation:
         if stuck is None and not self._check_journals(is_last=True):
             expected_stalls = healing.find_expected_stalls()
             run.expected_stalls |= expected_stalls
-            self._final_violations = list(self.find_in_histories(is_drained=not expected_stalls))
+            self._final_violations = list(
+                self.find_in_histories(is_drained=not expected_stalls and not run.is_unconverged)
+            )
+        elif stuck is not None and stuck.is_about_progress and not self._check_journals(is_last=True):
+            self._final_violations += self.find_in_histories(is_drained=False)
         self._checked = len(self.events)
 
     # -- what came of it
@@ -233,7 +238,10 @@ class Simulation:
         return [checker for check in self.checks for checker in check.spec_checkers]
 
     def _check_journals(self, *, is_last: bool) -> bool:
-        """Let the specs check what is new. Returns whether they or a rule have found anything so far."""
+        """Let the specs check what is new. Returns whether the run ends for what they or a rule have found.
+
+        A violation of timing or progress does not end it, since the same bug may go on to do harm.
+        """
         for check in self.checks:
             for checker in check.spec_checkers:
                 is_due = is_last or len(checker.states.journal) > checker.checked + UNCHECKED_NUMBERS_MAX
@@ -241,8 +249,11 @@ class Simulation:
                     continue
                 if wrong_step := checker.find_wrong_step(is_last=is_last):
                     self._refused[checker] = wrong_step, checker.violation_of(wrong_step)
-        names = [*self.state.violations, *(violation.property for _, violation in self._refused.values())]
-        return self.scheduler.error is not None or (self.wanted in names if self.wanted else bool(names))
+        found = *self.state.violations.values(), *(violation for _, violation in self._refused.values())
+        return self.scheduler.error is not None or any(map(self._ends_run, found))
+
+    def _ends_run(self, violation: Violation) -> bool:
+        return violation.property == self.wanted if self.wanted else not violation.is_about_progress
 
     def has_failed(self) -> bool:
         """Whether a spec or a rule has found something so far, or the model has raised an exception."""
@@ -286,7 +297,10 @@ class Simulation:
 
     @property
     def violations(self) -> list[Violation]:
-        """All that has been found, the earliest first, and without the details of refused steps."""
+        """All that has been found, without the details of refused steps. Harm comes before what is only late.
+
+        Within each of these two, the earliest is first.
+        """
         self._check_journals(is_last=True)
         violations = [*(violation for _, violation in self._refused.values()), *self.state.violations.values()]
         if exception := self._find_exception():
@@ -295,7 +309,7 @@ class Simulation:
         violations = [*sorted(violations, key=lambda violation: violation.event), *self._final_violations]
         if not violations and self.scheduler.error is not None:
             raise self.scheduler.error
-        return violations
+        return sorted(violations, key=lambda violation: violation.is_about_progress)
 
     def spec_checker_of(self, violation: Violation) -> SpecChecker | None:
         """The spec that has found one of `violations`, if a spec has."""
@@ -316,7 +330,7 @@ class Simulation:
 
     @property
     def violation(self) -> Violation | None:
-        """The first thing that is wrong."""
+        """The first harm, or else the first thing that is late."""
         return next(map(self.explain, self.violations), None)
 
     @property

@@ -13,6 +13,8 @@ from logproof.checkers.verify.trial import outcome_of_injected_bug
 
 INTERNAL_TOPIC_PENALTY = 100
 """A story on a topic such as `__transaction_state` has no producer, and takes more knowledge to follow."""
+PROGRESS_PENALTY = 10**9
+"""A story of harm is told before any of a run that was only late."""
 
 
 def seeded_checks(subject: str, *trials: SeededTrial) -> Iterator[GuaranteeCheck]:
@@ -53,6 +55,7 @@ def outcome_of_failure(name: str, failure: FailingRun) -> CheckOutcome:
     violation = failure.violation
     is_internal = (violation.place.topic or "").startswith("__")
     difficulty = failure.outcome.size * (INTERNAL_TOPIC_PENALTY if is_internal else 1)
+    difficulty += PROGRESS_PENALTY if violation.is_about_progress else 0
     seed = FailingSeed(name, failure.seed, violation.property, difficulty, is_internal)
     text = f"seed {failure.seed} of {name}: {violation}"
     return CheckOutcome(

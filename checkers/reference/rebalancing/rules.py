@@ -237,6 +237,12 @@ MEMBERS_SEND_HEARTBEATS_OR_LEAVE = Property(
 MEMBERS_SETTLE = Property(
     "GRP-5", "members_settle", "without errors, a member soon does what it was told", supports="GRP-5.owned"
 )
+CURRENT_OWNERS_CAN_COMMIT = Property(
+    "GRP-5",
+    "current_owners_can_commit",
+    "a member may commit what it has had since its epoch",
+    supports="GRP-5.reads",
+)
 PARTITIONS_GO_TO_MEMBERS = Property(
     "GRP-5",
     "partitions_go_to_members",

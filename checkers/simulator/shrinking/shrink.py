@@ -80,7 +80,7 @@ class EventsCase(SavableCase):
     @classmethod
     def of(cls, plan: Plan, violation: Violation, checks: Checks = ()) -> EventsCase:
         search = Search(violation.property, violation.missing, checks=checks or checks_for(violation.check))
-        search = replace(search, origin=origin_of(violation))
+        search = replace(search, origin=origin_of(violation), clause=violation.clause)
         if checks == BROKER_CHECKS:  # the clients of such a run need not converge
             search = replace(search, stages=(Stage.AT_AN_EVENT,))
         return cls(plan, search)

@@ -53,6 +53,7 @@ ELECTIONS: Final = 10
 """How many elections of the quorum may fail in a row, by chance."""
 REBALANCES: Final = 4
 """How many rebalances it may take until all who are gone are expelled, and the others have handed partitions over."""
+REMOVALS_OF_OFFSETS: Final = "OFF-3", "OFF-5"
 
 
 def broken_by(is_stalled: object) -> frozenset[Named]:
@@ -234,15 +235,42 @@ def group_pending(run: Run, group: GroupSettings, stalled: Collection[int]) -> V
 
 def time_limit_ms(system: System, pending: Violation) -> int | None:
     """Within how long after the last effect of a fault something must be done; None if there is no limit."""
+    if pending.property == PARTITIONS_HAVE_OWNERS.name:
+        return owner_limit_ms(system)
+    has_limit = pending.property in (A_CONTROLLER_IS_ACTIVE.name, PARTITIONS_HAVE_LEADERS.name)
+    return leader_limit_ms(system) if has_limit else None
+
+
+def leader_limit_ms(system: System) -> int:
     cluster = system.cluster
-    quorum = system.cluster.quorum
+    quorum = cluster.quorum
     leader_ms = 4 * cluster.broker_session_timeout_ms + 3 * cluster.repair_ms
     if quorum is not None:
         leader_ms += ELECTIONS * (quorum.fetch_timeout_ms + quorum.election_timeout_ms + quorum.election_backoff_max_ms)
-    if pending.property != PARTITIONS_HAVE_OWNERS.name:
-        return leader_ms if pending.property in (A_CONTROLLER_IS_ACTIVE.name, PARTITIONS_HAVE_LEADERS.name) else None
+    return leader_ms
+
+
+def owner_limit_ms(system: System) -> int:
+    cluster = system.cluster
     rebalance_ms = max(
         group.max_poll_interval_ms + group.session_timeout_ms + group.request_timeout_ms for group in cluster.groups
     )
-    age_ms = max(consumer.metadata_max_age_ms for consumer in system.consumers)
-    return leader_ms + 2 * cluster.replica_lag_time_max_ms + 2 * age_ms + REBALANCES * rebalance_ms
+    age_ms = max((consumer.metadata_max_age_ms for consumer in system.consumers), default=0)
+    return leader_limit_ms(system) + 2 * cluster.replica_lag_time_max_ms + 2 * age_ms + REBALANCES * rebalance_ms
+
+
+def patience_ms(system: System, pending: Violation) -> int:
+    """How long a correct system may leave something undone, by its settings. Before that, no run shows it stuck."""
+    if (limit_ms := time_limit_ms(system, pending)) is not None:
+        return limit_ms
+    group = next((one for one in system.cluster.groups if one.group_id == pending.place.group), None)
+    if group is not None:
+        is_about_removal = pending.guarantee in REMOVALS_OF_OFFSETS
+        interval_ms = group.offsets_retention_check_interval_ms if is_about_removal else group.auto_commit_interval_ms
+        return owner_limit_ms(system) + interval_ms
+    brokers_ms = leader_limit_ms(system) + 2 * system.cluster.replica_lag_time_max_ms
+    if pending.property == SENDS_HAVE_AN_OUTCOME.name:
+        return brokers_ms + max(producer.delivery_timeout_ms for producer in system.producers)
+    if pending.property == CONSUMERS_REACH_THE_LOG_END.name:
+        return brokers_ms + max(one.request_timeout_ms + one.metadata_max_age_ms for one in system.consumers)
+    return brokers_ms

@@ -28,6 +28,7 @@ from logproof.checkers.reference.rebalancing.rules import (
     CONSUMER_GROUPS_ARE_LOADED,
     CONSUMER_TIMEOUTS_ARE_KEPT,
     CONSUMERS_STAY_OR_GO,
+    CURRENT_OWNERS_CAN_COMMIT,
     DELAYS_END,
     EPOCHS_FOLLOW_CHANGES,
     HEARTBEATS_GET_WHAT_IS_FREE,
@@ -385,9 +386,10 @@ class ConsumerGroupDriver:
             may_fetch = epoch == member.epoch
             if may_commit:
                 member.session = member.session.or_else(self.new_session())
-        MEMBER_EPOCHS_FENCE_OFFSETS.require_equal(
-            "whether it may commit", self.group.commit_error(commit, self.now) is None, may_commit
-        )
+        error = self.group.commit_error(commit, self.now)
+        MEMBER_EPOCHS_FENCE_OFFSETS.require(may_commit or error is not None, "the commit is accepted")
+        if may_commit and offsets:
+            CURRENT_OWNERS_CAN_COMMIT.require(error is None, f"the commit is refused with {error and error.name}")
         fetch = protocol.OffsetFetchRequest(member_id, epoch, partitions=0b1)
         MEMBER_EPOCHS_FENCE_OFFSETS.require_equal(
             "whether it may fetch offsets", self.group.fetch_error(fetch) is None, may_fetch

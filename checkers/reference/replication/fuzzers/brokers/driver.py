@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 from itertools import count, permutations
-from typing import Final
+from typing import Final, NamedTuple
 
 from logproof.checkers.reference.aging import age_cluster
 from logproof.checkers.reference.harness import Harness
@@ -15,6 +15,7 @@ from logproof.checkers.reference.replication.fuzzers.brokers.pending_requests im
 from logproof.checkers.reference.replication.fuzzers.brokers.reactions import Reactions
 from logproof.checkers.reference.replication.rules import FAILED_DISKS_STOP_THEIR_BROKERS, RESPONSES_LEAVE_WHEN_DUE
 from logproof.checkers.reference.transactions.rules import PRODUCER_IDS_ARE_UNIQUE
+from logproof.checkers.results.batch_bytes import without_batch_bytes
 from logproof.checkers.simulator.bugs import bugs_of
 from logproof.checkers.simulator.faults.disks import KILLED, storage_of
 from logproof.model import protocol
@@ -37,6 +38,19 @@ DURATION_MS_MAX: Final = 500
 PARTITIONS_MAX: Final = 3
 RECORDS_MAX: Final = 16
 """Such a batch fits into a segment."""
+
+
+class Arrival(NamedTuple):
+    """The step in which a broker gets a request. Its text is made only for a story."""
+
+    now: int
+    broker: int
+    request: Request
+
+    def __str__(self) -> str:
+        return (
+            f"{self.now} ms: broker {self.broker} gets {without_batch_bytes(str(self.request)):.{REQUEST_CHARACTERS}}"
+        )
 
 
 class BrokersDriver:
@@ -136,7 +150,7 @@ class BrokersDriver:
             pending.check(None, self.agenda.now)
 
     def send(self, number: int, request: Request) -> None:
-        self.announce(f"{self.agenda.now} ms: broker {number} gets {request!s:.{REQUEST_CHARACTERS}}")
+        self.announce(Arrival(self.agenda.now, number, request))
         broker = self.cluster.brokers[number]
         request_id = RequestId(CLIENT, next(self.correlation_ids))
         has_stopped = broker.has_stopped

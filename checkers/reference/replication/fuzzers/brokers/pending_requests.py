@@ -11,7 +11,7 @@ from itertools import accumulate
 from msgspec import structs
 
 from logproof.checkers.reference.log.checks.records.writes import bytes_max
-from logproof.checkers.reference.log.rules import DELETIONS_ARE_CONFIRMED_WHEN_DUE
+from logproof.checkers.reference.log.rules import DELETIONS_ARE_CONFIRMED_WHEN_DUE, ONLY_COMMITTED_RECORDS_ARE_REMOVED
 from logproof.checkers.reference.rebalancing.rules import GROUP_REQUESTS_HAVE_A_COORDINATOR
 from logproof.checkers.reference.replication.rules import (
     FETCHES_FOLLOW_THEIR_REPLICA,
@@ -194,6 +194,12 @@ class PendingRequest:
         return RESPONSES_LEAVE_WHEN_DUE if error else WRITES_ARE_ACKNOWLEDGED_WHEN_DUE
 
     def check_write(self, response: Response | None, now: int) -> None:
+        if self.is_new and self.replica is not None and isinstance(self.request, protocol.DeleteRecordsRequest):
+            start_offset = self.replica.log.start_offset
+            ONLY_COMMITTED_RECORDS_ARE_REMOVED.require(
+                start_offset <= self.replica.high_watermark,
+                f"the log starts at {start_offset}, above its high watermark {self.replica.high_watermark}",
+            )
         expected = self.write_result()
         kind = type(self.request).__name__
         if isinstance(response, protocol.ProduceResponse | protocol.OffsetsResponse):
