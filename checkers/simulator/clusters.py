@@ -29,6 +29,10 @@ QUORUM: Final = QuorumSettings(
 )
 
 
+class MissingPart(ValueError):
+    """A bug was to be injected into a part that the cluster does not have."""
+
+
 def with_clients(
     cluster: Settings, bugs: SystemSwitches, acks: Literal["all", 1, 0], counts: Mapping[str, int]
 ) -> System:
@@ -97,7 +101,7 @@ def cluster_with(  # noqa: PLR0913 - each is one feature
     if share_members:
         system = with_share_group(system, share_members, bug)
     if bug is not None and (needed := missing_argument(bug, system)):
-        raise ValueError(f"bug={bug!r}: this cluster lacks the part that has the bug; add {needed}")
+        raise MissingPart(f"bug={bug!r}: this cluster lacks the part that has the bug; add {needed}")
     return system
 
 

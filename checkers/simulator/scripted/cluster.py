@@ -2,17 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from contextvars import ContextVar
 from dataclasses import fields, replace
 from itertools import count
 from types import TracebackType
-from typing import Any, Final, Self, TypeVar
+from typing import Any, Final, Protocol, Self, TypeVar
 
 from logproof.checkers.search.story import describe_violation
 from logproof.checkers.simulator.actions import Action, Coordinator
-from logproof.checkers.simulator.clusters import cluster_with
-from logproof.checkers.simulator.scenario import ALL_CHECKS, Scenario
-from logproof.checkers.simulator.scripted.held_requests import HeldRequest, hold_request
+from logproof.checkers.simulator.clusters import cluster_with, require
+from logproof.checkers.simulator.scenario import ALL_CHECKS, Checks, Scenario
+from logproof.checkers.simulator.scripted.held_requests import HeldRequest, Wanted, hold_request
 from logproof.checkers.simulator.scripted.views import GroupView, PartitionView, ReplicaView, Revocation
 from logproof.checkers.simulator.scripted.witness import Witness
 from logproof.checkers.simulator.shrinking.explanation import explain
@@ -40,12 +42,24 @@ from logproof.model.protocol import (
 T = TypeVar("T")
 GROUP: Final = "g"
 WAIT_MS: Final = 5_000
-"""How long a step of a test waits, in simulated time. That is ten times the longest timeout of the cluster."""
+"""How long a step of a test waits at least, in simulated time. That is ten times the usual timeouts of a cluster."""
+TIMEOUTS_OF_A_WAIT: Final = 4
 RETRY_MS: Final = 10
 
 
 class RunDoesNotHold(AssertionError):
     """The statements of a test have passed, but the specs or the history checkers have not found that its run holds."""
+
+
+def wait_ms_for(system: System) -> int:
+    """How long a step of a test waits: some times the longest timeout that ends the absence of a node."""
+    cluster = system.cluster
+    of_groups = (
+        group.session_timeout_ms + group.heartbeat_interval_ms + group.group_initial_rebalance_delay_ms
+        for group in cluster.all_groups
+    )
+    longest_ms = max(cluster.broker_session_timeout_ms, cluster.replica_lag_time_max_ms, *of_groups)
+    return max(WAIT_MS, TIMEOUTS_OF_A_WAIT * longest_ms)
 
 
 class ScriptedCluster(Simulation):
@@ -54,9 +68,16 @@ class ScriptedCluster(Simulation):
     A partition is named by its topic and its index, and by default is the first one of the first topic.
     """
 
-    def __init__(self, system: System, seed: int = 0) -> None:
-        super().__init__(Scenario(system, checks=(*ALL_CHECKS, Witness)), seed)
+    def __init__(self, system: System, seed: int = 0, checks: Checks = ALL_CHECKS) -> None:
+        super().__init__(Scenario(system, checks=(*checks, Witness)), seed)
         self._correlation_ids = count()
+        self._late_members = list[int]()
+        self.wait_ms = wait_ms_for(system)
+        """How long a step waits unless it says otherwise."""
+        self.is_directed = False
+        """Whether a search adds faults to the test. That search heals and judges the run, and not the `with`."""
+        self.takes_faults = True
+        """Whether such a search may begin a fault now."""
 
     def __enter__(self) -> Self:
         return self
@@ -64,6 +85,8 @@ class ScriptedCluster(Simulation):
     def __exit__(self, kind: object, error: BaseException | None, traceback: TracebackType | None) -> None:
         """End the faults, and demand that the run holds. An error of the test gets what the checks have found."""
         __tracebackhide__ = True
+        if self.is_directed:
+            return
         if error is None:
             self.heal()
             if self.verdict != "holds":
@@ -77,9 +100,19 @@ class ScriptedCluster(Simulation):
 
     # -- what a test does
 
-    def run_until(self, condition: Callable[[], object], within_ms: int = WAIT_MS) -> None:
+    def run_until(self, condition: Callable[[], object], within_ms: int | None = None) -> None:
         __tracebackhide__ = True
-        super().run_until(condition, within_ms)
+        super().run_until(condition, self.wait_ms if within_ms is None else within_ms)
+
+    @contextmanager
+    def without_faults(self) -> Iterator[None]:
+        """Mark steps that only prepare or inspect. A search of all faults begins none in them."""
+        took_faults = self.takes_faults
+        self.takes_faults = False
+        try:
+            yield
+        finally:
+            self.takes_faults = took_faults
 
     def apply(self, action: Action) -> bool:
         """Let a fault begin now, or let an operator act. Raises ValueError if that is not possible."""
@@ -102,6 +135,21 @@ class ScriptedCluster(Simulation):
         if wait:
             self.run_until(lambda: not any(one.pending for one in self.deployment.senders if one not in busy))
 
+    def start_member(self, member: int) -> None:
+        """Start the process of one of the `late_members`. Raises ValueError for another node."""
+        if member not in self._late_members:
+            raise ValueError(f"node {member} is no late member that has yet to start; those are {self._late_members}")
+        self._late_members.remove(member)
+        self.scheduler.resume(member)
+
+    def heal(
+        self, missing: tuple[int, ...] = (), *, loses_members: bool = False, events_max: int | None = None
+    ) -> None:
+        """The late members start now, if they have not yet."""
+        for member in tuple(self._late_members):
+            self.start_member(member)
+        super().heal(missing, loses_members=loses_members, events_max=events_max)
+
     def delete_records(self, before_offset: int, topic: str | None = None, index: int = 0) -> None:
         """Let the operator ask the leader to delete the first records. Raises ValueError without a leader."""
         partition = self._find_partition(topic, index)
@@ -110,15 +158,27 @@ class ScriptedCluster(Simulation):
         operator = self.deployment.operator
         self.perform(client_events.DeleteRecords(operator, partition.id, before_offset, partition.state.leader))
 
-    def hold(self, api: str, sender: int | None = None, within_ms: int = WAIT_MS) -> HeldRequest:
-        """Wait for the next request of an API, such as "OffsetCommit", and take it out of the network."""
-        return hold_request(self, api, sender, within_ms)
+    def hold(
+        self,
+        api: str,
+        sender: int | None = None,
+        within_ms: int | None = None,
+        *,
+        receiver: int | None = None,
+        response: bool = False,
+    ) -> HeldRequest:
+        """Wait for the next request of an API, such as "OffsetCommit", and take it out of the network.
+
+        With `response`, take out the next response to such a request. Raises ValueError and TimeoutError.
+        """
+        wanted = Wanted(api, sender, receiver, is_response=response)
+        return hold_request(self, wanted, self.wait_ms if within_ms is None else within_ms)
 
     def fetch_offsets(self) -> dict[str, int]:
         """Ask the coordinator for the group's committed offsets, as an admin client does, until it answers."""
         names = self.state.ledger.keys
         request = OffsetFetchRequest(NO_MEMBER, NO_GENERATION, set_of(names), group_id=GROUP)
-        end_ms = self.now + WAIT_MS
+        end_ms = self.now + self.wait_ms
         while self.now < end_ms:
             broker = self.coordinator
             if broker is not None and self.scheduler.is_running(broker):
@@ -129,7 +189,7 @@ class ScriptedCluster(Simulation):
                 if isinstance(response, OffsetFetchResponse) and not response.error:
                     return {names[one.partition]: one.offset for one in response.offsets if one.offset != NO_OFFSET}
             self.run_for(RETRY_MS)
-        raise TimeoutError(f"no coordinator has answered within {WAIT_MS:,} ms of simulated time")
+        raise TimeoutError(f"no coordinator has answered within {self.wait_ms:,} ms of simulated time")
 
     def wait_for_rebalance(self) -> None:
         """Let time pass until the members that run are in the group's generation, and have divided all partitions."""
@@ -230,6 +290,12 @@ class ScriptedCluster(Simulation):
     def _members(self) -> dict[int, GroupMember]:
         return {one.number: one.member for one in self.deployment.consumers if one.member is not None}
 
+    def _hold_back_members(self, count: int) -> None:
+        require("late_members", count, range(len(self.members) + 1))
+        self._late_members = self.members[len(self.members) - count :]
+        for member in self._late_members:
+            self.scheduler.pause(member)
+
     def _has_leaders(self) -> bool:
         partitions = self.cluster.partitions.values()
         return all(all(one.leads or one.follows for one in partition.replicas.values()) for partition in partitions)
@@ -248,12 +314,32 @@ class ScriptedCluster(Simulation):
         return not members or reading == sorted(ledger.keys.keys() - ledger.deleted)
 
 
-def start_cluster(
+class Director(Protocol):
+    """A search that runs a test many times, each time with other faults."""
+
+    @property
+    def bug(self) -> str | None:
+        """The bug to inject, unless the test names one."""
+
+    def create(self, system: System, seed: int) -> ScriptedCluster:
+        """The cluster of the test, before its first event."""
+
+    def begin(self) -> None:
+        """The cluster has started, and the test's own steps follow."""
+
+
+DIRECTOR: Final = ContextVar[Director | None]("director", default=None)
+"""The search that runs the current test, if any."""
+
+
+def start_cluster(  # noqa: PLR0913 - each is one feature
     *topics: Topic | str,
     seed: int = 0,
     instance_ids: Sequence[int] = (),
+    late_members: int = 0,
     broker_settings: Mapping[str, object] | None = None,
     producer_settings: Mapping[str, object] | None = None,
+    consumer_settings: Mapping[str, object] | None = None,
     group_settings: Mapping[str, object] | None = None,
     **options: Any,
 ) -> ScriptedCluster:
@@ -261,21 +347,29 @@ def start_cluster(
 
     Use it in a `with` statement, whose end heals the run and raises AssertionError unless it holds. The specs follow
     each step. The topics and the further options are those of `cluster_with`. With `instance_ids`, the members are
-    static. The settings replace those of `cluster_with`, as in `group_settings={"session_timeout_ms": 1000}`.
+    static. The last `late_members` of the members wait for `start_member`. The settings replace those of
+    `cluster_with`, as in `group_settings={"session_timeout_ms": 1000}`.
     """
+    director = DIRECTOR.get()
+    if director is not None:
+        options.setdefault("bug", director.bug)
     system = cluster_with(*topics, **options)
     groups = tuple(with_settings(group, "group_settings", group_settings) for group in system.cluster.groups)
     if group_settings and not groups:
         raise ValueError("group_settings needs a group; add members=1")
+    consumers = tuple(with_settings(one, "consumer_settings", consumer_settings) for one in system.consumers)
     system = replace(
-        with_instance_ids(system, instance_ids),
+        with_instance_ids(replace(system, consumers=consumers), instance_ids),
         cluster=replace(with_settings(system.cluster, "broker_settings", broker_settings), groups=groups),
         producers=tuple(with_settings(one, "producer_settings", producer_settings) for one in system.producers),
     )
-    cluster = ScriptedCluster(system, seed)
+    cluster = ScriptedCluster(system, seed) if director is None else director.create(system, seed)
+    cluster._hold_back_members(late_members)
     cluster.run_until(cluster._has_leaders)
-    if groups:
+    if len(cluster.members) > late_members:
         cluster.wait_for_rebalance()
+    if director is not None:
+        director.begin()
     return cluster
 
 

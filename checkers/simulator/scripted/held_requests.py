@@ -1,142 +1,152 @@
-"""Requests that a test has taken out of the network, to deliver them late or never."""
+"""Requests and responses that a test has taken out of the network, to deliver them late or never."""
 
 from __future__ import annotations
 
-from abc import ABC, abstractmethod
 from contextlib import suppress
+from dataclasses import dataclass
 from typing import Any, Final
 
-from logproof.checkers.simulator.network.requests import API_NAMES, api_of
+from logproof.checkers.simulator.run import Run
+from logproof.checkers.simulator.scripted.packets import ALL_APIS, FETCH, LOOKUPS, METADATA_RECORDS, Packet, packet_of
 from logproof.checkers.simulator.scripted.witness import Witness
 from logproof.checkers.simulator.simulation import Simulation
 from logproof.model.client.events import HandleRequest
-from logproof.model.cluster.events import AlterPartition
-from logproof.model.events import Event
+from logproof.model.cluster.events import AlterPartition, Forward, ServeFetch
+from logproof.model.cluster.messages import AnyFetchResponse
+from logproof.model.events import CLIENT, Event
 from logproof.model.protocol import RequestId, Response
+from logproof.model.quorum.events import QuorumEvent
 
-ALTER_PARTITION: Final = "AlterPartition"
 RESPONSE_WAIT_MS: Final = 100
 
 
-class HeldRequest(ABC):
-    """A request that was about to arrive. Its sender waits for a response, and may give it up meanwhile."""
+class HeldRequest:
+    """A request or a response that was about to arrive. Whoever waits for it may give it up meanwhile."""
 
     request: Any
-    """The request, with the fields that `logproof.model.protocol` gives it."""
+    """The request, with the fields that the model gives it. None if a response is held."""
 
-    def __init__(self, simulation: Simulation, arrival: Event) -> None:
+    def __init__(self, simulation: Simulation, arrival: Event, packet: Packet) -> None:
         self._simulation = simulation
         self._arrival = arrival
+        self._packet = packet
+        self._response = packet.content if packet.is_response else None
+        self._has_arrived = False
+        self.request = None if packet.is_response else packet.content
 
     @property
-    @abstractmethod
     def response(self) -> Any:
-        """What the receiver has responded, or None if it has not yet."""
+        """What the receiver has responded, or None if it has not yet. Between controllers, it stays None."""
+        if self._response is None:
+            self._response = self._find_response()
+        return self._response
 
     def deliver(self, within_ms: int = RESPONSE_WAIT_MS) -> Any:
-        """Let the request arrive, and wait for the response. Returns it, or None if there is none in time.
+        """Let it arrive, and wait for the response. Returns that, or None if there is none in time.
 
         Raises ValueError if it can't arrive any more.
         """
         simulation = self._simulation
-        if not (
-            simulation.scheduler.is_running(self._receiver) and self._is_pending and simulation.perform(self._arrival)
-        ):
+        is_possible = not self._has_arrived and simulation.scheduler.is_running(self._packet.receiver)
+        if not (is_possible and self._is_under_way() and self._arrive()):
             raise ValueError(
-                f"{self.request} can't arrive: it has arrived before, its receiver is down or has restarted, or its "
-                "sender has replaced it or has given up a request about membership"
+                f"{self._packet.content} can't arrive: it has arrived before, its receiver is down or has restarted, "
+                "or its sender has replaced it or has given up a request about membership"
             )
-        with suppress(TimeoutError):
-            simulation.run_until(lambda: self.response is not None, within_ms)
+        self._has_arrived = True
+        if isinstance(self._arrival, HandleRequest | AlterPartition | ServeFetch | Forward):
+            with suppress(TimeoutError):
+                simulation.run_until(lambda: self.response is not None, within_ms)
         return self.response
 
-    @property
-    @abstractmethod
-    def _receiver(self) -> int: ...
+    def _arrive(self) -> bool:
+        """Returns False if it can't. Outdated news of the quorum arrives, but is no event, since it has no effect."""
+        return self._simulation.perform(self._arrival) or isinstance(self._arrival, QuorumEvent)
 
-    @property
-    def _is_pending(self) -> bool:
-        return True
+    def _is_under_way(self) -> bool:
+        """An event names the newest message of its kind, so it must not deliver one that has replaced this one."""
+        packet = packet_of(self._simulation.state, self._arrival)
+        if packet is None:
+            return False
+        if packet.is_response:
+            return bool(packet.content == self._packet.content)
+        return packet.api == METADATA_RECORDS or packet.content is self._packet.content
 
-
-class ClientRequest(HeldRequest):
-    """The request of a client to a broker."""
-
-    def __init__(self, simulation: Simulation, arrival: HandleRequest) -> None:
-        super().__init__(simulation, arrival)
-        self._id = RequestId(arrival.client, arrival.correlation_id)
-        self._broker = arrival.broker
-        self.request = simulation.deployment.clients[arrival.client].exchanges[arrival.correlation_id].request
-
-    @property
-    def response(self) -> Response | None:
-        return self._simulation.check(Witness).responses.get(self._id)
-
-    @property
-    def _receiver(self) -> int:
-        return self._broker
-
-
-class IsrRequest(HeldRequest):
-    """The request of a leader to the controller. The leader's next request for the partition replaces it."""
-
-    def __init__(self, simulation: Simulation, arrival: AlterPartition) -> None:
-        super().__init__(simulation, arrival)
-        self._partition = simulation.cluster.partitions[arrival.partition]
-        self._controller = arrival.controller
-        self.request = self._partition.pending_request(arrival.leader)
-
-    @property
-    def response(self) -> Response | None:
-        request, error = self._partition.requests[self.request.leader] or (None, None)
-        return Response(error) if request is self.request and error is not None else None
-
-    @property
-    def _receiver(self) -> int:
-        return self._controller
-
-    @property
-    def _is_pending(self) -> bool:
-        return self._partition.pending_request(self.request.leader) is self.request
+    def _find_response(self) -> object:
+        arrival = self._arrival
+        cluster = self._simulation.cluster
+        if isinstance(arrival, HandleRequest):
+            return self._simulation.check(Witness).responses.get(RequestId(arrival.client, arrival.correlation_id))
+        if isinstance(arrival, AlterPartition):
+            request, error = cluster.partitions[arrival.partition].requests[arrival.leader] or (None, None)
+            return Response(error) if request is self.request and error is not None else None
+        if isinstance(arrival, ServeFetch):
+            response = cluster.partitions[arrival.partition].fetches[arrival.follower]
+            return response if isinstance(response, AnyFetchResponse) and response.request is self.request else None
+        if isinstance(arrival, Forward):
+            request_id = RequestId(arrival.client, arrival.correlation_id)
+            forwarded = cluster.brokers[arrival.broker].forwarded.get(request_id)
+            return None if forwarded is None else forwarded.errors
+        return None
 
 
-def hold_request(simulation: Simulation, api: str, sender: int | None, within_ms: int) -> HeldRequest:
-    """Let time pass until a request is about to arrive, and take it out. Raises ValueError and TimeoutError."""
-    if api not in (*API_NAMES, ALTER_PARTITION):
-        raise ValueError(f"hold({api!r}): must be one of {', '.join(sorted((*API_NAMES, ALTER_PARTITION)))}")
+@dataclass(frozen=True, slots=True)
+class Wanted:
+    """The message that a test waits for. `sender` and `receiver` are those of the request, also for its response."""
+
+    api: str
+    sender: int | None = None
+    receiver: int | None = None
+    is_response: bool = False
+
+    def __post_init__(self) -> None:
+        if self.api not in ALL_APIS:
+            raise ValueError(f"hold({self.api!r}): must be one of {', '.join(ALL_APIS)}")
+
+    def matches(self, run: Run, packet: Packet) -> bool:
+        """What brokers send about internal topics never matches. Without a sender, a Fetch is a consumer's, if any."""
+        if (packet.api, packet.is_response) != (self.api, self.is_response):
+            return False
+        sender, receiver = (packet.receiver, packet.sender) if packet.is_response else (packet.sender, packet.receiver)
+        if self.sender not in (None, sender) or self.receiver not in (None, receiver):
+            return False
+        if sender >= CLIENT or packet.api == METADATA_RECORDS:
+            return True
+        if packet.api == FETCH and self.sender is None and (run.system.consumers or run.system.processors):
+            return False
+        return packet.partition is None or packet.partition in run.ledger.keys
+
+    def describe_absence(self, run: Run) -> str:
+        receiver = "" if self.receiver is None else f" to {run.name_of(self.receiver)}"
+        if self.is_response:
+            sender = "" if self.sender is None else f" of {run.name_of(self.sender)}"
+            return f"there was no response to a {self.api} request{sender}{receiver}"
+        sender = "nobody has sent a" if self.sender is None else f"{run.name_of(self.sender)} has sent no"
+        return f"{sender} {self.api} request{receiver}"
+
+
+def hold_request(simulation: Simulation, wanted: Wanted, within_ms: int) -> HeldRequest:
+    """Let time pass until a message is about to arrive, and take it out. Raises TimeoutError."""
+    run = simulation.state
     held: list[HeldRequest] = []
 
-    def admit(arrival: HandleRequest | AlterPartition) -> bool:
-        request = None if held else request_of(simulation, arrival, api, sender)
-        if request is not None:
-            held.append(request)
-        return request is None
+    def admit(arrival: Event) -> bool:
+        packet = None if held else packet_of(run, arrival)
+        if packet is None or not wanted.matches(run, packet):
+            return True
+        held.append(HeldRequest(simulation, arrival, packet))
+        return False
 
-    interceptors = simulation.scheduler.interceptors.setdefault(
-        AlterPartition if api == ALTER_PARTITION else HandleRequest, []
-    )
-    interceptors.append(admit)
+    interceptors = simulation.scheduler.interceptors
+    for kind in LOOKUPS:
+        interceptors.setdefault(kind, []).append(admit)
     try:
         simulation.run_until(lambda: held, within_ms)
     except TimeoutError:
-        who = "nobody has sent a" if sender is None else f"{simulation.state.name_of(sender)} has sent no"
-        raise TimeoutError(f"{who} {api} request within {within_ms:,} ms of simulated time") from None
+        raise TimeoutError(f"{wanted.describe_absence(run)} within {within_ms:,} ms of simulated time") from None
     finally:
-        interceptors.remove(admit)
+        for kind in LOOKUPS:
+            interceptors[kind].remove(admit)
+            if not interceptors[kind]:
+                del interceptors[kind]
     return held[0]
-
-
-def request_of(
-    simulation: Simulation, arrival: HandleRequest | AlterPartition, api: str, sender: int | None
-) -> HeldRequest | None:
-    """The request that is arriving, if it is one that a test waits for. Those about internal topics are not."""
-    if isinstance(arrival, AlterPartition):
-        is_pending = simulation.cluster.partitions[arrival.partition].pending_request(arrival.leader) is not None
-        is_wanted = (
-            is_pending and sender in (None, arrival.leader) and arrival.partition in simulation.state.ledger.keys
-        )
-        return IsrRequest(simulation, arrival) if is_wanted else None
-    exchange = simulation.deployment.clients[arrival.client].exchanges.get(arrival.correlation_id)
-    if exchange is None or exchange.has_arrived or api_of(exchange.request) != api:
-        return None
-    return ClientRequest(simulation, arrival) if sender in (None, arrival.client) else None

@@ -2,7 +2,18 @@
 
 import pytest
 
-from logproof.simulator import CreateTopic, Kill, Pause, start_cluster
+from logproof.checkers.simulator import healing
+from logproof.simulator import (
+    ActiveController,
+    CreateTopic,
+    ElectLeader,
+    Kill,
+    Leader,
+    Pause,
+    Resign,
+    Topic,
+    start_cluster,
+)
 
 
 def test_a_run_that_a_spec_refuses_fails_with_its_story_although_the_test_asserts_nothing():
@@ -71,3 +82,76 @@ def test_a_step_that_is_not_possible_says_why(step, error, message):
 def test_wrong_options_are_refused(options, message):
     with pytest.raises(ValueError, match=message):
         start_cluster("orders", **options)
+
+
+def test_the_fetch_of_a_follower_can_be_held():
+    with start_cluster("orders") as cluster:
+        cluster.send(wait=False)
+        fetch = cluster.hold("Fetch", sender=1)
+        cluster.run_for(50)
+        assert (cluster.replica(1).log, cluster.replica(2).log) == ([], [0])
+        assert len(fetch.deliver().batches) == 1
+
+
+def test_a_response_can_be_held():
+    with start_cluster("orders") as cluster:
+        cluster.send(wait=False)
+        response = cluster.hold("Produce", response=True)
+        cluster.run_for(50)
+        assert (cluster.messages.stored, cluster.messages.acknowledged) == ([0], [])
+        assert response.deliver().partitions[0].base_offset == 0
+        assert cluster.messages.acknowledged == [0]
+
+
+@pytest.mark.parametrize(
+    ("api", "options"),
+    [
+        ("BrokerHeartbeat", {"sender": 1}),
+        ("MetadataRecords", {"receiver": 2}),
+        ("Fetch", {"sender": 2, "response": True}),
+        ("Fetch", {"sender": 101}),
+        ("Fetch", {"sender": 101, "response": True}),
+        ("Vote", {}),
+        ("Vote", {"response": True}),
+        ("BeginQuorumEpoch", {}),
+    ],
+)
+def test_a_message_between_servers_can_be_held_and_arrives_once(api, options):
+    with start_cluster("orders", controllers=3) as cluster:
+        cluster.send()
+        cluster.apply(ElectLeader(Leader("orders"), broker=1))
+        if api in ("Vote", "BeginQuorumEpoch") or options.get("sender") == cluster.cluster.controllers.newest:
+            cluster.apply(Resign(ActiveController()))
+        held = cluster.hold(api, **options)
+        held.deliver()
+        with pytest.raises(ValueError, match="can't arrive"):
+            held.deliver()
+
+
+def test_a_late_member_joins_when_it_is_started():
+    with start_cluster(Topic("orders", partitions=2), members=2, late_members=1) as cluster:
+        first, late = cluster.members
+        assert (cluster.owned_by(first), cluster.owned_by(late)) == (["orders-0", "orders-1"], [])
+        cluster.start_member(late)
+        cluster.wait_for_rebalance()
+        assert (cluster.owned_by(first), cluster.owned_by(late)) == (["orders-0"], ["orders-1"])
+        with pytest.raises(ValueError, match="no late member"):
+            cluster.start_member(late)
+
+
+@pytest.mark.parametrize(("session_ms", "verdict"), [(1_500, "holds"), (45_000, "unknown")])
+def test_healing_waits_for_a_long_session_and_a_spent_budget_is_no_violation(monkeypatch, session_ms, verdict):
+    monkeypatch.setattr(healing, "EVENTS_MAX", 400)
+    monkeypatch.setattr(healing, "EVENTS_PER_PARTITION", 0)
+    timeouts = {"session_timeout_ms": session_ms, "max_poll_interval_ms": 300_000}
+    cluster = start_cluster("orders", members=2, protocol="eager", group_settings=timeouts)
+    cluster.send(3)
+    cluster.apply(Kill(cluster.members[0]))
+    cluster.heal()
+    assert cluster.verdict == verdict
+
+
+def test_a_group_with_the_heartbeat_of_apache_kafka_starts():
+    timeouts = {"heartbeat_interval_ms": 5_000, "session_timeout_ms": 45_000}
+    cluster = start_cluster(Topic("orders", partitions=2), members=2, consumers=0, group_settings=timeouts)
+    assert [len(cluster.owned_by(member)) for member in cluster.members] == [1, 1]

@@ -1,0 +1,80 @@
+"""Runs a test that is written with `start_cluster` under a given sequence of faults.
+
+The test needs no change for that. Its faults begin at the points of `fault_points`, from when the cluster has started.
+Under faults, what the test expects may not come true, so a failed assertion or wait only ends it early. Then the run
+is healed, and the specs and the checkers of histories judge it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection
+from dataclasses import dataclass, field, replace
+from typing import Final
+
+from logproof.checkers.search.fault_sequences import Faults
+from logproof.checkers.simulator.scenario import ALL_CHECKS, Checks
+from logproof.checkers.simulator.scripted.cluster import DIRECTOR, ScriptedCluster
+from logproof.checkers.simulator.scripted.fault_points import FaultPoints
+from logproof.model.deployment import System
+
+UNMET_EXPECTATIONS: Final = AssertionError, TimeoutError, ValueError
+"""How a test ends if something is not as it expects, does not happen, or is not possible."""
+LATE_MESSAGES_MS: Final = 5
+"""The time in which the messages that were held until the end arrive and take effect."""
+EVENTS_AT_ONCE: Final = 20
+
+
+@dataclass
+class RunUnderFaults:
+    """One run of a test. Create it, and call `play`."""
+
+    faults: Faults = ()
+    bug: str | None = None
+    apis: Collection[str] | None = None
+    """The APIs whose messages are points. None: all."""
+    checks: Checks = ALL_CHECKS
+    wait_ms: int | None = None
+    """How long a step of the test waits, if not as long as usual."""
+    points: FaultPoints = field(init=False)
+    unmet: Exception | None = field(default=None, init=False)
+    """What has ended the test early."""
+
+    @property
+    def cluster(self) -> ScriptedCluster:
+        return self.points.cluster
+
+    def create(self, system: System, seed: int) -> ScriptedCluster:
+        """See `Director`. A request that its sender has given up can arrive, or none could arrive twice."""
+        if hasattr(self, "points"):
+            raise RuntimeError("a test under all faults must call start_cluster only once")
+        cluster = ScriptedCluster(replace(system, delivers_abandoned=True), seed, self.checks)
+        cluster.is_directed = True
+        cluster.wait_ms = self.wait_ms or cluster.wait_ms
+        cluster.events_at_once = EVENTS_AT_ONCE
+        cluster.scheduler.caught = Exception
+        self.points = FaultPoints(cluster, self.faults, self.apis)
+        return cluster
+
+    def begin(self) -> None:
+        self.points.is_open = True
+
+    def play(self, test: Callable[[], object]) -> None:
+        """Run the test's steps. Raises what `start_cluster` raises for its arguments, and any error of the test."""
+        token = DIRECTOR.set(self)
+        try:
+            test()
+        except UNMET_EXPECTATIONS as error:
+            if not hasattr(self, "points"):
+                raise
+            self.unmet = error
+        finally:
+            DIRECTOR.reset(token)
+        if not hasattr(self, "points"):
+            raise RuntimeError("a test under all faults must call start_cluster")
+        self.points.close()
+
+    def heal(self) -> None:
+        """End the faults, let the late messages arrive, and let the cluster converge."""
+        self.cluster.end_faults()
+        self.cluster.run_for(LATE_MESSAGES_MS)
+        self.cluster.heal()
