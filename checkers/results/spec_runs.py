@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 
 @dataclass(frozen=True, slots=True)
@@ -20,6 +20,8 @@ class SpecRun:
     """Whether the run has broken an assumption of the spec's theorem, such as clean elections."""
     outside_proof: frozenset[str]
     """Further reasons why the theorem does not cover the run, such as that the spec has stopped to follow it."""
+    runs: int = 1
+    """How many runs it stands for. Its actions are then those of any of them."""
 
     def __or__(self, other: SpecRun) -> SpecRun:
         return SpecRun(
@@ -38,3 +40,13 @@ def merge_instances(instances: Iterable[SpecRun]) -> tuple[SpecRun, ...]:
     for instance in instances:
         by_spec[instance.spec] = by_spec.get(instance.spec, instance) | instance
     return tuple(run for run in by_spec.values() if run.actions)
+
+
+def merge_runs(runs: Iterable[SpecRun]) -> tuple[SpecRun, ...]:
+    """One entry for the runs that differ only in their actions. That keeps the result of thousands of runs small."""
+    merged: dict[SpecRun, SpecRun] = {}
+    for run in runs:
+        kind = replace(run, actions=frozenset(), runs=0)
+        earlier = merged.get(kind, kind)
+        merged[kind] = replace(run, actions=earlier.actions | run.actions, runs=earlier.runs + run.runs)
+    return tuple(merged.values())

@@ -20,6 +20,7 @@ from logproof.checkers.verify import (
     model_checking,
     partitioning,
     proofs,
+    scenes,
     schedules,
     stated_rules,
     storage,
@@ -58,6 +59,7 @@ def engine_checks() -> Iterator[GuaranteeCheck]:
     yield from of_engine(assignors)
     yield from partitioning.checks()
     yield from fuzzing.checks()
+    yield from scenes.checks()
     yield from bug_search.checks()
     yield from of_engine(storage)
     yield from kafka_files.checks()

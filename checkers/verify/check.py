@@ -197,6 +197,8 @@ class GuaranteeCheck:
     urgency: float = 0.0
     """Above 0 if its runs reach a function that has just changed. The most urgent check runs first."""
     division: Division | None = None
+    scene: str | None = None
+    """The scene in which it enumerates faults. Its figures then have the `bounds` that it has completed."""
 
     @property
     def guarantees(self) -> frozenset[str]:

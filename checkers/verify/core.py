@@ -5,16 +5,14 @@ from __future__ import annotations
 from typing import Final
 
 from logproof.checkers.prove.catalogue import proofs
+from logproof.checkers.reference.fuzzers import FUZZERS
 from logproof.checkers.verify.check import Evidence, GuaranteeCheck
 from logproof.specs.catalogue import NAMES as SPEC_NAMES
 from logproof.specs.catalogue.followed import MAIN_SPECS
 from logproof.specs.catalogue.guarantees import CORE_GUARANTEES
 
-CORE_FUZZERS: Final = frozenset({
-    "replication", "cluster", "groups", "at-most-once", "aimed-faults", "group-requests", "elections",
-    "assignor-groups", "assignor-histories",
-})  # fmt: skip
-"""The fuzzers whose runs the main specs follow, and those of the assignors."""
+CORE_FUZZERS: Final = frozenset({"replication", "cluster", "groups", "at-most-once", "aimed-faults", "group-requests"})
+"""The fuzzers of whole clusters that the core gets. It also gets each fuzzer of a component on which it rests."""
 SUPPORTING_CHECKS: Final = "assignor-"
 """How the names of the checks begin that try further promises of an assignor, which are evidence for no clause."""
 
@@ -28,7 +26,8 @@ def is_in_quick_core(check: GuaranteeCheck) -> bool:
     if check.effort != "quick" or check.name.startswith(SUPPORTING_CHECKS):
         return False
     if check.name.startswith("fuzz-"):
-        return check.name.removeprefix("fuzz-").rpartition("-")[0] in CORE_FUZZERS
+        fuzzer = check.name.removeprefix("fuzz-").rpartition("-")[0]
+        return fuzzer in CORE_FUZZERS or not FUZZERS[fuzzer].is_whole_system
     if check.name.startswith("control-of-"):
         return check.name.removeprefix("control-of-") in MAIN_SPECS
     return not any(map(is_of_smaller_spec, check.evidence))

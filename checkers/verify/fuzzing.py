@@ -14,12 +14,13 @@ from logproof.checkers.environment.choices import Choices
 from logproof.checkers.reference.bugs import SavedBugRun, all_bugs, further_runs
 from logproof.checkers.reference.cluster.fuzzers import fault_table
 from logproof.checkers.reference.cluster.fuzzers.aimed_faults import seed_aimed_at
+from logproof.checkers.reference.driven_code import driven_files, guarantees_resting_on
 from logproof.checkers.reference.fuzzers import CLUSTER_GUARANTEES, FUZZERS, is_of_cluster
 from logproof.checkers.reference.spec_controls import SPEC_CONTROLS, find_refusal
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.verdict import UserError
 from logproof.checkers.results.violation import Property
-from logproof.checkers.search.seeds import Totals, run_seeds
+from logproof.checkers.search.seeds import Totals, run_seeds, run_seeds_to_harm
 from logproof.checkers.search.subject import Outcome
 from logproof.checkers.search.table import CONTROL_SEEDS, Entry
 from logproof.checkers.search.watched_calls import record_calls
@@ -54,7 +55,7 @@ REFRESH_COMMAND: Final = "python tools/refresh_known_runs.py"
 
 def checks() -> Iterator[GuaranteeCheck]:
     """The seeds of each fuzzer by budget with its control, the saved run of each bug, and the control of each spec."""
-    for fuzzer in FUZZERS.values():
+    for fuzzer in sorted(FUZZERS.values(), key=is_of_cluster):
         yield from checks_of(fuzzer)
     for bug in (*all_bugs(), *further_runs()):
         evidence = simulated(bug.guarantee, bug.breaks)
@@ -78,8 +79,9 @@ def checks() -> Iterator[GuaranteeCheck]:
 
 def checks_of(fuzzer: Entry) -> Iterator[GuaranteeCheck]:
     """Split the seeds that each budget adds to the smaller ones into checks."""
-    # Results are printed when their group ends. Components take little time, so they don't wait for the cluster.
-    quick_group = "fuzz-quick-cluster" if is_of_cluster(fuzzer) else "fuzz-quick-components"
+    # Results are printed when their group ends, so the components of each folder of the model are a group.
+    folders = (file.split("/")[1] for file in driven_files(fuzzer.name))
+    quick_group = f"fuzz-quick-{min(folders, default='whole-clusters')}"
     for effort, start, end in zip(EFFORTS, (0, *fuzzer.seeds), fuzzer.seeds, strict=False):
         seeds_per_check = SEEDS_OF_A_CHECK if is_of_cluster(fuzzer) and effort != "deep" else 10 * SEEDS_OF_A_CHECK
         for first in range(start, end, seeds_per_check):
@@ -117,7 +119,7 @@ def check_of_seeds(name: str, seeds: range) -> GuaranteeCheck:
         command=f"logproof simulate fuzzer {name} --seed {seeds.start} --seeds {len(seeds)}",
         evidence=(),
         run=partial(fuzz, name, seeds),
-        may_examine=FUZZERS[name].guarantees,
+        may_examine=guarantees_resting_on(name),
         family=FAMILY,
     )
 
@@ -137,7 +139,7 @@ def fuzz(name: str, seeds: range, bug: str | None = None) -> CheckOutcome:
         functions_by_seed[seed] = tuple(sorted(functions))
         return outcome
 
-    outcome = outcome_of(name, run_seeds(replace(subject, run=run_and_record), seeds))
+    outcome = outcome_of(name, run_seeds_to_harm(replace(subject, run=run_and_record), seeds))
     if undeclared := sorted({examination.guarantee for examination in outcome.examined} - FUZZERS[name].guarantees):
         problem = f"the fuzzer {name} examines {', '.join(undeclared)}; add that to its entry in the table of fuzzers"
         return CheckOutcome("unknown", "", problem)

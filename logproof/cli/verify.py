@@ -29,6 +29,7 @@ from logproof.checkers.verify.results.kept_results import KeptResults
 from logproof.checkers.verify.results.main_spec_runs import count_main_spec_runs
 from logproof.checkers.verify.results.model_changes import ModelChanges
 from logproof.checkers.verify.results.runner import FollowUp, Resources, Result, run_checks
+from logproof.checkers.verify.results.scene_bounds import bounds_by_scene
 from logproof.cli import broker_options as broker
 from logproof.cli.interruption import on_interrupt
 from logproof.cli.options import (
@@ -185,6 +186,8 @@ def find_advice(
 def json_of(covered: Sequence[Coverage], results: Sequence[Result], advice: Advice | None) -> dict[str, object]:
     fields: dict[str, object] = {"verified": VERIFIED, "guarantees": [as_json(each, results) for each in covered]}
     fields["main_specs"] = msgspec.to_builtins(count_main_spec_runs(results))
+    scenes = bounds_by_scene(results)
+    fields["scenes"] = {name: [bound._asdict() for bound in bounds] for name, bounds in scenes.items()}
     return fields if advice is None else fields | {"advice": msgspec.to_builtins(advice.notes)}
 
 

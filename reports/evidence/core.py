@@ -11,6 +11,7 @@ from logproof.checkers.results.quantity import quantity
 from logproof.checkers.simulator.statistics.sizes import CRASHES, NETWORK_PARTITIONS, RUNS
 from logproof.checkers.verify.results.coverage import Coverage
 from logproof.checkers.verify.results.runner import Result
+from logproof.checkers.verify.results.scene_bounds import describe_scenes
 from logproof.reports.evidence.table import REMARK, one_table
 from logproof.reports.evidence.text import describe_problems, summary
 from logproof.reports.paragraphs import indented, text_width
@@ -52,6 +53,8 @@ def work_lines(results: Sequence[Result]) -> Iterator[str]:
     yield f"explored   {quantity(states, 'state')} of {quantity(len(specs), 'spec')}"
     yield f"proved     {quantity(sum(obligations), 'obligation')} in {quantity(len(obligations), 'proof')}, with Z3"
     yield f"simulated  {quantity(counts[RUNS], 'run')} of the reference cluster, with {crashes} and {partitions}"
+    if scenes := describe_scenes(results):
+        yield f"tried      {scenes}"
     yield f"checked    {quantity(operations, 'operation')} of their clients for linearizability"
     yield f"caught     {quantity(len(bugs), 'injected bug')}, which shows that these checks can fail"
 

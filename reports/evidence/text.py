@@ -13,6 +13,7 @@ from logproof.checkers.verify.check import CheckOutcome, Evidence, Excused, Guar
 from logproof.checkers.verify.results.clause_specs import specs_of
 from logproof.checkers.verify.results.coverage import SUPPORTING, Coverage, status_of, verdict_of
 from logproof.checkers.verify.results.runner import Result
+from logproof.checkers.verify.results.scene_bounds import describe_scenes
 from logproof.reports.evidence.causes import cause_of
 from logproof.reports.evidence.known_breaks import describe_findings, findings_of
 from logproof.reports.evidence.main_specs import describe_main_specs
@@ -53,6 +54,8 @@ def report(
                 yield from indented(text, indent, width)
     yield from describe_problems(covered, results, width)
     yield ""
+    if scenes := describe_scenes(results):
+        yield from indented(f"Tried {scenes}.", indent=0, width=width)
     if any(coverage.left_out for coverage in covered):
         yield from indented(QUICK_REMARK, indent=0, width=width)
     yield from indented(summary(covered, results), indent=0, width=width)

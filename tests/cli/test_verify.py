@@ -419,6 +419,9 @@ def test_the_quick_core_has_the_main_specs_with_all_their_proofs_and_other_selec
     assert {name for name in core if name.startswith("proof-")} == set(filter(is_wanted.get, is_wanted))
     assert core & set(NAMES) == set(MAIN_SPECS)
     assert {f"fuzz-{name}-0" for name in CORE_FUZZERS} <= core
+    components = {"brokers", "classic-group", "consumer-group", "group-offsets", "group-member", "assignor-groups"}
+    assert {f"fuzz-{name}-0" for name in components} | {"scene-produce", "scene-join-consumer"} <= core
+    assert "fuzz-log-crashes-0" in names("LOG-7")
     assert names("core", "REP-3") == core | names("REP-3")
     assert names("core", effort="default") == names(*CORE_GUARANTEES, effort="default")
 

@@ -24,7 +24,8 @@ def area_of(check):
 
 
 def is_quick(check):
-    return check.effort == "quick"
+    """The scenes take over a minute, so plain `pytest` has only their controls."""
+    return check.effort == "quick" and check.scene is None
 
 
 def is_in_gate(check):

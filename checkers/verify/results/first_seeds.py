@@ -14,12 +14,13 @@ from typing import Final
 
 from logproof.checkers.host.clock import now
 from logproof.checkers.host.time_limit import TimeIsUp, time_limit
+from logproof.checkers.reference.driven_code import driven_files, guarantees_resting_on
 from logproof.checkers.reference.fuzzers import FUZZERS
 from logproof.checkers.search.table import Entry
 from logproof.checkers.search.turns import Candidate, Turns
 from logproof.checkers.search.watched_calls import record_calls
 from logproof.checkers.verify.fuzzing import check_of_seeds
-from logproof.checkers.verify.results.model_changes import FuzzerRecord, ModelChanges
+from logproof.checkers.verify.results.model_changes import SHARE_OF_SAME_FILE, FuzzerRecord, ModelChanges
 from logproof.checkers.verify.results.runner import Result, run_one
 
 BUDGET_OF_COMPONENTS: Final = 20_000
@@ -28,8 +29,6 @@ BUDGET_OF_CLUSTERS: Final = 8_000
 """20 runs of `cluster`."""
 PROBING_SEED: Final = 1
 """The run that shows what a fuzzer of a component calls, if no earlier `verify` has recorded that."""
-SHARE_OF_SAME_FILE: Final = 0.3
-"""The share of a fuzzer whose few recorded runs call the edited file, but not an edited function."""
 BUDGET_FOR_AN_EASIER_STORY: Final = 2_000
 """After a violation at an internal topic, the search goes on for so long to find one at a topic of the user."""
 FIRST_FRESH_SEED: Final = 30_002
@@ -67,15 +66,15 @@ def run_turns(turns: Turns, deadline: float) -> Result | None:
 
 
 def component_candidates(changes: ModelChanges, guarantees: frozenset[str], deadline: float) -> Iterator[Candidate]:
-    """The fuzzers of components that call an edited file."""
+    """The fuzzers of components that drive or call an edited file."""
     records = changes.read_records()
     edited_files = changes.files | {function.partition(":")[0] for function in changes.functions}
     for name, fuzzer in FUZZERS.items():
-        if fuzzer.is_whole_system or not fuzzer.guarantees & guarantees or now() >= deadline:
+        if fuzzer.is_whole_system or not guarantees_resting_on(name) & guarantees or now() >= deadline:
             continue
         record = records.get(name) or probe(fuzzer, deadline)
         called = chain.from_iterable(record.functions_by_seed.values())
-        if any(function.partition(":")[0] in edited_files for function in called):
+        if edited_files & driven_files(name).union(function.partition(":")[0] for function in called):
             candidate = candidate_of(fuzzer, record, changes)
             candidate.share = max(candidate.share, SHARE_OF_SAME_FILE)
             yield candidate

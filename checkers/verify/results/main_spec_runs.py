@@ -41,14 +41,19 @@ def count_main_spec_runs(results: Sequence[Result]) -> dict[str, MainSpecRuns]:
 
 
 def count_runs(spec: str, runs: Sequence[SpecRun]) -> MainSpecRuns:
-    reasons = [set(reasons_outside_proof(run)) for run in runs if not run.is_excused]
-    reason_counts = Counter(reason for reasons_of_run in reasons for reason in reasons_of_run)
+    reason_counts = Counter[str]()
+    within_proof = 0
+    for run in runs:
+        if not run.is_excused:
+            reasons = set(reasons_outside_proof(run))
+            reason_counts.update(dict.fromkeys(reasons, run.runs))
+            within_proof += 0 if reasons else run.runs
     taken_actions = {action for run in runs for action in run.actions}
     actions = (action.__name__ for action in FOLLOWED_SPECS[spec].actions)
     return MainSpecRuns(
-        runs=len(runs),
-        excused=len(runs) - len(reasons),
-        within_proof=reasons.count(set()),
+        runs=sum(run.runs for run in runs),
+        excused=sum(run.runs for run in runs if run.is_excused),
+        within_proof=within_proof,
         outside_proof=dict(sorted(reason_counts.items())),
         actions_not_taken=[action for action in actions if action not in taken_actions],
     )

@@ -28,6 +28,8 @@ from logproof.checkers.verify.results.runner import Result
 PASSED_MODEL: Final = "passed-model.zst"
 RECORDS: Final = "reach.json"
 FUZZERS_WITH_EXTRA_SEEDS: Final = 4
+SHARE_OF_SAME_FILE: Final = 0.3
+"""The share of a fuzzer that drives or calls the edited file, if its few recorded runs call no edited function."""
 
 
 class FuzzerRecord(msgspec.Struct):
@@ -90,11 +92,16 @@ class ModelChanges:
         """
         if not (self.functions or self.files):
             return list(checks)
-        from logproof.checkers.verify.fuzzing import check_of_extra_seeds, seeds_of  # noqa: PLC0415 - it takes seconds
+        from logproof.checkers.reference.driven_code import driven_files  # noqa: PLC0415 - it takes seconds
+        from logproof.checkers.verify.fuzzing import check_of_extra_seeds, seeds_of  # noqa: PLC0415
 
         records = self.read_records()
         reaching_seeds = {name: self.reaching_seeds(record) for name, record in records.items()}
         shares = {name: len(seeds) / len(records[name].functions_by_seed) for name, seeds in reaching_seeds.items()}
+        edited_files = self.files | {function.partition(":")[0] for function in self.functions}
+        for name in records:  # a few recorded seeds may all miss a function that the fuzzer drives
+            if not shares[name] and driven_files(name) & edited_files:
+                shares[name] = SHARE_OF_SAME_FILE
         selected = {runs[0] for runs in map(seeds_of, checks) if runs is not None and shares.get(runs[0])}
         likeliest = sorted(selected, key=lambda name: (records[name].seconds_per_seed / shares[name], name))
         extra_checks = map(check_of_extra_seeds, likeliest[:FUZZERS_WITH_EXTRA_SEEDS] if has_extra_seeds else ())

@@ -168,19 +168,20 @@ class Rank(NamedTuple):
 
     calm: float
     """The negative of the urgency."""
+    is_proof: bool
     is_unchanged: bool
     effort: int
-    can_wait: bool
-    """Whether it has neither random runs nor a long check."""
+    has_no_runs: bool
+    """Runs of the reference show most edits of it within seconds."""
     is_short: bool
-    is_proof: bool
+    """A long check starts before the others of its kind, so that it does not run alone at the end."""
     seconds: float
 
 
 def groups_of(checks: Sequence[GuaranteeCheck], kept: KeptResults | None) -> list[Group]:
     """The checks that share a process. What has changed comes first, then what is cheap, to show failures early.
 
-    Most proofs come last, since they are short, and a deep one can keep several processors busy.
+    The proofs come last. They take most of the time, and an edit seldom fails only a proof.
     """
     groups: dict[str, Group] = {}
     for check in checks:
@@ -192,7 +193,7 @@ def groups_of(checks: Sequence[GuaranteeCheck], kept: KeptResults | None) -> lis
             calm=-max(check.urgency for check in group),
             is_unchanged=not has_changed,
             effort=min(EFFORTS.index(check.effort) for check in group),
-            can_wait=not (group[0].may_examine or group[0].is_long),
+            has_no_runs=not group[0].may_examine,
             is_short=not group[0].is_long,
             is_proof=any(evidence.kind == "P" for evidence in group[0].evidence),
             seconds=sum(kept.seconds(check.name) for check in group) if kept else 0.0,

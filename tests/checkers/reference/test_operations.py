@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+from logproof.checkers.reference.driven_code import FUZZERS_BY_FILE
 from logproof.checkers.reference.fuzzers import FUZZERS
 from logproof.checkers.search.seeds import run_seed
 from logproof.checkers.search.watched_calls import name_in_model, record_calls
@@ -77,3 +78,13 @@ def test_each_public_operation_is_called_or_has_a_reason(component):
         for operation in wanted - calls_of(fuzzer, wanted)
     ]
     assert not missing, f"let a fuzzer call these, or give a reason in operations.toml: {sorted(missing)}"
+
+
+def test_verify_knows_the_files_that_each_fuzzer_drives():
+    pairs = {
+        (code.partition(":")[0], fuzzer)
+        for component in COMPONENTS
+        for code in component["code"]
+        for fuzzer in component["fuzzers"]
+    }
+    assert {(file, fuzzer) for file, fuzzers in FUZZERS_BY_FILE.items() for fuzzer in fuzzers} == pairs

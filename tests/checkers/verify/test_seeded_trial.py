@@ -73,7 +73,7 @@ def test_a_failing_trial_is_shrunk_saved_and_replayed(monkeypatch, tmp_path, cap
 
 
 def test_each_subject_has_a_name_of_its_own():
-    assert len(subjects.SUBJECTS) == len(FUZZERS) + len(subjects.SEEDED_TRIALS)
+    assert len(subjects.SUBJECTS) == len(FUZZERS) + len(subjects.SEEDED_TRIALS) + 1  # the scenes
 
 
 @pytest.mark.slow

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Container, Iterable, Iterator, Mapping
+from collections.abc import Callable, Container, Hashable, Iterable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from contextvars import ContextVar
 from dataclasses import replace
 from typing import Final, NamedTuple
 
@@ -16,12 +18,14 @@ from logproof.checkers.reference.cluster.history_rules import LINEARIZABLE, OF_C
 from logproof.checkers.results.excuses import Named
 from logproof.checkers.results.scope import NotExamined
 from logproof.checkers.results.violation import Place, Violation, are_excused
+from logproof.checkers.simulator.history.recorder import Recorder
 
 HIDDEN_EVIDENCE: Final = frozenset(
     {"key", "group", "operations", "writer", "writers", "reader", "index", "max_read_index"}
 )
 """What the evidence of an anomaly has about its place, and about lines of the history."""
 SHOWN_CHARACTERS_MAX: Final = 60
+MS_PER_SECOND: Final = 1000
 
 
 class Context(NamedTuple):
@@ -33,6 +37,54 @@ class Context(NamedTuple):
     group: str | None = None
 
 
+class Findings(NamedTuple):
+    """What the history checkers have found in a history, whatever its run may be excused for."""
+
+    forbidden: Mapping[str, Sequence[Mapping[str, object]]]
+    """The anomalies that the settings forbid, each with the evidence of its cases."""
+    linearizabilities: Sequence[Linearizability]
+
+
+_known_findings: Final = ContextVar[dict[Hashable, Findings] | None]("known findings", default=None)
+
+
+@contextmanager
+def checking_each_history_once() -> Iterator[None]:
+    """Within this block, an equal history gets the same findings. Many runs of one scene have the same history."""
+    token = _known_findings.set({})
+    try:
+        yield
+    finally:
+        _known_findings.reset(token)
+
+
+def check(history: History, settings: Settings) -> Findings:
+    settings = replace(settings, complete=settings.complete | {PAUSES})  # the simulated consumers never pause
+    outcome = check_history(history, CheckOptions(settings=settings))
+    return Findings({name: outcome.anomalies[name] for name in outcome.forbidden}, tuple(outcome.linearizabilities))
+
+
+def identity_of(recorder: Recorder, settings: Settings) -> Hashable:
+    """Equal for histories with the same findings. The checkers count time in whole seconds, so less is no time."""
+    timed_events = recorder.events()
+    times = tuple(now for now, _ in timed_events)
+    lasts_a_second = max(times) - min(times) >= MS_PER_SECOND
+    return repr(settings), repr([event for _, event in timed_events]), times if lasts_a_second else ()
+
+
+def find_recorded_anomalies(
+    recorder: Recorder, settings: Settings, context: Context | None = None, gaps: list[NotExamined] | None = None
+) -> Iterator[Violation]:
+    """The same as `find_anomalies`, for a history that is not built yet."""
+    known = _known_findings.get()
+    if known is None or not recorder.entries:
+        return find_anomalies(recorder.build(), settings, context, gaps)
+    identity = identity_of(recorder, settings)
+    if identity not in known:
+        known[identity] = check(recorder.build(), settings)
+    return violations_in(known[identity], context or Context(), gaps)
+
+
 def find_anomalies(
     history: History, settings: Settings, context: Context | None = None, gaps: list[NotExamined] | None = None
 ) -> Iterator[Violation]:
@@ -40,23 +92,23 @@ def find_anomalies(
 
     `gaps` gets what could not be decided.
     """
-    if not len(history.type):
-        return
-    context = context or Context()
+    if len(history.type):
+        yield from violations_in(check(history, settings), context or Context(), gaps)
+
+
+def violations_in(findings: Findings, context: Context, gaps: list[NotExamined] | None) -> Iterator[Violation]:
     rules, broken_in, group = context
     are_excused(rules.with_assumptions(), broken_in(""))  # this counts the run, whether or not it has an anomaly
-    settings = replace(settings, complete=settings.complete | {PAUSES})  # the simulated consumers never pause
-    outcome = check_history(history, CheckOptions(settings=settings))
-    for name in outcome.forbidden:
+    for name, listed_cases in findings.forbidden.items():
         if name in rules.allowed:
             continue
         rule = rules.rule_of(name)
         # An anomaly that lists no cases is still reported, as one case with empty evidence.
-        cases = outcome.anomalies[name] or ({},)
+        cases = listed_cases or ({},)
         first = next((case for case in cases if not rule.is_excused(broken_in(str(case.get("key", ""))))), None)
         if first is not None:
             yield rule.violated(describe_anomaly(name, first), place_of(str(first.get("key", "")), group))
-    yield from find_unlinearizable(outcome.linearizabilities, context, gaps)
+    yield from find_unlinearizable(findings.linearizabilities, context, gaps)
 
 
 def find_unlinearizable(

@@ -29,7 +29,7 @@ from dataclasses import replace
 from logproof.checkers.history.formats.json_lines_writer import Event
 from logproof.checkers.history.logs.settings import Settings as HistorySettings
 from logproof.checkers.reference.clients.partitioning_rules import EQUAL_KEYS_SHARE_A_PARTITION
-from logproof.checkers.reference.cluster.checks.anomalies import Context, find_anomalies
+from logproof.checkers.reference.cluster.checks.anomalies import Context, find_recorded_anomalies
 from logproof.checkers.reference.cluster.history_rules import OF_CLIENTS
 from logproof.checkers.reference.log.rules import LOG_IS_LINEARIZABLE
 from logproof.checkers.reference.offsets.rules import (
@@ -136,7 +136,7 @@ class Clients(Check):
         )
         context = Context(OF_CLIENTS, lambda _key: broken)
         for recorder in self.recorders():
-            yield from find_anomalies(recorder.build(), HistorySettings(drained=is_drained), context, run.gaps)
+            yield from find_recorded_anomalies(recorder, HistorySettings(drained=is_drained), context, run.gaps)
         yield from find_misplaced(run)
         for reader in self.readers:
             polls = (item for item in run.deployment.seen if isinstance(item, Polled) and item.client == reader.number)
@@ -189,7 +189,7 @@ class Writes(Check):
     def finish(self, *, is_drained: bool) -> Iterator[Violation]:
         if is_drained:
             for recorder in self.recorders():
-                yield from find_anomalies(recorder.build(), HistorySettings(), gaps=self.run.gaps)
+                yield from find_recorded_anomalies(recorder, HistorySettings(), gaps=self.run.gaps)
 
 
 # ------------------------------------------------------------------------------------------------------ from end to end

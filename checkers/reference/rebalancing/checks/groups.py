@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 from logproof.checkers.history.logs.settings import Settings as HistorySettings
 from logproof.checkers.reference.cluster import history_rules as histories
-from logproof.checkers.reference.cluster.checks.anomalies import Context, find_anomalies
+from logproof.checkers.reference.cluster.checks.anomalies import Context, find_recorded_anomalies
 from logproof.checkers.reference.cluster.checks.clients import find_missed
 from logproof.checkers.reference.cluster.checks.convergence import broken_by
 from logproof.checkers.reference.cluster.checks.deadlines import has_gone_back
@@ -326,7 +326,7 @@ class Groups(Check):
             is_at_least_once = not history.settings.commits_before_processing
             table = histories.OF_GROUPS if is_at_least_once else histories.OF_GROUPS_THAT_COMMIT_FIRST
             context = Context(table, rules.broken_in, group=name)
-            yield from find_anomalies(recorder.build(), HistorySettings(drained=is_drained), context, self.run.gaps)
+            yield from find_recorded_anomalies(recorder, HistorySettings(drained=is_drained), context, self.run.gaps)
             if is_at_least_once:
                 done = {event.function for _, _, event in recorder.entries if event.type == "ok"}
                 # The history checkers notice unseen records only if there is a poll.

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from logproof.checkers.verify.check import CheckOutcome
+from logproof.checkers.verify.check import CheckOutcome, Evidence
 from logproof.checkers.verify.results.kept_results import KeptResults, UsedCode
 from logproof.checkers.verify.results.runner import FollowUp, Resources, groups_of, run_checks, task_of
 from tests.checkers.verify.results.processes import append_line, check, die, fail, hold, sleep_for_ever
@@ -82,6 +82,14 @@ def test_what_has_changed_comes_first_and_then_what_is_cheap(tmp_path):
         kept.keep([(one, hold("x"), seconds)], UsedCode())
     groups = groups_of([replace(new, effort="default"), slow, fast, changed], kept)
     assert [first.name for first, *_ in groups] == ["changed", "fast", "slow", "new"]
+
+
+def test_runs_come_first_and_proofs_last_however_long_they_take():
+    proof = check("proof", "proof", hold, "x")
+    proof = replace(proof, evidence=(Evidence("REP-1", "P", "spec", "theorem"),), is_long=True)
+    search = replace(check("search", "search", hold, "x"), is_long=True)
+    runs = replace(check("runs", "runs", hold, "x"), may_examine=frozenset({"REP-1"}))
+    assert [first.name for first, *_ in groups_of([proof, search, runs], kept=None)] == ["runs", "search", "proof"]
 
 
 def test_a_group_stops_at_its_first_violation_if_that_is_asked():

@@ -1,0 +1,186 @@
+"""The scenes of logs and their replication. Broker 0 leads first, and min.insync.replicas is 2."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Any, Final
+
+from logproof.checkers.reference.scenes.scene import QUICK_BROKERS, Scene
+from logproof.checkers.simulator.actions import Leader
+from logproof.checkers.simulator.faults.network import Isolate
+from logproof.checkers.simulator.faults.nodes import Kill, Pause
+from logproof.checkers.simulator.faults.operations import ElectLeader
+from logproof.checkers.simulator.run import Role
+from logproof.checkers.simulator.scripted.cluster import ScriptedCluster, start_cluster
+from logproof.checkers.simulator.workload import MoveReplicas
+from logproof.model.cluster.events import CleanLog
+from logproof.model.protocol import Topic
+
+ORDERS: Final = Topic("orders", replicas=(0, 1, 2))
+PAIR: Final = Topic("orders", replicas=(0, 1), replication_factor=2, min_insync_replicas=1)
+LEADER: Final = Leader("orders")
+ALL_BROKERS: Final = {0, 1, 2}
+
+
+def start_brokers(topic: Topic, batch_size: int = 1, **options: Any) -> ScriptedCluster:
+    producer = {"request_timeout_ms": 150, "batch_size": batch_size}
+    return start_cluster(topic, broker_settings=QUICK_BROKERS, producer_settings=producer, **options)
+
+
+def wait_for_outcomes(cluster: ScriptedCluster) -> None:
+    cluster.run_until(lambda: not any(sender.pending for sender in cluster.deployment.senders))
+
+
+def produce() -> None:
+    """A batch is appended, replicated, acknowledged and read."""
+    with start_brokers(ORDERS, batch_size=1000) as cluster:
+        with cluster.without_faults():
+            cluster.send()
+            cluster.run_for(5)
+        cluster.send(2)
+
+
+def election() -> None:
+    """The former leader has a record that the new one lacks. It truncates, and the producer tries again."""
+    with start_brokers(ORDERS, producers=2) as cluster:
+        first, second = cluster.producers
+        with cluster.without_faults():
+            cluster.send(producer=first)
+            cluster.apply(Isolate(0, duration_ms=5, from_=(1, 2)))
+            cluster.send(producer=first, wait=False)
+            cluster.run_for(5)
+        cluster.apply(ElectLeader(LEADER, broker=1))
+        cluster.send(producer=second)
+
+
+def shrink_of_the_isr() -> None:
+    """A follower falls behind, and a record is committed without it."""
+    with start_brokers(ORDERS) as cluster:
+        with cluster.without_faults():
+            cluster.apply(Isolate(2, from_=0))
+            cluster.send(wait=False)
+            cluster.run_for(20)
+        wait_for_outcomes(cluster)
+
+
+def growth_of_the_isr() -> None:
+    """A follower catches up and joins the ISR, while a record is written."""
+    with start_brokers(ORDERS) as cluster:
+        with cluster.without_faults():
+            cluster.apply(Isolate(2, from_=0))
+            cluster.send()
+            cluster.end_faults()
+        cluster.run_until(lambda: cluster.replica(2).log)
+        cluster.send()
+        cluster.run_until(lambda: cluster.partition().isr == ALL_BROKERS)
+
+
+def last_replica_fails() -> None:
+    """The ISR shrinks to its leader, which loses its disk. An eligible leader replica takes over (KIP-966)."""
+    with start_brokers(ORDERS) as cluster:
+        with cluster.without_faults():
+            cluster.send()
+            cluster.apply(Pause((1, 2)))
+            cluster.run_until(lambda: cluster.partition().isr == {0})
+            cluster.run_for(2)
+            cluster.send(wait=False)  # the leader must refuse it
+            cluster.run_for(2)
+            cluster.apply(Kill(0, loses="disk"))
+            cluster.run_until(lambda: cluster.partition().leader is None)
+            cluster.end_faults()
+        cluster.run_until(lambda: len(cluster.partition().isr) >= ORDERS.min_insync_replicas)
+
+
+def reassignment() -> None:
+    """A partition moves from its leader to a fourth broker, while a record is written."""
+    with start_brokers(ORDERS, brokers=4) as cluster:
+        with cluster.without_faults():
+            cluster.send()
+        cluster.apply(MoveReplicas(LEADER, replicas=(1, 2, 3)))
+        cluster.run_until(lambda: 3 in cluster.partition().isr)
+        with cluster.without_faults():
+            cluster.send()
+
+
+def deletion_of_records() -> None:
+    """Records are deleted up to the high watermark, and not beyond it. A follower that lacks them starts over."""
+    with start_brokers(replace(ORDERS, retention_ms=60_000)) as cluster:
+        with cluster.without_faults():
+            cluster.apply(Isolate(2, from_=0))
+            cluster.send(2)
+            cluster.apply(Pause(1))
+            cluster.send(wait=False)
+            cluster.run_for(5)
+            cluster.delete_records(before_offset=3)  # the last record is not committed
+            cluster.run_for(5)
+            cluster.end_faults()
+        cluster.delete_records(before_offset=2)
+        cluster.run_until(lambda: cluster.replica(2).log_start_offset == 2)
+
+
+def unclean_election() -> None:
+    """A leader without the last records is elected. The former leader and the consumer must notice the truncation."""
+    with start_brokers(replace(PAIR, unclean_leader_election_enable=True), brokers=2) as cluster:
+        with cluster.without_faults():
+            cluster.apply(Isolate(1, from_=0))
+            cluster.send(2)
+            cluster.apply(Isolate(0, from_=Role.CONTROLLERS))
+            cluster.run_until(lambda: cluster.partition().leader == 1)
+            cluster.end_faults()
+        cluster.run_until(lambda: cluster.partition().isr == {0, 1})
+        with cluster.without_faults():
+            cluster.send(3)
+
+
+def compacted_divergence() -> None:
+    """A former leader diverges where compaction has since removed the records of the new leader."""
+    with start_brokers(replace(ORDERS, is_compacted=True), producers=2, consumers=0) as cluster:
+        first, second = cluster.producers
+        with cluster.without_faults():
+            cluster.send(producer=first, key=0)
+            cluster.apply(Isolate(0, from_=(1, 2)))
+            cluster.send(producer=first, key=0, wait=False)
+            cluster.run_for(3)
+            cluster.apply(ElectLeader(LEADER, broker=1))
+            for _ in range(3):
+                cluster.send(producer=second, key=0)
+            cluster.perform(CleanLog(broker=1, partition=0))
+            cluster.end_faults()
+        cluster.run_until(lambda: cluster.replica(0).high_watermark == cluster.replica(1).high_watermark)
+
+
+def emptied_follower() -> None:
+    """Retention has emptied the log of a leader, which then follows an unclean leader with a shorter log."""
+    topic = replace(PAIR, unclean_leader_election_enable=True, retention_ms=50)
+    with start_brokers(topic, brokers=2, consumers=0) as cluster:
+        with cluster.without_faults():
+            cluster.apply(Isolate(1, from_=0))
+            cluster.send(2)
+            cluster.perform(CleanLog(broker=0, partition=0))
+            cluster.apply(Kill(0))
+            cluster.run_until(lambda: cluster.partition().leader == 1)
+            cluster.send()
+            cluster.run_for(60)
+            cluster.perform(CleanLog(broker=1, partition=0))
+            cluster.end_faults()
+        cluster.run_until(lambda: cluster.partition().isr == {0, 1})
+
+
+GUARANTEES: Final = frozenset({
+    "LOG-1", "LOG-2", "LOG-3", "LOG-7", "LOG-9", "REP-1", "REP-2", "REP-3", "REP-4", "REP-5", "REP-6", "REP-7", "REP-8",
+    "REP-9", "OFF-4", "TXN-1",
+})  # fmt: skip
+WRITES: Final = frozenset({"Produce", "Fetch"})
+CHANGES: Final = frozenset({"Fetch", "AlterPartition", "MetadataRecords"})
+SCENES: Final = (
+    Scene("produce", produce, WRITES, GUARANTEES),
+    Scene("election", election, CHANGES, GUARANTEES),
+    Scene("isr-shrink", shrink_of_the_isr, CHANGES | WRITES, GUARANTEES),
+    Scene("isr-growth", growth_of_the_isr, CHANGES, GUARANTEES),
+    Scene("last-replica", last_replica_fails, CHANGES, GUARANTEES),
+    Scene("reassignment", reassignment, CHANGES, GUARANTEES),
+    Scene("deletion", deletion_of_records, frozenset({"DeleteRecords", "Fetch"}), GUARANTEES),
+    Scene("unclean-election", unclean_election, CHANGES | {"OffsetForLeaderEpoch"}, GUARANTEES),
+    Scene("compacted-divergence", compacted_divergence, frozenset({"Fetch"}), GUARANTEES),
+    Scene("emptied-follower", emptied_follower, frozenset({"Fetch"}), GUARANTEES),
+)

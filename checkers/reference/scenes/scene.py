@@ -1,0 +1,61 @@
+"""What a scene is, and how one of its runs is played and judged."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass, replace
+from typing import Final
+
+from logproof.checkers.reference.cluster.fuzzers.applications import CHECKS, outcome_of_result
+from logproof.checkers.results.scope import NotExamined
+from logproof.checkers.results.violation import count_examined
+from logproof.checkers.search.fault_sequences import Faults, Played
+from logproof.checkers.search.subject import Outcome
+from logproof.checkers.simulator.scripted.under_faults import RunUnderFaults
+
+WAIT_MS: Final = 1_500
+"""How long a step of a scene waits. After that, the run is healed, which demands progress within its own limits."""
+QUICK_BROKERS: Final = {
+    "broker_session_timeout_ms": 100,
+    "replica_lag_time_max_ms": 120,
+    "log_cleanup_interval_ms": 10_000,
+}
+"""Most events of a run are those of idle nodes, while a timeout runs. So short timeouts make it cheap."""
+
+
+@dataclass(frozen=True, slots=True)
+class Scene:
+    """A test on `start_cluster`, without assertions: the specs and the checkers of histories judge its runs."""
+
+    step: str
+    """The step of the protocol, such as "join"."""
+    script: Callable[[], None]
+    apis: frozenset[str]
+    """The APIs of the protocol's step. Faults begin only at their messages."""
+    guarantees: frozenset[str]
+    """The guarantees for which `verify` plays it. A run is judged by all checks all the same."""
+    variant: str = ""
+
+    @property
+    def name(self) -> str:
+        return f"{self.step}-{self.variant}" if self.variant else self.step
+
+    def play(self, faults: Faults, *, is_judged: bool, bug: str | None = None) -> Played:
+        """Run the scene under some faults. See `Play`."""
+        run = RunUnderFaults(faults, bug, self.apis, CHECKS, WAIT_MS)
+        with count_examined() as examined:
+            run.play(self.script)
+            if not is_judged:
+                return Played(Outcome(), run.points.offers)
+            run.heal()
+            result = run.cluster.result
+            outcome = outcome_of_result(run.cluster, result, result.violation, examined)
+        gaps = *outcome.not_examined, *self._find_gaps(run)
+        return Played(replace(outcome, not_examined=gaps, goals=frozenset()), run.points.offers)
+
+    def _find_gaps(self, run: RunUnderFaults) -> list[NotExamined]:
+        """Without faults, a scene must reach its end. Otherwise its later points would be missing unnoticed."""
+        gaps = [NotExamined(f"the fault {fault}", "its point has not come") for fault in run.points.waiting]
+        if run.unmet is not None and not run.faults:
+            gaps.append(NotExamined(f"the end of the scene {self.name}", f"without any fault, {run.unmet}"))
+        return gaps

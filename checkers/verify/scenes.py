@@ -1,0 +1,98 @@
+"""The scenes as evidence: each under all single faults, and under as many longer sequences as a budget has."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
+from functools import partial
+from typing import Final
+
+from logproof.checkers.reference.cluster.checks.anomalies import checking_each_history_once
+from logproof.checkers.reference.scenes.catalogue import CONTROLS, SCENES, SUBJECT, seed_of
+from logproof.checkers.results.spec_runs import merge_runs
+from logproof.checkers.search.fault_sequences import ALL, Enumeration, describe_bounds, enumerate_faults
+from logproof.checkers.verify.check import CheckOutcome, Effort, GuaranteeCheck
+from logproof.checkers.verify.fuzzing import FAMILY, list_examinations
+from logproof.checkers.verify.seeded_trial import outcome_of_failure
+
+PREFIX: Final = "scene-"
+BUDGETS: Final[Mapping[Effort, tuple[int, ...]]] = {
+    "quick": (ALL, 8),
+    "default": (ALL, 80),
+    "deep": (ALL, ALL, 500),
+}
+"""The most single faults, pairs and triples that each scene gets."""
+SUFFIXES: Final[Mapping[Effort, str]] = {"quick": "", "default": "-pairs", "deep": "-triples"}
+
+
+def checks() -> Iterator[GuaranteeCheck]:
+    """For each scene and each budget, the sequences that the smaller budgets lack. And the controls of the search."""
+    judged_before: tuple[int, ...] = ()
+    for effort, budgets in BUDGETS.items():
+        for name, scene in SCENES.items():
+            check_name = f"{PREFIX}{name}{SUFFIXES[effort]}"
+            check = GuaranteeCheck(
+                name=check_name,
+                group=f"{PREFIX}{scene.step}" if effort == "quick" else check_name,
+                command=f"logproof verify {min(scene.guarantees)}{'' if effort == 'default' else f' --{effort}'}",
+                evidence=(),
+                run=partial(search_scene, name, budgets, judged_before),
+                effort=effort,
+                may_examine=scene.guarantees,
+                family=FAMILY,
+                scene=name,
+            )
+            yield check
+            if effort == "quick" and name in CONTROLS:
+                yield replace(check, name=f"{check_name}-control", run=partial(find_control, name), scene=None)
+        judged_before = budgets
+
+
+def enumerate_scene(
+    name: str, budgets: Sequence[int], judged_before: Sequence[int] = (), bug: str | None = None
+) -> Enumeration:
+    with checking_each_history_once():
+        return enumerate_faults(partial(SCENES[name].play, bug=bug), budgets, judged_before)
+
+
+def search_scene(
+    name: str, budgets: Sequence[int], judged_before: Sequence[int] = (), bug: str | None = None
+) -> CheckOutcome:
+    """Try a scene under sequences of faults.
+
+    Its runs don't count for the share of runs that an assumption may excuse. There are so many of them that they would
+    hide it if most random runs were excused.
+    """
+    scene = SCENES[name]
+    enumeration = enumerate_scene(name, budgets, judged_before, bug)
+    totals = enumeration.totals
+    if totals.failure is not None:
+        failure = replace(totals.failure, seed=seed_of(scene, totals.failure.seed))
+        faults = "; then ".join(map(str, enumeration.failing_faults)) or "no fault"
+        problem = f"the scene {name} ({faults}): {failure.violation}"
+        return replace(outcome_of_failure(SUBJECT.name, failure), problem=problem)
+    if totals.runs and totals.verdict != "holds":
+        return CheckOutcome("unknown", "", "; ".join(map(str, totals.scope.gaps)))
+    figures = {
+        "bounds": [bound._asdict() for bound in enumeration.bounds],
+        "runs": totals.runs,
+        "counts": dict(totals.counts),
+    }
+    examined = {rule: cases for rule, cases in totals.examined.items() if rule.guarantee in scene.guarantees}
+    return CheckOutcome(
+        "holds",
+        f"holds under {describe_bounds(enumeration.bounds)}",
+        figures=figures,
+        examined=list_examinations(examined),
+        spec_runs=merge_runs(totals.spec_runs.elements()),
+    )
+
+
+def find_control(name: str) -> CheckOutcome:
+    """Search a scene with a bug, exactly as without one. If no fault shows the bug, the faults may have no effect."""
+    bug = CONTROLS[name]
+    outcome = search_scene(name, (ALL,), bug=bug)
+    if outcome.verdict == "violated":
+        return CheckOutcome("violated", f"caught: {outcome.problem}", caught=bug, violated=outcome.violated)
+    problem = f"no single fault in the scene {name} shows its control {bug}, so the search may be broken"
+    return CheckOutcome("unknown", "", problem, caught=bug)

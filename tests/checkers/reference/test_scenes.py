@@ -1,0 +1,115 @@
+"""The scenes reach their ends, their faults take effect, and a failure repeats from its seed and from its file."""
+
+from functools import partial
+
+import pytest
+
+from logproof.checkers.host.files.json_input import read_json
+from logproof.checkers.reference.scenes.catalogue import CONTROLS, SCENES, SUBJECT
+from logproof.checkers.reference.scenes.scene import Scene
+from logproof.checkers.search.fault_sequences import ALL, enumerate_faults
+from logproof.checkers.search.report import report_failure
+from logproof.checkers.search.seeds import run_seeds
+from logproof.checkers.simulator.saved.file import read_run
+from logproof.checkers.simulator.scripted.under_faults import RunUnderFaults
+from logproof.checkers.verify import scenes
+from logproof.checkers.verify.check import CheckOutcome
+from logproof.checkers.verify.results.runner import Result
+from logproof.checkers.verify.results.scene_bounds import describe_scenes
+from logproof.simulator import start_cluster
+
+
+def run_of(scene, *faults):
+    run = RunUnderFaults(faults, apis=SCENES[scene].apis)
+    run.play(SCENES[scene].script)
+    return run
+
+
+def run_with(scene, what, where):
+    """The run with the first fault of a kind whose description has some words."""
+    offered = (offer.fault for offer in run_of(scene).points.offers)
+    return run_of(scene, next(fault for fault in offered if fault.what == what and where in str(fault)))
+
+
+def count_arrivals(run, kind):
+    return sum(type(event).__name__ == kind for event, _ in run.cluster.events)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", SCENES)
+def test_without_faults_a_scene_reaches_its_end_and_has_points(name):
+    played = SCENES[name].play((), is_judged=True)
+    assert played.outcome.account.verdict == "holds"
+    assert [gap for gap in played.outcome.not_examined if not gap.rule] == []
+    assert played.offers
+
+
+def test_a_lost_response_makes_the_producer_send_its_batch_again():
+    run = run_with("produce", "lose", "Produce response")
+    assert any("Produce request" in offer.fault.target for offer in run.points.offers)
+    assert run.cluster.messages.stored == [0, 1, 2]
+
+
+@pytest.mark.parametrize("what", ["kill", "power off", "pause", "move", "move unnoticed"])
+def test_a_fault_of_the_leader_leads_to_another_one(what):
+    assert run_with("produce", what, "from broker 0 to broker 1").cluster.partition().leader == 1
+
+
+def test_a_delayed_commit_arrives_after_the_next_generation_has_begun():
+    offers = run_of("join-eager").points.offers
+    delay = next(offer.fault for offer in offers if offer.fault.what == "delay" and "OffsetCommit" in str(offer.fault))
+    pause = next(offer.fault for offer in run_of("join-eager", delay).points.offers if offer.fault.what == "pause")
+    assert pause.when == delay.target
+    assert "coordinator_refuse_commit" in actions_of(run_of("join-eager", delay, pause))
+
+
+def actions_of(run):
+    run.heal()
+    assert run.cluster.violation is None
+    return {action for checker in run.cluster.spec_checkers for action in checker.spec_run().actions}
+
+
+def test_a_coordinator_of_kip_848_refuses_the_second_copy_of_a_commit():
+    assert "coordinator_refuse_stale_commit" in actions_of(run_with("join-consumer", "repeat", "OffsetCommit"))
+
+
+def test_idle_messages_are_no_points():
+    def idle():
+        with start_cluster() as cluster:
+            with cluster.without_faults():
+                cluster.run_for(200)
+            cluster.run_for(200)
+
+    run = RunUnderFaults()
+    run.play(idle)
+    assert count_arrivals(run, "ServeFetch") > 10
+    assert run.points.offers == []
+
+
+def test_a_scene_that_fails_its_own_steps_without_a_fault_is_unknown():
+    def waits_in_vain():
+        with start_cluster() as cluster:
+            cluster.run_until(lambda: False, 10)
+
+    scene = Scene("vain", waits_in_vain, frozenset(), frozenset())
+    assert enumerate_faults(scene.play, (ALL,)).totals.verdict == "unknown"
+
+
+@pytest.mark.parametrize(("name", "bug"), CONTROLS.items())
+def test_a_control_needs_a_fault_and_repeats_from_its_seed_and_its_file(name, bug, tmp_path):
+    assert SCENES[name].play((), is_judged=True, bug=bug).outcome.violation is None
+    outcome = scenes.search_scene(name, (ALL,), bug=bug)
+    subject = SUBJECT.with_bug(bug)
+    failure = run_seeds(subject, [outcome.failing_seed.seed]).failure
+    assert (failure.violation.clause, failure.violation.property) == outcome.violated
+    report_failure(subject, failure, budget=1).save(tmp_path / "run.json")
+    assert read_run(read_json(tmp_path / "run.json")).replay().violation.property == failure.violation.property
+
+
+def test_the_report_has_the_largest_bound_below_which_everything_has_passed():
+    quick, default, _ = (check for check in scenes.checks() if check.scene == "produce")
+    search = partial(scenes.search_scene, "produce")
+    small, large = Result(quick, search((2, 1))), Result(default, search((3, 2)))
+    assert describe_scenes([small, large]).startswith("1 scene: 3 of ")
+    assert describe_scenes([small, Result(default, CheckOutcome("unknown", "", "no time"))]).startswith("1 scene: 2 of")
+    assert describe_scenes([Result(quick, CheckOutcome("unknown", "", "no time")), large]) == ""
