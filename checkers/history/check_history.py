@@ -19,7 +19,7 @@ import numpy as np
 from logproof.checkers.history.anomalies.analysis import Analysis, OtherFiles, analyse
 from logproof.checkers.history.check_result import CheckResult
 from logproof.checkers.history.consistency.hierarchy import find_violations
-from logproof.checkers.history.events.completeness import declared_kinds
+from logproof.checkers.history.events.completeness import declared_kinds, ignored_declarations
 from logproof.checkers.history.events.history import NIL, EventType, History, Json, Kind
 from logproof.checkers.history.linearizability.all_cores import find_cores
 from logproof.checkers.history.linearizability.check import STEPS_MAX, Linearizability, check_linearizability
@@ -32,6 +32,7 @@ from logproof.checkers.history.log_ends import (
     has_only_stale_ends,
     with_ends_of_foreign_logs,
 )
+from logproof.checkers.history.logs.listeners import with_own_listeners
 from logproof.checkers.history.logs.message_ids import identify_by_field
 from logproof.checkers.history.logs.restarts import separate_restarts
 from logproof.checkers.history.logs.settings import Isolation, Settings
@@ -129,7 +130,7 @@ def check_history(history: History, options: CheckOptions, others: OtherFiles | 
         examined=(Examined(len(checked), "event", f"of {history.source}"),),
         never_happened=tuple(missing_successes(history)),
     )
-    omissions = *history.omissions, *unrecorded_choices(history, models)
+    omissions = *history.omissions, *ignored_declarations(history), *unrecorded_choices(history, models)
     result = replace(result, not_examined=(*omissions, *unchecked_operations(result, options.ignored)))
     return result if analysis is None else with_anomalies(result, analysis)
 
@@ -149,7 +150,7 @@ def select_models(history: History, options: CheckOptions) -> tuple[str | OwnMod
 
 def analyse_logs(history: History, settings: Settings, others: OtherFiles | None) -> tuple[Analysis, History]:
     """The analysis for Kafka's anomalies, and the history as the check of linearizability must see it."""
-    with_ids = identify_by_field(without_own_events(history, settings), settings)
+    with_ids = identify_by_field(with_own_listeners(without_own_events(history, settings), settings), settings)
     analysis = analyse(separate_restarts(with_ids), settings, others)
     other_files_commit = others is not None and others.commit
     has_all_commits = not settings.partial and not other_files_commit

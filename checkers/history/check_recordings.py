@@ -20,11 +20,11 @@ from logproof.checkers.history.accounting.ledger import LINE_BITS, UNKNOWN, Ledg
 from logproof.checkers.history.accounting.ledger_builder import LedgerBuilder
 from logproof.checkers.history.accounting.ordering import ORDER_ANOMALIES, Order
 from logproof.checkers.history.anomalies.allowed import allowed_in
-from logproof.checkers.history.anomalies.analysis import Analysis, OtherFiles
+from logproof.checkers.history.anomalies.analysis import Analysis, OtherFiles, analyse
 from logproof.checkers.history.anomalies.groups.across_files import analyse_member, check_across_files
 from logproof.checkers.history.check_history import CheckOptions, check_history
 from logproof.checkers.history.check_result import CheckResult
-from logproof.checkers.history.events.completeness import declared_kinds
+from logproof.checkers.history.events.completeness import REBALANCES, declared_kinds
 from logproof.checkers.history.events.history import NONE, History, Json, Kind
 from logproof.checkers.history.findings.failure_rule import FailureRule, apply_failure_rule
 from logproof.checkers.history.formats.method_calls import (
@@ -32,10 +32,11 @@ from logproof.checkers.history.formats.method_calls import (
 )
 from logproof.checkers.history.labels import format_value
 from logproof.checkers.history.linearizability.check import Linearizability
+from logproof.checkers.history.logs.listeners import with_own_listeners
 from logproof.checkers.history.logs.message_ids import identify_by_field
 from logproof.checkers.history.logs.restarts import restarts
 from logproof.checkers.history.logs.settings import Isolation, Settings, isolation_of, subscribes
-from logproof.checkers.history.logs.subscriptions import choices_of_partitions
+from logproof.checkers.history.logs.subscriptions import PROCESSED, choices_of_partitions, events_of
 from logproof.checkers.history.logs.topics import topic_of
 from logproof.checkers.history.models.model_choice import LOG, NO_MODEL, OFFSETS, applicable_models
 from logproof.checkers.history.reading.own_events import without_own_events
@@ -46,6 +47,7 @@ from logproof.checkers.history.reading.related_files import (
     join_anomalies,
     join_results,
     names_in,
+    processed_in,
     settings_for,
 )
 from logproof.checkers.history.result_anomalies import with_polls_without_result
@@ -111,9 +113,11 @@ def check_recordings(recordings: Recordings | History, request: Request) -> tupl
         builder = _read_tools(recordings, histories.values(), request)
         logs = [builder.logs[log] for log in builder.used_logs]
         topics[TOOLS] = frozenset(name for log in logs for name in (log.topic, str(log.name)))
+    known = frozenset[str]().union(*topics.values())
+    topics |= {number: topics[number] | (processed_in(history) & known) for number, history in histories.items()}
     results = []
     for family in families_of(topics, settings):
-        foreign = frozenset[str]().union(*topics.values()) - family.names
+        foreign = known - family.names
         family_request = replace(request, options=replace(request.options, settings=settings_for(settings, foreign)))
         members = {number: history for number, history in histories.items() if number in family.files}
         family_builder = builder if builder is not None and TOOLS in family.files else LedgerBuilder(names)
@@ -152,6 +156,7 @@ def _read_tools(recordings: Recordings, histories: Collection[History], request:
         with_keys=not is_partial or has_console,
         strips_line_ends=has_console,
         has_same_isolation=request.isolation is not None,
+        has_all_rebalances=REBALANCES in request.options.settings.complete,
         is_canonical=bool(histories) or recordings.has_structured_values(),
     )
     recordings.read_tools(builder, options)
@@ -186,14 +191,14 @@ def _check_family(
 
     for number, history in histories.items():
         part_settings = _settings_of_part(history, settings, request)
-        ledger = ledger_of(identify_by_field(without_own_events(history, part_settings), settings), part_settings)
+        prepared = with_own_listeners(without_own_events(history, part_settings), part_settings)
+        ledger = ledger_of(identify_by_field(prepared, settings), part_settings)
         if part_settings.isolation != settings.isolation:  # it is read_uncommitted, so it may have aborted records
             ledger.deliveries.status[ledger.deliveries.status == Status.CERTAIN] = Status.UNCERTAIN
         builder.add_ledger(number, ledger, digest_of)
     fates = fates_of(builder.build(lambda log: any(map(log.is_named, settings.compacted))), settings)
     _require_comparable_payloads(fates)
     order = Order(fates)
-    members = [analyse_member(history, settings) for history in builder.members]
 
     def check(variant: Settings) -> CheckResult:
         part_order = order if variant is settings else Order(Fates(fates.ledger, variant, fates), order)
@@ -201,7 +206,13 @@ def _check_family(
             _check_part(history, request, _other_files(part_order, file, histories))
             for file, history in histories.items()
         ]
-        return _check_ledger(part_order, parts, members)
+        members = [analyse_member(history, part_order) for history in builder.members]
+        workers = [
+            _analyse_worker(history, request, _other_files(part_order, file, histories))
+            for (file, history), part in zip(histories.items(), parts, strict=True)
+            if part.analysis is None and events_of(history, PROCESSED).any()
+        ]
+        return _check_ledger(part_order, parts, members, workers)
 
     return None, _check_and_suggest(check, settings, request.rule)
 
@@ -280,14 +291,22 @@ def _check_part(history: History, request: Request, others: OtherFiles) -> Check
     return check_history(rest, replace(request.options, model=LOG if has_others else None, settings=settings), others)
 
 
-def _check_ledger(order: Order, parts: Sequence[CheckResult], members: Sequence[Analysis]) -> CheckResult:
+def _analyse_worker(history: History, request: Request, others: OtherFiles) -> Analysis:
+    """The analysis of a file that has no operation of a log, and says which records were processed."""
+    settings = _settings_of_part(history, others.order.fates.settings, request)
+    return analyse(without_own_events(history, settings), settings, others)
+
+
+def _check_ledger(
+    order: Order, parts: Sequence[CheckResult], members: Sequence[Analysis], workers: Sequence[Analysis]
+) -> CheckResult:
     """The findings of the accounting, and those that each history has by itself."""
     ledger = order.fates.ledger
     account = account_for(order.fates)
     allowed = allowed_in(order)
     of_order = {name: evidence for name, find in ORDER_ANOMALIES.items() if len(evidence := find(order))}
-    analyses = [part.analysis for part in parts if part.analysis]
-    groups = check_across_files(analyses, members)
+    analyses = [*(part.analysis for part in parts if part.analysis), *workers]
+    groups = check_across_files(order, analyses, members)
     allowed |= groups.allowed
     not_linearizable = [
         part for part in parts if any(checked.verdict == "violated" for checked in part.linearizabilities)

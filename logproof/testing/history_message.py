@@ -21,7 +21,13 @@ from logproof.checkers.results.verdict import UserError
 from logproof.reports.account_story import suggestions
 from logproof.reports.history_verdict.explanation import explanation
 from logproof.reports.history_verdict.json_form import doubts, losses_in
-from logproof.reports.history_verdict.text import LOST, describe_account, describe_losses, format_evidence
+from logproof.reports.history_verdict.text import (
+    LOST,
+    describe_account,
+    describe_losses,
+    evidence_lines,
+    format_evidence,
+)
 from logproof.reports.involved_operations import operation_at, references
 from logproof.reports.loss_story import headline
 from logproof.reports.timeline import Timeline, draw_timeline
@@ -78,6 +84,7 @@ NEEDS: Mapping[str, tuple[str, ...]] = {
     "commit_beyond_end": ("end_offset", COMMITS),
     "commit_before_processing": ("processed", COMMITS),
     "stalled_group": (SENDS, "poll"),
+    "stalled_commits": (RECORDS, COMMITS),
     "unfinished_close": (),
     "poll_ignores_seek": ("seek", RECORDS),
 }
@@ -142,7 +149,7 @@ def describe_anomalies(history: History, result: CheckResult, names: Sequence[st
         yield from map(printable, suggestions(result))
     for name, evidence in others.items():
         yield f"{name} ({len(evidence):,}): {EXPLANATIONS[name]}"
-        yield from (f"  {format_evidence(piece)}" for piece in evidence[:SHOWN])
+        yield from (f"  {line}" for line in evidence_lines(result, name, SHOWN))
         involved |= {operation_at(history, index) for piece in evidence[:SHOWN] for index in references(piece)}
 
     operations = sorted(involved - {NONE})

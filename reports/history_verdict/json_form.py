@@ -18,6 +18,7 @@ from logproof.checkers.history.labels import label
 from logproof.checkers.history.linearizability.all_cores import Cores
 from logproof.checkers.history.linearizability.check import Linearizability, NotLinearizable
 from logproof.checkers.history.models.model_choice import LOG
+from logproof.reports.history_verdict.group_story import group_story
 from logproof.reports.loss_story import follow
 
 SHOWN_JSON = 32
@@ -46,6 +47,11 @@ def as_json(
         "model": result.model,
         "operations": result.operations,
         "anomalies": {name: list(evidence[:shown_max]) for name, evidence in result.anomalies.items()},
+        "stories": {
+            name: [step._asdict() for step in story]
+            for name, evidence in result.anomalies.items()
+            if (story := group_story(result, name, evidence[0]))
+        },
         "counts": {name: len(evidence) for name, evidence in result.anomalies.items()},
         "allowed": dict(result.allowed),
         "linearizability": None if history is None else linearizability(history, result, result.linearizability),

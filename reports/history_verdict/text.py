@@ -8,6 +8,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from logproof.checkers.history.accounting.account import Account
+from logproof.checkers.history.anomalies.groups.findings import GROUP_RULES
 from logproof.checkers.history.check_result import CheckResult
 from logproof.checkers.history.events.grouping import Evidence
 from logproof.checkers.history.events.history import History, Json
@@ -31,12 +32,16 @@ from logproof.reports.account_story import describe_sources, explain_table, sugg
 from logproof.reports.counterexample import terminal_look
 from logproof.reports.history_clock import clock_of
 from logproof.reports.history_verdict.explanation import explain_cores
+from logproof.reports.history_verdict.group_story import group_story, story_lines
 from logproof.reports.history_verdict.json_form import losses_in
 from logproof.reports.loss_story import describe_groups, follow, headline
 from logproof.reports.text_table import wrap
 
 SHOWN = 5
 """The number of pieces of evidence that are shown for each anomaly without --verbose."""
+STORIES_MAX = 2
+STORIES_MAX_VERBOSE = 25
+"""The number of pieces of evidence that are also told as a story."""
 NAME_COLUMNS = 2
 """The table of an account begins with the topic and the group. The other columns are numbers."""
 WRAP_WIDTH_MIN = 40
@@ -161,6 +166,8 @@ def _reasons_for_unknown(result: CheckResult) -> list[str]:
         reasons.append("no operation succeeded that could show a violation")
     if (account is not None and account.doubts) or not reasons:
         reasons.append("the recording does not show enough")
+    if doubts := doubtful_anomalies(result):
+        reasons.append(f"and has signs of {' and '.join(doubts)}")
     if account is not None and not result.has_one_order and account.never_read != account.removable:
         unread = account.never_read - account.removable
         reasons.append(f"and nobody has read {quantity(unread, 'acknowledged message')}")
@@ -234,17 +241,41 @@ def findings(result: CheckResult, assessment: Assessment, shown_max: int | None)
             evidence = result.anomalies.get(finding.name, ())
             tolerated = ", tolerated" if finding in assessment.tolerated else ""
             yield from indent(f"{title(finding)} ({finding.count:,}){tolerated}: {finding.explanation}", width)
-            yield from (f"    {format_evidence(piece)}" for piece in evidence[:shown_max])
+            yield from (f"    {line}" for line in evidence_lines(result, finding.name, shown_max))
             if shown_max is not None and len(evidence) > shown_max:
                 yield f"    and {len(evidence) - shown_max:,} more (--verbose shows them)"
     problem_names = {finding.name for finding in problems}
-    allowed = [name for name in result.anomalies if name not in problem_names]
-    if allowed:
-        yield from ("", "allowed by the settings")
-    for name in allowed:
-        yield from indent(f"{name} ({len(result.anomalies[name]):,}), {result.allowed[name]}", width)
+    notes = [name for name in result.anomalies if name not in problem_names]
+    doubts = doubtful_anomalies(result)
+    yield from describe_notes(result, "not decided by the recording", [name for name in notes if name in doubts])
+    yield from describe_notes(result, "allowed by the settings", [name for name in notes if name not in doubts])
     for violation in result.violations[:shown_max]:
         yield from ("", f"{violation.level}: {violation.sentence}")
+
+
+def doubtful_anomalies(result: CheckResult) -> list[str]:
+    """The anomalies of which there is a clear sign, and which the recording can't decide."""
+    gaps = {gap.what for gap in result.scope_of_verdict.gaps}
+    return [name for name in result.anomalies if name in gaps and name in result.allowed]
+
+
+def describe_notes(result: CheckResult, heading: str, names: list[str]) -> Iterator[str]:
+    """Yield why some anomalies are no violations. One of a group also gets the story of its first case."""
+    if names:
+        yield from ("", heading)
+    for name in names:
+        evidence = result.anomalies[name]
+        yield from indent(f"{name} ({len(evidence):,}), {result.allowed[name]}", terminal_look().width)
+        if name in GROUP_RULES:
+            yield from (f"    {line}" for line in story_lines(group_story(result, name, evidence[0])))
+
+
+def evidence_lines(result: CheckResult, name: str, shown_max: int | None) -> Iterator[str]:
+    """Yield the fields of each piece of evidence. For an anomaly of a group, the first pieces also get their story."""
+    for number, piece in enumerate(result.anomalies.get(name, ())[:shown_max]):
+        yield format_evidence(piece)
+        if number < (STORIES_MAX_VERBOSE if shown_max is None else STORIES_MAX):
+            yield from (printable(f"  {line}") for line in story_lines(group_story(result, name, piece)))
 
 
 def remarks(history: History | None, result: CheckResult) -> Iterator[str]:

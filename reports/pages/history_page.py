@@ -17,6 +17,7 @@ from logproof.checkers.history.severity import SEVERITIES
 from logproof.checkers.results.quantity import quantity
 from logproof.reports.account_story import explain_table, suggestions, table_of
 from logproof.reports.history_clock import Clock, clock_of
+from logproof.reports.history_verdict.group_story import group_story
 from logproof.reports.involved_operations import REFERENCES, involved_operations, neighbours
 from logproof.reports.loss_story import describe_groups, follow
 from logproof.reports.pages.lanes import SCRIPT as LANES_SCRIPT
@@ -51,6 +52,8 @@ class FindingView:
     rows: tuple[tuple[str, ...], ...]
     more: int
     drawings: tuple[Lanes, ...]
+    story: Sequence[tuple[str, str]]
+    """For an anomaly of a group, the times and sentences of its first piece of evidence."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -200,6 +203,7 @@ def _findings(
             rows=tuple(tuple(_format_field(piece, name) for name in headings) for piece in listed),
             more=len(evidence) - len(listed),
             drawings=drawings,
+            story=group_story(result, finding.name, listed[0]) if listed else (),
         )
 
 

@@ -197,6 +197,7 @@ class _Clients:
         """Add a client for each pair of a process and a group."""
         history = self._history
         started, ended = _starts_and_ends(history)
+        polling = set(np.unique(history.process[history.event[history.kind == Kind.POLL]]).tolist())
         declared = None if settings.subscribed == subscribes(history) else settings.subscribed
         for process, number in zip(pairs.major.tolist(), pairs.minor.tolist(), strict=True):
             self.of_process.setdefault(process, []).append(len(self.clients))
@@ -207,6 +208,7 @@ class _Clients:
                 shows_order=True,
                 has_start=process in started,
                 has_end=process in ended,
+                is_member=process in polling,
                 is_subscribed=declared,
             )
             self.clients.append(client)
@@ -324,20 +326,31 @@ def _assignments_of_committers(history: History, clients: _Clients) -> Iterator[
 
     Otherwise such a process would count as a member that has read its partition before the recording began.
     """
-
-    def member_and_key(row: int) -> tuple[str | None, str | None, int]:
-        event = int(history.event[row])
-        return string_field(history, event, "group"), string_field(history, event, "member"), int(history.key[row])
-
     assignments = observation_rows(history, "assigned")
     if len(assignments) == 0:
         return
-    is_of_reader = np.isin(history.process, history.process[history.event[history.kind == Kind.POLL]])[history.event]
-    first_assignment = {member_and_key(row): int(history.event[row]) for row in assignments[::-1] if is_of_reader[row]}
+    readers = np.unique(history.process[history.event[history.kind == Kind.POLL]])
+    reader_names = {str(history.processes.names[reader]) for reader in readers.tolist()}
+    is_of_reader = np.isin(history.process, readers)[history.event]
+    first_assignment: dict[tuple[str | None, str | None, int], int] = {}
+    for row in assignments.tolist():
+        event = int(history.event[row])
+        member = string_field(history, event, "member")
+        process = str(history.processes.names[history.process[event]])
+        if is_of_reader[row] or member in reader_names:
+            for name in filter(None, (member, process)):
+                first_assignment.setdefault((string_field(history, event, "group"), name, int(history.key[row])), event)
     for row in np.flatnonzero((history.kind == Kind.COMMIT) & ~is_of_reader).tolist():
-        group, member, key = member_and_key(row)
-        if member and (group, member, key) in first_assignment:
-            yield int(clients.of_event[history.event[row]]), key, 0, first_assignment[group, member, key]
+        event = int(history.event[row])
+        key = int(history.key[row])
+        process = str(history.processes.names[history.process[event]])
+        label = (
+            string_field(history, event, "group"),
+            string_field(history, event, "member") or continued_client(process),
+            key,
+        )
+        if label in first_assignment:
+            yield int(clients.of_event[event]), key, 0, first_assignment[label]
 
 
 def _resets(history: History, outcome: Outcomes, clients: _Clients) -> Marks:

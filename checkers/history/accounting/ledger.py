@@ -127,6 +127,8 @@ class Client:
     """Whether the client's file shows how it starts."""
     has_end: bool = False
     """Whether the client's file shows how it stops reading."""
+    is_member: bool = False
+    """Whether the client asks for records, even if it gets none. An observer and a committing process don't."""
     summarises: bool = False
     """Whether a line of its file may give only the first and the last of several offsets."""
     is_share_consumer: bool = False

@@ -55,6 +55,12 @@ def doubts(fates: Fates) -> Iterator[NotExamined]:
         "A member began to read beyond the group's committed offset. That is a loss, unless the recording lacks a "
         "seek, a reset of the offset or another member.",
     )
+    yield from _describe_gap(
+        fates,
+        fates.skips.missed_after_handover,
+        "The group has committed beyond them (missed_by_group), unless a member that is not recorded has read them. "
+        "If all members are recorded, use --no-partial --ends-early.",
+    )
     if settings.recreated:
         yield from _describe_gap(
             fates,

@@ -225,6 +225,21 @@ class Readers:
 
     @cached_property
     def group_commits(self) -> Moves:
+        """The moves of groups through their committed offsets, unless unrecorded members may explain them."""
+        moves = self._all_group_commits
+        return moves.where(self.has_recorded_peers[moves.client]) if self.settings.partial else moves
+
+    @cached_property
+    def commits_after_handover(self) -> Moves:
+        """The other moves of groups, if a second recorded member of the group has got no record at all."""
+        moves = self._all_group_commits
+        members = np.flatnonzero([client.is_member for client in self.ledger.clients])
+        has_peers = np.bincount(self.group_of[members], minlength=len(self.ledger.groups))[self.group_of] > 1
+        is_open = has_peers & ~self.has_recorded_peers
+        return moves.where(is_open[moves.client] & self.settings.partial)
+
+    @cached_property
+    def _all_group_commits(self) -> Moves:
         """The moves of groups from where they began, through their committed offsets in ascending order."""
         client = self.commits.client.astype(np.int64)
         place = self.commits.place
@@ -243,6 +258,4 @@ class Readers:
         low = np.maximum(np.minimum(start - base, high), np.where(is_first, 0, np.roll(high, 1)))
         after = np.where(is_first, NONE, np.roll(place, 1))
         moves = Moves(client, low, high, after, place, may_be_shared=np.ones(len(low), bool))
-        if self.settings.partial:
-            moves = moves.where(self.has_recorded_peers[client])
         return self.unexplained_moves(moves)

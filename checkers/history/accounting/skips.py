@@ -206,6 +206,14 @@ class Skips:
         return self._missed_by_members - self.missed
 
     @cached_property
+    def missed_after_handover(self) -> Ranges:
+        """What a group has missed in a partial recording, unless a member that is not recorded had the partition."""
+        if not self.settings.partial or len(self.readers.commits) == 0:
+            return NO_RANGES
+        unrecorded = self._before_files | self._outside_files
+        return self._passed_by_groups(self.readers.commits_after_handover, unrecorded) - self.missed
+
+    @cached_property
     def perhaps_missed(self) -> Ranges:
         """What each group has missed or gone past, unless a member was given it outside its file."""
         if len(self._outside_files) == 0:

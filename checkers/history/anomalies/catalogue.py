@@ -259,6 +259,10 @@ ACCOUNT_ANOMALIES: Mapping[str, tuple[Severity, str]] = {
         "loss",
         "A group has acknowledged messages left to read, and after the faults its polls return nothing. (GRP-5)",
     ),
+    "stalled_commits": (
+        "staleness",
+        "A member has read a partition for minutes, and the group's committed offset has stayed behind.",
+    ),
     "unfinished_close": ("order", "A client's close did not succeed, although the faults were over."),
     "missing_output": (
         "loss",

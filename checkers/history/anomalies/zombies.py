@@ -1,7 +1,8 @@
 """Zombies: old members and old producers that act after they were fenced.
 
 Source: KIP-98 (producer epochs), KIP-447 and KIP-848 (generations and member epochs); ours.
-Left out: zombies among operations whose invocation is not recorded, or that were under way when they were fenced.
+Left out: zombies among sends whose invocation is not recorded, and operations that were under way when they were
+fenced.
 """
 
 from __future__ import annotations
@@ -12,7 +13,8 @@ from dataclasses import dataclass, field
 import numpy as np
 
 from logproof.checkers.history.anomalies.analysis import Analysis
-from logproof.checkers.history.anomalies.groups.model import model_of
+from logproof.checkers.history.anomalies.groups.model import grouped, model_of
+from logproof.checkers.history.anomalies.groups.senders import senders_of
 from logproof.checkers.history.events.event_fields import events_with_field, int_field, string_field
 from logproof.checkers.history.events.grouping import Evidence
 from logproof.checkers.history.events.history import NONE, EventType, History, Kind
@@ -54,6 +56,8 @@ class GuardedAction:
     number: int
     evidence: Evidence
     succeeded: bool
+    begin: int
+    """The event after which it was sent, or NONE."""
 
 
 def zombie_write(analysis: Analysis) -> list[Evidence]:
@@ -63,22 +67,18 @@ def zombie_write(analysis: Analysis) -> list[Evidence]:
     generation is fenced for a key as soon as a newer one was assigned the key or committed for it, and for a member by
     a "fenced" event.
     """
-    history = analysis.history
     fences = Fences()
-    actions: dict[int, list[GuardedAction]] = {}
-    for event, action in [*writes(analysis), *commits(analysis)]:
-        actions.setdefault(event, []).append(action)
+    actions_at = grouped([*writes(analysis), *commits(analysis)], lambda pair: pair[1].begin)
     fencings_at = dict[int, list[tuple[Scope, int]]]()
     for event, scope, number in fencings(analysis):
         fencings_at.setdefault(event, []).append((scope, number))
-    completion_of = {int(history.partner[event]): event for event in actions}
     by_event: list[tuple[int, Evidence]] = []
-    for event in sorted({*completion_of, *fencings_at} - {NONE}):
-        for action in actions.get(completion_of.get(event, NONE), []):
+    for event in sorted({*actions_at, *fencings_at} - {NONE}):
+        for completion, action in actions_at.get(event, []):
             fence = fences.find_fence(action.scopes, action.number)
             if action.succeeded and fence is not None:
                 _, fencing_event = fence
-                by_event.append((completion_of[event], action.evidence | {"fenced_by": analysis.index(fencing_event)}))
+                by_event.append((completion, action.evidence | {"fenced_by": analysis.index(fencing_event)}))
         for scope, number in fencings_at.get(event, []):
             fences.raise_to(scope, number, event)
     return [evidence for _, evidence in sorted(by_event, key=lambda item: item[0])]
@@ -144,12 +144,16 @@ def writes(analysis: Analysis) -> Iterator[tuple[int, GuardedAction]]:
                 "writer": analysis.index(event),
             }
             succeeded = analysis.outcome[event] == EventType.OK or analysis.reader_of[message] != NONE
-            yield event, GuardedAction([("producer", producer)], epoch, evidence, bool(succeeded))
+            yield (
+                event,
+                GuardedAction([("producer", producer)], epoch, evidence, bool(succeeded), int(history.partner[event])),
+            )
 
 
 def commits(analysis: Analysis) -> Iterator[tuple[int, GuardedAction]]:
     """Yield the commits of members whose generation is known."""
-    for commit in model_of(analysis).commits:
+    model = model_of(analysis)
+    for commit in model.commits:
         if commit.generation is None:
             continue
         group = commit.group
@@ -163,4 +167,5 @@ def commits(analysis: Analysis) -> Iterator[tuple[int, GuardedAction]]:
             "writer": analysis.index(commit.event),
         }
         scopes: list[Scope] = [("key", group, commit.key), ("member", group, commit.member), ("member", group, None)]
-        yield commit.event, GuardedAction(scopes, commit.generation, evidence, succeeded=True)
+        begin = senders_of(model).sent_after(commit)
+        yield commit.event, GuardedAction(scopes, commit.generation, evidence, succeeded=True, begin=begin)

@@ -7,10 +7,12 @@ field `recorded_completely` with a list of kinds, and `--complete` declares kind
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from typing import Final, TypeGuard
 
 from logproof.checkers.history.events.history import History, Json
+from logproof.checkers.host.files.json_input import shorten_value
+from logproof.checkers.results.scope import NotExamined
 from logproof.checkers.results.verdict import UserError
 from logproof.specs.language.nearest_names import hint_for
 
@@ -24,7 +26,7 @@ EVENT_KINDS: Final = (SENDS, SEEKS, PAUSES, REBALANCES, PROCESSING)
 
 
 def is_declaration(value: Json) -> TypeGuard[list[str]]:
-    """Whether the field has the form of a declaration. With any other value, it is a field of the user's own."""
+    """Whether the field is a list of texts, each of which must then be a kind."""
     return isinstance(value, list) and all(isinstance(kind, str) for kind in value)
 
 
@@ -38,10 +40,30 @@ def parse_kinds(texts: Iterable[str], place: str) -> frozenset[str]:
     return frozenset(kinds)
 
 
+def kinds_in(value: Json) -> list[str] | None:
+    """The kinds of a declaration: a list of them, or a text as for `--complete`. None for a field of the user's own."""
+    if is_declaration(value):
+        return value
+    is_text_of_kinds = isinstance(value, str) and all(kind.strip() in EVENT_KINDS for kind in value.split(","))
+    return [str(value)] if is_text_of_kinds else None
+
+
 def declared_kinds(history: History) -> frozenset[str]:
     """The kinds that any event of a history declares."""
     values = (fields[DECLARATION] for fields in history.fields.values() if DECLARATION in fields)
-    return parse_kinds((kind for value in values if is_declaration(value) for kind in value), history.source)
+    return parse_kinds((kind for value in values for kind in kinds_in(value) or ()), history.source)
+
+
+def ignored_declarations(history: History) -> Iterator[NotExamined]:
+    """Yield a remark on the first field `recorded_completely` that declares nothing, if there is one."""
+    for event, fields in history.fields.items():
+        if DECLARATION in fields and kinds_in(fields[DECLARATION]) is None:
+            yield NotExamined(
+                f"{DECLARATION} = {shorten_value(fields[DECLARATION])} at index {history.index[event]}",
+                f"that declares nothing; a declaration is a list of some of {', '.join(EVENT_KINDS)}",
+                "it counts as a field of your own",
+            )
+            return
 
 
 def declaration(*kinds: str) -> dict[str, Json]:

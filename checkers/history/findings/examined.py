@@ -18,7 +18,7 @@ from logproof.checkers.history.anomalies.analysis import Analysis
 from logproof.checkers.history.anomalies.groups.model import model_of
 from logproof.checkers.history.check_result import CheckResult
 from logproof.checkers.history.events.completeness import PROCESSING
-from logproof.checkers.history.events.history import Kind
+from logproof.checkers.history.events.history import NIL, Kind
 from logproof.checkers.history.logs.subscriptions import events_of
 from logproof.checkers.results.scope import NotExamined
 
@@ -92,6 +92,14 @@ def has_time_to_finish(material: Material) -> bool:
     return is_healed and settings.drained and not settings.partial
 
 
+def has_own_commits(material: Material) -> bool:
+    return any(np.any(analysis.history.kind == Kind.COMMIT) for analysis in (*material.histories, *material.members))
+
+
+def has_times(material: Material) -> bool:
+    return any(np.any(analysis.history.time != NIL) for analysis in (*material.histories, *material.members))
+
+
 def has_format(name: str, material: Material) -> bool:
     return any(source.format == name for source in material.fates.ledger.sources)
 
@@ -134,7 +142,10 @@ NEEDS: Mapping[str, tuple[Need, ...]] = {
         (HISTORY, HISTORY_SENDS, HISTORY_READS),
     ),
     "exactly_once_violation": (HISTORY, HISTORY_READS),
-    "committed_offset_regression": (HISTORY, HISTORY_COMMITS),
+    "committed_offset_regression": (
+        unless(lambda material: material.histories or material.members, "it needs a history or a verifiable consumer"),
+        unless(has_own_commits, "no history has a commit"),
+    ),
     "zombie_write": (HISTORY, unless(has_epochs, "no event has the field generation or producer_epoch")),
     "two_owners": (LISTENER, SEVERAL_MEMBERS),
     "unassigned_poll": (LISTENER, READS),
@@ -155,6 +166,7 @@ NEEDS: Mapping[str, tuple[Need, ...]] = {
             "no event has the field group",
         ),
     ),
+    "stalled_commits": (READS, COMMITS, unless(has_times, "no history or verifiable consumer has times")),
     "unfinished_close": (HISTORY, event("close")),
     "poll_ignores_seek": (HISTORY, event("seek"), HISTORY_READS),
     **dict.fromkeys(("sequence_out_of_order", "sequence_repeated"), (event("batch"),)),

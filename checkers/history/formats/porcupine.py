@@ -19,7 +19,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
-from typing import Any, NamedTuple, NoReturn
+from typing import Any, NoReturn
 
 import msgspec
 
@@ -29,6 +29,7 @@ from logproof.checkers.history.formats.events import Events
 from logproof.checkers.history.formats.field_values import FieldEncoder, without_fraction
 from logproof.checkers.history.formats.json_objects import JsonObjects, first_objects
 from logproof.checkers.history.formats.skipped_lines import SkippedLines
+from logproof.checkers.history.formats.timed_calls import TimedCall, events_in_order
 from logproof.checkers.host.files.decompress import START_BYTES, numbered_lines, peek
 from logproof.checkers.host.files.json_input import MAX_INTEGER, shorten_value
 from logproof.checkers.results.verdict import UserError
@@ -40,16 +41,6 @@ WITHOUT_KEY = {"get": "read", "put": "write"}
 READ_FUNCTIONS = ("get", "read", "dequeue", "drain")
 NEVER_RETURNED = (None, -1, MAX_INTEGER)
 """The values of `Return` that mean that an operation has not returned."""
-CALL, RETURN = range(2)
-"""At the same time, calls sort before returns, so that their operations overlap."""
-
-
-class Instant(NamedTuple):
-    """The call or the return of an operation. Events are sorted by these fields."""
-
-    time: int
-    phase: int  # CALL or RETURN
-    operation: int
 
 
 class Operations:
@@ -58,7 +49,7 @@ class Operations:
     def __init__(self, name: str) -> None:
         self._name = name
         self._line = 0
-        self._events: list[tuple[Instant, int, dict[str, Json]]] = []
+        self._calls: list[TimedCall] = []
 
     def add(self, text: bytes, line: int) -> None:
         self._line = line
@@ -86,9 +77,9 @@ class Operations:
             [input_fields.get("old"), input_fields.get("new")] if "new" in input_fields else input_fields.get("value")
         )
         call = self._parse_time(operation, "call")
-        number = len(self._events)
-        self._events.append((Instant(call, CALL, number), line, event | {"type": "invoke", "value": value}))
+        invoke = event | {"type": "invoke", "value": value}
         if operation.get("return") in NEVER_RETURNED:
+            self._calls.append(TimedCall(line, call, call, invoke, None))
             return
         end = self._parse_time(operation, "return")
         if end < call:
@@ -100,7 +91,7 @@ class Operations:
         if is_read and kind == "ok":
             value = None if output_fields.get("exists") is False else output_fields.get("value")
         completion = event | {"type": kind, "value": value}
-        self._events.append((Instant(end, RETURN, number), line, completion))
+        self._calls.append(TimedCall(line, call, end, invoke, completion))
 
     def _refuse(self, problem: str) -> NoReturn:
         raise UserError(f"{self._name}, line {self._line}: {problem}")
@@ -128,18 +119,9 @@ class Operations:
         """
         builder = HistoryBuilder(self._name, lambda: f"{self._name}, line {self._line}")
         events = Events(FieldEncoder(builder))
-        # For each client, the lane of each open operation. Every lane becomes a process.
-        waiting: dict[str, dict[int, int]] = {}
-        for (time, phase, number), line, event in sorted(self._events, key=lambda entry: entry[0]):
+        for line, event in events_in_order(self._calls):
             self._line = line
-            client = event["process"]
-            lanes = waiting.setdefault(repr(client), {})
-            if phase == RETURN:
-                lane = lanes.pop(number)
-            else:
-                lane = next(free for free in range(len(lanes) + 1) if free not in lanes.values())
-                lanes[number] = lane
-            events.add(event | {"process": f"{client}.{lane + 1}" if lane else client, "time": time})
+            events.add(event)
         return builder.build()
 
 
@@ -159,19 +141,28 @@ def _completion_type(function: str, output: Mapping[str, Any]) -> str:
 def read_porcupine(chunks: Iterable[bytes], name: str) -> History:
     """Read a history from porcupine's operations, one per line or in one array."""
     operations = Operations(name)
-    start, chunks = peek(iter(chunks), START_BYTES)
     skipped = SkippedLines()
-    if next((is_line for _, is_line in first_objects(start)), False):
-        chunks = _without_log_lines(chunks, name, skipped)
-    for line, text in JsonObjects(name).objects(chunks):
+    for line, text in objects_in(chunks, name, PART_OF_OPERATION, skipped):
         operations.add(text, line)
     return replace(operations.build(), notes=skipped.notes, omissions=tuple(skipped.not_examined(name)))
 
 
-def _without_log_lines(chunks: Iterable[bytes], name: str, skipped: SkippedLines) -> Iterator[bytes]:
+def objects_in(
+    chunks: Iterable[bytes], name: str, part: re.Pattern[bytes], skipped: SkippedLines
+) -> Iterator[tuple[int, bytes]]:
+    """Yield each object after its line. If there is one object a line, a line without `part` is a logger's."""
+    start, chunks = peek(iter(chunks), START_BYTES)
+    if next((is_line for _, is_line in first_objects(start)), False):
+        chunks = _without_log_lines(chunks, name, part, skipped)
+    yield from JsonObjects(name).objects(chunks)
+
+
+def _without_log_lines(
+    chunks: Iterable[bytes], name: str, part: re.Pattern[bytes], skipped: SkippedLines
+) -> Iterator[bytes]:
     """Yield the lines, with empty ones in place of those of a logger, which are added to `skipped`."""
     for number, line in numbered_lines(chunks, name):
-        is_logged = line.strip() and not PART_OF_OPERATION.search(line)
+        is_logged = line.strip() and not part.search(line)
         if is_logged:
             skipped.add(number, line)
         yield b"\n" if is_logged else line + b"\n"

@@ -14,6 +14,7 @@ from functools import partial
 from pathlib import Path
 
 from logproof.checkers.history.events.history import History
+from logproof.checkers.history.formats.call_rows import is_call_rows, read_call_rows
 from logproof.checkers.history.formats.jepsen_edn import read_edn
 from logproof.checkers.history.formats.jepsen_store import history_in, read_both, stored_file
 from logproof.checkers.history.formats.jepsen_text import EVENT, LOGGED_EVENT, read_log, read_text
@@ -33,6 +34,7 @@ READERS: Mapping[str, Callable[[Iterable[bytes], str], History]] = {
     "jepsen-txt": read_text,
     "jepsen-log": read_log,
     "porcupine": read_porcupine,
+    "calls": read_call_rows,
 }
 TOOL_FORMATS = (
     "verifiable",
@@ -115,6 +117,8 @@ def detect_format(start: bytes, name: str, others: Sequence[bytes] = ()) -> str:
     text = start.decode("utf-8", "replace").lstrip(" \t\r\n,")
     if not text:
         raise UserError(f"{name}: has no events; a history has at least one")
+    if is_call_rows(start):
+        return "calls"
     if re.match(r'\[?\s*\{\s*["}]', text):
         return _detect_json_format(start, name) or _detect_values(text, others) or _layout_of_json(start, name)
     for format, is_detected in (  # noqa: A001

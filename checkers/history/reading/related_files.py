@@ -13,7 +13,7 @@ from logproof.checkers.history.events.grouping import Evidence, chain_findings
 from logproof.checkers.history.events.history import NONE, History, Kind
 from logproof.checkers.history.linearizability.check import Linearizability
 from logproof.checkers.history.logs.settings import Settings, parse_pipeline
-from logproof.checkers.history.logs.subscriptions import events_of
+from logproof.checkers.history.logs.subscriptions import PROCESSED, events_of
 from logproof.checkers.history.logs.topics import topic_of, topic_operations
 from logproof.checkers.history.models.coverage import OBSERVATIONS
 from logproof.checkers.history.models.model_choice import LOG
@@ -43,6 +43,12 @@ def names_in(history: History) -> frozenset[str]:
         *(topic for operation in operations for topic in operation.topics),
     )
     return frozenset(name for key in keys for name in (str(key), topic_of(key)))
+
+
+def processed_in(history: History) -> frozenset[str]:
+    """The keys of the events `processed`. They may be partitions, or names of the user's own."""
+    codes = np.unique(history.key[events_of(history, PROCESSED)[history.event]]).tolist()
+    return frozenset(str(history.keys.names[code]) for code in codes if code != NONE)
 
 
 def families_of(names: Mapping[int, Collection[str]], settings: Settings) -> list[Family]:

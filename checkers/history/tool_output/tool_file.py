@@ -74,6 +74,8 @@ class FileOptions:
     """Whether payloads are compared without the line ends at their end, because some file can't show these."""
     has_same_isolation: bool = False
     """Whether all readers are known to have the same isolation level."""
+    has_all_rebalances: bool = False
+    """Whether the user has declared that no rebalance is missing from the file."""
     is_canonical: bool = False
     """Whether payloads are compared as JSON where they are, because some file has them as JSON and not as text."""
 

@@ -101,6 +101,7 @@ class Event(msgspec.Struct, gc=False):
     offsets: tuple[Partition, ...] = ()
     success: bool = False
     acked: int = 0
+    timestamp: Any = None
 
 
 DECODER = msgspec.json.Decoder(Event, strict=False)
@@ -204,30 +205,38 @@ class VerifiableReader:
         def key_of(entry: Partition) -> Json:
             return self._file.builder.logs[self._file.log(entry.topic, entry.partition, line)].name
 
+        self._member.advance(line, event.timestamp)
         if event.name == CONSUMED:
             for entry in event.partitions:
                 if 0 <= entry.min_offset <= entry.max_offset <= MAX_INTEGER:
-                    self._member.poll(key_of(entry), entry.min_offset, entry.max_offset, line)
+                    self._member.poll(key_of(entry), entry.min_offset, entry.max_offset)
         elif event.name == COMMITTED and event.success:
             for entry in event.offsets:
-                self._member.commit(key_of(entry), entry.offset or 0, line)
+                self._member.commit(key_of(entry), entry.offset or 0)
         elif event.name in REBALANCES:
-            self._member.rebalance(event.name.removeprefix("partitions_"), [*map(key_of, event.partitions)], line)
-        elif event.name in RESTARTS:
-            self._member.restart(line)
+            self._member.rebalance(event.name.removeprefix("partitions_"), [*map(key_of, event.partitions)])
+        elif event.name == STARTUP:
+            self._member.start()
+        elif event.name == SHUTDOWN:
+            self._member.stop()
 
     def finish(self) -> None:
         """Note whether the file has the whole life of its consumer, and of which topic its group is."""
         builder = self._file.builder
         clients = self._file.builder.clients
         self._run.end()
-        if member := self._member.build(self._file.options.group):
+        options = self._file.options
+        has_all_rebalances = options.has_all_rebalances and not clients[self._consumer].is_share_consumer
+        if member := self._member.build(options.group, has_all_rebalances=has_all_rebalances):
             builder.members.append(member)
         if builder.groups[clients[self._consumer].group].is_assumed and self._topics:
             group = builder.assumed_group(replace(ASSUMED_GROUP, topic=min(self._topics)), self._topics)
             clients[self._consumer] = replace(clients[self._consumer], group=group)
         clients[self._consumer] = replace(
-            clients[self._consumer], has_start=self._first_name == STARTUP, has_end=self._last_name == SHUTDOWN
+            clients[self._consumer],
+            is_member=member is not None,
+            has_start=self._first_name == STARTUP,
+            has_end=self._last_name == SHUTDOWN,
         )
 
     def _follow_runs(self, rows: Records | None, values: list[Any], others: list[tuple[Event, int]]) -> None:

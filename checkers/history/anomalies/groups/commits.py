@@ -1,34 +1,32 @@
-"""The rules about how far a group may commit: not beyond the end of the log, and not ahead of its processing.
+"""The rules about how far a group commits: not beyond the end of the log, and not minutes behind what it reads.
 
-Source: the rule `commit_after_processing` of `specs.offsets.contract`.
 Left out: commits whose outcome is unknown.
 """
 
 from __future__ import annotations
 
 from bisect import bisect_left
-from collections import defaultdict
-from collections.abc import Iterator
-from heapq import heappop, heappush
+from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 import numpy as np
 
-from logproof.checkers.history.anomalies.groups.model import UNLESS_NAMED, Case, GroupModel, GroupPartition, grouped
-from logproof.checkers.history.anomalies.groups.steps import OffsetOperation, begin_of, deliveries
-from logproof.checkers.history.events.completeness import PROCESSING, SENDS, undeclared
-from logproof.checkers.history.events.event_fields import observation_rows, string_field
+from logproof.checkers.history.accounting.fates import Fates
+from logproof.checkers.history.accounting.ledger import Marks
+from logproof.checkers.history.anomalies.groups.backlogs import clients_of_group
+from logproof.checkers.history.anomalies.groups.model import UNLESS_NAMED, Case, GroupModel, grouped
+from logproof.checkers.history.anomalies.groups.steps import NOWHERE, OffsetOperation
+from logproof.checkers.history.events.completeness import SENDS, undeclared
 from logproof.checkers.history.events.grouping import Evidence, Ints
 from logproof.checkers.history.events.history import NIL, NONE, EventType, Kind
-from logproof.checkers.history.logs.subscriptions import PROCESSED, events_of, malformed_processing
+from logproof.checkers.history.logs.subscriptions import events_of
 from logproof.checkers.history.logs.topics import topic_of
-from logproof.checkers.history.models.coverage import is_note
-from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.scope import NotExamined
 
-AT_MOST_ONCE = "at-most-once"
 UNRECORDED_SEND = undeclared(SENDS, "the log may have grown since its end was asked")
-OWN_MEANING = undeclared(PROCESSING, "an observer's events processed may mean something else than a polled record")
+OLDER_END = "with the end offset in another file: it may be older than the commit, and the log may have grown since"
+UNCOMMITTED_SECONDS_MAX = 300
+NO_DEADLINE = "always: an application may commit when it likes, but the next owner gets all these records again"
 
 
 class EndOffset(NamedTuple):
@@ -118,130 +116,55 @@ def describe_commit(model: GroupModel, commit: OffsetOperation) -> Evidence:
     return {"group": commit.consumer.group, "key": model.analysis.key(commit.key), "offset": commit.offset}
 
 
-def commit_before_processing(model: GroupModel) -> Iterator[Case | NotExamined]:
-    """Commits that succeeded while a record below their offset had been polled, and no member had processed it."""
-    history = model.history
-    rows = observation_rows(history, PROCESSED)
-    rows = rows[history.type[history.event[rows]] != EventType.FAIL]
-    is_declared = PROCESSING in model.settings.complete
-    if not (len(rows) or is_declared) or not model.commits:
-        return
-    if len(malformed := malformed_processing(history)):
-        why = f"the value of {quantity(len(malformed), 'event')} processed is not {{key: offset}}"
-        yield NotExamined("commit_before_processing", why, "" if is_declared else UNLESS_NAMED)
-        return
-    polled_at = first_polls(model)
-    doubtful = [] if is_declared else rows_of_other_meaning(model, rows, polled_at)
-    if len(doubtful):
-        yield NotExamined("commit_before_processing", OWN_MEANING, UNLESS_NAMED)
-    processed_at, groups = first_processing(model, rows[~np.isin(rows, doubtful)])
-    committing = {commit.consumer.group for commit in model.commits}
-    if None in groups - committing:
-        why = "some events processed name no group, and several groups commit"
-        is_of_observers = not is_declared and is_note(history, history.event[rows].astype(np.int64)).all()
-        yield NotExamined("commit_before_processing", why, UNLESS_NAMED if is_of_observers else "")
-        return
-    if is_declared:
-        groups |= groups_that_process_nothing(model, processed_at)
-    for partition, commits in grouped(model.commits, lambda commit: (commit.consumer.group, commit.key)).items():
-        group, _ = partition
-        if group in groups:
-            yield from commits_ahead(model, commits, polled_at[partition], processed_at[partition])
+def stalled_commits(model: GroupModel) -> Iterator[Case]:
+    """Partitions that a member has gone on reading for minutes, while the group's offset stayed behind for good.
 
-
-FirstEvents = defaultdict[GroupPartition, dict[int, int]]
-"""For each partition of a group, the first event at which something happened to each offset."""
-
-
-def only_group_of(model: GroupModel) -> str | None:
-    """The group of the events `processed` that name none: the only one that commits."""
-    committing = {commit.consumer.group for commit in model.commits}
-    return next(iter(committing)) if len(committing) == 1 else None
-
-
-def rows_of_other_meaning(model: GroupModel, rows: Ints, polled_at: FirstEvents) -> list[int]:
-    """The rows of the observers whose events `processed` may be counts or positions, and not records.
-
-    An observer records processing if it names only records that had been polled. Also, the first polled record of each
-    partition that it names must be among the processed ones.
+    No guarantee says when an application must commit, so this is only a note.
     """
-    history = model.history
-    only_group = only_group_of(model)
-    events = history.event[rows].astype(np.int64)
-    partitions = [
-        (model.consumers.at(event).group or only_group, key)
-        for event, key in zip(events.tolist(), history.key[rows].tolist(), strict=True)
-    ]
-    offsets = history.offset[rows].tolist()
-    first_polled = {partition: min(polled_at[partition], default=NONE) for partition in set(partitions)}
-    begun = {
-        partition for partition, offset in zip(partitions, offsets, strict=True) if offset == first_polled[partition]
-    }
-    is_record = [
-        partition in begun and polled_at[partition].get(offset, len(history)) < event
-        for partition, offset, event in zip(partitions, offsets, events.tolist(), strict=True)
-    ]
-    is_observed = is_note(history, events)
-    observers = history.process[events[is_observed & ~np.array(is_record, bool)]]
-    doubtful: list[int] = rows[is_observed & np.isin(history.process[events], observers)].tolist()
-    return doubtful
+    committing = {commit.consumer.group for commit in model.commits}
+    for (consumer, key), deliveries in model.own_deliveries.items():
+        if (model.seconds_between(deliveries[0].end, deliveries[-1].end) or 0) <= UNCOMMITTED_SECONDS_MAX:
+            continue
+        ledger = model.analysis.fates.ledger
+        commits = Marks.join([ledger.commits, ledger.fetches])
+        commits = commits.where(clients_of_group(model, consumer.group)[commits.client])
+        if not len(commits) and consumer.group not in committing:
+            continue
+        offsets = commits.offset[commits.log == model.analysis.log_of_key[key]].tolist()
+        offsets += (operation.offset for operation in model.offsets.get((consumer.group, key), ()) if operation.is_ok)
+        committed = max(offsets, default=NOWHERE)
+        uncommitted = [delivery for delivery in deliveries if delivery.is_ok and delivery.offsets[-1] >= committed]
+        seconds = model.seconds_between(uncommitted[0].end, uncommitted[-1].end) if uncommitted else None
+        if seconds is not None and seconds > UNCOMMITTED_SECONDS_MAX:
+            evidence: Evidence = {
+                "group": consumer.group,
+                "process": model.process_name(consumer),
+                "key": model.analysis.key(key),
+                "committed": None if committed == NOWHERE else committed,
+                "position": int(uncommitted[-1].offsets[-1]) + 1,
+                "seconds": seconds,
+                "operations": model.indexes(uncommitted[0].end, uncommitted[-1].end),
+            }
+            yield Case(evidence, NO_DEADLINE)
 
 
-def first_processing(model: GroupModel, rows: Ints) -> tuple[FirstEvents, set[str | None]]:
-    """When each record was processed, and the groups that promise to commit only afterwards."""
-    history = model.history
-    only_group = only_group_of(model)
-    processed_at = FirstEvents(dict)
-    groups = set[str | None]()
-    for row in rows.tolist():
-        event = int(history.event[row])
-        group = model.consumers.at(event).group or only_group
-        processed_at[group, int(history.key[row])].setdefault(int(history.offset[row]), event)
-        if string_field(history, event, "delivery") != AT_MOST_ONCE:
-            groups.add(group)
-    return processed_at, groups
-
-
-def groups_that_process_nothing(model: GroupModel, processed_at: FirstEvents) -> set[str | None]:
-    """The groups that commit and have no event `processed`, unless a commit says that they commit first."""
-    processing = {group for group, _ in processed_at}
-    at_most_once = {
-        commit.consumer.group
-        for commit in model.commits
-        if string_field(model.history, commit.event, "delivery") == AT_MOST_ONCE
-    }
-    return {commit.consumer.group for commit in model.commits} - processing - at_most_once
-
-
-def first_polls(model: GroupModel) -> FirstEvents:
-    """The invoke of the poll in which each record first came to each group."""
-    polled_at = FirstEvents(dict)
-    for delivery in deliveries(model.analysis, model.consumers, events_of(model.history, "poll", "txn")):
-        first_events = polled_at[delivery.consumer.group, delivery.key]
-        begin = begin_of(model.history, delivery.end)
-        for offset in delivery.offsets.tolist():
-            first_events[offset] = min(first_events.get(offset, begin), begin)
-    return polled_at
-
-
-def commits_ahead(
-    model: GroupModel, commits: list[OffsetOperation], polled_at: dict[int, int], processed_at: dict[int, int]
-) -> Iterator[Case]:
-    """The cases of one partition. A record without a recorded poll is due once a lower one has been processed."""
-    never = len(model.history)
-    due_at = dict(polled_at)
-    earliest = never
-    for offset in sorted(processed_at):
-        earliest = min(earliest, processed_at[offset])
-        due_at.setdefault(offset, earliest)
-    arrivals = sorted(((event, offset) for offset, event in due_at.items()), reverse=True)
-    waiting: list[int] = []
-    for commit in commits:
-        while arrivals and arrivals[-1] < (commit.event,):
-            _, offset = arrivals.pop()
-            heappush(waiting, offset)
-        while waiting and processed_at.get(waiting[0], never) < commit.event:
-            heappop(waiting)
-        if waiting and waiting[0] < commit.offset:
-            operations = model.indexes(commit.event, processed_at.get(waiting[0], NONE))
-            yield Case(describe_commit(model, commit) | {"unprocessed": waiting[0], "operations": operations})
+def commits_beyond_end_across_files(models: Sequence[GroupModel], fates: Fates) -> Iterator[Case]:
+    """Commits beyond an end offset of another file, if no file shows that the log has ever been longer."""
+    if any(events_of(model.history, "txn").any() for model in models):
+        return
+    ends = {str(fates.ledger.logs[log].name): end for log, end in fates.ledger.log_ends.items()}
+    for history in (model.history for model in models):
+        is_answer = (history.kind == Kind.END) & (history.type[history.event] == EventType.OK)
+        for key, end in zip(history.key[is_answer].tolist(), history.offset[is_answer].tolist(), strict=True):
+            name = str(history.decode_key(key))
+            ends[name] = max(ends.get(name, end), end)
+    if not ends:
+        return
+    highest = np.full(len(fates.ledger.logs), NIL)
+    np.maximum.at(highest, fates.messages.log[fates.messages.is_known], fates.messages.offset[fates.messages.is_known])
+    for model in models:
+        for commit in model.commits:
+            end = ends.get(str(model.analysis.key(commit.key)), NIL)
+            if 0 <= highest[model.analysis.log_of_key[commit.key]] < end < commit.offset:
+                evidence: Evidence = {"end_offset": end, "operations": [model.place(commit.event)]}
+                yield Case(describe_commit(model, commit) | evidence, OLDER_END, is_doubt=True)

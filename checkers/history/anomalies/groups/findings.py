@@ -1,7 +1,8 @@
 """Checks the model of groups against the rules that some histories can't decide.
 
-A case with an excuse is only a note: it is reported as allowed. If a rule has cases without an excuse, only these are
-reported. The rules that are always decided are in `checkers.history.anomalies.catalogue`.
+A case with an excuse is only a note: it is reported as allowed, and a doubt also prevents the verdict "holds". If a
+rule has cases without an excuse, only these are reported. The rules that are always decided are in
+`checkers.history.anomalies.catalogue`.
 """
 
 from __future__ import annotations
@@ -12,12 +13,14 @@ from typing import Final
 
 from logproof.checkers.history.anomalies.analysis import Analysis
 from logproof.checkers.history.anomalies.groups.closing import unfinished_close
-from logproof.checkers.history.anomalies.groups.commits import commit_before_processing, commit_beyond_end
+from logproof.checkers.history.anomalies.groups.commits import commit_beyond_end, stalled_commits
 from logproof.checkers.history.anomalies.groups.model import Case, GroupModel, model_of
 from logproof.checkers.history.anomalies.groups.overlaps import overlapping_owners
-from logproof.checkers.history.anomalies.groups.owners import unassigned_commit, unassigned_poll
+from logproof.checkers.history.anomalies.groups.processing import commit_before_processing
 from logproof.checkers.history.anomalies.groups.progress import stalled_group
 from logproof.checkers.history.anomalies.groups.repeats import needless_repeat
+from logproof.checkers.history.anomalies.groups.seeks import unconfirmed_seeks
+from logproof.checkers.history.anomalies.groups.unassigned import unassigned_commit, unassigned_poll
 from logproof.checkers.history.events.grouping import Evidence
 from logproof.checkers.results.scope import NotExamined
 
@@ -29,6 +32,8 @@ GROUP_RULES: Final[dict[str, Callable[[GroupModel], Iterable[Case | NotExamined]
     "commit_before_processing": commit_before_processing,
     "needless_repeat": needless_repeat,
     "stalled_group": stalled_group,
+    "stalled_commits": stalled_commits,
+    "poll_ignores_seek": unconfirmed_seeks,
     "unfinished_close": unfinished_close,
 }
 
@@ -48,6 +53,9 @@ class GroupFindings:
         if certain := [case.evidence for case in cases if not case.excuse]:
             self.anomalies[name] = certain
         elif cases:
+            cases.sort(key=lambda case: not case.is_doubt)
+            doubts = dict.fromkeys(case.excuse for case in cases if case.is_doubt)
+            self.not_examined += (NotExamined(name, doubt) for doubt in doubts)
             self.anomalies[name] = [case.evidence for case in cases]
             self.allowed[name] = "; ".join(dict.fromkeys(case.excuse for case in cases))
 

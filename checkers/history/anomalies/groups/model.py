@@ -26,10 +26,11 @@ from logproof.checkers.history.anomalies.groups.steps import (
     Consumers,
     Delivery,
     OffsetOperation,
+    Polls,
     Seek,
 )
-from logproof.checkers.history.anomalies.groups.tenures import Tenures
-from logproof.checkers.history.events.grouping import Evidence
+from logproof.checkers.history.anomalies.groups.tenures import Member, Tenure, Tenures
+from logproof.checkers.history.events.grouping import Bools, Evidence, Ints
 from logproof.checkers.history.events.history import NIL, NONE, Json
 from logproof.checkers.history.faults import Fault, faults_of
 from logproof.checkers.history.logs.subscriptions import PauseEvent, pause_events
@@ -43,10 +44,15 @@ UNLESS_NAMED = "--fail-on does not name it"
 
 
 class Case(NamedTuple):
-    """Where a rule is broken. If what the history does not record may explain that, `excuse` says how."""
+    """Where a rule is broken. If what the history does not record may explain that, `excuse` says how.
+
+    A case with an excuse is a note, and the history still holds. If `is_doubt`, the case is a clear sign of a fault
+    despite its excuse, such as a stall of minutes, and the verdict is at best unknown.
+    """
 
     evidence: Evidence
     excuse: str = ""
+    is_doubt: bool = False
 
 
 def grouped(items: Iterable[Item], label_of: Callable[[Item], Label]) -> dict[Label, list[Item]]:
@@ -73,6 +79,27 @@ class GroupModel:
         return Tenures(self.history, self.consumers)
 
     @cached_property
+    def tenures_by_partition(self) -> dict[GroupPartition, list[Tenure]]:
+        return grouped(self.tenures.all, lambda tenure: (tenure.consumer.group, tenure.key))
+
+    @cached_property
+    def consumer_of_member(self) -> dict[Member, Consumer]:
+        """The process that polls for each member: one that has its name, or has its name in the field `member`."""
+        history = self.history
+        named = {Member(consumer.group, str(self.process_name(consumer))): consumer for consumer in self.polls}
+        for event, fields in history.fields.items():
+            if isinstance(name := fields.get("member"), str) and (consumer := self.consumers.at(event)) in self.polls:
+                named[Member(consumer.group, name)] = consumer
+        return named
+
+    @cached_property
+    def observed_members(self) -> dict[Consumer, Member]:
+        """The consumers without a listener of their own, whose rebalances an observer records under one member id."""
+        reported = (member for member in self.consumer_of_member if member in self.tenures.reports)
+        members = grouped(reported, self.consumer_of_member.__getitem__)
+        return {one: own[0] for one, own in members.items() if len(own) == 1 and one not in self.tenures.reports}
+
+    @cached_property
     def choices(self) -> dict[Consumer, list[Choice]]:
         pairs = grouped(steps.choices(self.analysis, self.consumers), lambda pair: pair[0])
         return {consumer: [choice for _, choice in own] for consumer, own in pairs.items()}
@@ -83,12 +110,26 @@ class GroupModel:
     # -------------------------------------------------------------------------------------------- where each member is
 
     @cached_property
+    def _is_of_member(self) -> Bools:
+        """Whether each event is of a process that names a group, has a listener, or seeks."""
+        processes = [owner.process for owner in self.tenures.reports if isinstance(owner, Consumer)]
+        processes += {tenure.consumer.process for tenure in self.tenures.all}
+        processes += {consumer.process for consumer, _ in self.seeks}
+        return np.isin(self.history.process, [*self.consumers.in_groups, *processes])
+
+    @cached_property
+    def polls(self) -> dict[Consumer, Polls]:
+        return steps.polls(self.analysis, self.consumers, self._is_of_member)
+
+    @cached_property
     def deliveries(self) -> list[Delivery]:
-        """The deliveries to the processes that name a group or have a listener."""
-        listeners = [owner.process for owner in self.tenures.reports if isinstance(owner, Consumer)]
-        listeners += {tenure.consumer.process for tenure in self.tenures.all}
-        is_member = np.isin(self.history.process, [*self.consumers.in_groups, *listeners])
-        return list(steps.deliveries(self.analysis, self.consumers, is_member))
+        return list(steps.deliveries(self.analysis, self.consumers, self._is_of_member))
+
+    @cached_property
+    def own_deliveries(self) -> dict[tuple[Consumer, int], list[Delivery]]:
+        """The deliveries that have offsets, by consumer and key."""
+        with_offsets = (delivery for delivery in self.deliveries if len(delivery.offsets))
+        return grouped(with_offsets, lambda delivery: (delivery.consumer, delivery.key))
 
     @cached_property
     def last_deliveries(self) -> dict[tuple[Consumer, int], int]:
@@ -137,10 +178,27 @@ class GroupModel:
         ends = [fault.end for fault in self.faults if fault.end is not None]
         return max(ends, default=NONE) if len(ends) == len(self.faults) else None
 
+    @cached_property
+    def _clock(self) -> Ints:
+        """The latest time up to each event."""
+        return np.maximum.accumulate(self.history.time)
+
     def seconds_between(self, first: int, last: int) -> int | None:
         """How long the history lasts from an event to the latest time up to another, or None if it has no times."""
         time = self.history.time
         return None if time[first] == NIL else (int(time[first : last + 1].max()) - int(time[first])) // 10**9
+
+    def event_before(self, event: int, seconds: int) -> int:
+        """The last event that is some seconds older than another one. NONE if there is none, or no time is known."""
+        time = int(self.history.time[event])
+        if time - seconds * 10**9 <= NIL:
+            return NONE
+        older = int(np.searchsorted(self._clock, time - seconds * 10**9, "right")) - 1
+        return older if older != NONE and self.history.time[older] != NIL else NONE
+
+    def place(self, event: int) -> str:
+        """An event for evidence about several files."""
+        return f"{self.history.source}, index {self.analysis.index(event)}"
 
     def process_name(self, consumer: Consumer) -> Json:
         return self.history.processes.names[consumer.process]

@@ -1,8 +1,9 @@
-"""Two owners of a partition among members that don't tell their generation, such as those of confluent-kafka.
+"""Two owners of a partition where generations don't show them: these differ, or the members don't tell them.
 
 That two tenures overlap shows nothing: a member that was expelled goes on until it notices. But the coordinator refuses
 the commits of such a member. So if each of two members has committed after the other one was assigned the partition,
-both were members and owners at once.
+both were members and owners at once. It is also enough that the former owner still reads the partition, and afterwards
+commits another one that it has had all along.
 
 Files have no order among each other. There, the offsets take the place of time: whoever gets a partition begins at
 its committed offset. If each of two members began below what the other one committed, neither came after the other.
@@ -12,129 +13,117 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass, field
-from itertools import groupby
+from itertools import groupby, starmap
 
 from logproof.checkers.history.anomalies.groups.model import UNLESS_NAMED, Case, GroupModel, grouped
-from logproof.checkers.history.anomalies.groups.steps import Consumer, Delivery, OffsetOperation
-from logproof.checkers.history.anomalies.groups.tenures import Member, Tenure
+from logproof.checkers.history.anomalies.groups.senders import senders_of
+from logproof.checkers.history.anomalies.groups.steps import Delivery
+from logproof.checkers.history.anomalies.groups.work import Work, work_of
 from logproof.checkers.history.events.completeness import REBALANCES, SEEKS, undeclared
 from logproof.checkers.history.events.grouping import Evidence
-from logproof.checkers.history.events.history import NONE, Json
-from logproof.checkers.history.events.process_names import continued_client
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.scope import NotExamined
 
 LINGER_SECONDS_MAX = 300
 """The default of max.poll.interval.ms. Without a fault, no expelled member should go on reading for longer."""
 UNRECORDED_REBALANCE = undeclared(REBALANCES, "the partition may have gone back and forth in unrecorded rebalances")
+REVOKED_LATE = (
+    "without a later commit of the former owner: it has read the partition beside the next owner, and has given it up "
+    "in that owner's generation, but it may have been expelled"
+)
+OUTDATED_OFFSET = "in different generations: the next owner may have been given an outdated offset, and began too low"
 UNRECORDED_RESET = undeclared(SEEKS, "one member may have followed the other after a reset of the committed offset")
 
 
-@dataclass(slots=True, eq=False)
-class Work:
-    """What a member did with a partition during one tenure."""
+def overlaps(works: Sequence[Work]) -> Iterator[tuple[Work, Work]]:
+    """Yield the pairs of two members' tenures that overlap, the earlier tenure first.
 
-    model: GroupModel
-    tenure: Tenure
-    deliveries: list[Delivery] = field(default_factory=list)
-    commits: list[OffsetOperation] = field(default_factory=list)
-
-    @property
-    def name(self) -> Json:
-        return self.tenure.member.name if self.tenure.member else self.model.process_name(self.tenure.consumer)
-
-    @property
-    def partition(self) -> tuple[str | None, str]:
-        return self.tenure.consumer.group, str(self.model.analysis.key(self.tenure.key))
-
-    @property
-    def has_generation(self) -> bool:
-        return self.tenure.member is not None and self.tenure.begin.generation is not None
-
-    @property
-    def first_offset(self) -> int:
-        return int(self.deliveries[0].offsets[0])
-
-    def commit_after(self, other: Work) -> OffsetOperation | None:
-        """The first commit that began after the other member was assigned the partition."""
-        return next((commit for commit in self.commits if commit.begin > other.tenure.begin.event), None)
-
-    def begins_below(self, other: Work) -> bool:
-        """Whether it began to read below the last offset that the other member committed, and did not seek."""
-        first = self.deliveries[0]
-        seeks = self.model.seeks_between(first.consumer, first.key, NONE, first.end)
-        return not seeks and self.first_offset < other.commits[-1].offset
-
-
-def work_of(model: GroupModel) -> list[Work]:
-    """The work of each tenure that has an assignment, in the order of the assignments."""
-    works = {tenure: Work(model, tenure) for tenure in model.tenures.all if tenure.begin.event != NONE}
-    for delivery in model.deliveries:
-        tenure = model.tenures.last(delivery.consumer, delivery.key, delivery.end)
-        if tenure in works and not tenure.has_ended_before(delivery.end) and len(delivery.offsets):
-            works[tenure].deliveries.append(delivery)
-    for commit in model.commits:
-        is_outside_group = commit.generation is not None and commit.generation < 0
-        # A transaction's offsets are fenced only if it names a generation.
-        is_unfenced = model.history.function_name(commit.event) == "txn" and commit.generation is None
-        tenure = model.tenures.last(committer_of(model, commit), commit.key, commit.begin + 1)
-        if tenure in works and not (tenure.has_ended_before(commit.event) or is_outside_group or is_unfenced):
-            works[tenure].commits.append(commit)
-    return list(works.values())
-
-
-def committer_of(model: GroupModel, commit: OffsetOperation) -> Member | Consumer:
-    """The owner for which a commit is made. A further process of a client commits for the first one."""
-    if commit.member and Member(commit.group, commit.member) in model.tenures.reports:
-        return Member(commit.group, commit.member)
-    if commit.consumer in model.tenures.reports:
-        return commit.consumer
-    client = continued_client(str(model.process_name(commit.consumer)))
-    return Consumer(model.history.processes.find(client), commit.consumer.group)
-
-
-def lacks_generations(model: GroupModel) -> bool:
-    assigned = (tenure for tenure in model.tenures.all if tenure.begin.event != NONE)
-    return any(tenure.member is None or tenure.begin.generation is None for tenure in assigned)
-
-
-def overlaps(model: GroupModel) -> Iterator[tuple[Work, Work]]:
-    """Yield the pairs of two members' tenures that overlap, and that their generations don't decide."""
+    A member that has vanished keeps its tenure open. It is paired only with the first successor after its last step.
+    """
     lasting = defaultdict[tuple[str | None, int], list[Work]](list)
-    for work in work_of(model):
+    for work in works:
+        begin = work.tenure.begin.event
         earlier = lasting[work.tenure.consumer.group, work.tenure.key]
-        earlier[:] = [other for other in earlier if not other.tenure.has_ended_before(work.tenure.begin.event + 1)]
-        for other in earlier:
-            if other.name != work.name and not (other.has_generation and work.has_generation):
-                yield other, work
-        earlier.append(work)
+        earlier[:] = [other for other in earlier if not other.tenure.has_ended_before(begin + 1)]
+        yield from ((other, work) for other in earlier if other.name != work.name)
+        earlier[:] = [*(other for other in earlier if other.last_event > begin), work]
 
 
 def overlapping_owners(model: GroupModel) -> Iterator[Case | NotExamined]:
-    """Two members of a named group that owned a partition at the same time, as their commits show."""
-    if not lacks_generations(model):
-        return
-    has_all_rebalances = REBALANCES in model.settings.complete or not model.settings.partial
+    """Two members of a named group that owned a partition at the same time, as their polls and commits show."""
+    works = work_of(model) if model.tenures.all else []
+    works_of_member = grouped(works, lambda work: (work.tenure.consumer, work.name))
     undecided = 0
-    for one, other in overlaps(model):
-        group, key = one.partition
-        commits = [commit.event for commit in (one.commit_after(other), other.commit_after(one)) if commit]
-        if len(commits) == 2 and group is not None:
-            operations = model.indexes(*sorted((one.tenure.begin.event, other.tenure.begin.event, *commits)))
-            evidence = describe_owners(one, other) | {"operations": operations}
-            yield Case(evidence, "" if has_all_rebalances else UNRECORDED_REBALANCE)
-        elif group is not None and has_all_rebalances and (seconds := seconds_in_turns(one, other)):
-            why = (
-                f"{one.name} and {other.name} both own {key} and read it in turns for {seconds:,} s. Their generations "
-                "or their commits would show whether one of them was expelled"
-            )
-            yield NotExamined("two_owners", why)
-        else:
+    for one, other in overlaps(works):
+        group, _ = one.partition
+        own_works = works_of_member[one.tenure.consumer, one.name]
+        if group is not None and (result := judge_overlap(one, other, own_works)):
+            yield result
+        elif not (one.has_generation and other.has_generation):
             undecided += 1
     if undecided:
         why = f"the field group, member or generation is missing in {quantity(undecided, 'overlap')} of two assignments"
         yield NotExamined("two_owners", why, UNLESS_NAMED)
+
+
+def judge_overlap(one: Work, other: Work, own_works: Sequence[Work]) -> Case | NotExamined | None:
+    """What shows that a former owner was not expelled. `own_works` are all of its tenures."""
+    model = one.model
+    has_all_rebalances = REBALANCES in model.settings.complete or not model.settings.partial
+    assignments = one.tenure.begin.event, other.tenure.begin.event
+    has_generations = one.has_generation and other.has_generation
+    commits = [commit.event for commit in (one.commit_after(other), other.commit_after(one)) if commit]
+    events = commits if len(commits) == 2 and not has_generations else early_handover(one, other, own_works)
+    if events:
+        evidence = describe_owners(one, other) | {"operations": model.indexes(*sorted((*assignments, *events)))}
+        return Case(evidence, "" if has_all_rebalances else UNRECORDED_REBALANCE, is_doubt=one.tenure.is_revoked)
+    if has_generations and (poll := poll_beside(one, other)) and (revoked := late_revocation(one, other)):
+        evidence = describe_owners(one, other) | {"operations": model.indexes(*assignments, poll.end, revoked)}
+        return Case(evidence, REVOKED_LATE, is_doubt=True)
+    if has_all_rebalances and (seconds := seconds_in_turns(one, other)):
+        _, key = one.partition
+        why = (
+            f"{one.name} and {other.name} both own {key} and read it in turns for {seconds:,} s. Their "
+            f"{'commits' if has_generations else 'generations or their commits'} would show whether one of them was "
+            "expelled"
+        )
+        return NotExamined("two_owners", why)
+    return None
+
+
+def poll_beside(one: Work, other: Work) -> Delivery | None:
+    """The first poll of the former owner that began after the next owner had the partition, and returned it."""
+    return next((delivery for delivery in one.deliveries if delivery.begin > other.tenure.begin.event), None)
+
+
+def early_handover(one: Work, other: Work, own_works: Sequence[Work]) -> list[int]:
+    """The events that show a handover before the revocation: a poll of the former owner, and then a commit of it.
+
+    The commit is of another partition, which the member has had since before the handover. Had the member been
+    expelled, it would have lost that partition too. The next owner must not be an expelled member that reports late.
+    """
+    handover = other.tenure.begin
+    if one.has_generation and other.has_generation:
+        is_successor = (handover.generation or 0) > (one.tenure.begin.generation or 0)
+    else:
+        is_successor = other.commit_after(one) is not None
+    poll = poll_beside(one, other)
+    if poll is None or not is_successor:
+        return []
+    senders = senders_of(one.model)
+    kept = (work for work in own_works if work is not one and work.tenure.begin.event < handover.event)
+    commits = (commit.event for work in kept for commit in work.commits if senders.sent_after(commit) > handover.event)
+    commit = min(commits, default=None)
+    return [] if commit is None else [poll.end, commit]
+
+
+def late_revocation(one: Work, other: Work) -> int | None:
+    """The event at which the former owner gives the partition up in order, in the generation of the next owner."""
+    end = one.tenure.end
+    if end is None or end.generation is None or not one.tenure.is_revoked or one.tenure.is_lost:
+        return None
+    is_late = (one.tenure.begin.generation or 0) < (other.tenure.begin.generation or 0) <= end.generation
+    return end.event if is_late else None
 
 
 def seconds_in_turns(one: Work, other: Work) -> int:
@@ -153,37 +142,37 @@ def describe_owners(one: Work, other: Work) -> Evidence:
     return {"group": one.tenure.consumer.group, "generation": None, "key": key, "members": [one.name, other.name]}
 
 
-def overlapping_owners_across_files(models: Sequence[GroupModel]) -> Iterator[Case | NotExamined]:
+def overlapping_owners_across_files(works: Sequence[Work]) -> Iterator[Case | NotExamined]:
     """Two members of a named group, each in a file of its own, of which neither can have followed the other."""
-    if not any(map(lacks_generations, models)):
-        return
-    works = [work for model in models for work in work_of(model) if work.deliveries]
     is_undecided = False
     for (group, _), rivals in grouped(works, lambda work: work.partition).items():
-        if len({work.model for work in rivals}) == 1 or all(work.has_generation for work in rivals):
+        if len({work.model for work in rivals}) == 1:
             continue
-        is_undecided |= group is None or not all(work.commits for work in rivals)
-        if group is None:
-            continue
-        for one, other in crossing_pairs(rivals):
-            places = [
-                f"{work.model.history.source}, index {work.model.analysis.index(work.commits[-1].event)}"
-                for work in (one, other)
-            ]
-            has_all_seeks = all(SEEKS in work.model.settings.complete for work in (one, other))
-            yield Case(describe_owners(one, other) | {"operations": places}, "" if has_all_seeks else UNRECORDED_RESET)
+        if not all(work.has_generation for work in rivals):
+            is_undecided |= group is None or not all(work.last_commit for work in rivals)
+        if group is not None:
+            yield from filter(None, starmap(judge_crossing, crossing_pairs(rivals)))
     if is_undecided:
         why = "members in different files have read one partition, and tell neither generations nor a group and commits"
         yield NotExamined("two_owners", why, UNLESS_NAMED)
 
 
+def judge_crossing(one: Work, other: Work) -> Case | None:
+    places = [model.place(commit.event) for model, commit in filter(None, (one.last_commit, other.last_commit))]
+    evidence = describe_owners(one, other) | {"operations": places}
+    has_all_seeks = all(SEEKS in work.model.settings.complete for work in (one, other))
+    if not (one.has_generation and other.has_generation):
+        return Case(evidence, "" if has_all_seeks else UNRECORDED_RESET)
+    has_faults = any(work.model.faults for work in (one, other))
+    return Case(evidence, OUTDATED_OFFSET, is_doubt=True) if has_all_seeks and not has_faults else None
+
+
 def crossing_pairs(rivals: Sequence[Work]) -> Iterator[tuple[Work, Work]]:
-    """Yield the pairs from two files in which each began below the other's commit, unless generations decide them."""
+    """Yield the pairs from two files in which each began below the other's commit."""
     reaching: list[Work] = []
-    for work in sorted((work for work in rivals if work.commits), key=lambda work: work.first_offset):
-        reaching = [other for other in reaching if other.commits[-1].offset > work.first_offset]
+    for work in sorted((work for work in rivals if work.last_commit), key=lambda work: work.first_offset):
+        reaching = [other for other in reaching if other.committed > work.first_offset]
         for other in reaching:
-            is_open = other.model is not work.model and not (other.has_generation and work.has_generation)
-            if is_open and other.begins_below(work) and work.begins_below(other):
+            if other.model is not work.model and other.begins_below(work) and work.begins_below(other):
                 yield other, work
         reaching.append(work)

@@ -11,14 +11,18 @@ Left out: groups whose offsets expire or are deleted. A null offset that is read
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from dataclasses import dataclass, field
+from bisect import bisect_right
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, field, replace
 
+from logproof.checkers.history.accounting.ledger import LINE_BITS, Reset
 from logproof.checkers.history.anomalies.analysis import Analysis
-from logproof.checkers.history.anomalies.groups.model import GroupModel, grouped, model_of
+from logproof.checkers.history.anomalies.groups.model import Case, GroupModel, grouped, model_of
+from logproof.checkers.history.anomalies.groups.senders import Senders, senders_of
 from logproof.checkers.history.anomalies.groups.steps import NOWHERE, OffsetOperation
+from logproof.checkers.history.anomalies.groups.work import Work
 from logproof.checkers.history.events.grouping import Evidence
-from logproof.checkers.history.events.history import Json
+from logproof.checkers.history.events.history import NONE, Json
 
 
 @dataclass(slots=True)
@@ -60,36 +64,120 @@ class Register:
         return lowest if lowest is not None and operation.offset < lowest.offset else None
 
 
+def with_latest_begin(model: GroupModel, senders: Senders, operation: OffsetOperation) -> OffsetOperation:
+    """A commit that a callback reports, as one that began right after the last event that must have preceded it.
+
+    The first poll after a synchronous commit may still report an automatic commit from before that one.
+    """
+    if not operation.is_ok or operation.begin == operation.event or model.history.partner[operation.event] != NONE:
+        return operation
+    after = senders.sent_after(operation)
+    if model.history.function_name(after) == "commit" and model.history.partner[after] != NONE:
+        polls = model.polls.get(operation.consumer)
+        if polls is None or bisect_right(polls.ends, operation.event) <= bisect_right(polls.begins, after):
+            return operation
+    return replace(operation, begin=after + 1)
+
+
 def follows_seek(model: GroupModel, operation: OffsetOperation, higher: OffsetOperation) -> bool:
-    """Whether a consumer commits a lower offset because it has gone back on purpose since the higher commit."""
-    seeks = model.seeks_between(operation.consumer, operation.key, higher.begin, operation.event)
-    return operation.commits and any(seek.offset is None or seek.offset <= operation.offset for seek in seeks)
+    """Whether a consumer commits a lower offset because it has gone back on purpose since the higher commit.
+
+    An observer may report the commit of any member, also of one whose seeks are in another file.
+    """
+    if not operation.commits:
+        return False
+    sender = senders_of(model).consumer(operation)
+    seekers = {sender}
+    if sender not in model.polls:
+        seekers |= {consumer for consumer, _ in model.seeks if consumer.group == sender.group}
+        if has_seek_in_other_file(model, operation.key):
+            return True
+    seeks = (
+        seek
+        for seeker in seekers
+        for seek in model.seeks_between(seeker, operation.key, higher.begin - 1, operation.event)
+    )
+    return any(seek.offset is None or seek.offset <= operation.offset for seek in seeks)
+
+
+def has_seek_in_other_file(model: GroupModel, key: int) -> bool:
+    others = model.analysis.others
+    if others is None:
+        return False
+    resets = others.order.fates.ledger.resets
+    seeks = resets.where((resets.offset == Reset.SEEKS) & (resets.place >> LINE_BITS != others.file))
+    return not {NONE, int(model.analysis.log_of_key[key])}.isdisjoint(seeks.log.tolist())
+
+
+def regressions(model: GroupModel) -> list[tuple[OffsetOperation, OffsetOperation]]:
+    """The operations whose offset went back, in the order of the history, each after the commit that it is below."""
+    senders = senders_of(model)
+    pairs = []
+    for operations in grouped(model.offset_operations, lambda operation: (operation.group, operation.key)).values():
+        register = Register()
+        last_of_event = {operation.event: with_latest_begin(model, senders, operation) for operation in operations}
+        for _, is_end, operation in begins_and_ends([*last_of_event.values()]):
+            if not is_end:
+                register.begin(operation)
+            elif (higher := register.end(operation)) is not None and not follows_seek(model, operation, higher):
+                pairs.append((higher, operation))
+    return sorted(pairs, key=lambda pair: pair[1].end or NONE)
+
+
+def describe_regression(model: GroupModel, higher: OffsetOperation, operation: OffsetOperation) -> Evidence:
+    later: Json = None if operation.offset == NOWHERE else operation.offset
+    return {
+        "type": "commit" if operation.commits else "fetch",
+        "group": operation.group,
+        "key": model.analysis.key(operation.key),
+        "offsets": [higher.offset, later],
+        "delta": operation.offset - higher.offset,
+    }
+
+
+def with_operations(model: GroupModel, higher: OffsetOperation, operation: OffsetOperation) -> Evidence:
+    return describe_regression(model, higher, operation) | {"operations": model.indexes(higher.event, operation.event)}
 
 
 def committed_offset_regression(analysis: Analysis) -> list[Evidence]:
     """Offsets that were committed or fetched although they are lower than all that may have been in force."""
-    history = analysis.history
     model = model_of(analysis)
-    by_register = grouped(model.offset_operations, lambda operation: (operation.group, operation.key))
-    by_event: list[tuple[int, Evidence]] = []
-    for (group, key), operations in by_register.items():
-        register = Register()
-        last_of_event = {operation.event: operation for operation in operations}
-        for event, is_end, operation in begins_and_ends([*last_of_event.values()]):
-            if not is_end:
-                register.begin(operation)
-            elif (higher := register.end(operation)) is not None and not follows_seek(model, operation, higher):
-                later: Json = None if operation.offset == NOWHERE else operation.offset
-                evidence: Evidence = {
-                    "type": "commit" if operation.commits else "fetch",
-                    "group": group,
-                    "key": history.decode_key(key),
-                    "offsets": [higher.offset, later],
-                    "delta": operation.offset - higher.offset,
-                    "operations": [analysis.index(higher.event), analysis.index(operation.event)],
-                }
-                by_event.append((event, evidence))
-    return [evidence for _, evidence in sorted(by_event, key=lambda item: item[0])]
+    return [with_operations(model, higher, operation) for higher, operation in regressions(model)]
+
+
+def regressions_of_tool(model: GroupModel) -> Iterator[Case]:
+    """The commits of a verifiable consumer that go back, unless it has read these records again.
+
+    The rules about polls judge such a repeat, which a reset of the offset may explain.
+    """
+    for higher, operation in regressions(model):
+        deliveries = model.own_deliveries.get((operation.consumer, operation.key), [])
+        between = (delivery for delivery in deliveries if higher.event < delivery.end < operation.event)
+        if not any(delivery.offsets[0] < operation.offset for delivery in between):
+            yield Case(with_operations(model, higher, operation))
+
+
+def regressions_across_files(works: Sequence[Work]) -> Iterator[Case]:
+    """Commits below the offset at which their member began to read, and which another file has committed."""
+    for (group, _), rivals in grouped(works, lambda work: work.partition).items():
+        finished = grouped((work for work in rivals if work.last_commit), lambda work: work.committed)
+        for work in rivals if group is not None else ():
+            model = work.model
+            first = work.deliveries[0]
+            former = (other.last_commit for other in finished.get(work.first_offset, ()) if other.model is not model)
+            predecessor = next(former, None)
+            commits = (
+                commit for commit in work.commits if senders_of(model).sent_after(commit) >= work.tenure.begin.event
+            )
+            lower = next((commit for commit in commits if commit.offset < work.first_offset), None)
+            if (
+                predecessor
+                and lower
+                and not model.seeks_between(first.consumer, first.key, NONE, max(lower.event, first.end))
+            ):
+                file, higher = predecessor
+                places: Json = [file.place(higher.event), model.place(lower.event)]
+                yield Case(describe_regression(model, higher, lower) | {"operations": places})
 
 
 def begins_and_ends(operations: list[OffsetOperation]) -> Iterator[tuple[int, bool, OffsetOperation]]:

@@ -24,6 +24,10 @@ from logproof.checkers.history.events.history import NONE, EventType
 from logproof.checkers.history.logs.subscriptions import events_of
 
 UNCOMMITTED = "with at-least-once delivery: the last owner had not committed these records"
+AFTER_MISHAP = (
+    "after a member has failed: the records were committed, but a fault that is not recorded may have hit the "
+    "coordinator too"
+)
 UNRECORDED_SEEK = undeclared(SEEKS, "a seek or a reset of the offset may not have been recorded")
 
 
@@ -43,8 +47,8 @@ def needless_repeat(model: GroupModel) -> Iterator[Case]:
                 begun.add(tenure)
                 before = reversed(deliveries[:number]) if offset <= highest else ()
                 earlier = next((other for other in before if other.offsets[0] <= offset <= other.offsets[-1]), None)
-                if earlier and not is_explained(model, earlier, delivery, mishaps[group]):
-                    yield describe_repeat(model, tenure, earlier, delivery)
+                if earlier and (case := judge_repeat(model, tenure, (earlier, delivery), mishaps[group])):
+                    yield case
             highest = max(highest, delivery.offsets[-1])
 
 
@@ -59,19 +63,24 @@ def mishaps_by_group(model: GroupModel) -> defaultdict[str | None, list[int]]:
     return mishaps
 
 
-def is_explained(model: GroupModel, earlier: Delivery, delivery: Delivery, mishaps: list[int]) -> bool:
-    """Whether a seek or a fault is recorded between two deliveries, or the earlier member did not leave in order."""
+def has_mishap(model: GroupModel, earlier: Delivery, delivery: Delivery, mishaps: list[int]) -> bool:
+    """Whether a member has failed between two deliveries, or the earlier member did not leave in order."""
     former = model.tenures.last(earlier.consumer, earlier.key, earlier.end)
     if former is None or former.is_lost or former.end is None:
         return True
-    return bool(
-        model.seeks_between(delivery.consumer, delivery.key, earlier.end, delivery.end)
-        or bisect_right(mishaps, earlier.end) < bisect_right(mishaps, delivery.end)
-        or any(fault.begin < delivery.end and (fault.end is None or fault.end > earlier.end) for fault in model.faults)
-    )
+    return bisect_right(mishaps, earlier.end) < bisect_right(mishaps, delivery.end)
 
 
-def describe_repeat(model: GroupModel, tenure: Tenure, earlier: Delivery, delivery: Delivery) -> Case:
+def judge_repeat(model: GroupModel, tenure: Tenure, pair: tuple[Delivery, Delivery], mishaps: list[int]) -> Case | None:
+    """The case of two deliveries of one record, unless a seek or a fault in between explains it.
+
+    That a member has failed explains only the repeat of a record that was not committed.
+    """
+    earlier, delivery = pair
+    if model.seeks_between(delivery.consumer, delivery.key, earlier.end, delivery.end) or any(
+        fault.begin < delivery.end and (fault.end is None or fault.end > earlier.end) for fault in model.faults
+    ):
+        return None
     offset = int(delivery.offsets[0])
     operations = model.offsets.get((delivery.consumer.group, delivery.key), [])
     committed = lowest_in_force(operations, tenure.begin.event, delivery.end)
@@ -83,8 +92,11 @@ def describe_repeat(model: GroupModel, tenure: Tenure, earlier: Delivery, delive
         "committed": committed,
         "operations": model.indexes(earlier.end, delivery.end),
     }
+    follows_mishap = has_mishap(model, earlier, delivery, mishaps)
     if committed is None or committed <= offset:
-        return Case(evidence, UNCOMMITTED)
+        return None if follows_mishap else Case(evidence, UNCOMMITTED)
+    if follows_mishap:
+        return Case(evidence, AFTER_MISHAP, is_doubt=True) if SEEKS in model.settings.complete else None
     records_seeks = any(consumer.group in (None, delivery.consumer.group) for consumer, _ in model.seeks)
     has_all_moves = records_seeks and not model.settings.partial and not model.analysis.others
     has_all_moves |= SEEKS in model.settings.complete

@@ -77,6 +77,16 @@ class Delivery(NamedTuple):
     is_ok: bool
 
 
+class Polls(NamedTuple):
+    """The polls of a consumer. A transaction that did not succeed counts as one that has records of every key."""
+
+    begins: list[int]
+    ends: list[int]
+    last_with_records: int
+    last_unknown: int
+    last_success: int
+
+
 class Seek(NamedTuple):
     """A seek that may have taken effect. The key NONE means all keys, and the offset is None if it is not known."""
 
@@ -141,6 +151,25 @@ def deliveries(analysis: Analysis, consumers: Consumers, is_wanted: Bools) -> It
             offsets=polled[polled != NIL],
             is_ok=bool(analysis.outcome[event] == EventType.OK),
         )
+
+
+def polls(analysis: Analysis, consumers: Consumers, is_wanted: Bools) -> dict[Consumer, Polls]:
+    """The polls among some events, by consumer."""
+    history = analysis.history
+    _, outcomes = rows_at_outcomes(history, [Kind.POLL])
+    has_records = np.zeros(len(history), bool)
+    has_records[history.event[history.kind == Kind.RECORD]] = True
+    is_ok = analysis.outcome == EventType.OK
+    is_unknown = events_of(history, "txn") & ~is_ok
+    ends_of = dict[Consumer, list[int]]()
+    for end in np.unique(outcomes[is_wanted[outcomes]]).tolist():
+        ends_of.setdefault(consumers.at(end), []).append(end)
+    result = {}
+    for consumer, ends in ends_of.items():
+        events = np.array(ends)
+        last_events = (int(events[is_kind[events]].max(initial=NONE)) for is_kind in (has_records, is_unknown, is_ok))
+        result[consumer] = Polls([begin_of(history, end) for end in ends], ends, *last_events)
+    return result
 
 
 def seeks(history: History, consumers: Consumers) -> Iterator[tuple[Consumer, Seek]]:

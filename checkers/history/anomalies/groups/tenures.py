@@ -92,6 +92,10 @@ class Tenures:
         is_known_only_later = tenure is not None and tenure.begin.event == NONE and not tenure.has_ended_before(before)
         return None if is_known_only_later else tenure
 
+    def first(self, owner: Member | Consumer, key: int) -> Tenure | None:
+        """The first tenure of an owner."""
+        return next(iter(self._of_owner.get((owner, self._partition[key]), ())), None)
+
     def reports_between(self, owner: Member | Consumer, after: int, before: int) -> list[Report]:
         reports = self.reports.get(owner, [])
         low = bisect_left(reports, after + 1, key=lambda report: report.event)

@@ -107,7 +107,10 @@ def test_a_rule_that_needs_a_kind_of_event_names_it_and_waits_for_it(name, tmp_p
     kinds, anomaly, events = NEEDS_DECLARATION[name]
     path = str(write(tmp_path / "history.jsonl", events))
     code, lines = logproof("check", path)
-    assert (code, f"--complete {kinds}" in " ".join(" ".join(lines).split())) == (0, True), lines
+    is_clear_sign = anomaly == "stalled_group" and name != "a silent member"
+    assert (code, f"--complete {kinds}" in " ".join(" ".join(lines).split())) == (2 if is_clear_sign else 0, True), (
+        lines
+    )
     assert logproof("check", path, "--fail-on", anomaly)[0] != 0
     assert anomaly in check_files(path, complete=kinds).forbidden
     assert anomaly in check(events + declare(*kinds.split(","))).forbidden

@@ -30,7 +30,7 @@ def zstd(data: bytes) -> bytes:
 
 def test_formats_are_what_the_option_takes() -> None:
     assert ("auto", "json-lines", "json", "edn", "jepsen-txt", "jepsen-log", "porcupine") == FORMATS[:7]
-    assert sorted(TOOL_READERS) == sorted(FORMATS[7:])
+    assert sorted(TOOL_READERS) == sorted(FORMATS[8:])
 
 
 @pytest.mark.slow
@@ -141,7 +141,8 @@ def test_the_output_of_porcupines_operations_says_how_they_ended(
             b"process,type\n0,ok",
             (
                 'f, line 1: "process,type": no known history format begins like this; '
-                "give the format with --format: json-lines, json, edn, jepsen-txt, jepsen-log, porcupine, verifiable, "
+                "give the format with --format: json-lines, json, edn, jepsen-txt, jepsen-log, porcupine, "
+                "calls, verifiable, "
                 "kcat, console-consumer, dump-log, csv, json-export, get-offsets, console-values. "
                 "Output of a consumer needs partitions and offsets"
             ),

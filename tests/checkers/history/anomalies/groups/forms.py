@@ -27,7 +27,7 @@ class Form:
     """How a run is recorded. The output of tools depends only on `layout`, `is_declared` and `is_partial`."""
 
     layout: str = "events"
-    """A line for each event or for each call; or the output of the verifiable producer and consumer, and of kcat."""
+    """A line for each event or for each call; or the output of Kafka's verifiable tools and others."""
     commits: str = "invoked"
     listener: str = "alone"
     processing: str = "member"
@@ -80,7 +80,7 @@ def record(run, form, folder):
     Path(folder).mkdir(parents=True, exist_ok=True)
     paths = {name: Path(folder, f"{name}.jsonl") for name in files}
     for name, lines in files.items():
-        paths[name].write_text("".join(json.dumps(line) + "\n" for line in lines))
+        paths[name].write_text("".join((line if isinstance(line, str) else json.dumps(line)) + "\n" for line in lines))
     options = {"partial": form.is_partial}
     if form.is_tool:
         options["group"] = {str(paths[name]): GROUP for name in MEMBERS}
@@ -222,7 +222,8 @@ def poll_lines(step, form):
         partition_of(key) | {"count": len(offsets), "minOffset": offsets[0], "maxOffset": offsets[-1]}
         for key, offsets in step.value.items()
     ]
-    yield {"name": "records_consumed", "count": len(records_in(step)), "partitions": spans}
+    if spans:
+        yield {"name": "records_consumed", "count": len(records_in(step)), "partitions": spans}
 
 
 def verifiable_lines(step, form):
@@ -251,6 +252,8 @@ def tool_files(run, form):
                 partition_of(key) | {"offset": offset, "tstype": "create", "payload": payload(key, offset)}
                 for key, offset in records_in(step)
             ]
+        elif step.action == "end_offset":
+            lines = [f"{TOPIC}:{key[-1]}:{end}" for key, end in step.value.items()]
         else:
             lines = [{"timestamp": step.ms, **line} for line in verifiable_lines(step, form)]
         if lines:

@@ -18,6 +18,7 @@ FAULTS = {
     "commit_goes_back": "the owner commits an offset below its last commit",
     "next_owner_commits_back": "the next owner's first commit is below that of the former owner",
     "former_owner_commits": "minutes after a handover, the former owner commits its old position",
+    "expelled_member_commits": "the coordinator accepts the commit of a member that it has expelled",
     "commit_of_foreign_partition": "a member commits a partition that it never had",
     "commit_beyond_end": "the last commit is beyond the end of the log",
     "commits_stop": "a member goes on reading a partition, and no longer commits it",
@@ -168,6 +169,8 @@ class Group:
         self.rebalance(a=(KEPT, MOVED), c=(LENT,))
         self.rounds(1)
         departure = self.chance.choice(("close", "crash", "expulsion"))
+        if self.has("expelled_member_commits"):
+            departure = "expulsion"
         self.send([LENT])
         if departure == "close":
             self.close("c")
@@ -177,7 +180,7 @@ class Group:
             del self.positions["c"]
         self.rebalance(a=KEYS)
         if departure == "expulsion":
-            self.add("c", "commit", self.poll("c"), succeeds=False)
+            self.add("c", "commit", self.poll("c"), succeeds=self.has("expelled_member_commits"))
             self.revoke("c", [LENT], "lost")
             self.close("c")
         self.rounds(1)

@@ -1,0 +1,68 @@
+"""The form in which a run is recorded hides no fault, and makes none up."""
+
+from random import Random  # noqa: TID251 - always with a seed
+
+import pytest
+
+from logproof import check_history
+from logproof.reports.history_verdict.group_story import PLOTS, group_story
+from tests.checkers.history.anomalies.groups.forms import Form, can_record, draw_form, record, single_changes
+from tests.checkers.history.anomalies.groups.runs import FAULTS, HABITS, generate
+
+STALLS = ("partition_stalls", "member_stalls", "partition_never_served")
+
+
+def legal_explanation(planted, form):
+    """The legal run that has the very same recording, if there is one."""
+    has_order = form.has_one_file and not form.is_tool
+    if planted in ("owner_goes_back", "next_owner_starts_over") and not form.is_declared:
+        return "a seek that is not recorded"
+    if planted in ("early_handover", "expelled_member_commits") and not form.is_declared and not has_order:
+        return "the second owner follows the first one, after a reset of the offset"
+    if not form.is_partial:
+        return None
+    if planted in STALLS and not form.is_declared and not form.is_tool:
+        return "a pause that is not recorded, in a history that need not reach its end"
+    has_own_monitor = form.commits == "observer" and not form.has_one_file and not form.is_tool
+    if planted == "partition_without_owner" or (planted == "reset_to_the_end" and has_own_monitor):
+        return "a member that is not recorded has the partition"
+    return None
+
+
+def require_right_verdict(run, form, folder):
+    if not can_record(run, form):
+        return
+    recording = record(run, form, folder)
+    result = check_history(recording.paths, **recording.options)
+    case = f"seed {run.seed}, {form}: {result.forbidden}, {result.scope_of_verdict.gaps}"
+    if run.planted not in FAULTS:
+        assert result.verdict == "holds", case
+    elif run.planted == "commits_stop":  # no guarantee forbids it
+        assert "stalled_commits" in result.allowed, case
+    elif legal_explanation(run.planted, form) is None:
+        assert result.verdict != "holds", case
+    for name in PLOTS.keys() & result.forbidden:
+        assert group_story(result, name, result.anomalies[name][0]), case
+
+
+@pytest.mark.parametrize("planted", [None, *HABITS, *FAULTS])
+def test_some_forms_of_a_run(planted, tmp_path):
+    chance = Random(str(planted))  # noqa: S311 - a seeded test
+    for seed, form in enumerate([Form(layout="tool"), *(draw_form(chance) for _ in range(4 if planted else 16))]):
+        require_right_verdict(generate(seed, planted), form, tmp_path)
+
+
+@pytest.mark.deep
+@pytest.mark.parametrize("planted", [None, *HABITS, *FAULTS])
+def test_many_forms_of_a_run(planted, tmp_path):
+    chance = Random(f"many {planted}")  # noqa: S311 - a seeded test
+    for seed, form in enumerate([*single_changes(), *(draw_form(chance) for _ in range(40))]):
+        require_right_verdict(generate(seed, planted), form, tmp_path)
+
+
+@pytest.mark.parametrize(
+    "planted", sorted(FAULTS.keys() - {"commits_stop", "next_owner_starts_over", "partition_never_served"})
+)
+def test_one_file_with_all_declarations_is_violated(planted, tmp_path):
+    recording = record(generate(0, planted), Form(), tmp_path)
+    assert check_history(recording.paths, **recording.options).verdict == "violated"

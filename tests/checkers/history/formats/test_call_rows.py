@@ -1,0 +1,126 @@
+"""Histories with one row for each call."""
+
+import json
+from itertools import permutations
+from random import Random  # noqa: TID251 - always with a seed
+
+import pytest
+
+from logproof import UserError, check_history
+from logproof.checkers.history.reading.detect import detect_format
+
+
+def check(text, folder, **options):
+    path = folder / "calls"
+    path.write_text(text if isinstance(text, str) else "".join(json.dumps(row) + "\n" for row in text))
+    return check_history(path, **options)
+
+
+def row(process, function, value, start, end, **fields):
+    return {"process": process, "f": function, "value": value, "start": start, "end": end, **fields}
+
+
+WRITE = row(0, "write", 1, 10, 20)
+STALE_READS = {
+    "json lines": [WRITE, row(1, "read", None, 30, 40, result=0)],
+    "the result as the value": [row(1, "read", 0, 30, 40), WRITE],
+    "an array": json.dumps([WRITE, row(1, "read", 0, 30, 40)], indent=1),
+    "other names": [
+        {"clientId": 0, "op": "Write", "input": 1, "call": 10, "return": 20, "output": None},
+        {"clientId": 1, "op": "Read", "input": None, "call": 30, "return": 40, "output": 0},
+    ],
+    "seconds": [row(0, "write", 1, 1700000000.1, 1700000000.2), row(1, "read", 0, 1700000000.3, 1700000001)],
+    "csv": "client,op,value,result,start_ms,end_ms\n0,write,1,,10,20\n1,read,,0,30,40\n",
+    "a spreadsheet": "\ufeffMy calls\r\n\r\nClient;Op;Value;Start Time;End Time\r\n"
+    "0;write;1;0,1;0,2\r\n1;read;0;0,3;1\r\n;;;;\r\n",
+    "dates": "process,f,value,start,end\n0,write,1,2024-05-01T12:00:00Z,2024-05-01T12:00:01Z\n"
+    "1,read,0,2024-05-01T10:00:02-02:00,2024-05-01T12:00:03Z\n",
+}
+
+
+@pytest.mark.parametrize("name", STALE_READS)
+def test_a_stale_read_is_found_in_each_form(name, tmp_path):
+    assert check(STALE_READS[name], tmp_path, initial=0).verdict == "violated"
+
+
+@pytest.mark.parametrize(
+    ("write", "verdicts"),
+    [
+        (WRITE, ("violated", "holds")),
+        (WRITE | {"end": 30}, ("holds", "holds")),  # an interval includes its ends
+        (WRITE | {"end": None}, ("holds", "holds")),
+        (WRITE | {"error": "timeout"}, ("holds", "holds")),
+        (WRITE | {"status": "unknown"}, ("holds", "holds")),
+        (WRITE | {"type": "fail"}, ("holds", "violated")),
+        (WRITE | {"ok": False}, ("holds", "violated")),
+    ],
+)
+def test_the_outcome_of_a_write_decides_what_may_be_read(write, verdicts, tmp_path):
+    reads = (row(1, "read", value, 30, 40) for value in (0, 1))
+    assert tuple(check([write, read], tmp_path, initial=0).verdict for read in reads) == verdicts
+
+
+def is_linearizable(rows):
+    def is_legal(order):
+        value = 0
+        for number, call in enumerate(order):
+            value = call["value"] if call["f"] == "write" else value
+            if call["value"] != value or any(later["end"] < call["start"] for later in order[number:]):
+                return False
+        return True
+
+    return any(map(is_legal, permutations(rows)))
+
+
+@pytest.mark.parametrize("seed", range(40))
+def test_the_verdict_is_that_of_trying_all_orders(seed, tmp_path):
+    chance = Random(seed)  # noqa: S311 - a seeded test
+    starts = [chance.randrange(6) for _ in range(5)]
+    functions = ["read", *chance.choices(("read", "write"), k=4)]
+    rows = [
+        row(chance.randrange(2), function, chance.randrange(2), start, start + chance.randrange(3))
+        for function, start in zip(functions, starts, strict=True)
+    ]
+    assert (check(rows, tmp_path, initial=0).verdict == "holds") == is_linearizable(rows)
+
+
+def send(offset, start):
+    return row("p", "send", [["send", "t-0", [offset, f"m{offset}"]]], start, start + 1)
+
+
+def poll(offset, start):
+    return row("c", "poll", [["poll", {"t-0": [[offset, f"m{offset}"]]}]], start, start + 1)
+
+
+@pytest.mark.parametrize(
+    ("sent", "polled", "forbidden"),
+    [((0, 1), (0, 1), ()), ((1, 0), (0, 1), ("nonmonotonic_send",)), ((0, 1), (0, 1, 0), ("nonmonotonic_poll",))],
+)
+def test_a_client_keeps_its_order_if_each_call_starts_as_the_last_one_ends(sent, polled, forbidden, tmp_path):
+    rows = [send(offset, start) for start, offset in enumerate(sent)]
+    rows += [poll(offset, start) for start, offset in enumerate(polled, 10)]
+    assert check(rows[::-1], tmp_path).forbidden == forbidden
+
+
+@pytest.mark.parametrize(
+    ("bad", "message"),
+    [
+        (row(1, "read", 0, 40, 30), "end = 30: must not be before start = 40"),
+        (row(1, "read", 0, "soon", 30), 'start = "soon": must be a time'),
+        (row(1, "read", 0, "1,234", 2000), "must be a time"),
+        (row(1, "read", 0, None, 30), 'lacks the field "start"'),
+        (row(1, "read", None, 30, None, result=1), "lacks the time of its end"),
+        (row(1, "read", 0, 30, 40, status="fine"), 'must be "ok", "fail"'),
+        (row(1, "read", None, 30, 40, got=1), 'rename "got" if it is the result'),
+        (row(1, "read", 0, 30, 40, client=2), '"process" and "client" mean the same'),
+        ({"process": 1, "f": "read", "start": 30, "end": 40}, 'lacks the field "result"'),
+    ],
+)
+def test_a_bad_row_is_refused_with_its_line(bad, message, tmp_path):
+    with pytest.raises(UserError, match=f"line 2: .*{message}"):
+        check([WRITE, bad], tmp_path)
+
+
+def test_events_with_times_of_their_own_stay_events():
+    events = [{"process": 0, "f": "write", "type": kind, "start": 1, "finished": 2} for kind in ("invoke", "ok")]
+    assert detect_format("\n".join(map(json.dumps, events)).encode(), "f") == "json-lines"
