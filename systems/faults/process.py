@@ -129,6 +129,11 @@ class Service:
         return self._child is not None and self._child.exit_code is None
 
     @property
+    def exit_code(self) -> int | None:
+        """The exit code as a shell gives it, or None if the process runs or was never started."""
+        return None if self._child is None else self._child.exit_code
+
+    @property
     def pid(self) -> int | None:
         """The process id, or None if the process was never started."""
         return None if self._child is None else self._child.pid

@@ -16,9 +16,11 @@ from pathlib import Path
 from threading import Lock
 from typing import Final
 
+from logproof.checkers.host.clock import machine_clocks_ns
 from logproof.checkers.results.verdict import UserError
 from logproof.checkers.simulator.network.links import NO_LINKS, Links
 from logproof.systems.faults.command import PORTS, PORTS_PER_NODE, check_placeholders, fill_in, free_block
+from logproof.systems.faults.node_exit import NodeExit
 from logproof.systems.faults.node_traces import NodeTrace
 from logproof.systems.faults.nodes import LocalNodes
 from logproof.systems.faults.process import LOOPBACK, Service
@@ -109,6 +111,9 @@ class ProxiedNodes:
         self.nodes: list[ProcessNode] = []
         self.traces: list[NodeTrace] = []
         self.killed: set[int] = set()
+        self.exits: list[NodeExit] = []
+        """Each time that a node has ended by itself, as far as `failure` and `kill` have noticed."""
+        self._exited: set[int] = set()
         self.sign_of_life = ""
         """What a node has done although it was killed or paused."""
         self._silent: dict[int, int] = {}
@@ -195,6 +200,7 @@ class ProxiedNodes:
             self._openers.pop(number, None)
             service.start()
             self.killed.discard(number)
+            self._exited.discard(number)
 
     def pause(self, number: int) -> str:
         """Pause a node. If that is not possible, it goes on, and the reason is returned."""
@@ -294,6 +300,7 @@ class ProxiedNodes:
 
     def kill(self, numbers: Collection[int], *, wipes_disks: bool = False) -> None:
         """Kill nodes. All stop first, so that none of them sees the end of another."""
+        self._notice_exits()
         self.killed.update(numbers)
         for number in numbers:
             self._end_silence(number)
@@ -307,11 +314,18 @@ class ProxiedNodes:
                 self.nodes[number].directory.mkdir()
 
     def failure(self) -> str:
-        """The first node that has ended by itself, with its last output; or nothing."""
+        """A node that has ended by itself and is still down, with its last output; or nothing."""
+        self._notice_exits()
+        return next((str(one) for one in reversed(self.exits) if self._is_down_by_itself(one.node)), "")
+
+    def _is_down_by_itself(self, number: int) -> bool:
+        return self.services[number].exit_code is not None and number not in self.killed
+
+    def _notice_exits(self) -> None:
         for number, service in self.services.items():
-            if not service.is_running and number not in self.killed:
-                return f"{service.name} has ended by itself; {service.log.tail()}"
-        return ""
+            if self._is_down_by_itself(number) and number not in self._exited:
+                self._exited.add(number)
+                self.exits.append(NodeExit(number, service.exit_code or 0, machine_clocks_ns(), service.log.tail()))
 
     def close(self) -> None:
         """Kill the nodes, close the proxies, and remove the folder."""

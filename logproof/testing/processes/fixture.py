@@ -22,6 +22,7 @@ from logproof.specs.contract_situations import Situation
 from logproof.specs.language import Spec
 from logproof.specs.language.instance import Instance
 from logproof.systems.faults.command import NODES_MAX
+from logproof.systems.faults.node_exit import NodeExit
 from logproof.systems.faults.nodes import can_cut_links
 from logproof.systems.faults.proxied_nodes import Command, ProcessNode, ProxiedNodes
 from logproof.systems.faults.schedule import Schedule, require_supported, usual_faults
@@ -43,6 +44,8 @@ from logproof.testing.trace_notes import TraceNotes
 
 CLIENTS_SPEC: Final = "log_contract"
 CLIENTS_FILE: Final = "clients.jsonl"
+NODE_EXITED: Final = "node_exited"
+"""The name of the violation that a node ends by itself."""
 DURABILITY: Final = "REP-1"
 AIMS_BY_SEED: Final = (1, 1, 1, 0)
 """Every fourth seed has only random faults, which also reach what no plan aims at."""
@@ -68,6 +71,8 @@ class Processes:
         self._limits: list[str] = []
         """What a pass must say that it has not examined, or has assumed."""
         self._outsiders: OutsiderSearch | None = None
+        self._exit_count: int | None = None
+        """How many exits of nodes belong to the run, once it is over. The restarts after it may add more."""
         self._is_checked = False
         self._is_closed = False
 
@@ -179,10 +184,11 @@ class Processes:
             self._lines = trace.lines
             result = self._check(trace, instances, options)
         except UserError as error:
-            raise UserError(self._as_kept([str(error), *doubts])) from None
+            kind = AssertionError if self._exits() else UserError
+            raise kind(self._as_kept([*self._exit_lines(), str(error), *doubts])) from None
         if result.verdict == "holds" and Rule.CONSUMER_SKIPS_NOTHING.label not in options.expected_failures:
             doubts += self._doubts_about_reads(clients)
-        if result.verdict == "holds" and not doubts:
+        if result.verdict == "holds" and not doubts and not self._exits():
             self._note_counts(clients, result)
             self._note_unexamined(result)
             return result
@@ -222,12 +228,19 @@ class Processes:
     def _failure(self, result: TraceResult, doubts: Sequence[str], command: str) -> AssertionError:
         self._violated_places = {one.line.place for spec in result.specs for one in spec.violations}
         failed = TraceResult(tuple(one for one in result.specs if one.verdict != "holds"))
-        lines = list(trace_lines(failed)) if failed.specs else []
-        lines += (f"{'also' if result.verdict == 'violated' else 'unknown'}: {doubt}" for doubt in doubts)
-        if result.verdict == "unknown":
+        is_violated = result.verdict == "violated" or bool(self._exits())
+        lines = [*self._exit_lines(), *(trace_lines(failed) if failed.specs else ())]
+        lines += (f"{'also' if is_violated else 'unknown'}: {doubt}" for doubt in doubts)
+        if result.verdict == "unknown" and not is_violated:
             lines += self._limits
-        kind = AssertionError if result.verdict == "violated" else NothingExamined
+        kind = AssertionError if is_violated else NothingExamined
         return kind(self._as_kept([*lines, f"The whole trace: {command}"]))
+
+    def _exits(self) -> list[NodeExit]:
+        return self._cluster.exits[: self._exit_count]
+
+    def _exit_lines(self) -> list[str]:
+        return [f"violated: {NODE_EXITED}: {one}" for one in self._exits()]
 
     def _require_running(self, call: str) -> Clients:
         __tracebackhide__ = True
@@ -252,11 +265,12 @@ class Processes:
             problem = str(no_progress)
         self._outsiders = OutsiderSearch(self._cluster, clients, self._schedule.signalled)
         self._end_nodes()
+        self._exit_count = len(self._cluster.exits)
         clients.history.close()
         if self._schedule.signalled:
             self._confirm_signals(self._outsiders)
         clients.require_right_use()
-        return [f"the nodes did not recover: {problem}"] if problem else []
+        return [f"the nodes did not recover: {problem}"] if problem and problem not in map(str, self._exits()) else []
 
     def _confirm_signals(self, search: OutsiderSearch) -> None:
         """See whether the processes that got the signals were those that serve the clients."""
@@ -356,7 +370,7 @@ class Processes:
         self._clients.history.save(self._kept_folder / CLIENTS_FILE, self._clock)
         schedule = [self._retry_command, *(f"armed: {armed.fault}" for armed in self._schedule.armed), *events]
         (self._kept_folder / "schedule.txt").write_text("\n".join(schedule) + "\n", encoding="utf-8")
-        rows = timeline(self._schedule.moments, self._lines, self._clock, self._violated_places)
+        rows = timeline(self._schedule.moments, self._exits(), self._lines, self._clock, self._violated_places)
         rows = list(map(printable, rows))
         (self._kept_folder / "timeline.txt").write_text("".join(f"{row}\n" for row in rows), encoding="utf-8")
         return "\n".join(

@@ -1,4 +1,4 @@
-"""The faults of a run and the steps of nodes and clients, in one order. Frequent steps are only counted."""
+"""The faults of a run, the exits of nodes, and all steps, in one order. Frequent steps are only counted."""
 
 from __future__ import annotations
 
@@ -9,6 +9,7 @@ from operator import attrgetter
 from pathlib import Path
 from typing import Final, NamedTuple
 
+from logproof.systems.faults.node_exit import NodeExit
 from logproof.systems.faults.schedule import Moment
 from logproof.systems.traces.lines import Line
 from logproof.testing.processes.history import Clock
@@ -31,9 +32,12 @@ class Entry(NamedTuple):
     is_counted: bool = False
 
 
-def timeline(faults: Iterable[Moment], lines: Sequence[Line], clock: Clock, violated: Collection[str]) -> list[str]:
+def timeline(
+    faults: Iterable[Moment], exits: Iterable[NodeExit], lines: Sequence[Line], clock: Clock, violated: Collection[str]
+) -> list[str]:
     """The rows, with the seconds since the first. `violated` has the places of the steps that are not allowed."""
     entries = [Entry(fault.clocks_ns[clock.source], "faults", fault.text + fault.remark) for fault in faults]
+    entries += (Entry(one.clocks_ns[clock.source], f"node {one.node}", one.event + VIOLATED) for one in exits)
     entries += entries_of_steps(lines, clock, violated)
     entries.sort(key=attrgetter("time_ns"))
     rows: list[Entry] = []

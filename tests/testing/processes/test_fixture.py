@@ -157,12 +157,26 @@ def test_a_node_that_never_answers_gives_no_verdict(make):
     assert re.search(r"proxies have delayed messages between the nodes by up to \d+ ms", str(caught.value))
 
 
-def test_a_node_that_does_not_come_back_gives_no_verdict(make):
+def test_a_node_that_does_not_come_back_is_a_violation(make):
     processes = make()
     processes.start("if [ -e {directory}/log ]; then echo damaged; exit 3; fi; " + COMMAND, send=send, read=read)
     processes.apply(Kill(2))
-    with pytest.raises(NothingExamined, match=r"(?s)unknown: the nodes did not recover: node 2 has ended.*damaged"):
+    with pytest.raises(
+        AssertionError, match=r"(?s)^violated: node_exited: node 2 .* exit status 3; .*damaged"
+    ) as caught:
         processes.assert_follows()
+    assert caught.type is AssertionError
+
+
+def test_a_node_that_crashes_is_in_the_timeline_with_its_signal(make):
+    processes = make()
+    processes.start("exec " + COMMAND, send=send, read=read)
+    processes.run(0.2)
+    os.kill(processes._cluster.services[1].pid, signal.SIGKILL)
+    processes.run(30)
+    with pytest.raises(AssertionError, match=r"^violated: node_exited: node 1 .* exit status 137 \(SIGKILL\)"):
+        processes.assert_follows()
+    assert re.search(r"\d s  node 1 +has ended by itself, with exit status 137", processes._describe())
 
 
 @pytest.mark.parametrize("wrapper", ["timeout 600", "setsid -w"])
