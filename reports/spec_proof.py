@@ -65,12 +65,13 @@ def scope_of(proof: SpecProof) -> str:
     switches = [f"{name} 0 or 1" for name in proof.switches]
     limits = [f"{name}={value}" for name, value in proof.fixed.items()]
     limits += (f"{size} {what}" for what, size in proof.constant_sizes.items())
-    conditions = list(proof.conditions)
+    conditions = [*proof.conditions, *(f"{one} != {other}" for one, other in proof.assumed_different)]
     if proof.is_for_every_size:
         scope = "for every size"
         conditions += switches
     elif proof.free_bounds:
-        scope = f"for {', '.join(limits + switches)} and any {', '.join(proof.free_bounds)}"
+        free = f"any {', '.join(proof.free_bounds)}"
+        scope = f"for {', '.join(limits + switches)} and {free}" if limits or switches else f"for {free}"
     else:
         scope = f"for {', '.join(limits + switches) or 'one size'} only"
     return f"{scope} with {' and '.join(conditions)}" if conditions else scope
@@ -87,6 +88,11 @@ def proved_lines(proof: SpecProof) -> Iterator[str]:
         yield "a bound with low=0 and high=1 is a switch: give it a larger `high` to cover every value"
     if proof.conditions:
         yield "other sizes are not covered: the spec is not defined there, because a declared type is empty"
+    for (one, other), (file, line) in proof.assumed_different.items():
+        yield (
+            f"assumed: {one} != {other}, since {file}:{line} compares them where they have no values. To cover both "
+            "cases, compare them inside an action or a property; to ask which bound a helper has got, use `is`"
+        )
     for name in proof.unlimited:
         yield f"{name} may run out of room: the proof lets it grow beyond its declared size"
 

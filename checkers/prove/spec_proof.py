@@ -43,6 +43,7 @@ from logproof.checkers.prove.translation.comparison import compare_on_walks
 from logproof.checkers.prove.translation.shapes import Sizes, Unsupported, is_switch
 from logproof.checkers.results.verdict import Holds, Unknown, UserError, Verdict, Violated
 from logproof.specs.language import Bound, Record, SpecError
+from logproof.specs.language.constants import Place
 from logproof.specs.language.history import with_history
 from logproof.specs.language.instance import Instance
 
@@ -106,8 +107,22 @@ class SpecProof:
         return [name for name in self.instance.bounds if name not in self.fixed and name not in self.switches]
 
     @property
+    def assumed_different(self) -> dict[tuple[str, str], Place]:
+        """The pairs of bounds that a helper of the declarations has taken to differ, and where.
+
+        `0 if acks == REPLICAS else 1` is 1 whatever the two values are, so the case that they are equal is not proved.
+        """
+        return {
+            (min(bound.name, other), max(bound.name, other)): place
+            for bound in self.instance.spec.bounds
+            for other, place in bound.told_apart_from.items()
+            if other in self.instance.bounds and other != bound.name
+        }
+
+    @property
     def is_for_every_size(self) -> bool:
-        return isinstance(self.verdict, Holds) and bool(self.free_bounds) and not self.fixed and not self.constant_sizes
+        has_limits = self.fixed or self.constant_sizes or self.assumed_different
+        return isinstance(self.verdict, Holds) and bool(self.free_bounds) and not has_limits
 
 
 class Strategy(NamedTuple):

@@ -79,10 +79,10 @@ class Expression:
 
     def __eq__(self, other: object) -> bool:
         """Outside the declarations of a spec, a comparison of two expressions asks whether they are the same one."""
-        is_other_expression = isinstance(other, Expression) and other is not self
-        if isinstance(other, int | float) or (
-            is_other_expression and is_called_by_declaration(self) and not asks_which_bound(self, other)
-        ):
+        is_declared = isinstance(other, Expression) and other is not self and is_called_by_declaration(self)
+        if is_declared and asks_which_bound(self, other):
+            cast("Bound", self).told_apart_from.setdefault(cast("Bound", other).name, place_of_declaration())
+        elif is_declared or isinstance(other, int | float):
             self._assume_different(cast("Operand", other))
         return self is other
 
@@ -157,6 +157,8 @@ class Bound(Expression):
         self.place = place_of_declaration()
         self.premises: list[Premise] = []
         """A proof can't leave a bound open that has any."""
+        self.told_apart_from: dict[str, Place] = {}
+        """The bounds that a helper has compared with this one. It may mean their values, so a proof names them."""
         self.check(default)
 
     def _value_in(self, bounds: Mapping[str, int]) -> int:

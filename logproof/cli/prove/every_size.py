@@ -71,6 +71,7 @@ def as_json(arguments: Namespace, proof: SpecProof) -> dict[str, Any]:
         "constant_sizes": dict(proof.constant_sizes),
         "fixed": dict(proof.fixed),
         "conditions": list(proof.conditions),
+        "assumed_different": [list(pair) for pair in proof.assumed_different],
         "properties": list(proof.properties),
         "not_checked": list(unproved_kinds(proof.instance.spec)),
         "obligations": proof.obligations,

@@ -5,6 +5,7 @@ import runpy
 import pytest
 
 import logproof
+from logproof.reports.spec_proof import scope_of
 from logproof.specs.language import SpecError
 from logproof.specs.language.instance import at
 
@@ -91,3 +92,10 @@ def test_an_action_outside_an_instance_has_no_bounds(tmp_path):
 @pytest.mark.parametrize(("test", "fixed"), [("default(B)", {}), ("default(A)", {"a": 3}), ("B == 9", {"b": 4})])
 def test_a_proof_leaves_a_bound_open_only_if_the_answer_is_right_for_every_size(test, fixed, tmp_path):
     assert logproof.assert_proved(spec_with(test, tmp_path)).fixed == fixed
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("comparison", "scope"), [("==", "for any a, b with a != b"), ("is", "for every size")])
+def test_a_proof_says_which_bounds_a_helper_has_taken_to_differ(comparison, scope, tmp_path):
+    proof = logproof.assert_proved(spec_with(f"(lambda acks: 0 if acks {comparison} B else 1)(A)", tmp_path))
+    assert (scope_of(proof), proof.is_for_every_size) == (scope, comparison == "is")
