@@ -155,7 +155,7 @@ class CallRows:
         """The history of all rows. Times without a unit are seconds if any has a fraction, and else nanoseconds."""
         times = [time for row in self._rows for time in (row.start, row.end) if time and time.unit is None]
         has_fraction = any(isinstance(time.number, Decimal) for time in times)
-        fits_seconds = all(abs(time.number) * NANOSECONDS["s"] <= MAX_INTEGER for time in times)
+        fits_seconds = all(abs(int(time.number)) * NANOSECONDS["s"] <= MAX_INTEGER for time in times)
         unit = NANOSECONDS["s" if fits_seconds else "ms"] if has_fraction else 1
         calls = [self._call_of(row, unit) for row in self._rows if row.start or row.end]
         consumers = {call.client for call in calls if (call.invoke or call.completion or {})["f"] in OF_CONSUMERS}

@@ -52,11 +52,11 @@ def overlaps(works: Sequence[Work]) -> Iterator[tuple[Work, Work]]:
 def overlapping_owners(model: GroupModel) -> Iterator[Case | NotExamined]:
     """Two members of a named group that owned a partition at the same time, as their polls and commits show."""
     works = work_of(model) if model.tenures.all else []
-    works_of_member = grouped(works, lambda work: (work.tenure.consumer, work.name))
+    works_of_member = grouped(works, lambda work: (work.tenure.consumer, str(work.name)))
     undecided = 0
     for one, other in overlaps(works):
         group, _ = one.partition
-        own_works = works_of_member[one.tenure.consumer, one.name]
+        own_works = works_of_member[one.tenure.consumer, str(one.name)]
         if group is not None and (result := judge_overlap(one, other, own_works)):
             yield result
         elif not (one.has_generation and other.has_generation):

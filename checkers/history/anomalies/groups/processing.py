@@ -21,7 +21,7 @@ from logproof.checkers.history.anomalies.groups.model import UNLESS_NAMED, Case,
 from logproof.checkers.history.anomalies.groups.steps import OffsetOperation, begin_of, deliveries
 from logproof.checkers.history.events.completeness import PROCESSING, undeclared
 from logproof.checkers.history.events.event_fields import observation_rows, string_field
-from logproof.checkers.history.events.grouping import Ints
+from logproof.checkers.history.events.grouping import Evidence, Ints
 from logproof.checkers.history.events.history import NONE, EventType
 from logproof.checkers.history.logs.subscriptions import PROCESSED, events_of, malformed_processing
 from logproof.checkers.history.models.coverage import is_note
@@ -186,7 +186,8 @@ class Files:
                 polled_at = dict.fromkeys(self._polled(partition) - processed_at.keys(), NONE) | own_polls
                 for commit, offset in commits_ahead(commits, polled_at, processed_at):
                     operations = model.indexes(commit.event, processed_at.get(offset, NONE))
-                    evidence = describe_commit(model, commit) | {"unprocessed": offset, "operations": operations}
+                    evidence: Evidence = describe_commit(model, commit)
+                    evidence |= {"unprocessed": offset, "operations": operations}
                     if len(self._models) > 1 or model.analysis.others:
                         evidence = {"file": model.history.source, **evidence}
                     is_in_file = (model, group) in processing and (offset in own_polls or offset in processed_at)

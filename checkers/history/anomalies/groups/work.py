@@ -87,7 +87,7 @@ def work_of(model: GroupModel) -> list[Work]:
 def work_across_files(models: Sequence[GroupModel]) -> list[Work]:
     """The work of the tenures with deliveries. A commit that an observer reports goes to the one that it ends."""
     works = [work for model in models if model.tenures.all for work in work_of(model) if work.deliveries]
-    by_member = grouped(works, lambda work: (work.partition, work.name))
+    by_member = grouped(works, lambda work: (work.partition, str(work.name)))
     for model in models:
         for commit in model.commits:
             if commit.member and commit.consumer not in model.polls:
