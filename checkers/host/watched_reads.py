@@ -4,8 +4,8 @@ The rule is that any read counts, unless it is known to be covered: files of Pyt
 versions, and those of `source_tree` by its version. A read that a later run can't repeat, such as that of a program's
 output, makes the result uncacheable. Processes that a check starts with `multiprocessing` keep a journal of reads.
 
-Python's audit hooks show opened files, listed folders, programs, sockets and native libraries. The environment, `stat`
-and failed imports have no such events, and are wrapped.
+Python's audit hooks show opened files, listed folders, programs, sockets and native libraries. The environment, `stat`,
+links, the working folder and failed imports have no such events, and are wrapped.
 
 Left out: what the native code of Python and of the required libraries reads by itself; the clock; and /proc, /sys and
 /dev, from which checks learn how much memory and how many processors they may use.
@@ -26,10 +26,12 @@ from types import FrameType
 from typing import Any, Final
 
 from logproof.checkers.host.cache_folder import cache_folder
+from logproof.checkers.host.cache_key import digest_of
 from logproof.checkers.host.cache_key.code import PACKAGE, changed_at
 from logproof.checkers.host.cache_key.inputs import (
     ALL_VARIABLES,
     CHECKOUT,
+    WORKING_FOLDER,
     input_version,
     local,
     places,
@@ -51,6 +53,7 @@ EVENTS: Final = (
 )
 BOOKKEEPERS: Final = ("tempfile", "multiprocessing", "importlib.metadata", f"{PACKAGE}.checkers.host.cache_folder")
 """The modules that look at the environment and at files only to find places for their own, or installed packages."""
+CACHE_KEYS: Final = f"{PACKAGE}.checkers.host.cache_key"
 NEW_FILE: Final = os.O_TRUNC | os.O_EXCL
 
 
@@ -115,6 +118,8 @@ class Reads:
         self._journal: str | None = None
         """Where this process reports its reads, if a check has started it."""
         self._journal_of_children: Path | None = None
+        self._first_folder = ""
+        """The working folder at the start, in which a later run looks for relative paths."""
         self._libraries: frozenset[str] = frozenset()
         self._thread = threading.local()
 
@@ -129,9 +134,15 @@ class Reads:
         environment: Any = type(os.environ)
         environment.__getitem__ = self._watched(environment.__getitem__, lambda _, name: self._note_variable(name))
         environment.__iter__ = self._watched(environment.__iter__, lambda _: self._note_variable(None))
-        for name in ("stat", "lstat", "access"):
+        self._first_folder = os.getcwd()  # noqa: PTH109 - paths are texts here
+        notes: dict[str, Callable[..., None]] = {
+            **dict.fromkeys(("stat", "lstat", "access"), self._note_status),
+            **dict.fromkeys(("getcwd", "getcwdb"), self._note_working_folder),
+            "readlink": self._note_link,
+        }
+        for name, note in notes.items():
             real = getattr(os, name)
-            watched = self._watched(real, lambda path=None, *_: self._note_path("file", path, is_opened=False))
+            watched = self._watched(real, note)
             for supporting in (
                 os.supports_fd,
                 os.supports_dir_fd,
@@ -175,6 +186,8 @@ class Reads:
         kind, _, path = name.partition(":")
         if kind == "file" and local(path).is_file() and (changed_at(local(path)) or STARTED_NS) >= STARTED_NS:
             return ""
+        if name == WORKING_FOLDER:
+            return digest_of([self._first_folder])
         return self._variables.get(name) or input_version(name)
 
     def _watched(self, real: Callable[..., Any], note: Callable[..., None]) -> Callable[..., Any]:
@@ -233,6 +246,27 @@ class Reads:
             self._variables[text] = input_version(text)
             self._add(text)
 
+    def _note_status(self, path: Any = None, *_: object) -> None:
+        self._note_path("file", path, is_opened=False)
+
+    def _note_working_folder(self) -> None:
+        """An absolute path may be derived from it. From another folder, the check would then read another file."""
+        if self._reads_for_itself():
+            self._add(WORKING_FOLDER)
+
+    def _note_link(self, subject: Any = None) -> None:
+        """After `resolve`, only the target is opened. That file stays the same when the link is switched."""
+        path = "" if subject is None else os.fsdecode(subject)
+        if path and self._reads_for_itself() and not path.startswith(self._own_paths) and not self._is_installed(path):
+            self._add_path("link", path)
+
+    def _reads_for_itself(self) -> bool:
+        """Whether the caller is a check or the model, and not a library or what finds logproof's own files."""
+        module, frames = reader()
+        if not module or module.partition(".")[0] in self._libraries or is_importing():
+            return False
+        return not any(name.startswith((*BOOKKEEPERS, CACHE_KEYS)) for name in (module, *map(module_of, frames)))
+
     def _note_path(self, kind: str, subject: Any, *, is_opened: bool) -> None:
         if subject is None or isinstance(subject, int):
             return
@@ -259,6 +293,9 @@ class Reads:
         return is_library if is_package else is_pythons_own(path)
 
     def _add_path(self, kind: str, path: str) -> None:
+        if not Path(path).is_absolute() and os.getcwd() != self._first_folder:  # noqa: PTH109 - as above
+            self._add(WORKING_FOLDER)
+            path = str(Path(path).absolute())
         name = portable(path)
         if name == path and Path(path).is_absolute():
             self._add(CHECKOUT)

@@ -3,6 +3,8 @@
     variable:NAME    a variable of the environment
     file:PATH        the content of a file, or that it is a folder, or missing
     listing:PATH     the names in a folder
+    link:PATH        the target of a symbolic link
+    working folder   the folder from which logproof is run, if the check has asked for it
     module:NAME      a module that an import did not find
     checkout         where logproof is. It comes with each absolute path, which may have been derived from that place
     unknown:WHAT     something that nobody can look at again, such as the output of a program. It has no version
@@ -24,6 +26,7 @@ from logproof.checkers.host.cache_key import digest_of
 from logproof.checkers.host.cache_key.code import PACKAGE, folders
 
 CHECKOUT: Final = "checkout"
+WORKING_FOLDER: Final = "working folder"
 ALL_VARIABLES: Final = "variables"
 FILE_BYTES_MAX: Final = 1 << 28
 
@@ -63,7 +66,15 @@ def input_version(name: str) -> str:
         return digest_of(sorted(os.environ))
     if kind == CHECKOUT:
         return digest_of([real_folder(str(folders()[PACKAGE]))])
+    return version_on_disk(kind, subject)
+
+
+def version_on_disk(kind: str, subject: str) -> str:
     with suppress(OSError, ValueError, ImportError):
+        if kind == WORKING_FOLDER:
+            return digest_of([str(Path.cwd())])
+        if kind == "link":
+            return digest_of([str(local(subject).readlink())])
         if kind == "module":
             return "missing" if find_spec(subject) is None else ""
         if kind in ("file", "listing"):

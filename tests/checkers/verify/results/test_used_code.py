@@ -85,6 +85,35 @@ def test_a_change_of_anything_that_a_check_has_read_repeats_it(tmp_path, stateme
     assert run(tmp_path, statement, LIMIT="22")[:2] == ["holds", "False"]
 
 
+def write_limits(folder):
+    for name in "first", "second":
+        (folder / name).mkdir()
+        (folder / name / "limit").write_text(name)
+
+
+@pytest.mark.slow
+def test_a_switched_link_repeats_a_check_that_has_opened_only_its_target(tmp_path):
+    write_limits(tmp_path)
+    link = tmp_path / "current"
+    link.symlink_to(tmp_path / "first")
+    statement = f"(pathlib.Path({str(link)!r}).resolve() / 'limit').read_text()"
+    assert [run(tmp_path, statement)[1] for _ in range(2)] == ["False", "True"]
+    link.unlink()
+    link.symlink_to(tmp_path / "second")
+    assert run(tmp_path, statement)[:2] == ["holds", "False"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("statement", "is_kept"), [("pathlib.Path('limit').absolute().read_text()", "False"), ("pass", "True")]
+)
+def test_another_working_folder_repeats_a_check_only_if_it_has_asked_for_that(tmp_path, statement, is_kept):
+    write_limits(tmp_path)
+    assert [run(tmp_path / "first", statement)[1] for _ in range(2)] == ["False", "True"]
+    (tmp_path / "second/results").symlink_to(tmp_path / "first/results")
+    assert run(tmp_path / "second", statement)[:2] == ["holds", is_kept]
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("statement", ["import ctypes; ctypes.CDLL(None)", "import os; os.system('true')"])
 def test_a_check_whose_reads_are_not_known_is_always_repeated(tmp_path, statement):
