@@ -6,13 +6,14 @@ trace, and the records below that end are not examined.
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from functools import cached_property
 from typing import Any, Final
 
 from logproof.checkers.results.verdict import UserError
 from logproof.specs.contract_rules import Rule
-from logproof.systems.traces.contracts.replica_logs import ReplicaLogs
+from logproof.systems.traces.contracts.replica_logs import LOG_ACTIONS, ReplicaLogs
 from logproof.systems.traces.ids import in_natural_order, name_of
 from logproof.systems.traces.lines import Line
 
@@ -193,6 +194,28 @@ class Beginning:
             return False
         fact = fact_about(*NEEDED_FACTS[rule], self.lines[index].parameters)
         return self.known_since.get(fact, index) >= index
+
+
+def without_snapshots_of_startup(lines: Sequence[Line], replica_base: int) -> Sequence[Line]:
+    """The lines of a partial trace, without the snapshots that replicas load from their own disks when they start.
+
+    Take `load_snapshot(a, 500)` and then `restart(a, 520)`, as the first changes of that log. The snapshot has not
+    replaced the log: both are from before the trace. A snapshot beyond `replica_base` has records of the trace itself.
+    """
+    loaded: dict[str, list[Line]] = defaultdict(list)
+    started = set[str]()
+    of_startup = set[Line]()
+    for line in lines:
+        step = line.parameters if line.action in LOG_ACTIONS else {}
+        if "replica" not in step or (replica := name_of(step["replica"])) in started:
+            continue
+        if line.action == "load_snapshot" and step.get("end_offset", 0) <= replica_base:
+            loaded[replica].append(line)
+        elif line.action != "advance_log_start":
+            started.add(replica)
+            end = step.get("end_offset", 0) if line.action == "restart" else 0
+            of_startup.update(one for one in loaded[replica] if one.parameters.get("end_offset", 0) < end)
+    return [line for line in lines if line not in of_startup] if of_startup else lines
 
 
 def fact_about(kind: str, parameter: str | None, step: Mapping[str, Any]) -> tuple[str, str]:

@@ -13,7 +13,7 @@ from logproof.checkers.results.verdict import UserError
 from logproof.specs.contract_rules import RULES
 from logproof.specs.contract_situations import Situation
 from logproof.specs.language.instance import Instance
-from logproof.systems.traces.contracts.beginning import Beginning
+from logproof.systems.traces.contracts.beginning import Beginning, without_snapshots_of_startup
 from logproof.systems.traces.contracts.catalogue import contract_of, spec_step
 from logproof.systems.traces.contracts.coverage import Survey, uncompared_snapshots
 from logproof.systems.traces.contracts.findings import UNPLACED, Finding, Findings, Progress
@@ -38,6 +38,9 @@ def check_stream(instances: Sequence[Instance], options: TraceOptions, lines: Se
     """The result of each contract. Raises UserError."""
     lines = with_given_offsets(instances, lines)
     beginning = Beginning(lines, is_partial=options.is_partial)
+    if options.is_partial and (rest := without_snapshots_of_startup(lines, beginning.replica_base)) is not lines:
+        lines = rest
+        beginning = Beginning(lines, is_partial=True)
     lines = without_refilled_skips(lines, beginning)
     if beginning.unplaced_replicas and (beginning.replica_base or options.is_partial):
         reason = f"the trace does not say where the log of {beginning.unplaced_replicas[0]} begins; {UNPLACED}"

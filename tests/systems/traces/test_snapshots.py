@@ -36,6 +36,26 @@ def test_only_a_partial_trace_may_load_older_records_into_empty_logs():
     ]
 
 
+STARTED = "load_snapshot a 490 d; restart a 500; load_snapshot b 490 d; restart b 500; load_snapshot c 400 e"
+
+
+@pytest.mark.parametrize("spec", ["majority_contract", "isr_contract"])
+@pytest.mark.parametrize(
+    ("text", "verdict"),
+    [
+        (f"{STARTED}; restart c 500; {GOES_ON}", "holds"),
+        (f"{LOADED}; restart c 500; restart a 500; {GOES_ON}", "holds"),
+        (f"{STARTED}; restart c 500; {GOES_ON}; restart b 502", "violated"),
+        (f"{STARTED}; restart c 450; restart c 510", "violated"),
+        (f"{STARTED}; truncate c 400; restart c 510", "violated"),
+        (f"restart a 500; restart b 500; {GOES_ON}; load_snapshot c 501; restart c 502", "violated"),
+    ],
+)
+def test_in_a_partial_trace_a_replica_may_find_records_after_its_first_snapshot(spec, text, verdict):
+    text = text.replace("advance_high", "append c x 500 3; advance_high") if "restart c 500" in text else text
+    assert check(spec, text, partial=True).verdict == verdict
+
+
 def random_trace(chance):
     """Two replicas commit records of rising epochs. The third loads snapshots, loses records, and appends."""
     steps = ["restart c 0"]
