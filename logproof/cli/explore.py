@@ -232,7 +232,7 @@ def as_json(arguments: Namespace, instance: Instance, result: Exploration) -> di
         "compile_seconds": round(result.compile_seconds, 6),
         "states_per_second": round(result.states_per_second),
         "peak_rss_bytes": result.peak_rss_bytes,
-        "actions": dict(result.fired),
+        "actions": instance.spec.all_changes.with_old_actions(result.fired),
         "reachable": dict(result.reached),
         "properties": list(result.properties),
         "not_checked": [*not_checked(instance, result)],

@@ -85,6 +85,7 @@ def format_bound(bound: Bound) -> str:
 def as_json(spec: Spec) -> dict[str, Any]:
     bounds = {bound.name: bound for bound in spec.bounds}
     bounds |= {old: bounds[new] for old, new in known_renames(spec.all_changes.renamed_bounds, bounds).items()}
+    with_old_bounds = spec.all_changes.with_old_bounds
     by_name = dict(properties(spec))
     by_old_name = {old: by_name[PROPERTIES[old]] for old in STILL_LISTED if PROPERTIES[old] in by_name}
     return {
@@ -104,7 +105,7 @@ def as_json(spec: Spec) -> dict[str, Any]:
             name: {
                 "doc": variant.doc,
                 "expects": [
-                    {"breaks": expected.breaks, "depth": expected.depth, "bounds": dict(expected.bounds)}
+                    {"breaks": expected.breaks, "depth": expected.depth, "bounds": with_old_bounds(expected.bounds)}
                     for expected in variant.expects
                 ],
             }

@@ -41,8 +41,8 @@ class ChangesSince:
     """New actions for what that release did without a step. They may happen between any two of its steps."""
     removed_actions: tuple[Action, ...] = ()
     """The actions that are gone, written for today's state."""
-    changed_actions: tuple[tuple[Action, Action], ...] = ()
-    """Today's actions whose guard or effect was another one, each with the earlier action, under the same name."""
+    changed_actions: tuple[tuple[Callable[..., Any], Callable[..., Any]], ...] = ()
+    """Today's actions, or `initial`, with another guard or effect. Each has the earlier function of the same name."""
     renamed_actions: Renames = field(default_factory=dict)
     added_parameters: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     """For an action, the parameters that an old step lacks. Any values that fit the later steps will do."""
@@ -136,7 +136,19 @@ class ChangesSince:
         renamed = {old: bounds[new] for old, new in self.renamed_bounds.items() if new in bounds}
         return {**bounds, **renamed, **self.removed_bounds}
 
+    def with_old_actions(self, counts: Mapping[str, int]) -> dict[str, int]:
+        """The same for the number of steps of each action."""
+        renamed = {old: counts[new] for old, new in self.renamed_actions.items() if new in counts}
+        removed = {action.__name__: counts.get(action.__name__, 0) for action in self.all_removed_actions}
+        return {**counts, **renamed, **removed}
 
+    def with_old_parameters(self, action: str, values: Mapping[str, Any]) -> dict[str, Any]:
+        """The same for the parameters of a step."""
+        renames = self.renamed_parameters.get(action, {})
+        return {**values, **{old: values[new] for old, new in renames.items() if new in values}}
+
+
+NO_CHANGES = ChangesSince("")
 FIELD_NAME = re.compile(r"(?<![^.])\w+")
 """A name at the start of a path, or after a dot."""
 
@@ -157,7 +169,7 @@ def superseding(renames: Renames) -> set[str]:
 
 def combine(changes: Iterable[ChangesSince]) -> ChangesSince:
     """All changes since the last of some releases, which come newest first."""
-    combined = ChangesSince("")
+    combined = NO_CHANGES
     for older in changes:
         parts = {part.name: join(getattr(combined, part.name), getattr(older, part.name)) for part in fields(older)}
         combined = ChangesSince(**parts)

@@ -6,7 +6,7 @@ release and does not fit today's spec: a trace, a class in step, or a counterexa
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterator, Mapping
 from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import Any
@@ -29,7 +29,7 @@ class Edition:
         return self.changes.release
 
     @cached_property
-    def _replaced(self) -> dict[Action, Action]:
+    def _replaced(self) -> dict[Callable[..., Any], Callable[..., Any]]:
         return dict(self.changes.changed_actions)
 
     def _earlier(self, actions: Collection[Action]) -> tuple[Action, ...]:
@@ -48,6 +48,7 @@ class Edition:
         ignored_fields = (*all_changes.removed_fields, *changes.changed_fields)
         edition = replace(
             spec,
+            initial=self._replaced.get(spec.initial, spec.initial),
             actions=self._earlier(spec.actions),
             variants=tuple(map(self.variant, spec.variants)),
             liveness=tuple(map(self._liveness, spec.liveness)),

@@ -83,6 +83,7 @@ def blank_result(spec: Spec) -> SpecResult:
         "holds",
         properties=tuple(name for name, kind in kinds.items() if kind in ("invariant", "step")),
         unchecked_properties=tuple(name for name, kind in kinds.items() if kind not in ("invariant", "step")),
+        changes=spec.all_changes,
     )
 
 
