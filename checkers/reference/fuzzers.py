@@ -7,6 +7,12 @@ from dataclasses import fields
 from functools import partial
 from typing import Final
 
+from logproof.checkers.assignors.fuzzers import (
+    ASSIGNOR_BUGS,
+    ASSIGNOR_GUARANTEES,
+    run_history,
+    run_odd_group,
+)
 from logproof.checkers.reference.clients.fuzzers.client_metadata import MetadataDriver
 from logproof.checkers.reference.clients.fuzzers.placement import PlacementDriver
 from logproof.checkers.reference.cluster.fuzzers.aged_clusters import run_aged_cluster
@@ -40,12 +46,6 @@ from logproof.checkers.reference.offsets.fuzzers.group_offsets import GroupOffse
 from logproof.checkers.reference.quorum.fuzzers.controllers import ControllersDriver
 from logproof.checkers.reference.quorum.fuzzers.deposed_controllers import DeposedControllersDriver
 from logproof.checkers.reference.quorum.fuzzers.quorum import QuorumDriver
-from logproof.checkers.reference.rebalancing.fuzzers.assignors import (
-    ASSIGNOR_BUGS,
-    ASSIGNOR_GUARANTEES,
-    run_history,
-    run_odd_group,
-)
 from logproof.checkers.reference.rebalancing.fuzzers.classic_group import ClassicGroupDriver
 from logproof.checkers.reference.rebalancing.fuzzers.consumer_group import ConsumerGroupDriver
 from logproof.checkers.reference.rebalancing.fuzzers.group_member import MemberDriver

@@ -23,7 +23,7 @@ MOVED: Final[Mapping[str, str]] = {
     "checkers.fuzzers.brokers": "checkers.reference.replication.fuzzers.brokers",
     "checkers.fuzzers.catalogue": "checkers.reference.fuzzers",
     "checkers.fuzzers.cluster": "checkers.reference.cluster.fuzzers",
-    "checkers.fuzzers.components.assignors": "checkers.reference.rebalancing.fuzzers.assignors",
+    "checkers.fuzzers.components.assignors": "checkers.assignors.fuzzers",
     "checkers.fuzzers.components.client_metadata": "checkers.reference.clients.fuzzers.client_metadata",
     "checkers.fuzzers.components.consumer": "checkers.reference.offsets.fuzzers.consumer",
     "checkers.fuzzers.components.controllers": "checkers.reference.quorum.fuzzers.controllers",

@@ -101,6 +101,8 @@ class Items:
     """The containers that a generator reads. Python reads them only when it takes the elements."""
     has_fixed_order: bool = False
     """Whether the order of the elements is known to be the same for any order of the program's input."""
+    is_view: bool = False
+    """Whether it is a range or a view of a dict. Unlike a generator, that has a length and can be reversed."""
 
     def instance(self, *values: Term) -> tuple[Term, Value]:
         """The weight and the element for some values of the variables."""
@@ -337,7 +339,7 @@ class Dict:
             value = self.read(key)
         else:
             value = Collection(self.run, self.row(key), is_frozen=True, origin=Origin(self, self.entries))
-        return Items((key,), one_if(self.has(key)), element(value_of(key, self.entries.sort), value))
+        return Items((key,), one_if(self.has(key)), element(value_of(key, self.entries.sort), value), is_view=True)
 
     def update(self, other: Entries) -> None:
         """Add the entries of a dict of terms."""

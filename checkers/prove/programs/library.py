@@ -98,7 +98,7 @@ def compare(run: Run, operation: ast.cmpop, left: Value, right: Value) -> Term:
             holds = terms.truth(left is None)
         case ast.Eq() | ast.NotEq():
             holds = is_same(term_of(left), term_of(right, sort_of(left)))
-        case ast.In() | ast.NotIn() if isinstance(right, Collection | Dict):
+        case ast.In() | ast.NotIn() if is_container(right):
             content = content_of(run, right)
             holds = content.has(term_of(left, content.sort))
         case ast.Lt() | ast.GtE():
@@ -111,6 +111,11 @@ def compare(run: Run, operation: ast.cmpop, left: Value, right: Value) -> Term:
 
 
 # ------------------------------------------------------------------------------------------------------------ functions
+
+
+def is_container(value: Value) -> bool:
+    """Whether a value has a length, and is not used up by a search in it."""
+    return isinstance(value, Collection | Dict) or (isinstance(value, Items) and value.is_view)
 
 
 def items_of(value: Value) -> Items:
@@ -133,7 +138,7 @@ def new_range(run: Run, *limits: Value) -> Value:
     number = terms.variable(INT)
     length = terms.maximum(end - start, ZERO)
     weight = one_if(terms.within(start, number, end))
-    return Items((number,), weight, number, length, start.__add__, is_range=True, has_fixed_order=True)
+    return Items((number,), weight, number, length, start.__add__, is_range=True, has_fixed_order=True, is_view=True)
 
 
 def new_enumerate(run: Run, values: Value) -> Value:
@@ -145,6 +150,22 @@ def new_enumerate(run: Run, values: Value) -> Value:
     weight = one_if(terms.within(ZERO, index, items.length))
     pairs = Items((index,), weight, (index, items.item(index)), items.length, lambda position: position, is_range=True)
     return replace(pairs, has_fixed_order=items.has_fixed_order)
+
+
+def new_reversed(run: Run, values: Value, /) -> Value:
+    """The same elements. A loop takes them in any order, as it does for all but a range."""
+    del run
+    is_set = isinstance(values, Collection) and values.kind in (set, frozenset)
+    if is_set or isinstance(values, Row) or not is_container(values):
+        raise Unsupported("`reversed` needs a list, a tuple, a deque, a range, a dict or one of its views")
+    items = items_of(values)
+    at = None if items.at is None or items.length is None else partial(from_the_end, items.at, items.length)
+    reads = items.reads if isinstance(values, Items) else (values,)
+    return replace(items, at=at, length=at and items.length, is_range=False, is_view=False, reads=reads)
+
+
+def from_the_end(at: Callable[[Term], Term], length: Term, index: Term) -> Term:
+    return at(length - terms.ONE - index)
 
 
 def new_sequence(kind: type, run: Run, values: Value = NO_ITEMS, /) -> Value:
@@ -225,7 +246,7 @@ def from_keys(run: Run, keys: Value, value: Value = None, /) -> Value:
 
 
 def length(run: Run, values: Value) -> Value:
-    if not isinstance(values, Collection | Dict):
+    if not is_container(values):
         raise Unsupported("only a container has a length")
     return values.size if isinstance(values, Collection) else content_of(run, values).size
 
@@ -254,6 +275,7 @@ def new_all(run: Run, values: Value) -> Value:
 FUNCTIONS: Final[Mapping[object, Callable[..., Value]]] = {
     range: new_range,
     enumerate: new_enumerate,
+    reversed: new_reversed,
     **{kind: partial(new_sequence, kind) for kind in (list, tuple, deque)},
     **{kind: partial(new_set, kind) for kind in (set, frozenset)},
     sorted: new_sorted,
@@ -313,6 +335,23 @@ def pop(values: Collection, index: Value = terms.MINUS_ONE) -> Value:
     return element
 
 
+def remove(values: Collection, element: Value) -> None:
+    values.run.require(values.has(term_of(element, values.content.sort)), "the element to remove is there")
+    values.change(values.content.minus(values.run.single(element)))
+
+
+def discard(values: Collection, element: Value) -> None:
+    if values.run.decide(values.has(term_of(element, values.content.sort))):
+        values.change(values.content.minus(values.run.single(element)))
+
+
+def copy_of(values: Collection) -> Collection:
+    """Its order is forgotten, as that of `list(values)` is."""
+    copy = Collection(values.run, values.content, values.kind)
+    copy.has_fixed_order = values.run.must_ignore_order and values.items().has_fixed_order
+    return copy
+
+
 def add(values: Collection, element: Value) -> None:
     old = values.content
     new = values.run.single(element)
@@ -323,6 +362,14 @@ def add(values: Collection, element: Value) -> None:
 
 def get(entries: Dict, key: Value, default: Value = None) -> Value:
     return entries.read(entries.key(key)) if entries.run.decide(entries.has(entries.key(key))) else default
+
+
+def set_default(entries: Dict, key: Value, default: Value) -> Value:
+    if not isinstance(default, Term | Name):
+        raise Unsupported("`setdefault` takes only a number or an immutable value; test for the key with `in`")
+    if not entries.run.decide(entries.has(entries.key(key))):
+        store(entries, key, default)
+    return entries.read(entries.key(key))
 
 
 def update(entries: Dict, other: Value) -> None:
@@ -373,6 +420,9 @@ SEQUENCE_METHODS: Final[Mapping[str, Callable[..., Value]]] = {
     "append": lambda values, element: values.change(values.content.plus(values.run.single(element))),
     "extend": extend,
     "clear": lambda values: values.change(EMPTY),
+    "copy": copy_of,
+    "remove": remove,
+    "reverse": lambda values: values.change(values.content),
 }
 METHODS: Final[Mapping[type, Mapping[str, Callable[..., Value]]]] = {
     list: {
@@ -385,11 +435,13 @@ METHODS: Final[Mapping[type, Mapping[str, Callable[..., Value]]]] = {
         "pop": lambda values: pop(values, terms.MINUS_ONE),
         "popleft": lambda values: pop(values, ZERO),
     },
-    set: {"add": add},
+    set: {"add": add, "copy": copy_of, "discard": discard, "remove": remove},
 }
 DICT_METHODS: Final[Mapping[str, Callable[..., Value]]] = {
     "get": get,
+    "setdefault": set_default,
     "update": update,
+    "keys": items_of,
     "items": lambda entries: entries.items(lambda key, value: (key, value)),
     "values": lambda entries: entries.items(lambda _, value: value),
 }

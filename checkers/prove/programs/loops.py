@@ -31,6 +31,7 @@ from logproof.checkers.prove.programs.scalars import (
 )
 from logproof.checkers.prove.translation.shapes import Unsupported
 
+MISFIT = "no longer fits its invariant"
 T = TypeVar("T")
 Slot = tuple[str, ...]
 """A local variable, and the fields that lead from it to a value."""
@@ -156,7 +157,7 @@ class Loop:
         except (AttributeError, TypeError, AssertionError) as error:
             problem = f"there is no `{error.name}`" if isinstance(error, AttributeError) else "a value has another type"
             raise Unsupported(
-                f"{self._name} no longer fits its invariant: {problem}; the variables are {', '.join(self._names)}. "
+                f"{self._name} {MISFIT}: {problem}; the variables are {', '.join(self._names)}. "
                 f"Edit {self._invariant.place}"
             ) from error
 

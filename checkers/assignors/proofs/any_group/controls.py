@@ -3,20 +3,28 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from functools import partial
+from itertools import islice
 from typing import Any, Final, NamedTuple
 
 from logproof.checkers.assignors.clauses import SCOPES
 from logproof.checkers.assignors.exhaustive import format_group
+from logproof.checkers.assignors.fuzzers import run_odd_group
 from logproof.checkers.assignors.promises import RULES, Rebalance, revoked_first
 from logproof.checkers.assignors.proofs.any_group.subjects import SUBJECTS, Subject
 from logproof.checkers.prove.changed_code import with_replacements
 from logproof.checkers.prove.logic.solving import QUICK
 from logproof.checkers.prove.programs.verification import UNREACHABLE, Conditions, conditions_of
 from logproof.checkers.prove.proof import NegativeControl
+from logproof.checkers.search.report import report_failure
+from logproof.checkers.search.seeds import Totals, failing_runs
+from logproof.checkers.search.subject import Subject as FuzzerSubject
 from logproof.model.group.assignors.catalogue import ASSIGNORS, CATALOGUE, Assignor
 from logproof.model.group.settings import Protocol
 
 ALL_RULES: Final = {**RULES, "revoked-first": revoked_first}
+RANDOM_GROUPS: Final = 2_000
+FAILURES_COMPARED: Final = 10
 
 
 class Control(NamedTuple):
@@ -59,12 +67,22 @@ def run_control(control: Control, proved: Conditions | None = None) -> NegativeC
 
 
 def first_violation(subjects: Sequence[Subject], clauses: Sequence[str]) -> str | None:
-    """A small group that shows a fault of today's code."""
-    for name in dict.fromkeys(subject.assignor for subject in subjects if subject.assignor):
+    """A group that shows a fault of today's code: one of the smallest, or else one that the fuzzer finds."""
+    names = tuple(dict.fromkeys(subject.assignor for subject in subjects if subject.assignor))
+    for name in names:
         for clause in clauses:
             if violation := small_violation(name, ASSIGNORS[name], clause):
                 return f"{name} violates {violation}"
-    return None
+    return random_violation(names)
+
+
+def random_violation(names: Sequence[str]) -> str | None:
+    """The story of a random group in which one of some assignors breaks a promise, after shrinking."""
+    fuzzer = FuzzerSubject("assignor-groups", partial(run_odd_group, bug=None, assignors=names))
+    small_scale_seeds = range(0, 2 * RANDOM_GROUPS, 2)
+    failures = islice(failing_runs(fuzzer, small_scale_seeds, Totals()), FAILURES_COMPARED)
+    failure = min(failures, key=lambda run: run.outcome.size, default=None)
+    return None if failure is None else "\n".join(report_failure(fuzzer, failure).lines())
 
 
 def repair_hints(subject: Subject, conditions: Conditions, goal: str) -> Iterator[str]:

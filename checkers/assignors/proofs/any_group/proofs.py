@@ -14,13 +14,21 @@ from typing import Final, NamedTuple
 
 from logproof.checkers.assignors.proofs import assignor_bugs as bugs
 from logproof.checkers.assignors.proofs.any_group import claims, groups, handover, summaries
-from logproof.checkers.assignors.proofs.any_group.controls import Control, first_violation, repair_hints, run_control
+from logproof.checkers.assignors.proofs.any_group.controls import (
+    RANDOM_GROUPS,
+    Control,
+    first_violation,
+    random_violation,
+    repair_hints,
+    run_control,
+)
 from logproof.checkers.assignors.proofs.any_group.subjects import LEMMAS, SUBJECTS, Subject
 from logproof.checkers.host.clock import now
 from logproof.checkers.prove.every_size.included import ATTEMPTS, read_table, write_attempts
 from logproof.checkers.prove.logic.hints import Hints
 from logproof.checkers.prove.logic.solving import THOROUGH, Solver
 from logproof.checkers.prove.programs.containers import FIXED_ORDER
+from logproof.checkers.prove.programs.loops import MISFIT
 from logproof.checkers.prove.programs.verification import UNREACHABLE, Conditions, conditions_of
 from logproof.checkers.prove.proof import WHOLE, Proof, ProofResult, Share
 from logproof.model.group.assignors.assignment import join_order
@@ -33,9 +41,10 @@ from logproof.specs.catalogue.guarantees import guarantee_id
 
 ANY_SIZE: Final = {"members": "any", "topics": "any", "partitions": "any"}
 NEEDS_REPAIR: Final = (
-    "No small group violates the clauses. So either only a large group does, or the code is right and the proof needs "
-    "repair in checkers/assignors/proofs/any_group/."
+    "So either only a rare group violates the clauses, or the code is right and the proof needs repair in "
+    "checkers/assignors/proofs/any_group/."
 )
+NO_GROUP_FOUND: Final = f"The smallest groups and {RANDOM_GROUPS:,} random ones show no fault."
 
 
 class Plan(NamedTuple):
@@ -76,7 +85,10 @@ def prove_assignors(
 ) -> ProofResult:
     started = now()
     if edits := "\n".join(summaries.edits_of(plan.all_trusted)):
-        return ProofResult("unknown", obligations=0, paths=0, seconds=now() - started, detail=edits)
+        violation = random_violation(tuple(dict.fromkeys(SUBJECTS[name].assignor for name in plan.subjects)))
+        verdict: Final = "violated" if violation else "unknown"
+        detail = f"{edits}\n{violation}" if violation else edits
+        return ProofResult(verdict, obligations=0, paths=0, seconds=now() - started, detail=detail)
     subjects = plan.with_lemmas()
     proofs = conditions_by_subject(plan)
     obligations = sum(len(goals.formulas) for conditions in proofs.values() for goals in conditions.goals_of(share))
@@ -84,9 +96,10 @@ def prove_assignors(
     solver = Solver(seed, None if deep or attempts_file is None else Hints(read_table(attempts_file)))
     for name, conditions in proofs.items():
         for goal in islice(conditions.unproved(solver, THOROUGH, share), 1):
-            lines = [f"{name}: not proved: {goal.replace(f'{UNREACHABLE}: ', '')}"]
             violation = first_violation(list(subjects.values()), plan.clauses)
-            lines += [violation] if violation else [NEEDS_REPAIR, *repair_hints(subjects[name], conditions, goal)]
+            lines = [f"{name}: not proved: {describe_goal(goal)}", violation or NO_GROUP_FOUND]
+            if violation is None and not is_unreadable(goal):
+                lines += NEEDS_REPAIR, *repair_hints(subjects[name], conditions, goal)
             return ProofResult(
                 "violated" if violation else "unknown", obligations, paths, now() - started, detail="\n".join(lines)
             )
@@ -94,6 +107,18 @@ def prove_assignors(
     results = tuple(run_control(control, proofs[control.subject]) for control in share.of(controls))
     names = tuple("; ".join(goals.formulas) for conditions in proofs.values() for goals in conditions.goals)
     return ProofResult("holds", obligations, paths, now() - started, results, divided=names)
+
+
+def describe_goal(goal: str) -> str:
+    """A goal that is not proved. It may be that a line which the prover can't follow is never reached."""
+    line, _, reason = goal.partition(f": {UNREACHABLE}: ")
+    if is_unreadable(goal):
+        return f"the prover can't read the code at {line}: {reason}"
+    return f"{line}: {reason}" if reason else goal
+
+
+def is_unreadable(goal: str) -> bool:
+    return UNREACHABLE in goal and MISFIT not in goal
 
 
 def update_attempts(name: str) -> list[str]:

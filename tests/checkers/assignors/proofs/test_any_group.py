@@ -2,6 +2,7 @@
 
 import importlib.util
 import inspect
+import re
 
 import pytest
 
@@ -12,6 +13,7 @@ from logproof.checkers.prove.catalogue import proofs
 from logproof.checkers.prove.logic.solving import QUICK, THOROUGH, Solver
 from logproof.checkers.prove.programs.containers import FIXED_ORDER
 from logproof.checkers.prove.programs.verification import UNREACHABLE, conditions_of
+from logproof.model.group.assignors import ownership
 from logproof.model.group.assignors.assignment import Group, join_key, subscribers
 from logproof.model.group.assignors.range import assign_without_racks, range_share, share_out
 from logproof.model.group.assignors.round_robin import assign_round_robin, next_turn
@@ -180,6 +182,24 @@ def test_a_harmless_edit_is_told_what_to_repair(old, new, advice, tmp_path, monk
     assert result.verdict == "unknown"
     assert NEEDS_REPAIR in result.detail
     assert advice in result.detail
+
+
+@pytest.mark.slow
+def test_code_that_the_prover_can_not_read_is_named_with_its_line(tmp_path, monkeypatch):
+    edit = "start = turn + 1", "start = next(iter((turn + 1,)))"
+    monkeypatch.setitem(SUBJECTS, "roundrobin", subject_with("roundrobin", assign_round_robin, *edit, tmp_path))
+    result = proofs()["round_robin_any_group"].run(deep=False)
+    assert result.verdict == "unknown"
+    assert re.search(r"the prover can't read the code at \w+\.py:\d+", result.detail)
+    assert NEEDS_REPAIR not in result.detail
+
+
+@pytest.mark.slow
+def test_the_fuzzer_finds_a_fault_that_needs_three_claims_of_one_partition(tmp_path, monkeypatch):
+    edit = "claimant[partition] = member", "claimant.setdefault(partition, member)"
+    monkeypatch.setattr(ownership, "resolve_claim", mutant_of(ownership.resolve_claim, *edit, tmp_path))
+    violation = controls.first_violation([SUBJECTS["sticky"]], PLANS["sticky_any_group"].clauses)
+    assert violation.startswith("violated: ASSIGN-1")
 
 
 @pytest.mark.slow

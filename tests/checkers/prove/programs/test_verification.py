@@ -47,6 +47,34 @@ def by_division(n):
     return n // 3 * 3 + n % 3
 
 
+def backwards(n):
+    pairs = list(enumerate(reversed(range(n + 2))))
+    return pairs[1][1]
+
+
+def by_views(n):
+    squares = {key: key for key in range(3)}
+    return int(n in squares.keys()) + int(all(key == value for key, value in reversed(squares.items())))  # noqa: SIM118
+
+
+def by_defaults(n):
+    first = {}
+    first.setdefault(0, n)
+    return first.setdefault(0, n + 1)
+
+
+def by_removals(n):
+    values = list(range(n + 1))
+    copy = values.copy()
+    copy.remove(0)
+    copy.reverse()
+    seen = set()
+    seen.add(n)
+    seen.discard(0)
+    return 10 * len(values) + len(copy) + 100 * int(n in seen)
+
+
+IDIOMS = backwards, by_views, by_defaults, by_removals
 INVARIANTS = {
     (through_an_alias, 0): Invariant(lambda local, loop: {"size": equal(local.first.size, loop.position)}),
     (with_a_break, 0): Invariant(lambda local, loop: {"count": equal(local.count, loop.position) & (local.count <= 2)}),
@@ -67,7 +95,7 @@ def unproved(function, result, facts=(N >= 0,), effort=GLANCE):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("function", [through_an_alias, with_a_break, by_slices, by_a_dict, by_division])
+@pytest.mark.parametrize("function", [through_an_alias, with_a_break, by_slices, by_a_dict, by_division, *IDIOMS])
 def test_the_result_of_python_is_proved_and_no_other(function):
     for n in (0, 5):
         facts = [equal(N, terms.number(n))]
@@ -93,6 +121,26 @@ def changes_what_it_enumerates(n):
     values = list(range(n))
     for _ in enumerate(values):
         values.clear()
+    return 0
+
+
+def changes_what_it_reverses(n):
+    values = list(range(n))
+    for _ in reversed(values):
+        values.clear()
+    return 0
+
+
+def reverses_a_generator(n):
+    return len(list(reversed(number for number in range(n)))) - n
+
+
+def reverses_a_set(n):
+    return len(list(reversed(set(range(n))))) * 0
+
+
+def removes_what_is_missing(n):
+    list(range(n)).remove(n)
     return 0
 
 
@@ -135,6 +183,10 @@ def reads_too_far(n):
         (forgets_nothing, "result"),
         (changes_its_source, "a loop changes what it goes over"),
         (changes_what_it_enumerates, "a loop changes what it goes over"),
+        (changes_what_it_reverses, "a loop changes what it goes over"),
+        (reverses_a_generator, "`reversed` needs"),
+        (reverses_a_set, "`reversed` needs"),
+        (removes_what_is_missing, "the element to remove is there"),
         (keeps_a_row, "this assignment is not supported"),
         (shares_a_list, "this assignment is not supported"),
         (compares_a_stored_none, "result"),

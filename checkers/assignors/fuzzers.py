@@ -45,8 +45,8 @@ ASSIGNOR_GUARANTEES: Final = frozenset(GUARANTEES_OF_RULES.values())
 ASSIGNOR_BUGS: Final = tuple(dict.fromkeys(bug.name for bug in BUGS))
 
 
-def run_odd_group(choices: Choices, bug: str | None) -> Outcome:
-    player = draw_player(choices, bug)
+def run_odd_group(choices: Choices, bug: str | None, assignors: Sequence[str] = tuple(CATALOGUE)) -> Outcome:
+    player = draw_player(choices, bug, assignors)
     scale = Scale(choices)
     # With KIP-848, the coordinator knows the owners itself.
     reads_claims = CATALOGUE[player.subject.name].protocol is not Protocol.CONSUMER
@@ -74,9 +74,9 @@ def run_history(choices: Choices, bug: str | None) -> Outcome:
     return player.play_history(draw_history(choices), tuple(player.properties))
 
 
-def draw_player(choices: Choices, bug: str | None) -> Player:
+def draw_player(choices: Choices, bug: str | None, assignors: Sequence[str] = tuple(CATALOGUE)) -> Player:
     """One of the assignors with its rules. It has the bug if that bug is meant for it."""
-    name = choices.pick(tuple(CATALOGUE), "assignor")
+    name = choices.pick(assignors, "assignor")
     entry = CATALOGUE[name]
     assign = entry.assign
     for injectable in BUGS:
