@@ -13,6 +13,7 @@ from logproof.checkers.reference.scenes.scene import QUICK_BROKERS, Scene
 from logproof.checkers.simulator.actions import Coordinator
 from logproof.checkers.simulator.clusters import GroupProtocol
 from logproof.checkers.simulator.faults.clients import CloseConsumer
+from logproof.checkers.simulator.faults.network import Isolate
 from logproof.checkers.simulator.faults.nodes import Kill
 from logproof.checkers.simulator.faults.operations import ElectLeader
 from logproof.checkers.simulator.scripted.cluster import ScriptedCluster, start_cluster
@@ -137,6 +138,20 @@ def static_restart(protocol: GroupProtocol) -> None:
         send_to_each_partition(cluster)
 
 
+def missed_generation(protocol: GroupProtocol) -> None:
+    """A static member is cut off during a rebalance. It stays in the group, and comes back in an old generation."""
+    timeouts = {"session_timeout_ms": 160, "max_poll_interval_ms": 40}
+    with start_group(protocol, members=2, late_members=1, instance_ids=(0, 1), **timeouts) as cluster:
+        absent, newcomer = cluster.members
+        with cluster.without_faults():
+            send_to_each_partition(cluster)
+            cluster.apply(Isolate(absent, from_=0))
+            cluster.start_member(newcomer)
+            cluster.run_until(lambda: cluster.owned_by(newcomer))
+            cluster.end_faults()
+        cluster.run_for(40)
+
+
 def fail_over(protocol: GroupProtocol) -> None:
     """The coordinator changes while a member joins. The new one loads the group, and ends the rebalance."""
     with start_group(protocol, members=2, late_members=1) as cluster:
@@ -224,9 +239,11 @@ ONE_FOR_EACH_SPEC: Final[Sequence[GroupProtocol]] = "eager", "consumer"
 SCENES: Final = (
     *for_protocols("commit", commit_and_fetch, OFFSETS, ALL_PROTOCOLS),
     *for_protocols("join", join, MEMBERSHIP | OFFSETS, ALL_PROTOCOLS),
-    *for_protocols("handover", handover, MEMBERSHIP | OFFSETS, ALL_PROTOCOLS),
+    *for_protocols("handover", handover, MEMBERSHIP | OFFSETS, ONE_FOR_EACH_SPEC),
+    *for_protocols("handover", handover, MEMBERSHIP | {"Heartbeat"}, ("cooperative",)),
     *for_protocols("static-restart", static_restart, MEMBERSHIP | {"OffsetCommit"}, ALL_PROTOCOLS),
     *for_protocols("fail-over", fail_over, MEMBERSHIP | {"OffsetCommit", "MetadataRecords"}, ALL_PROTOCOLS),
+    *for_protocols("missed-generation", missed_generation, frozenset({"Heartbeat", "OffsetCommit"}), ("eager",)),
     *for_protocols("removal", removal_of_offsets, frozenset({"OffsetDelete"}), ONE_FOR_EACH_SPEC),
     *for_protocols("new-topic", new_topic, frozenset({"OffsetFetch"}), ONE_FOR_EACH_SPEC),
     *for_protocols("former-coordinator", former_coordinator, frozenset({"OffsetFetch"}), ONE_FOR_EACH_SPEC),

@@ -6,10 +6,10 @@ from dataclasses import replace
 from typing import Any, Final
 
 from logproof.checkers.reference.scenes.scene import QUICK_BROKERS, Scene
-from logproof.checkers.simulator.actions import Leader
+from logproof.checkers.simulator.actions import ActiveController, Leader
 from logproof.checkers.simulator.faults.network import Isolate
 from logproof.checkers.simulator.faults.nodes import Kill, Pause
-from logproof.checkers.simulator.faults.operations import ElectLeader
+from logproof.checkers.simulator.faults.operations import ElectLeader, Resign
 from logproof.checkers.simulator.run import Role
 from logproof.checkers.simulator.scripted.cluster import ScriptedCluster, start_cluster
 from logproof.checkers.simulator.workload import MoveReplicas
@@ -75,6 +75,42 @@ def growth_of_the_isr() -> None:
         cluster.run_until(lambda: cluster.partition().isr == ALL_BROKERS)
 
 
+def fenced_follower() -> None:
+    """A follower is fenced and goes on fetching. The controller refuses the leader's request to take it back."""
+    with start_brokers(ORDERS, consumers=0) as cluster:
+        with cluster.without_faults():
+            cluster.apply(Isolate(2, from_=Role.CONTROLLERS, only="sent"))
+            cluster.run_until(lambda: cluster.partition().isr != ALL_BROKERS)
+        cluster.send()
+        cluster.run_for(5)
+
+
+def leader_returns() -> None:
+    """Two leaders in a row write a record that nobody else gets, and then the first one leads again."""
+    with start_brokers(ORDERS, acks=1, consumers=0) as cluster:
+        with cluster.without_faults():
+            cluster.apply(Isolate(0, from_=(1, 2)))
+            cluster.apply(Isolate(1, from_=2))
+            cluster.send()
+            cluster.apply(ElectLeader(LEADER, broker=1))
+            cluster.send()
+            cluster.end_faults()
+        cluster.apply(ElectLeader(LEADER, broker=0))
+        cluster.run_for(3)
+
+
+def controller_fails_over() -> None:
+    """The active controller resigns just after it has decided on an election."""
+    with start_brokers(ORDERS, controllers=3, consumers=0) as cluster:
+        with cluster.without_faults():
+            cluster.send()
+            cluster.apply(ElectLeader(LEADER, broker=1))
+            cluster.run_for(1)
+            cluster.apply(Resign(ActiveController()))
+        cluster.send()
+        cluster.run_until(lambda: cluster.replica(1).leads)
+
+
 def last_replica_fails() -> None:
     """The ISR shrinks to its leader, which loses its disk. An eligible leader replica takes over (KIP-966)."""
     with start_brokers(ORDERS) as cluster:
@@ -116,6 +152,31 @@ def deletion_of_records() -> None:
             cluster.end_faults()
         cluster.delete_records(before_offset=2)
         cluster.run_until(lambda: cluster.replica(2).log_start_offset == 2)
+
+
+def retention() -> None:
+    """All records are old, but the last one is not committed, so it stays."""
+    with start_brokers(replace(ORDERS, retention_ms=10)) as cluster:
+        with cluster.without_faults():
+            cluster.send()
+            cluster.apply(Pause(2))
+            cluster.send(wait=False)
+            cluster.run_for(20)
+            cluster.perform(CleanLog(broker=0, partition=0))
+            cluster.end_faults()
+        wait_for_outcomes(cluster)
+
+
+def compacted_batch() -> None:
+    """A consumer reads a batch of which compaction has left only the last record."""
+    with start_brokers(replace(ORDERS, is_compacted=True), batch_size=1000) as cluster:
+        with cluster.without_faults():
+            cluster.apply(Pause(cluster.consumers[0]))
+            cluster.send(3, key=0)
+            cluster.send(key=1)
+            cluster.perform(CleanLog(broker=0, partition=0))
+            cluster.end_faults()
+        cluster.run_for(20)
 
 
 def unclean_election() -> None:
@@ -177,9 +238,14 @@ SCENES: Final = (
     Scene("election", election, CHANGES, GUARANTEES),
     Scene("isr-shrink", shrink_of_the_isr, CHANGES | WRITES, GUARANTEES),
     Scene("isr-growth", growth_of_the_isr, CHANGES, GUARANTEES),
+    Scene("fenced-follower", fenced_follower, frozenset({"AlterPartition"}), GUARANTEES),
+    Scene("leader-returns", leader_returns, frozenset({"MetadataRecords"}), GUARANTEES),
+    Scene("controller-fail-over", controller_fails_over, frozenset({"MetadataRecords"}), GUARANTEES),
     Scene("last-replica", last_replica_fails, CHANGES, GUARANTEES),
     Scene("reassignment", reassignment, CHANGES, GUARANTEES),
     Scene("deletion", deletion_of_records, frozenset({"DeleteRecords", "Fetch"}), GUARANTEES),
+    Scene("retention", retention, frozenset({"Produce"}), GUARANTEES),
+    Scene("compacted-batch", compacted_batch, frozenset({"Fetch"}), GUARANTEES),
     Scene("unclean-election", unclean_election, CHANGES | {"OffsetForLeaderEpoch"}, GUARANTEES),
     Scene("compacted-divergence", compacted_divergence, frozenset({"Fetch"}), GUARANTEES),
     Scene("emptied-follower", emptied_follower, frozenset({"Fetch"}), GUARANTEES),

@@ -155,3 +155,9 @@ def test_a_group_with_the_heartbeat_of_apache_kafka_starts():
     timeouts = {"heartbeat_interval_ms": 5_000, "session_timeout_ms": 45_000}
     cluster = start_cluster(Topic("orders", partitions=2), members=2, consumers=0, group_settings=timeouts)
     assert [len(cluster.owned_by(member)) for member in cluster.members] == [1, 1]
+
+
+def test_the_spec_follows_two_members_that_join_with_one_instance_id():
+    cluster = start_cluster("orders", members=2, protocol="eager", instance_ids=(0, 0))
+    assert cluster.group().instance_ids == [0]
+    assert cluster.violation is None

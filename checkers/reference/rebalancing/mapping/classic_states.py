@@ -19,7 +19,7 @@ from logproof.model.client.classic_member import ClassicMember, Stage
 from logproof.model.client.group_member import GroupMember
 from logproof.model.group.coordinator.generations import Generations, Member, MemberRequests, State
 from logproof.model.group.partitions import PartitionSet, partitions_of, set_of
-from logproof.model.protocol import NO_MEMBER, RequestId
+from logproof.model.protocol import NO_MEMBER, Error, JoinGroupResponse, RequestId
 from logproof.specs.language import NONE
 from logproof.specs.rebalancing.classic import state
 
@@ -147,7 +147,22 @@ class ClassicGroupStates(GroupStates):
         """A static member has another member id."""
         responses = self.response_parts([(new, join_request)], state.JOINED, group)
         logged = [self.log_part(group)] if join_request is not None else []
+        if self.is_join_fenced(group, old):
+            responses.append((self.responses[old], 1, state.FENCED))
         self.coordinate("coordinator_replace_member", (new, old), *self.group_parts(group), *logged, *responses)
+
+    def is_join_fenced(self, group: Generations, member: int) -> bool:
+        """Whether the consumer of a member waits for a JoinGroup that was just refused with FENCED_INSTANCE_ID."""
+        fenced_clients = {
+            request_id.client
+            for request_id, response in group.outbox.responses
+            if isinstance(response, JoinGroupResponse) and response.error is Error.FENCED_INSTANCE_ID
+        }
+        return any(
+            isinstance(consumer, ClassicMember) and consumer.stage is Stage.JOINING and id_of(consumer) == member
+            for consumer in self.consumers_now()
+            if consumer.client in fenced_clients
+        )
 
     def complete_join(self, group: Generations, requests: MemberRequests) -> None:
         """The next generation has begun."""
