@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from bisect import bisect_left
 from collections.abc import Iterator, Sequence
+from functools import cache
 from typing import NamedTuple
 
 import numpy as np
@@ -122,12 +123,17 @@ def stalled_commits(model: GroupModel) -> Iterator[Case]:
     No guarantee says when an application must commit, so this is only a note.
     """
     committing = {commit.consumer.group for commit in model.commits}
+
+    @cache
+    def commits_of(group: str | None) -> Marks:
+        ledger = model.analysis.fates.ledger
+        marks = Marks.join([ledger.commits, ledger.fetches])
+        return marks.where(clients_of_group(model, group)[marks.client])
+
     for (consumer, key), deliveries in model.own_deliveries.items():
         if (model.seconds_between(deliveries[0].end, deliveries[-1].end) or 0) <= UNCOMMITTED_SECONDS_MAX:
             continue
-        ledger = model.analysis.fates.ledger
-        commits = Marks.join([ledger.commits, ledger.fetches])
-        commits = commits.where(clients_of_group(model, consumer.group)[commits.client])
+        commits = commits_of(consumer.group)
         if not len(commits) and consumer.group not in committing:
             continue
         offsets = commits.offset[commits.log == model.analysis.log_of_key[key]].tolist()

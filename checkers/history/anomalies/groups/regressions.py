@@ -71,7 +71,7 @@ def with_latest_begin(model: GroupModel, senders: Senders, operation: OffsetOper
     """
     if not operation.is_ok or operation.begin == operation.event or model.history.partner[operation.event] != NONE:
         return operation
-    after = senders.sent_after(operation)
+    after = max(operation.begin, senders.sent_after(operation))
     if model.history.function_name(after) == "commit" and model.history.partner[after] != NONE:
         polls = model.polls.get(operation.consumer)
         if polls is None or bisect_right(polls.ends, operation.event) <= bisect_right(polls.begins, after):

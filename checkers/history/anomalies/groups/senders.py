@@ -51,15 +51,16 @@ class Senders:
     def sent_after(self, commit: OffsetOperation) -> int:
         """The invoke of a commit. Without one, the last event that must have preceded it, or NONE.
 
-        Example: a callback reports the commit of offset 10. It was sent after the previous commit of its process, after
-        the process first got the partition, and after the poll that first returned offset 9 was invoked. Any earlier
-        poll would have run the callback, so it also was not sent minutes before the last poll.
+        Example: a callback reports the commit of offset 10. It was sent after the process first got the partition, and
+        after the poll that first returned offset 9 was invoked. Any earlier poll would have run the callback, so it
+        also was not sent minutes before the last poll. The report of the previous commit is no such event, since
+        several commits may be in flight.
         """
         model = self._model
         if model.history.partner[commit.event] != NONE:
             return commit.begin
         consumer = self.consumer(commit)
-        events = [commit.begin, self._delivery_before(consumer, commit)]
+        events = [self._delivery_before(consumer, commit)]
         if tenure := model.tenures.first(self.owner(commit), commit.key):
             events.append(tenure.begin.event)
         ends = model.polls[consumer].ends if consumer in model.polls and not model.faults else []

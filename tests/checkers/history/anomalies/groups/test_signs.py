@@ -96,6 +96,10 @@ CASES = {
     "a reported commit goes back": (READ + reported("a", 3) + reported("a", 1), "violated"),
     "it goes back from an invoked one": (READ + commit("a", 1, 3) + poll("a") + reported("a", 1), "violated"),
     "it is older than the invoked one": (READ + commit("a", 1, 3) + reported("a", 1), "holds"),
+    "two commits were in flight at a handover": (
+        READ + revoked("a", 1) + assigned("a", 2, "t-1") + assigned("b", 2) + reported("a", 2) + reported("a", 3),
+        "holds",
+    ),
     "a handover before the revocation": (BESIDE + KEPT_COMMIT, "violated"),
     "the former owner was expelled": (
         BESIDE
@@ -210,3 +214,12 @@ def test_each_anomaly_of_a_group_has_a_story(name):
     assert anomaly in PLOTS
     assert bool(group_story(result, anomaly, evidence)) == ("operations" in evidence)
     assert "operations" in evidence or name in NOTED
+
+
+def test_a_verifiable_consumer_may_own_a_partition_without_records(tmp_path):
+    lines = tool_lines("+", (0, 4), 5)
+    lines[1]["partitions"].append({"topic": "t", "partition": 1})
+    lines = [
+        line | {"timestamp": 400_000 * number} for number, line in enumerate([*lines, *tool_lines((5, 9), 10)[1:]])
+    ]
+    assert check_files(write(tmp_path / "consumer.jsonl", lines)).verdict == "holds"
