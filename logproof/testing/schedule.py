@@ -75,6 +75,12 @@ class Schedule:
         """The actions that may be impossible at these bounds."""
         return set(map(self.since.earlier_action, self.instance.impossible))
 
+    @property
+    def has_later_choices(self) -> bool:
+        """Whether one call can stand for several steps of the spec, because the class's release had fewer of them."""
+        methods = map(self.since.earlier_action, self.since.added_parameters)
+        return bool(self.since.hidden_actions) or any(method in self.actions for method in methods)
+
     def parameters_of(self, method: str) -> dict[str, str]:
         """The parameters of a method, each with its name in the spec."""
         name = self.since.current_action(method)
