@@ -13,7 +13,7 @@ from logproof.checkers.simulator.faults.operations import ElectLeader, Resign
 from logproof.checkers.simulator.run import Role
 from logproof.checkers.simulator.scripted.cluster import ScriptedCluster, start_cluster
 from logproof.checkers.simulator.workload import MoveReplicas
-from logproof.model.cluster.events import CleanLog
+from logproof.model.cluster.events import CleanLog, FailDisk
 from logproof.model.protocol import Topic
 
 ORDERS: Final = Topic("orders", replicas=(0, 1, 2))
@@ -138,6 +138,38 @@ def reassignment() -> None:
             cluster.send()
 
 
+def late_end_of_reassignment() -> None:
+    """An election makes a reassignment due. The unclean restart of an eligible leader replica completes it."""
+    with start_brokers(replace(PAIR, min_insync_replicas=2), brokers=4, consumers=0) as cluster:
+        with cluster.without_faults():
+            cluster.apply(Isolate(3, from_=Role.BROKERS))
+            cluster.apply(MoveReplicas(LEADER, replicas=(2, 3)))
+            cluster.run_until(lambda: 2 in cluster.partition().isr)
+            cluster.apply(Isolate(1, from_=Role.BROKERS))
+            cluster.send()
+            cluster.apply(Isolate(2, from_=0))
+            cluster.send(wait=False)
+            cluster.run_until(lambda: cluster.partition().elr == {2})
+            cluster.apply(MoveReplicas(LEADER, replicas=(0, 1, 2)))
+            cluster.run_for(10)
+            cluster.apply(Kill(0, duration_ms=10))
+            cluster.run_until(lambda: cluster.partition().leader == 2 and not cluster.partition().elr)
+            cluster.end_faults()
+            cluster.run_until(lambda: len(cluster.partition().isr) > 1)
+        cluster.run_until(lambda: cluster.partition().isr == ALL_BROKERS)
+
+
+def failed_deletion() -> None:
+    """The leader's disk fails while it deletes records, so it restarts with an earlier start of its log."""
+    with start_brokers(replace(PAIR, retention_ms=60_000), brokers=2, disks=True, consumers=0) as cluster:
+        with cluster.without_faults():
+            cluster.send(2)
+            cluster.apply(Isolate(0, from_=1))
+            cluster.perform(FailDisk(broker=0, fault=1))  # its next operation fails
+        cluster.delete_records(before_offset=2)
+        cluster.run_for(2)
+
+
 def deletion_of_records() -> None:
     """Records are deleted up to the high watermark, and not beyond it. A follower that lacks them starts over."""
     with start_brokers(replace(ORDERS, retention_ms=60_000)) as cluster:
@@ -243,7 +275,9 @@ SCENES: Final = (
     Scene("controller-fail-over", controller_fails_over, frozenset({"MetadataRecords"}), GUARANTEES),
     Scene("last-replica", last_replica_fails, CHANGES, GUARANTEES),
     Scene("reassignment", reassignment, CHANGES, GUARANTEES),
+    Scene("late-reassignment", late_end_of_reassignment, frozenset({"AlterPartition"}), GUARANTEES),
     Scene("deletion", deletion_of_records, frozenset({"DeleteRecords", "Fetch"}), GUARANTEES),
+    Scene("failed-deletion", failed_deletion, frozenset({"DeleteRecords"}), GUARANTEES),
     Scene("retention", retention, frozenset({"Produce"}), GUARANTEES),
     Scene("compacted-batch", compacted_batch, frozenset({"Fetch"}), GUARANTEES),
     Scene("unclean-election", unclean_election, CHANGES | {"OffsetForLeaderEpoch"}, GUARANTEES),

@@ -15,6 +15,7 @@ from logproof.checkers.simulator.scripted.under_faults import RunUnderFaults
 
 WAIT_MS: Final = 1_500
 """How long a step of a scene waits. After that, the run is healed, which demands progress within its own limits."""
+STALLED_RUNS: Final = "runs whose faults have left a partition without a leader"
 QUICK_BROKERS: Final = {
     "broker_session_timeout_ms": 100,
     "replica_lag_time_max_ms": 120,
@@ -50,6 +51,10 @@ class Scene:
             run.heal()
             result = run.cluster.result
             outcome = outcome_of_result(run.cluster, result, result.violation, examined)
+        if len(faults) > 1:
+            # Two kills may leave a partition without a leader, by right. Any share of the sequences may be like that.
+            counts = {**outcome.counts, STALLED_RUNS: result.stalled_runs}
+            outcome = replace(outcome, account=replace(result, stalled_runs=0), counts=counts)
         gaps = *outcome.not_examined, *self._find_gaps(run)
         return Played(replace(outcome, not_examined=gaps, goals=frozenset()), run.points.offers)
 

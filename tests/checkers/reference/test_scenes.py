@@ -13,7 +13,10 @@ from logproof.checkers.search.seeds import run_seeds
 from logproof.checkers.simulator.saved.file import read_run
 from logproof.checkers.simulator.scripted.under_faults import RunUnderFaults
 from logproof.checkers.verify import scenes
+from logproof.checkers.verify.catalogue import all_checks
 from logproof.checkers.verify.check import CheckOutcome
+from logproof.checkers.verify.core import is_in_quick_core
+from logproof.checkers.verify.results.main_spec_runs import count_main_spec_runs
 from logproof.checkers.verify.results.runner import Result
 from logproof.checkers.verify.results.scene_bounds import describe_scenes
 from logproof.simulator import start_cluster
@@ -113,3 +116,12 @@ def test_the_report_has_the_largest_bound_below_which_everything_has_passed():
     assert describe_scenes([small, large]).startswith("1 scene: 3 of ")
     assert describe_scenes([small, Result(default, CheckOutcome("unknown", "", "no time"))]).startswith("1 scene: 2 of")
     assert describe_scenes([Result(quick, CheckOutcome("unknown", "", "no time")), large]) == ""
+
+
+@pytest.mark.deep
+def test_the_quick_core_takes_each_action_of_the_main_specs_that_the_reference_can_take():
+    checks = [check for check in all_checks() if is_in_quick_core(check) and check.may_examine]
+    counts = count_main_spec_runs([Result(check, check.run()) for check in checks])
+    assert {action for runs in counts.values() for action in runs.actions_not_taken} == {
+        "leader_answer_with_fewer_records", "consumer_stall", "consumer_repeat_join", "coordinator_handle_late_join",
+    }  # fmt: skip
