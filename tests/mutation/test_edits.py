@@ -12,8 +12,10 @@ from pathlib import Path
 
 import pytest
 
+from logproof.checkers.reference.scenes.catalogue import SCENES
 from logproof.checkers.search.seeds import run_seed, run_seeds
 from logproof.checkers.search.watched_calls import record_calls
+from logproof.checkers.verify.scenes import search_scene
 from logproof.checkers.verify.subjects import SUBJECTS
 from tests.mutation.mutants import functions_of, install, restore, source_of
 
@@ -68,6 +70,18 @@ def first_violation(edit):
 def test_a_legal_change_passes(edit):
     violation = first_violation(edit)
     assert violation is None, violation
+
+
+@pytest.mark.deep
+@pytest.mark.parametrize("edit", EDITS["legal"], ids=lambda edit: edit["name"])
+def test_each_scene_reaches_its_end_after_a_legal_change(edit):
+    file = edit["file"].removeprefix("model/")
+    before = install(file, ast.parse(source_of(file).replace(edit["old"], edit["new"])))
+    try:
+        problems = [search_scene(name, budgets=()).problem for name in SCENES]
+    finally:
+        restore(before)
+    assert list(filter(None, problems)) == []
 
 
 @pytest.mark.deep

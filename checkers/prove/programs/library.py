@@ -161,7 +161,8 @@ def new_reversed(run: Run, values: Value, /) -> Value:
     items = items_of(values)
     at = None if items.at is None or items.length is None else partial(from_the_end, items.at, items.length)
     reads = items.reads if isinstance(values, Items) else (values,)
-    return replace(items, at=at, length=at and items.length, is_range=False, is_view=False, reads=reads)
+    length = None if at is None else items.length
+    return replace(items, at=at, length=length, is_range=False, is_view=False, reads=reads)
 
 
 def from_the_end(at: Callable[[Term], Term], length: Term, index: Term) -> Term:
@@ -424,6 +425,12 @@ SEQUENCE_METHODS: Final[Mapping[str, Callable[..., Value]]] = {
     "remove": remove,
     "reverse": lambda values: values.change(values.content),
 }
+SET_METHODS: Final[Mapping[str, Callable[..., Value]]] = {
+    "add": add,
+    "copy": copy_of,
+    "discard": discard,
+    "remove": remove,
+}
 METHODS: Final[Mapping[type, Mapping[str, Callable[..., Value]]]] = {
     list: {
         **SEQUENCE_METHODS,
@@ -435,7 +442,7 @@ METHODS: Final[Mapping[type, Mapping[str, Callable[..., Value]]]] = {
         "pop": lambda values: pop(values, terms.MINUS_ONE),
         "popleft": lambda values: pop(values, ZERO),
     },
-    set: {"add": add, "copy": copy_of, "discard": discard, "remove": remove},
+    set: SET_METHODS,
 }
 DICT_METHODS: Final[Mapping[str, Callable[..., Value]]] = {
     "get": get,

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 from functools import partial
-from typing import Final, get_args
+from typing import Any, Final, get_args
 
 from logproof.checkers.reference.scenes.scene import QUICK_BROKERS, Scene
 from logproof.checkers.simulator.actions import Coordinator
@@ -140,7 +140,7 @@ def static_restart(protocol: GroupProtocol) -> None:
 
 def missed_generation(protocol: GroupProtocol) -> None:
     """A static member is cut off during a rebalance. It stays in the group, and comes back in an old generation."""
-    timeouts = {"session_timeout_ms": 160, "max_poll_interval_ms": 40}
+    timeouts: dict[str, Any] = {"session_timeout_ms": 160, "max_poll_interval_ms": 40}
     with start_group(protocol, members=2, late_members=1, instance_ids=(0, 1), **timeouts) as cluster:
         absent, newcomer = cluster.members
         with cluster.without_faults():
@@ -169,7 +169,7 @@ def fail_over(protocol: GroupProtocol) -> None:
 
 def removal_of_offsets(protocol: GroupProtocol) -> None:
     """The offsets of an empty group expire, and an operator sets and deletes later ones."""
-    retention = {"offsets_retention_ms": 60, "offsets_retention_check_interval_ms": 20}
+    retention: dict[str, Any] = {"offsets_retention_ms": 60, "offsets_retention_check_interval_ms": 20}
     with start_group(protocol, members=2, late_members=1, **retention) as cluster:
         first, second = cluster.members
         with cluster.without_faults():

@@ -101,7 +101,9 @@ def fetch_of_follower(run: Run, event: brokers.ServeFetch | brokers.TakeResponse
 def change_of_isr(run: Run, event: brokers.AlterPartition) -> Packet | None:
     partition = run.cluster.partitions.get(event.partition)
     request = None if partition is None else partition.pending_request(event.leader)
-    return request and Packet(ALTER_PARTITION, event.leader, event.controller, request, partition=event.partition)
+    if request is None:
+        return None
+    return Packet(ALTER_PARTITION, event.leader, event.controller, request, partition=event.partition)
 
 
 def refusal_of_isr(run: Run, event: brokers.TakeRefusal) -> Packet:
@@ -152,12 +154,14 @@ def fetch_of_controller(run: Run, event: controllers.HandleFetch | controllers.T
 
 def request_for_vote(run: Run, event: controllers.HandleVote) -> Packet | None:
     ballot = quorum_of(run).ballots.get(event.candidate)
-    return ballot and Packet(VOTE, event.candidate, event.node, ballot.request)
+    return None if ballot is None else Packet(VOTE, event.candidate, event.node, ballot.request)
 
 
 def vote(run: Run, event: controllers.TakeVote) -> Packet | None:
     ballot = quorum_of(run).ballots.get(event.node)
-    return ballot and Packet(VOTE, event.voter, event.node, ballot.votes.get(event.voter), is_response=True)
+    if ballot is None:
+        return None
+    return Packet(VOTE, event.voter, event.node, ballot.votes.get(event.voter), is_response=True)
 
 
 def news_of_epoch(run: Run, event: controllers.LearnLeader | controllers.HearResignation) -> Packet:
