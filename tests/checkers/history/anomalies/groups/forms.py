@@ -83,7 +83,7 @@ def record(run, form, folder):
         paths[name].write_text("".join((line if isinstance(line, str) else json.dumps(line)) + "\n" for line in lines))
     options = {"partial": form.is_partial}
     if form.is_tool:
-        options["group"] = {str(paths[name]): GROUP for name in MEMBERS}
+        options["group"] = {str(paths[name]): GROUP for name in MEMBERS if name in paths}
     if form.is_declared:
         has_processing = form.processing != "none" and not form.is_tool
         options["complete"] = "sends,seeks,pauses,rebalances" + (",processing" if has_processing else "")

@@ -1,5 +1,7 @@
 """The form in which a run is recorded hides no fault, and makes none up."""
 
+from dataclasses import replace
+from itertools import pairwise
 from random import Random  # noqa: TID251 - always with a seed
 
 import pytest
@@ -66,3 +68,24 @@ def test_many_forms_of_a_run(planted, tmp_path):
 def test_one_file_with_all_declarations_is_violated(planted, tmp_path):
     recording = record(generate(0, planted), Form(), tmp_path)
     assert check_history(recording.paths, **recording.options).verdict == "violated"
+
+
+@pytest.mark.parametrize("seeds", [range(8), pytest.param(range(8, 300), marks=pytest.mark.deep)], ids=["few", "many"])
+def test_each_part_of_a_legal_run_holds(seeds, tmp_path):
+    """The recording begins and ends amid the run, at the first send of a round."""
+    violated = {}
+    for seed in seeds:
+        chance = Random(seed)  # noqa: S311 - a seeded test
+        run = generate(seed, chance.choice([None, None, *HABITS]))
+        pairs = enumerate(pairwise(run.steps), 1)
+        rounds = [number for number, (one, other) in pairs if other.action == "send" != one.action]
+        first, last = sorted(chance.sample([0, *rounds, len(run.steps)], 2))
+        form = replace(draw_form(chance), is_partial=True)
+        if can_record(run, form) and (last - first) > 10:
+            recording = record(replace(run, steps=run.steps[first:last]), form, tmp_path)
+            result = check_history(recording.paths, **recording.options, ends_early=True)
+            # A pause of a process that never polls is an operation that no model covers.
+            gaps = [gap for gap in result.scope_of_verdict.gaps if "pause (1), resume (1)" not in gap.reason]
+            if result.verdict == "violated" or gaps:
+                violated[seed] = form, result.forbidden, result.scope_of_verdict.gaps
+    assert not violated, "\n".join(map(str, violated.items()))
