@@ -68,37 +68,38 @@ class Finding(NamedTuple):
     follows_delay: bool = False
 
 
-def find_violation(create: Callable[[Harness], Driver], harness: Harness, steps: Sized) -> Finding | None:
-    """Run a driver. After a violation of timing or progress it goes on, and a later violation of safety comes first."""
+def find_violations(create: Callable[[Harness], Driver], harness: Harness, steps: Sized) -> list[Finding]:
+    """Run a driver, also beyond a violation of timing or progress. Returns the harm, and then the first such delay."""
     delays = list[Finding]()
     try:
         with going_on_after_delays(lambda violation: delays.append(Finding(violation, len(steps)))):
             take_steps(create, harness)
     except PropertyViolated as error:
         if not (delays and error.violation.is_about_progress):
-            return Finding(error.violation, len(steps), follows_delay=bool(delays))
+            return [Finding(error.violation, len(steps), follows_delay=bool(delays)), *delays[:1]]
     except (AssertionError, AttributeError, LookupError, TypeError, ValueError):
         if not delays:  # otherwise the driver has relied on what the violated rule demands
             raise
-    return delays[0] if delays else None
+    return delays[:1]
 
 
 def run_driver(create: Callable[[Harness], Driver], choices: Choices, bug: str | None) -> Outcome:
     steps: list[object] = []
     harness = Harness(choices, bug, steps.append, may_be_wide=True)
     with count_examined() as examined:
-        finding = find_violation(create, harness, steps)
-    if finding is None:
-        return Outcome(None, examined, sizes=harness.scale.sizes)
-    failed = FailedDriver(create, choices.record, bug, steps[: finding.steps], finding.follows_delay)
-    return Outcome(
-        finding.violation,
-        examined,
-        size=finding.steps,
-        story=failed.build_story,
-        repeat=failed.repeat,
-        retrace=failed.retrace,
-    )
+        findings = find_violations(create, harness, steps)
+
+    def outcome_of(finding: Finding) -> Outcome:
+        failed = FailedDriver(create, choices.record, bug, steps[: finding.steps], finding.follows_delay)
+        return Outcome(
+            finding.violation,
+            size=finding.steps,
+            story=failed.build_story,
+            repeat=failed.repeat,
+            retrace=failed.retrace,
+        )
+
+    return Outcome(None, examined, sizes=harness.scale.sizes).with_violations(list(map(outcome_of, findings)))
 
 
 @dataclass(frozen=True, slots=True)

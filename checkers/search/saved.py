@@ -55,8 +55,13 @@ class SavedChoices:
         return "the fuzzer is the same, so the violation is gone from this run"
 
     def replay(self, fuzzer: Subject) -> Outcome:
-        """Repeat the run. If the code under test has changed, it follows the choices as far as they fit."""
-        return fuzzer.run(choices_from_script(self.script))
+        """Repeat the run. If the code under test has changed, it follows the choices as far as they fit.
+
+        Of several violations, the outcome has that of the saved property.
+        """
+        outcome = fuzzer.run(choices_from_script(self.script))
+        same = (one for one in (outcome, *outcome.further) if one.violation and one.violation.property == self.broken)
+        return next(same, outcome)
 
 
 def save(fuzzer: Subject, failure: FailingRun, path: Path) -> None:

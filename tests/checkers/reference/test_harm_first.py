@@ -1,5 +1,7 @@
 """A report names the harm: a run goes on after a rule on timing, and its story has no raw bytes."""
 
+from functools import partial
+
 import pytest
 
 from logproof.checkers.environment.choices import choices_from_seed
@@ -8,6 +10,7 @@ from logproof.checkers.reference.harness import run_driver
 from logproof.checkers.results.batch_bytes import without_batch_bytes
 from logproof.checkers.results.violation import Property
 from logproof.checkers.search.report import report_failure
+from logproof.checkers.search.saved import SavedChoices
 from logproof.checkers.search.seeds import run_seeds, run_seeds_to_harm
 from logproof.checkers.search.subject import Outcome, Subject
 from logproof.model.cluster.replica import Replica
@@ -46,6 +49,12 @@ def test_a_driver_goes_on_to_the_harm(rules, reported, steps):
     outcome = run_driver(driver_that_breaks(*rules), choices_from_seed(0), bug=None)
     assert (outcome.violation.property, outcome.size) == (reported, steps)
     assert outcome.story()[0].startswith(f"{steps} step")
+
+
+def test_a_saved_run_that_was_only_late_still_replays_although_it_goes_on_to_harm():
+    subject = Subject("toy", partial(run_driver, driver_that_breaks(IN_TIME, SAFE), bug=None))
+    saved = SavedChoices(fuzzer=None, options=None, broken="in_time", script={}, story=(), fuzzer_version="")
+    assert saved.replay(subject).violation.property == "in_time"
 
 
 def test_a_cluster_goes_on_to_the_harm():

@@ -270,7 +270,9 @@ def patience_ms(system: System, pending: Violation) -> int:
         return owner_limit_ms(system) + interval_ms
     brokers_ms = leader_limit_ms(system) + 2 * system.cluster.replica_lag_time_max_ms
     if pending.property == SENDS_HAVE_AN_OUTCOME.name:
-        return brokers_ms + max(producer.delivery_timeout_ms for producer in system.producers)
+        return brokers_ms + max(
+            one.linger_ms + 2 * (one.request_timeout_ms + one.retry_backoff_max_ms) for one in system.producers
+        )
     if pending.property == CONSUMERS_REACH_THE_LOG_END.name:
-        return brokers_ms + max(one.request_timeout_ms + one.metadata_max_age_ms for one in system.consumers)
+        return brokers_ms + max(2 * (one.request_timeout_ms + one.fetch_max_wait_ms) for one in system.consumers)
     return brokers_ms
