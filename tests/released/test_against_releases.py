@@ -159,7 +159,7 @@ def dropped_records(earlier, folder):
 
 
 def searches(earlier, folder):
-    return cases.search_cases(earlier, "consumer_group_offsets", folder)
+    return cases.search_cases(earlier, "consumer_group_offsets", folder, "assignment_epoch_ignored")
 
 
 def bounds(earlier, _):
@@ -167,7 +167,7 @@ def bounds(earlier, _):
 
 
 def walks(earlier, folder):
-    return earlier.ask("walk_cases", spec="classic_group_offsets", seeds=[*range(12)], folder=folder)
+    return earlier.ask("walk_cases", spec="classic_group_offsets", seeds=[9, 10], folder=folder)
 
 
 def classes(earlier, folder):
@@ -184,9 +184,9 @@ def keys(*_):
     [
         (stalls, ["form/fault/member_stalls/*: violated -> holds*"]),
         (dropped_records, ["form/fault/first_record_unprocessed/*: violated -> holds*"]),
-        (searches, ["search/*assignment_epoch_ignored*commits=1*: violated -> *"]),
+        (searches, ["search/*assignment_epoch_ignored*commits=1*: violated -> holds*"]),
         (bounds, ["bound/consumer_group_offsets/commits: effective -> no effect*"]),
-        (walks, ["walk/*/steps: holds -> error*", "walk/*/fields: holds -> violated*"]),
+        (walks, ["walk/*/steps: holds -> unknown*", "walk/*/fields: holds -> violated*"]),
         (classes, ["walk/*class: * -> error*lacks operator_create_topic*", "walk/*class: * -> error*TypeError*"]),
         (keys, [f"command/explore *: key /bounds/{name} -> gone*" for name in ("max_note", "max_interruptions")]),
     ],

@@ -38,10 +38,12 @@ def counterexample_cases(release, files, folder):
     return [case for file in files for case in release.ask("counterexample_cases", file=file, folder=folder)]
 
 
-def search_cases(release, spec, folder):
-    """Searches with each bug at several bounds, and the counterexamples that they find."""
+def search_cases(release, spec, folder, bug=None):
+    """Searches with one bug or each bug at several bounds, and the counterexamples that they find."""
     cases = []
     for number, options in enumerate(release.ask("searches", spec=spec)):
+        if bug is not None and bug not in options:
+            continue
         file = folder / f"found-{number}.json"
         command = ["explore", spec, *options, "--jobs=1"]
         code, _, _ = release.ask("run", command=[*command, f"--max-states={STATES_MAX}", f"--save={file}"])

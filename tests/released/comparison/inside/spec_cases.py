@@ -1,6 +1,7 @@
 """The cases that a release generates for one of its included specs."""
 
 import json
+from ast import literal_eval
 from pathlib import Path
 
 import classes
@@ -84,6 +85,22 @@ def class_case(name, instance, initial, actions, *, declares_bug):
     }
 
 
+def case_of_first_calls(name, instance):
+    """A class with the actions that are possible at first. It shows one field, so that only its calls matter."""
+    initial = next(instance.initial_states())
+    actions = list(dict.fromkeys(step.action for step, _ in instance.steps(initial)))
+    case = class_case(name, instance, initial, actions, declares_bug=True)
+    case["table"]["fields"] = [repr(first_field(literal_eval(fields))) for fields in case["table"]["fields"]]
+    return case
+
+
+def first_field(value):
+    if not isinstance(value, dict):
+        return value
+    name = next(iter(value))
+    return {name: first_field(value[name])}
+
+
 def has_own_actions(instance):
     """A class in step can declare ablations, but no variant with other actions."""
     return not instance.variant.replaces and not instance.variant.adds
@@ -120,6 +137,7 @@ def walk_cases(spec, seeds, folder):
             cases.append(trace_case(f"{name}/{refused.action.name}", instance, [*beginning, refused], folder, options))
         if seed == 0:
             cases.append(class_case(f"{name}/whole class", instance, steps[0].after, None, declares_bug=True))
+            cases.append(case_of_first_calls(f"{name}/terse class", instance))
     return cases
 
 
@@ -159,15 +177,20 @@ def counterexample_cases(file, folder):
 
 
 def searches(spec):
-    """The options of `explore` for each bug, at all bounds at which any spec expects a bug of that name to be found."""
+    """The options of `explore` for each bug, at the bounds at which any spec expects a bug of that name to be found.
+
+    Each search also runs with 0 for the other bounds that allow it, so that only the named bounds can find the bug.
+    """
     loaded = find_spec(spec)
     known = {bound.name for bound in loaded.bounds}
     expected = [(name, variant.expects) for other in NAMES for name, variant in variants(find_spec(other)).items()]
+    zeros = {bound.name: 0 for bound in loaded.bounds if bound.low == 0 < bound.default}
     options = [[]]
     for bug in variants(loaded):
         of_bug = (expect.bounds for name, expects in expected if name == bug for expect in expects)
-        options += (["--bug", bug, *bound_options(bounds)] for bounds in of_bug if bounds.keys() <= known)
-    return [list(words) for words in dict.fromkeys(map(tuple, options))]
+        for bounds in (bounds for bounds in of_bug if bounds.keys() <= known):
+            options += (["--bug", bug, *bound_options(values)] for values in (bounds, {**zeros, **bounds}))
+    return list({frozenset(words): words for words in options}.values())
 
 
 GENERATORS = spec_names, walk_cases, bug_count, bound_cases, counterexample_cases, searches
