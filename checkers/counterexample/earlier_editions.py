@@ -20,6 +20,7 @@ from logproof.checkers.results.verdict import UserError
 from logproof.specs.language import Record, Spec, SpecError
 from logproof.specs.language.changes import ChangesSince
 from logproof.specs.language.editions import Edition, current_bounds, editions_of
+from logproof.specs.language.encoding import Words
 from logproof.specs.language.instance import BoundAction, Instance
 
 T = TypeVar("T")
@@ -126,7 +127,7 @@ class Retaking:
         if not pending:
             return Attempt(self.recorded)
         best = pending[0]
-        seen = set()
+        seen: set[tuple[int, Words]] = set()
         while pending and best.matched < len(self.steps) and len(seen) < STATES_MAX:
             for reached in self._successors(pending.popleft()):
                 key = reached.matched, self.instance.encode(reached.state)

@@ -136,8 +136,11 @@ class Reads:
         environment.__iter__ = self._watched(environment.__iter__, lambda _: self._note_variable(None))
         self._first_folder = os.getcwd()  # noqa: PTH109 - paths are texts here
         notes: dict[str, Callable[..., None]] = {
-            **dict.fromkeys(("stat", "lstat", "access"), self._note_status),
-            **dict.fromkeys(("getcwd", "getcwdb"), self._note_working_folder),
+            "stat": self._note_status,
+            "lstat": self._note_status,
+            "access": self._note_status,
+            "getcwd": self._note_working_folder,
+            "getcwdb": self._note_working_folder,
             "readlink": self._note_link,
         }
         for name, note in notes.items():

@@ -87,8 +87,8 @@ def add_earlier_names(vocabulary: dict[str, Signature], changes: ChangesSince) -
     for action, renames in changes.renamed_parameters.items():
         if signature := vocabulary.get(action):
             signature.old_parameters |= known_renames(renames, signature.kinds)
-    for action, earlier in changes.changed_actions:
-        if signature := vocabulary.get(action.__name__):
+    for _, earlier in changes.changed_actions:
+        if signature := vocabulary.get(earlier.__name__):
             for name, domain in getattr(earlier, "domains", {}).items():
                 signature.kinds.setdefault(name, kind_of(domain))
     for old, new in known_renames(changes.renamed_actions, vocabulary).items():
