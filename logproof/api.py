@@ -30,6 +30,7 @@ from logproof.checkers.history.reading.recordings import ReadOptions, Recordings
 from logproof.checkers.host.files.atomic_write import refuse_unwritable
 from logproof.checkers.host.files.decompress import UNPACKED_BYTES_MAX
 from logproof.checkers.host.load_spec import instantiate, load_spec
+from logproof.checkers.prove.locality import require_locality
 from logproof.checkers.results.verdict import UserError, Violated
 from logproof.specs.catalogue import NAMES, find_spec
 from logproof.specs.language import Spec
@@ -90,7 +91,9 @@ def explore(
     if options.properties is not None:
         known = properties(instance.spec)
         options = replace(options, properties=tuple(current_property(name, known) for name in options.properties))
+    notes = require_locality(instance.spec)
     result = exploring.explore(instance, options)
+    result = replace(result, notes=(*result.notes, *notes))
     if save_to is not None and isinstance(result.verdict, Violated):
         save(from_violation(instance, result.verdict, subject), Path(save_to))
     return result

@@ -35,6 +35,7 @@ from logproof.checkers.prove.every_size.small_sizes import is_overflow, small_pr
 from logproof.checkers.prove.induction.bounded import SafetyProperties
 from logproof.checkers.prove.induction.counterexample import Disagreement
 from logproof.checkers.prove.induction.induction import INITIAL, RANGES, SAFETY
+from logproof.checkers.prove.locality import require_locality
 from logproof.checkers.prove.logic.solving import QUICK, THOROUGH, USUAL, Effort, Solver
 from logproof.checkers.prove.mining.clauses import Clauses
 from logproof.checkers.prove.mining.houdini import Houdini
@@ -144,6 +145,7 @@ def prove_spec(
     The bounds in `fixed` keep the values of the instance. A higher `solver_effort` lets Z3 work longer on each query.
     The hypotheses that a search finds for an obligation are added to `hypotheses_file`, and are tried first next time.
     """
+    require_locality(instance.spec)
     stored = {} if hypotheses_file is None else read_hypotheses(hypotheses_file)
     spec = instance.spec
     fixed = dict.fromkeys((*fixed, *(bound.name for bound in instance.spec.bounds if bound.premises)))

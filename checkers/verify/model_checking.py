@@ -20,6 +20,7 @@ from logproof.checkers.explore.explore import explore
 from logproof.checkers.explore.liveness.liveness import check_liveness
 from logproof.checkers.explore.options import Exploration, SearchOptions
 from logproof.checkers.host.cache_key.code import PACKAGE, folders
+from logproof.checkers.prove.locality import require_locality
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.verdict import Holds, Unknown, UserError, Verdict, Violated, worst_verdict
 from logproof.checkers.verify.check import CheckOutcome, Evidence, GuaranteeCheck
@@ -170,6 +171,7 @@ def compiled_group(instance: Instance) -> str:
 def explore_fixed(spec: str, **bounds: int) -> CheckOutcome:
     """Explore the fixed version of a spec, at its default bounds but for those that are given."""
     instance = at(find_spec(spec), **bounds)
+    require_locality(instance.spec)
     result = explore(instance, SearchOptions(properties=safety_properties(instance.spec), workers=1))
     return outcome_of(instance, result, problem_of(result.verdict))
 

@@ -19,6 +19,7 @@ from logproof.checkers.explore.search.breadth_first import CHUNKS_PER_ROUND
 from logproof.checkers.explore.search.memory import peak_rss_bytes
 from logproof.checkers.host.load_spec import describe_ablations, further_ablations
 from logproof.checkers.host.platforms import processors
+from logproof.checkers.prove.locality import require_locality
 from logproof.checkers.results.printable import printable
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.verdict import Unknown, UserError, Verdict, Violated, worst_verdict
@@ -85,6 +86,7 @@ def run(arguments: Namespace) -> int:
 
         export.writer_of(arguments.graph)  # refuses an unknown format before the search
     instance = unchecked_instance_of(arguments)  # a search checks the code, and caches the result
+    notes_on_nodes = require_locality(instance.spec)
     show, stop = progress_line() if shows_text(arguments) else (None, lambda: None)
     # The last of these gives the result so far. The search appends its own when it starts.
     snapshots: list[Callable[[Verdict], Exploration]] = [partial(nothing_explored, instance)]
@@ -99,6 +101,7 @@ def run(arguments: Namespace) -> int:
         result = run_search(arguments, instance, options)
     finally:
         stop()
+    result = replace(result, notes=(*result.notes, *notes_on_nodes))
     for option, declared in {"liveness": instance.spec.liveness, "refine": instance.spec.refines}.items():
         if getattr(arguments, option) and not declared:
             result = replace(result, notes=(*result.notes, f"--{option} checks nothing: the spec declares none"))

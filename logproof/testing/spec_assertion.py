@@ -14,6 +14,7 @@ from logproof.checkers.explore.explore import explore
 from logproof.checkers.explore.liveness.liveness import check_liveness
 from logproof.checkers.explore.options import Exploration, SearchOptions
 from logproof.checkers.host.load_spec import further_ablations
+from logproof.checkers.prove.locality import require_locality
 from logproof.checkers.results.verdict import Unknown, Violated, worst_verdict
 from logproof.reports.counterexample import draw
 from logproof.specs.language import Spec
@@ -55,6 +56,7 @@ def assert_holds(
     """
     __tracebackhide__ = True
     instance = instance_of(spec, variant, ablations, bounds)
+    require_locality(instance.spec)
     result = explore_everything(instance, options or SearchOptions())
     if isinstance(result.verdict, Violated):
         drawing = draw(instance, result.verdict, message_look())

@@ -100,6 +100,7 @@ from logproof.specs.language.fields import (
     SeqOf,
     SetOf,
 )
+from logproof.specs.language.nodes import Node, Nodes
 from logproof.specs.language.operators import (
     add,
     append,
@@ -152,6 +153,8 @@ __all__ = [
     "Items",
     "Maybe",
     "Nested",
+    "Node",
+    "Nodes",
     "OneOf",
     "Operand",
     "OutOfRange",

@@ -16,6 +16,7 @@ from logproof.specs.language.constants import Ablation, Bound, Expect, Operand, 
 from logproof.specs.language.elements import element_domains
 from logproof.specs.language.factory_names import name_apart
 from logproof.specs.language.fields import Array, Bool, Id, Int, Maybe, Record, SetOf
+from logproof.specs.language.nodes import Nodes
 from logproof.specs.language.used_constants import UsedConstants
 from logproof.specs.language.views import View
 
@@ -222,6 +223,8 @@ class Spec:
     """What the picture of a counterexample shows of a state. Without it, the page has only the changed fields."""
     changes: tuple[ChangesSince, ...] = field(default=(), kw_only=True)
     """How an included spec has changed since earlier releases, the newest first."""
+    nodes: Nodes | None = field(default=None, kw_only=True)
+    """Who takes each action. `explore` and `prove` then refuse an action that uses what its node can't know."""
 
     def __post_init__(self) -> None:
         """Check the arguments, and give functions of the same factory different names."""
@@ -243,6 +246,8 @@ class Spec:
         single = {"name": TEXT, "doc": TEXT, "state": STATE, "initial": FUNCTION}
         if self.view is not None:
             single["view"] = FUNCTION
+        if self.nodes is not None:
+            single["nodes"] = instance_of(Nodes, "a Nodes(...)")
         functions = dict.fromkeys(("actions", "invariants", "step_properties", "reachable", "constraints"), FUNCTION)
         parts = {
             "liveness": instance_of(Eventually, "an Eventually(...)"),

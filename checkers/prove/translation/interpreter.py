@@ -21,11 +21,12 @@ from logproof.specs import language
 class Interpreter:
     """One run of an action or a predicate, with all the functions that it calls."""
 
-    def __init__(self, sizes: Sizes, ablations: Collection[str]) -> None:
-        """`ablations` are the names of those that are switched on."""
+    def __init__(self, sizes: Sizes, ablations: Collection[str], skipped: Collection[object] = ()) -> None:
+        """`ablations` are the names of those that are switched on. A call of a function in `skipped` does nothing."""
         self.sizes = sizes
         self.memory = Memory()
         self._ablations = ablations
+        self._skipped = skipped
         self._running: list[FunctionType] = []
 
     def constant(self, value: object) -> Value:
@@ -43,6 +44,8 @@ class Interpreter:
         return Constant(value)
 
     def call(self, function: FunctionType, arguments: Sequence[Value], keywords: Names) -> Value:
+        if function in self._skipped:
+            return None
         source = source_of(function, [*(None for _ in arguments), *keywords])
         return self._run(source, [*arguments, *keywords.values()])
 

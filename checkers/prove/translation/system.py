@@ -111,8 +111,18 @@ class Step:
 class System:
     """The formulas of a spec in a variant. Raises Unsupported for code that can't be translated."""
 
-    def __init__(self, instance: Instance, fixed: Collection[str] = (), unlimited: Collection[str] = ()) -> None:
-        """Only the bounds in `fixed` keep the values of the instance. See `Sizes` for `unlimited`."""
+    def __init__(
+        self,
+        instance: Instance,
+        fixed: Collection[str] = (),
+        unlimited: Collection[str] = (),
+        skipped: Collection[Function] = (),
+    ) -> None:
+        """Only the bounds in `fixed` keep the values of the instance. See `Sizes` for `unlimited`.
+
+        The calls of the functions in `skipped` are left out, so the formulas are then no basis for a proof.
+        """
+        self.skipped = skipped
         self.instance = instance
         self.fixed = fixed
         self.sizes = Sizes(instance.spec, {name: instance.bounds[name] for name in fixed}, unlimited)
@@ -122,7 +132,7 @@ class System:
         self._predicates: dict[Function, Predicate] = {}
 
     def _interpreter(self) -> Interpreter:
-        return Interpreter(self.sizes, self.instance.active_ablations)
+        return Interpreter(self.sizes, self.instance.active_ablations, self.skipped)
 
     @cached_property
     def in_range(self) -> tuple[Term, ...]:

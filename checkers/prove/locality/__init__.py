@@ -1,0 +1,17 @@
+"""Checks that each action of a spec uses only what its node can know. Begin with `check`."""
+
+from __future__ import annotations
+
+from logproof.specs.language import Spec
+
+
+def require_locality(spec: Spec) -> tuple[str, ...]:
+    """Raise SpecError if an action uses more than its node can know. Returns a note on what was checked.
+
+    A spec that declares no nodes passes, without a note. The bugs of a spec are not checked.
+    """
+    if spec.nodes is None:
+        return ()
+    from logproof.checkers.prove.locality.check import check_nodes  # noqa: PLC0415 - most searches need no prover
+
+    return (check_nodes(spec, spec.nodes),)
