@@ -5,6 +5,7 @@ from __future__ import annotations
 import argparse
 import gc
 import os
+import zlib
 from contextlib import suppress
 from dataclasses import is_dataclass
 from pathlib import Path
@@ -22,6 +23,7 @@ SELECTIONS = ("keyword", "lf", "trace", "bug", "benchmark_only", "start", "boots
 """Options that select a few tests, or tests that need the machine for themselves."""
 TESTING = Path(__file__).with_name("testing")
 BENCHMARKS = Path(__file__).with_name("benchmarks")
+TESTS_PER_DOT = 25
 CASE_NAME_MAX = 60
 """How many characters of a value are part of the name of a test."""
 
@@ -93,12 +95,30 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
                 chosen.add(test)
 
 
-@pytest.hookimpl(wrapper=True)
+@pytest.hookimpl(wrapper=True, tryfirst=True)
 def pytest_runtest_makereport(item: pytest.Item):
-    """Drop the notes for users from the tests whose toy systems are incomplete on purpose."""
+    """Drop the notes for users from the tests whose toy systems are incomplete on purpose.
+
+    A test that must fail, such as an example with a planted bug, has passed if it has.
+    """
     if item.get_closest_marker("ignores_notes"):
         take_notes()
-    return (yield)
+    report = yield
+    must_fail = any(marker.kwargs.get("strict") for marker in item.iter_markers("xfail"))
+    if must_fail and report.skipped and hasattr(report, "wasxfail"):
+        del report.wasxfail
+        report.outcome = "passed"
+        report.longrepr = None
+    return report
+
+
+def pytest_report_teststatus(report: pytest.TestReport, config: pytest.Config) -> tuple[str, str, str] | None:
+    """In a run of all tests, one dot stands for many that have passed."""
+    is_whole = config.args_source is pytest.Config.ArgsSource.TESTPATHS
+    if not (is_whole and report.passed and report.when == "call") or config.option.verbose > 0:
+        return None
+    has_dot = zlib.crc32(report.nodeid.encode()) % TESTS_PER_DOT == 0
+    return "passed", "." if has_dot else "", "PASSED"
 
 
 def pytest_collection_finish() -> None:

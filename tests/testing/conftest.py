@@ -18,6 +18,7 @@ def pytest_collection_modifyitems(items: Iterable[pytest.Item]) -> None:
     """Expect the tests of the project to fail."""
     for item in items:
         if item.path.parent == PROJECT:
+            item.add_marker(pytest.mark.ignores_notes)
             item.add_marker(
                 pytest.mark.xfail(raises=AssertionError, strict=True, reason="the example of `init` has a planted bug")
             )

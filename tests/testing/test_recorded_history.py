@@ -33,6 +33,7 @@ def lines(history: RecordedHistory) -> list[list[object]]:
     return [[e["process"], e["type"], e["f"], e["value"], *list(e.values())[6:]] for e in events]
 
 
+@pytest.mark.ignores_notes
 def test_calls_are_recorded_in_the_format_of_histories(history: RecordedHistory) -> None:
     with history.call("send", "orders", 7) as call:
         call.ok(0)
@@ -87,6 +88,7 @@ def test_each_thread_and_each_task_is_a_client(history: RecordedHistory) -> None
     assert {event[0] for event in lines(history)} == {"client-0", "client-1", "client-2", "client-3"}
 
 
+@pytest.mark.ignores_notes
 def test_after_an_unknown_outcome_the_client_is_a_new_one_and_the_call_may_take_effect_later(
     history: RecordedHistory,
 ) -> None:
@@ -173,6 +175,7 @@ def test_only_the_part_before_an_unknown_call_is_checked_which_is_no_pass(histor
         history.assert_no("duplicate")
 
 
+@pytest.mark.ignores_notes
 def test_operations_without_success_are_no_pass(history: RecordedHistory) -> None:
     with history.call("write", 1) as call:
         call.fail("read-only")
