@@ -7,7 +7,20 @@ import pytest
 from tests.test_source_rules import ROOT, sources
 
 pytestmark = pytest.mark.slow  # like the linters
-TAKE_ANY_NUMBER = {"zip", "pack", "pack_into", "And", "Or", "max", "min", "partial", "chain", "product"}
+TAKE_ANY_NUMBER = {
+    "zip",
+    "pack",
+    "pack_into",
+    "And",
+    "Or",
+    "max",
+    "min",
+    "partial",
+    "chain",
+    "product",
+    "upholds",
+    "_guarantee",
+}
 
 
 def is_text_or_list(node):
@@ -92,23 +105,12 @@ EXAMPLES = {
     names_a_variable_it: "[it.name for it in topics]",
     has_three_assignments_in_one: "a, b, c = 1, 2, 3",
     has_a_docstring_that_needs_another: "def read(): 'The same for a file.'",
-}
-EXAMPLES_OUTSIDE_SPECS = {
     has_unrelated_assignments_in_one: "low, high = 0, len(log)",
     chains_assignments: "batch = batches[offset] = read()",
     loops_over_a_generator_expression: "for header in (batch.header for batch in log): pass",
     nests_conditional_expressions: "1 if leads else 2 if follows else 3",
     passes_six_unnamed_values: "Member(number, None, 0, 0, (), False)",
 }
-"""The included specs may have these, since a change of their code voids the checkpoints of users."""
-
-
-def sources_outside_specs():
-    return {
-        path: nodes
-        for path, nodes in sources().items()
-        if not path.startswith("specs/") or path.startswith("specs/language/")
-    }
 
 
 def places_of(is_trick, modules):
@@ -128,12 +130,6 @@ def packed_statements(text):
 def test_no_source(is_trick):
     assert any(map(is_trick, ast.walk(ast.parse(EXAMPLES[is_trick]))))
     assert places_of(is_trick, sources()) == []
-
-
-@pytest.mark.parametrize("is_trick", EXAMPLES_OUTSIDE_SPECS)
-def test_no_source_outside_the_specs(is_trick):
-    assert any(map(is_trick, ast.walk(ast.parse(EXAMPLES_OUTSIDE_SPECS[is_trick]))))
-    assert places_of(is_trick, sources_outside_specs()) == []
 
 
 def test_only_the_tables_of_a_module_are_packed():

@@ -20,8 +20,10 @@ from logproof.specs.language import NONE, Array, Bool, Id, Int, Maybe, Record, S
 
 REPLICAS = bound("replicas", 3, low=1, high=7, doc="brokers that may lead the partition")
 OFFSETS = bound("offsets", 2, low=1, high=100_000, doc="records of the partition")
-REPLICA, OFFSET = Id("replica", REPLICAS), Int(0, OFFSETS)
-NUMBER = TIME = Int(0, 1 << 30)
+REPLICA = Id("replica", REPLICAS)
+OFFSET = Int(0, OFFSETS)
+NUMBER = Int(0, 1 << 30)
+TIME = NUMBER
 
 AVAILABLE: Final = 0
 """The record can be acquired. Each record before the start offset also has this state."""

@@ -245,7 +245,8 @@ def end_transaction(c: Coordinator, producer_id: int, epoch: int, state: int) ->
         is_retry = c.version == 2 and m.state >= COMPLETE_COMMIT and is_previous(m, producer_id, epoch)
         if is_retry:
             # A retry that asks for the other outcome is fenced: a timeout may have aborted its transaction.
-            return OK if is_done else INVALID if LATE_COMMIT_IS_INVALID else FENCED
+            error = INVALID if LATE_COMMIT_IS_INVALID else FENCED
+            return OK if is_done else error
         return refusal(m, producer_id)
     if m.state == ONGOING or (c.version == 2 and state == PREPARE_ABORT):
         decide(c, state, False)

@@ -18,8 +18,10 @@ from logproof.specs.language import NONE, Array, Bool, Int, Maybe, Record, Spec,
 PARTITIONS = bound("partitions", 2, low=1, high=60, doc="partitions that the producer writes to")
 IN_FLIGHT: Final = 5
 SEQUENCES: Final = 1 << 31
-PARTITION, INDEX = Int(0, PARTITIONS - 1), Int(0, IN_FLIGHT - 1)
-SEQUENCE, EPOCH = Int(0, SEQUENCES - 1), Int(0, 32_767)
+PARTITION = Int(0, PARTITIONS - 1)
+INDEX = Int(0, IN_FLIGHT - 1)
+SEQUENCE = Int(0, SEQUENCES - 1)
+EPOCH = Int(0, 32_767)
 PRODUCER_ID = Int(0, SEQUENCES - 1)
 
 NOT_WRITTEN: Final = 0

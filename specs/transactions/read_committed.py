@@ -99,7 +99,8 @@ def first_offset(s: State, producer: int, end: int) -> int:
     for offset in range(end):
         if s.log[offset].producer == producer:
             # A marker ends the open transaction. A record begins one if none is open.
-            first = NONE if s.log[offset].kind != DATA else offset if first == NONE else first
+            begun = offset if first == NONE else first
+            first = begun if s.log[offset].kind == DATA else NONE
     return first
 
 

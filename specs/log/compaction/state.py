@@ -57,8 +57,10 @@ def entries_text(log: Replica) -> str:
     shown = []
     for o in range(log.log_end_offset):
         e = log.entries[o]
-        mark = ("x" if e.tombstone else "") if e.horizon == NONE else f"x{e.horizon}"
-        shown.append(f"k{e.key}{mark}" if e.key != NONE else "_" if e.batch else ".")
+        tombstone = "x" if e.tombstone else ""
+        mark = tombstone if e.horizon == NONE else f"x{e.horizon}"
+        removed = "_" if e.batch else "."
+        shown.append(f"k{e.key}{mark}" if e.key != NONE else removed)
     return f"[{' '.join(shown[: log.cleaned_to])}|{' '.join(shown[log.cleaned_to :])}]"
 
 

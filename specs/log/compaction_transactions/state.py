@@ -31,7 +31,8 @@ OPEN = 0
 def written_text(written: Written) -> str:
     """Format a record or a marker: the producer, and the key of the record or the outcome of the transaction."""
     who = "" if written.producer == NONE else f"p{written.producer}:"
-    return f"{who}k{written.key}" if written.kind == DATA else f"{who}{'commit' if written.kind == COMMIT else 'abort'}"
+    marker = "commit" if written.kind == COMMIT else "abort"
+    return f"{who}k{written.key}" if written.kind == DATA else f"{who}{marker}"
 
 
 class Written(Record):
@@ -52,7 +53,8 @@ def batches_text(log: Replica) -> str:
     shown = []
     for o in range(log.log_end_offset):
         held = "h" if contains(log.with_horizon, o) else "#"
-        shown.append(held if contains(log.records, o) else "_" if contains(log.batches, o) else ".")
+        removed = "_" if contains(log.batches, o) else "."
+        shown.append(held if contains(log.records, o) else removed)
     return f"[{''.join(shown[: log.cleaned_to])}|{''.join(shown[log.cleaned_to :])}]"
 
 
