@@ -38,6 +38,7 @@ from logproof.checkers.compiler.specs.runtime import NAMES
 from logproof.checkers.compiler.specs.successors import ablation_names
 from logproof.checkers.host.cache_folder import cached_result
 from logproof.checkers.host.cache_key import CacheKey, digest_of
+from logproof.specs.catalogue.hypotheses import assumed_conditions
 from logproof.specs.language import Items, Record, Spec
 from logproof.specs.language.instance import FIXED, BoundAction, Instance, variants
 from logproof.specs.language.properties import Property, properties
@@ -85,6 +86,8 @@ class Oracle:
         each step, at large bounds.
         """
         self.properties = safety_properties(spec) if checks_properties else ()
+        self.conditions = assumed_conditions(spec) if checks_properties else ()
+        """What the properties take for granted."""
         self.instance = Instance(
             spec, {bound.name: bound.default for bound in spec.bounds} | bounds, variants(spec)[variant]
         )
@@ -115,7 +118,7 @@ class Oracle:
     def _compile(self) -> CompiledModule:
         instance = self.instance
         predicates = (cast("Any", promise.source) for promise in self.properties)
-        code = code_digest(instance, (*(action.source for action in instance.actions), *predicates))
+        code = code_digest(instance, (*(action.source for action in instance.actions), *predicates, *self.conditions))
         ablations = ablation_names(instance.spec), sorted(instance.active_ablations)
         form = f"{instance.bounds} {ablations} {instance.storage_bits}"
         state = digest_of(describe_shape(instance.struct))
@@ -147,7 +150,7 @@ class Oracle:
         return "\n\n".join([*translator.texts, "\n".join([*lines, "", CHECK_SOURCE])]) + "\n"
 
     def _property_lines(self, translator: Translator, ablation_bits: int) -> Iterator[str]:
-        """The functions that keep the state before a step, and that find the first false property after it."""
+        """The functions that keep the state before a step, and that evaluate properties and conditions after it."""
         has_step_property = any(promise.kind == "step" for promise in self.properties)
         yield "def keep_state(before, expected):"
         yield "    before[0] = expected[0]" if has_step_property else "    return"
@@ -158,6 +161,12 @@ class Oracle:
             yield f"    if not waived[{number}] and not {name}({states}, {ablation_bits}):"
             yield f"        return {number}"
         yield "    return -1"
+        yield from ("", "", "def note_conditions(before, after, broken):")
+        for number, condition in enumerate(self.conditions):
+            states = "before, after" if condition.__code__.co_argcount == 2 else "after"
+            yield f"    if not {translator.predicate_name(condition)}({states}, {ablation_bits}):"
+            yield f"        broken[{number}] = True"
+        yield "    return"
 
     def state(self, row: Array) -> Record:
         """A row of columns as a state of the spec."""
@@ -203,7 +212,7 @@ class Oracle:
 # `check_steps` returns what is wrong with the step at `at[0]`, or -1 if all are right. It reads each value back, to
 # notice one that does not fit its column. For a false property, it adds the property's number to FALSE_PROPERTY.
 CHECK_SOURCE = f"""
-def check_steps(journal, expected, reported, memcmp, size, counts, at, before, waived):
+def check_steps(journal, expected, reported, memcmp, size, counts, at, before, waived, broken):
     i = at[0]
     while i < journal.shape[0]:
         at[0] = i
@@ -229,6 +238,7 @@ def check_steps(journal, expected, reported, memcmp, size, counts, at, before, w
                 i += 1
         if call_at(memcmp, address_of(reported), address_of(expected), size) & {C_INT} != 0:
             return {WRONG_RESULT}
+        note_conditions(before[0], expected[0], broken)
         number = false_property(before[0], expected[0], waived)
         if number >= 0:
             return {FALSE_PROPERTY} + number
@@ -272,6 +282,8 @@ class TraceCheck:
         """The position within the part of the journal that is being checked. The compiled loop writes it."""
         self.counts = np.zeros(len(oracle.numbers), np.int64)
         """For each action, how many right steps there were so far."""
+        self.broken_conditions = np.zeros(len(oracle.conditions), np.bool_)
+        """For each condition that the spec's properties take for granted, whether it was ever false."""
 
     @property
     def steps(self) -> int:
@@ -298,7 +310,7 @@ class TraceCheck:
             size = reported.nbytes
             # Compiled code takes no keywords. `CHECK_SOURCE` has the parameters.
             arguments = journal, self.expected.states, reported, MEMCMP, size, self.counts, self.cursor
-            reason = self.oracle.check(*arguments, before, are_waived)
+            reason = self.oracle.check(*arguments, before, are_waived, self.broken_conditions)
         except (ArithmeticError, AssertionError, IndexError):
             reason = FAULT
         if reason < 0:

@@ -56,7 +56,7 @@ class Journal(ABC):
         self.narrowing: tuple[int, str] | None = None
         """After how many events, and why, the journal has ended while the spec goes on to check single steps."""
         self.is_excused = False
-        """Whether the run has broken an assumption of the spec's theorem here, such as clean elections."""
+        """Whether the run has broken an assumption of the spec's theorem that the spec's own state does not show."""
         self.outside_proof = ""
         """Why the theorem does not cover the run, if neither its actions nor its bounds show that."""
         self.waived: Collection[str] = ()
@@ -236,7 +236,7 @@ class SpecChecker:
             actions=frozenset(action for action, steps in self.trace_check.steps_by_action().items() if steps),
             bounds=frozenset(instance.bounds.items()),
             variants=frozenset({instance.variant.name}),
-            is_excused=states.is_excused,
+            is_excused=states.is_excused or bool(self.trace_check.broken_conditions.any()),
             outside_proof=frozenset(filter(None, reasons)),
         )
 

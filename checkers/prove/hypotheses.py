@@ -11,14 +11,20 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Mapping
-from types import CodeType, FunctionType, ModuleType
 
 from logproof.checkers.prove.every_size.included import ProtocolProof
 from logproof.checkers.prove.every_size.obligations import Theorem
 from logproof.checkers.prove.proof import Proof
 from logproof.checkers.prove.translation.system import Function
 from logproof.specs.catalogue.guarantees import CLAUSES, ID_PATTERN, guarantee_id
-from logproof.specs.catalogue.hypotheses import BOUNDS_WITHOUT_EFFECT, CONDITIONS, Basis, Condition, basis_of
+from logproof.specs.catalogue.hypotheses import (
+    BOUNDS_WITHOUT_EFFECT,
+    CONDITIONS,
+    Basis,
+    Condition,
+    basis_of,
+    functions_called_by,
+)
 from logproof.specs.language.instance import FIXED
 
 
@@ -95,33 +101,3 @@ def marked_conditions(theorem: Theorem, clause: str) -> Iterator[tuple[Function,
         if clause in (predicate.__doc__ or "").partition(":")[0].split(", "):
             called |= dict.fromkeys(functions_called_by(predicate))
     return ((function, basis) for function in called if (basis := basis_of(function)))
-
-
-def functions_called_by(function: Function) -> list[Function]:
-    """The functions that the code of a function names, directly or through others."""
-    found = [function]
-    for caller in found:  # the list grows
-        found += [callee for callee in functions_named_in(caller) if callee not in found]
-    return found[1:]
-
-
-def functions_named_in(function: Function) -> list[Function]:
-    """The functions that a function names, in its own module or in another, as in `properties.is_at_most_once`.
-
-    A wrapper may add a condition, so both the wrapper and the function that it wraps are read.
-    """
-    if not isinstance(function, FunctionType):
-        return []
-    names = list(dict.fromkeys(names_in(function.__code__)))
-    values = [function.__globals__.get(name) for name in names]
-    values.append(getattr(function, "__wrapped__", None))
-    modules = [value for value in values if isinstance(value, ModuleType)]
-    values += [vars(module).get(name) for module in modules for name in names]
-    return list(dict.fromkeys(value for value in values if isinstance(value, FunctionType)))
-
-
-def names_in(code: CodeType) -> Iterator[str]:
-    yield from code.co_names
-    for constant in code.co_consts:
-        if isinstance(constant, CodeType):  # a generator expression
-            yield from names_in(constant)

@@ -287,6 +287,8 @@ MOVED: Final[Mapping[str, str]] = {
     "specs.replication.kraft.unclean_election": "specs.replication.small.unclean_election",
     "specs.replication.kraft.whole_properties": "specs.replication.whole_replication.conditional_properties",
     "specs.replication.kraft.whole_protocol": "specs.replication.whole_replication.spec",
+    "specs.replication.kraft.unsafe_gaps": "specs.replication.whole_replication.earlier.unsafe_gaps",
+    "specs.replication.kraft.whole_state": "specs.replication.whole_replication.state",
     "specs.replication.kraft": "specs.replication.whole_replication",
     "specs.replication.properties": "specs.replication.small.isr.properties",
     "specs.replication.protocol": "specs.replication.small.isr.protocol",

@@ -13,14 +13,17 @@ A condition in the code of a property is a function that says what stands behind
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
-from typing import Final, TypeVar
+from types import CodeType, FunctionType, ModuleType
+from typing import Any, Final, TypeVar, cast, get_type_hints
 
 from logproof.specs.catalogue import assumptions
 from logproof.specs.catalogue.assumptions import Assumption
+from logproof.specs.language import Spec
 
 F = TypeVar("F", bound=Callable[..., object])
+Function = Callable[..., Any]
 
 
 @dataclass(frozen=True, slots=True)
@@ -56,6 +59,53 @@ def basis_of(function: Callable[..., object]) -> Basis | None:
     return getattr(function, "basis", None)
 
 
+def functions_called_by(function: Function) -> list[Function]:
+    """The functions that the code of a function names, directly or through others."""
+    found = [function]
+    for caller in found:  # the list grows
+        found += [callee for callee in functions_named_in(caller) if callee not in found]
+    return found[1:]
+
+
+def functions_named_in(function: Function) -> list[Function]:
+    """The functions that a function names, in its own module or in another, as in `properties.is_at_most_once`.
+
+    A wrapper may add a condition, so both the wrapper and the function that it wraps are read.
+    """
+    if not isinstance(function, FunctionType):
+        return []
+    names = list(dict.fromkeys(names_in(function.__code__)))
+    values = [function.__globals__.get(name) for name in names]
+    values.append(getattr(function, "__wrapped__", None))
+    modules = [value for value in values if isinstance(value, ModuleType)]
+    values += [vars(module).get(name) for module in modules for name in names]
+    return list(dict.fromkeys(value for value in values if isinstance(value, FunctionType)))
+
+
+def names_in(code: CodeType) -> Iterator[str]:
+    yield from code.co_names
+    for constant in code.co_consts:
+        if isinstance(constant, CodeType):  # a generator expression
+            yield from names_in(constant)
+
+
+def assumed_conditions(spec: Spec) -> tuple[Function, ...]:
+    """The conditions about its whole state, or about a step, that the properties of a spec take for granted.
+
+    A run is outside the spec's theorem if one of them is ever false. The conditions about an included spec's state are
+    left to the instance of that spec.
+    """
+    properties = *spec.invariants, *spec.step_properties
+    called = dict.fromkeys(function for promise in properties for function in functions_called_by(promise))
+    assumed_ones = (function for function in called if (basis := basis_of(function)) and basis.assumptions)
+    return tuple(function for function in assumed_ones if issubclass(spec.state, state_class_of(function)))
+
+
+def state_class_of(condition: Function) -> type:
+    first_type, *_ = get_type_hints(condition).values()
+    return cast("type", first_type)
+
+
 @dataclass(frozen=True, slots=True)
 class Condition:
     """A condition under which some clauses are proved."""
@@ -74,7 +124,7 @@ BOUNDS_WITHOUT_EFFECT: Final[Mapping[str, tuple[str, ...]]] = {
 """The bounds that a proof may fix without a condition."""
 OF_ACKNOWLEDGED_RECORDS: Final = (
     "REP-1", "REP-2.safe", "REP-3", "REP-6.commit", "REP-6.loss", "LOG-1.final", "LOG-2.total", "LOG-3.agree",
-    "LOG-7.bound",
+    "LOG-7.bound", "LOG-7.forward",
 )  # fmt: skip
 OF_THE_LOG: Final = (
     "LOG-1.final", "LOG-2.total", "LOG-2.sent", "LOG-7.bound", "LOG-7.forward", "OFF-4.skip", "OFF-4.repeat",
@@ -93,8 +143,8 @@ CONDITIONS: Final[Mapping[str, Condition]] = {
     f"for acknowledged records ({', '.join(OF_ACKNOWLEDGED_RECORDS)}), elections are clean": Condition(
         OF_ACKNOWLEDGED_RECORDS, Basis((assumptions.CLEAN_ELECTIONS,))
     ),
-    "for the survival of records (REP-2.safe, REP-6.loss, LOG-1.final), fewer restarts than min.insync.replicas lose "
-    "any, and no reassignment or creation leaves fewer eligible replicas than that": Condition(
+    "for the survival of records (REP-2.safe, REP-6.loss, LOG-1.final), since the ISR last had min.insync.replicas "
+    "members, fewer eligible replicas have crashed, and no reassignment or creation has left fewer": Condition(
         ("REP-2.safe", "REP-6.loss", "LOG-1.final"), Basis((assumptions.REPLICAS_SURVIVE,))
     ),
     "no retention or compaction runs": Condition(("REP-1",)),

@@ -19,7 +19,7 @@ from logproof.specs.language.history import with_history
 from logproof.specs.language.instance import at
 from logproof.specs.replication.small import changing_settings
 from logproof.specs.replication.small import messages as protocol
-from logproof.specs.replication.whole_replication import controller, state
+from logproof.specs.replication.whole_replication import controller, state, variants
 from logproof.specs.replication.whole_replication import spec as whole_protocol
 from logproof.specs.replication.whole_replication.ablations import TWO_RECORDS
 from logproof.specs.replication.whole_replication.proof.theorem import (
@@ -38,20 +38,24 @@ SMALL_BOUNDS = {
     "parked_fetches": 1,
     "fetch_size": 2,
 }
+SWITCHES = {"gaps": 1, "isr_responses": 1, "slow_restarts": 1}
 NO_RESTARTS = {"max_lossy_restarts": 0, "max_clean_restarts": 0, "max_reassignments": 0}
 ONE_RESTART = NO_RESTARTS | {"max_lossy_restarts": 1, "max_partition_epoch": 3}
+NO_FAULTS = NO_RESTARTS | {"max_fences": 0, "max_leader_epoch": 1, "max_partition_epoch": 2}
+TWO_IN_GAP = NO_FAULTS | {"gaps": 1, "max_records": 2}
+SLOW_RESTART = NO_FAULTS | {"slow_restarts": 1, "max_lossy_restarts": 1, "log_size": 2, "max_records": 2}
 RIVAL_RECORDS = NO_RESTARTS | {"min_insync_replicas": 2, "max_records": 2, "acks_1": 1}
 """Two leaders can each acknowledge a record at offset 0."""
 CLEAN_ELECTIONS = f"for acknowledged records ({', '.join(OF_ACKNOWLEDGED_RECORDS)}), elections are clean"
 SURVIVAL = (
-    "for the survival of records (REP-2.safe, REP-6.loss, LOG-1.final), fewer restarts than min.insync.replicas lose "
-    "any, and no reassignment or creation leaves fewer eligible replicas than that"
+    "for the survival of records (REP-2.safe, REP-6.loss, LOG-1.final), since the ISR last had min.insync.replicas "
+    "members, fewer eligible replicas have crashed, and no reassignment or creation has left fewer"
 )
 
 
 BUGS = (
-    (controller.controller_elect_leader, whole_protocol.elect_in_the_same_epoch),
-    (protocol.leader_handle_fetch, whole_protocol.follow_the_slowest_fetch),
+    (controller.controller_elect_leader, variants.elect_in_the_same_epoch),
+    (protocol.leader_handle_fetch, variants.follow_the_slowest_fetch),
 )
 """For the clauses that no ablation of the spec violates."""
 VARIANTS = tuple(Variant(new.__name__, str(new.__doc__), replaces=((old, new),)) for old, new in BUGS)
@@ -88,7 +92,7 @@ NOT_STORED = partial(DroppedEffect, protocol.follower_take_response, records_are
 
 
 def messages_theorem(variant: str) -> Theorem:
-    instance = at(WITH_BUGS, variant, min_insync_replicas=2, gaps=1, max_clean_restarts=1, **SMALL_BOUNDS)
+    instance = at(WITH_BUGS, variant, min_insync_replicas=2, max_clean_restarts=1, **SMALL_BOUNDS, **SWITCHES)
     return Theorem(instance, CONJUNCTS, CONSEQUENCES, STEP_PROPERTIES, step_lemmas=STEP_LEMMAS)
 
 
@@ -122,6 +126,9 @@ EVERY_SIZE = ProtocolProof(
         "LOG-2.total": Control("high_watermark_below_min_isr", "refines_log_order", RIVAL_RECORDS),
         "LOG-3.epoch": Control("elect_in_the_same_epoch", "log_matching", TWO_RECORDS),
         "LOG-3.agree": Control("high_watermark_below_min_isr", "logs_agree_below_high_watermark", RIVAL_RECORDS),
+        "LOG-7.forward": Control(
+            "truncation_below_log_start", "log_starts_never_go_back", TWO_IN_GAP | {"log_size": 2}
+        ),
         "LOG-7.bound": Control("retention_beyond_high_watermark", "logs_start_below_high_watermark"),
     },
     effects={
@@ -142,7 +149,15 @@ EVERY_SIZE = ProtocolProof(
         "LOG-3.agree": NOT_STORED("logs_agree_below_high_watermark"),
     },
     deep_controls=(
-        *(Control(bug.name, bug.expects[0].breaks) for bug in protocol.SPEC.ablations),
+        *(
+            Control(bug.name, bug.expects[0].breaks)
+            for bug in protocol.SPEC.ablations
+            if bug is not protocol.OUTDATED_LEADER_COUNTS
+        ),
+        Control("removed_replica_stays_in_elr", "leader_completeness", NO_FAULTS | {"min_insync_replicas": 2}),
+        Control("known_metadata_ends_request", "leader_completeness"),
+        Control("removed_epoch_ends_at_log_start", "leader_completeness", TWO_IN_GAP | {"max_partition_epoch": 3}),
+        Control("leads_before_registration", "log_matching", SLOW_RESTART),
         Control("any_truncation_in_gap", "leader_completeness", NO_RESTARTS | {"gaps": 1, "max_fences": 0}),
     ),
 )

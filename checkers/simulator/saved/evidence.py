@@ -48,7 +48,7 @@ from logproof.specs.rebalancing import changing_topics, classic_group_offsets, c
 from logproof.specs.rebalancing.classic import with_offsets as classic_group
 from logproof.specs.rebalancing.consumer import with_offsets as consumer_group
 from logproof.specs.replication.whole_replication import spec as whole_protocol
-from logproof.specs.replication.whole_replication import whole_state
+from logproof.specs.replication.whole_replication.state import HISTORY as REPLICATION_HISTORY
 from logproof.specs.transactions import producer
 
 
@@ -77,7 +77,7 @@ SUBJECTS: Final[Mapping[str, Subject]] = {
     for subject in (
         Subject(
             whole_protocol.SPEC,
-            tuple(whole_state.HISTORY),
+            tuple(REPLICATION_HISTORY),
             bounds_of(LARGEST_CLUSTER, REPLICAS_MAX, REPLICAS_MAX),
             later_bounds={"gaps": 1},
         ),

@@ -9,7 +9,7 @@ The shortest way to go wrong: a replica in the ELR is removed from the partition
 ELR, is added again, and is elected before it has copied a record.
 
 Source: KIP-966, KIP-455; PartitionChangeBuilder and ReplicationControlManager of Apache Kafka 4.4.0.
-Left out: logs and epochs (see `protocol`); unclean elections (see `unclean_election`); which brokers are up, since any
+Left out: logs and epochs (see `messages`); unclean elections (see `unclean_election`); which brokers are up, since any
 candidate may be elected at any time; crashes while the ELR is off; switching the ELR on.
 """
 

@@ -1,6 +1,6 @@
 """Replication by messages while an operator changes min.insync.replicas, and switches the ELR off and on.
 
-The actions are those of `protocol` with its own min.insync.replicas fixed at 1, where that setting restricts nothing.
+The actions are those of `messages` with its own min.insync.replicas fixed at 1, where that setting restricts nothing.
 This module adds the two rules that depend on the setting: who is in the ELR, and when a high watermark may advance. A
 leader goes by the value that it has read, which may be outdated. So a change takes a new partition epoch, and the
 controller refuses a leader's AlterPartition request until that leader has read the change.
@@ -11,7 +11,7 @@ Here it is the only member of the ELR.
 Source: KIP-966; the findings `raised-min-isr` and `disabled-elr`; `administration` has the same rules without logs.
 Left out: the election of the last member of the ISR after an unclean restart while the ELR is off, which can lose
 records (the ablation `last_replica_standing`); the refusal of writes below min.insync.replicas, which safety does not
-need; and what `protocol` leaves out.
+need; and what `messages` leaves out.
 """
 
 from __future__ import annotations
@@ -80,8 +80,8 @@ def with_settings(step: Callable[..., bool]) -> Callable[..., bool]:
 
 
 alter_partition = with_settings(controller.controller_alter_partition)
-readd_replica = with_settings(controller.controller_readd_replica)
-restart_uncleanly = with_settings(controller.broker_restart_uncleanly)
+readd_replica = with_settings(protocol.controller_readd_replica)
+restart_uncleanly = with_settings(protocol.broker_restart_uncleanly)
 
 
 @action(leader=REPLICA)
@@ -155,9 +155,9 @@ REPLACED: dict[Callable[..., bool], Callable[..., bool]] = {
     controller.controller_elect_leader: with_settings(controller.controller_elect_leader),
     controller.controller_fence: with_settings(controller.controller_fence),
     controller.controller_unfence: with_settings(controller.controller_unfence),
-    controller.controller_readd_replica: controller_readd_replica,
+    protocol.controller_readd_replica: controller_readd_replica,
     controller.controller_alter_partition: controller_alter_partition,
-    controller.broker_restart_uncleanly: broker_restart_uncleanly,
+    protocol.broker_restart_uncleanly: broker_restart_uncleanly,
     protocol.leader_advance_high_watermark: leader_advance_high_watermark,
 }
 
@@ -221,7 +221,6 @@ CONSEQUENCES = (
 STEP_LEMMAS = (*acknowledged_records.STEP_LEMMAS, properties.acknowledged_records_are_final)
 UPDATES: dict[Callable[..., bool], Callable[..., None]] = {
     **{REPLACED.get(step, step): update for step, update in history_variables.UPDATES.items()},
-    leader_advance_high_watermark: history_variables.note_acknowledgement,
     change_min_isr: history_variables.note_elr,
 }
 

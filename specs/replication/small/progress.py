@@ -67,7 +67,7 @@ def isr_is_full(s: State) -> bool:
 
 
 REPLACED = {one.__name__: one for one in (leader_give_up_isr_change, leader_advance_high_watermark)}
-"""The actions of this module, by the names of those in `protocol` that they replace."""
+"""The actions of this module, by the names of those in `messages` that they replace."""
 FAIRNESS = (
     Fairness((controller.controller_elect_leader, controller.controller_unfence)),
     Fairness((controller.controller_alter_partition, leader_give_up_isr_change, protocol.follower_fetch), each=True),

@@ -18,82 +18,20 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import cast
 
-from logproof.specs.catalogue.action_clauses import upholds, upholds_as
-from logproof.specs.language import NONE, Ablation, Expect, Maybe, Variant, ablation, action, contains, insert
-from logproof.specs.replication.small import messages as protocol
-from logproof.specs.replication.whole_replication import controller, properties, state
-from logproof.specs.replication.whole_replication.state import EPOCH, LOG_SIZE, REPLICA
-
-ELR_KEPT_BY_UNCLEAN_ELECTION = ablation(
-    "elr_kept_by_unclean_election",
-    "An unclean election does not empty the ELR, although its members lack what the new leader acknowledges.",
-    Expect("leader_completeness", 8, {}),
+from logproof.specs.language import NONE, Ablation, Variant
+from logproof.specs.replication.small import messages
+from logproof.specs.replication.whole_replication import (
+    broker,
+    conditional_properties,
+    controller,
+    leader,
+    properties,
+    reassignment,
+    state,
 )
+from logproof.specs.replication.whole_replication.state import State
 
-
-REPLACED = (
-    protocol.leader_advance_high_watermark,
-    controller.controller_readd_replica,
-    controller.broker_restart,
-)
-"""The actions of the protocol that this spec replaces or leaves out."""
-OUTDATED_LEADER_COUNTS = ablation(
-    "outdated_leader_counts",
-    "Records count as acknowledged if a leader does so that an unclean election has deposed: they may be lost.",
-    Expect("leader_completeness", 8, {}),
-)
-
-
-class State(state.State):
-    """The partition, and the leader epoch of the last unclean election."""
-
-    unclean_epoch = Maybe(EPOCH)
-
-
-@upholds("REP-9", leader_epoch="REP-7", partition_epoch="REP-5")
-@action(leader=REPLICA)
-def controller_elect_uncleanly(s: State, leader: int) -> bool:
-    """The controller elects a replica that may lack acknowledged records, because no better one is alive.
-
-    The periodic task of the controller does so, or an operator with kafka-leader-election.sh.
-    """
-    fenced = s.controller.fenced
-    leader_epoch = state.current(s).leader_epoch + 1
-    if state.current(s).leader != NONE or leader_epoch == 0 or contains(fenced, leader):
-        return False
-    if controller.candidates(state.current(s).isr, s.controller.elr, fenced) != 0:
-        return False
-    if not controller.can_change_partition(s, leader_epoch):
-        return False
-    elr = s.controller.elr
-    controller.change_partition(s, leader, leader_epoch, insert(state.current(s).isr, leader))  # the ISR was empty
-    s.controller.elr = elr if ELR_KEPT_BY_UNCLEAN_ELECTION else 0
-    log = s.replicas[leader]
-    for offset in range(LOG_SIZE):
-        if offset < log.log_start_offset or not state.holds(log, offset, s.acknowledged[offset]):
-            s.acknowledged[offset] = NONE
-    s.unclean_epoch = leader_epoch
-    return True
-
-
-def is_outdated(s: State, leader: int) -> bool:
-    """Whether a leader is from before the last unclean election."""
-    return state.view(s, leader).leader_epoch < s.unclean_epoch
-
-
-@upholds_as(protocol.leader_advance_high_watermark)
-@action(leader=REPLICA)
-def leader_advance_high_watermark(s: State, leader: int) -> bool:
-    """As in the protocol. What a leader acknowledges after an unclean election has deposed it does not count."""
-    offset = s.replicas[leader].high_watermark
-    if offset >= LOG_SIZE:
-        return False
-    acknowledged = s.acknowledged[offset]
-    if not protocol.leader_advance_high_watermark(s, leader):
-        return False
-    if is_outdated(s, leader) and not OUTDATED_LEADER_COUNTS:
-        s.acknowledged[offset] = acknowledged
-    return True
+LEFT_OUT = reassignment.controller_readd_replica, broker.broker_restart
 
 
 def leader_completeness(s: State) -> bool:
@@ -108,12 +46,7 @@ def no_acknowledged_record_lost(s: State) -> bool:
 
 def acknowledged_records_are_final(before: State, after: State) -> bool:
     """REP-9.only: only an unclean election removes an acknowledged record, and never replaces it by another one."""
-    return all(
-        before.acknowledged[offset] == NONE
-        or after.acknowledged[offset] == before.acknowledged[offset]
-        or (after.acknowledged[offset] == NONE and after.unclean_epoch != before.unclean_epoch)
-        for offset in range(LOG_SIZE)
-    )
+    return conditional_properties.acknowledged_records_are_final(before, after)
 
 
 def acknowledged_record_is_lost(s: State) -> bool:
@@ -131,14 +64,12 @@ def keep(flag: Ablation) -> Variant:
 
 
 SPEC = replace(
-    protocol.SPEC,
+    messages.SPEC,
     name="unclean_election",
     doc="ISR replication with unclean leader elections: what they may lose, and what stays safe.",
-    state=State,
     actions=(
-        *(a for a in protocol.SPEC.actions if a not in REPLACED),
-        controller_elect_uncleanly,
-        leader_advance_high_watermark,
+        *(a for a in messages.SPEC.actions if a not in LEFT_OUT),
+        controller.controller_elect_uncleanly,
     ),
     invariants=(
         leader_completeness,
@@ -155,10 +86,10 @@ SPEC = replace(
     step_properties=(properties.high_watermark_never_regresses, acknowledged_records_are_final),
     reachable=(acknowledged_record_is_lost,),
     refines=(),
-    variants=tuple(keep(flag) for flag in protocol.SPEC.ablations),
+    variants=tuple(keep(flag) for flag in messages.SPEC.ablations if flag is not leader.OUTDATED_LEADER_COUNTS),
     vacuous_if_zero=tuple(
         (what, bound)
-        for what, bound in protocol.SPEC.vacuous_if_zero
-        if what not in (*REPLACED, *protocol.SPEC.reachable)
+        for what, bound in messages.SPEC.vacuous_if_zero
+        if what not in (*LEFT_OUT, *messages.SPEC.reachable)
     ),
 )

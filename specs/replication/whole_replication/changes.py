@@ -1,60 +1,47 @@
-"""How `whole_replication` has changed since earlier releases, with the earlier actions."""
+"""How `whole_replication` has changed since earlier releases."""
 
 from __future__ import annotations
 
-from logproof.specs.catalogue.action_clauses import upholds_as
-from logproof.specs.language import NONE, Bool, action, contains, insert
+from dataclasses import replace
+
 from logproof.specs.language.changes import ChangesSince
-from logproof.specs.replication.whole_replication import reassignment, state, whole_state
-from logproof.specs.replication.whole_replication.state import BROKER_EPOCH, REPLICA
-from logproof.specs.replication.whole_replication.unsafe_gaps import ACROSS_GAPS
-from logproof.specs.replication.whole_replication.whole_state import GAPS, State
+from logproof.specs.replication.whole_replication import reassignment
+from logproof.specs.replication.whole_replication.earlier import release_0_8, release_0_9
+from logproof.specs.replication.whole_replication.earlier.unsafe_gaps import ACROSS_GAPS
+from logproof.specs.replication.whole_replication.state import GAPS
 
-
-@upholds_as(whole_state.initial)
-@action()
-def initial(s: State) -> None:
-    """A new partition, with all brokers in its ISR."""
-    whole_state.initial(s, 0)
-
-
-@upholds_as(reassignment.broker_create_replica)
-@action(replica=REPLICA, broker_epoch=BROKER_EPOCH)
-def broker_create_replica(s: State, replica: int, broker_epoch: int) -> bool:
-    """A broker that has restarted before gets a replica of a new partition."""
-    if s.controller.partition_epoch != 0 or s.lossy_restarts != 0:
-        return False
-    s.replicas[replica].broker_epoch = broker_epoch
-    return sum(broker.broker_epoch for broker in s.replicas) <= state.MAX_CLEAN_RESTARTS
-
-
-@upholds_as(reassignment.controller_add_replica)
-@action(replica=REPLICA, broker_epoch=BROKER_EPOCH, is_fenced=Bool())
-def controller_add_replica(s: State, replica: int, broker_epoch: int, is_fenced: bool) -> bool:
-    """A broker gets its first replica. Until then, a saved run gives it a partition epoch in the future."""
-    if s.replicas[replica].partition_epoch <= s.controller.partition_epoch:
-        return False
-    s.replicas[replica].partition_epoch = s.controller.partition_epoch
-    s.replicas[replica].broker_epoch = broker_epoch
-    if is_fenced:
-        s.controller.fenced = insert(s.controller.fenced, replica)
-    return True
-
-
-@upholds_as(reassignment.broker_delete_replica)
-@action(replica=REPLICA)
-def broker_delete_replica(s: State, replica: int) -> bool:
-    """A broker that has read of its removal deletes its log. No record that it has yet to read has it in the ISR."""
-    unread = range(s.replicas[replica].partition_epoch, state.MAX_PARTITION_EPOCH + 1)
-    is_in_sync = any(contains(s.metadata[epoch].isr, replica) for epoch in unread)
-    is_counted = any(
-        s.replicas[leader].followers[replica].log_end_offset != NONE
-        for leader in range(state.REPLICAS)
-        if state.view(s, leader).leader_epoch == state.view(s, replica).leader_epoch
-    )
-    return not is_in_sync and not is_counted and reassignment.broker_delete_replica(s, replica)
-
-
+LATER_FIELDS = ChangesSince(
+    "0.9",
+    added_fields=(
+        "replicas.is_ahead_of_metadata",
+        "requests.is_forgotten",
+        "registrations",
+        "metadata.unassigned",
+        "recent_lossy_restarts",
+    ),
+    changed_fields=("has_had_too_few_replicas",),
+)
+"""The changes of the state, which the smaller specs share."""
+SINCE_0_9 = replace(
+    LATER_FIELDS,
+    added_actions=(
+        "leader_request_isr_shrink_by_several",
+        "follower_append_with_other_high_watermark",
+        "follower_append_from_gap_with_other_high_watermark",
+        "leader_take_isr_change",
+        "leader_read_known_metadata",
+        "broker_request_registration",
+        "controller_register_broker",
+        "broker_resume",
+    ),
+    changed_actions=(
+        (reassignment.controller_reassign, release_0_9.controller_reassign),
+        (reassignment.controller_alter_partition_and_complete, release_0_9.controller_alter_partition_and_complete),
+        (reassignment.broker_restart_uncleanly_and_complete, release_0_9.broker_restart_uncleanly_and_complete),
+        (reassignment.broker_delete_replica, release_0_9.broker_delete_replica),
+    ),
+    added_bounds={"isr_responses": 0, "slow_restarts": 0, "replica_changes": 1},
+)
 SINCE_0_8 = ChangesSince(
     "0.8",
     added_actions=(
@@ -71,13 +58,13 @@ SINCE_0_8 = ChangesSince(
     ),
     removed_actions=ACROSS_GAPS,
     changed_actions=(
-        (whole_state.initial, initial),
-        (reassignment.broker_create_replica, broker_create_replica),
-        (reassignment.controller_add_replica, controller_add_replica),
-        (reassignment.broker_delete_replica, broker_delete_replica),
+        (reassignment.initial, release_0_8.initial),
+        (reassignment.broker_create_replica, release_0_8.broker_create_replica),
+        (reassignment.controller_add_replica, release_0_8.controller_add_replica),
+        (reassignment.broker_delete_replica, release_0_8.broker_delete_replica),
     ),
     added_parameters={"initial": ("unassigned",)},
     added_fields=("has_had_too_few_replicas", "replicas.intact_offset"),
-    vacuous_if_zero=((controller_add_replica, 0), *((across_gap, GAPS) for across_gap in ACROSS_GAPS)),
+    vacuous_if_zero=((release_0_8.controller_add_replica, 0), *((across_gap, GAPS) for across_gap in ACROSS_GAPS)),
 )
-CHANGES = (SINCE_0_8,)
+CHANGES = SINCE_0_9, SINCE_0_8

@@ -1,15 +1,13 @@
 """The properties of the main spec of replication that differ from those in `properties`.
 
-Most hold only until the first unclean election. Those that `whole_protocol` takes from `properties` hold always.
+Most hold only until the first unclean election. Those that `spec` takes from `properties` hold always.
 """
 
 from __future__ import annotations
 
-from logproof.specs.catalogue import assumptions
-from logproof.specs.catalogue.hypotheses import assumed
-from logproof.specs.replication.small import unclean_election
+from logproof.specs.language import NONE, contains
 from logproof.specs.replication.whole_replication import properties, state
-from logproof.specs.replication.whole_replication.whole_state import State, are_elections_clean
+from logproof.specs.replication.whole_replication.state import LOG_SIZE, State, are_elections_clean
 
 
 def leader_completeness(s: State) -> bool:
@@ -17,15 +15,9 @@ def leader_completeness(s: State) -> bool:
     return properties.leader_completeness(s)
 
 
-@assumed(assumptions.REPLICAS_SURVIVE)
-def has_kept_enough_replicas(s: State) -> bool:
-    """If a reassignment leaves one eligible replica, one crash can lose a record, whatever min.insync.replicas is."""
-    return not s.has_had_too_few_replicas
-
-
 def no_acknowledged_record_lost(s: State) -> bool:
-    """REP-6.loss: if fewer than min.insync.replicas restarts lost records, some log has each acknowledged record."""
-    return not (are_elections_clean(s) and has_kept_enough_replicas(s)) or properties.no_acknowledged_record_lost(s)
+    """REP-6.loss: fewer lossy restarts than min.insync.replicas since the ISR had that size lose no record."""
+    return not are_elections_clean(s) or properties.no_acknowledged_record_lost(s)
 
 
 def exposed_records_are_acknowledged(s: State) -> bool:
@@ -54,4 +46,23 @@ def only_acknowledged_records_are_removed(s: State) -> bool:
 
 def acknowledged_records_are_final(before: State, after: State) -> bool:
     """LOG-1.final, REP-9.only: only an unclean election removes an acknowledged record, and none is replaced."""
-    return unclean_election.acknowledged_records_are_final(before, after)
+    return all(
+        before.acknowledged[offset] == NONE
+        or after.acknowledged[offset] == before.acknowledged[offset]
+        or (after.acknowledged[offset] == NONE and after.unclean_epoch != before.unclean_epoch)
+        for offset in range(LOG_SIZE)
+    )
+
+
+def log_starts_never_go_back(before: State, after: State) -> bool:
+    """LOG-7.forward: with clean elections, the log start offset of a replica never goes back.
+
+    There are two exceptions. A crash may undo a removal, and the broker is then fenced. And a replica that can't be
+    elected may delete its whole log.
+    """
+    return not are_elections_clean(after) or all(
+        log.log_start_offset >= before.replicas[r].log_start_offset
+        or contains(after.controller.fenced, r)
+        or (log.log_end_offset == 0 and not properties.is_electable(after, r))
+        for r, log in enumerate(after.replicas)
+    )

@@ -1,26 +1,32 @@
-"""The controller of `whole_replication`: elections, fencing, registration, reassignment, AlterPartition.
+"""The controller of `whole_replication`: elections of both kinds, fencing, registration, and AlterPartition.
 
 The controller is a single process; the KRaft quorum is left out. Every change of the partition is one record of the
 metadata log and takes the next partition epoch. A change of the leader also takes the next leader epoch.
 
-Source: KIP-966, KIP-903, KIP-841, KIP-497; ReplicationControlManager, PartitionChangeBuilder and ClusterControlManager
-in org.apache.kafka.controller of Apache Kafka.
+Source: KIP-966, KIP-903, KIP-841, KIP-497, KIP-106; ReplicationControlManager, PartitionChangeBuilder and
+ClusterControlManager in org.apache.kafka.controller of Apache Kafka.
 Left out: the last known ELR and unclean recovery (without a candidate the partition has no leader), controlled
-shutdown, heartbeats (a broker may be fenced at any time), requests that change more than one member of the ISR.
+shutdown, heartbeats (a broker may be fenced at any time), requests that add more than one member to the ISR.
 """
 
 from __future__ import annotations
 
-from logproof.specs.catalogue.action_clauses import upholds, upholds_as
-from logproof.specs.language import NONE, Maybe, action, contains, count, insert, remove
+from logproof.specs.catalogue.action_clauses import upholds
+from logproof.specs.language import NONE, Expect, Maybe, ablation, action, contains, count, insert, remove
 from logproof.specs.replication.whole_replication import ablations, state
 from logproof.specs.replication.whole_replication.state import (
+    LOG_SIZE,
     MAX_FENCES,
     MAX_LEADER_EPOCH,
-    OFFSET,
     REPLICA,
     REPLICAS,
     State,
+)
+
+ELR_KEPT_BY_UNCLEAN_ELECTION = ablation(
+    "elr_kept_by_unclean_election",
+    "An unclean election does not empty the ELR, although its members lack what the new leader acknowledges.",
+    Expect("leader_completeness", 8, {}),
 )
 
 
@@ -38,11 +44,16 @@ def change_partition(s: State, leader: int, leader_epoch: int, isr: int) -> None
     """
     elr = (s.controller.elr | state.current(s).isr) & ~isr
     s.controller.elr = 0 if count(isr) >= state.MIN_INSYNC_REPLICAS else elr
+    unassigned = state.current(s).unassigned
     s.controller.partition_epoch = s.controller.partition_epoch + 1
     record = state.current(s)
     record.leader = leader
     record.leader_epoch = leader_epoch
     record.isr = isr
+    record.unassigned = unassigned
+    if count(isr) >= state.MIN_INSYNC_REPLICAS:
+        s.has_had_too_few_replicas = False
+        s.recent_lossy_restarts = 0
 
 
 def isr_without(s: State, replica: int) -> int:
@@ -51,9 +62,12 @@ def isr_without(s: State, replica: int) -> int:
     return state.current(s).isr if ablations.LAST_REPLICA_STANDING and rest == 0 else rest
 
 
-def candidates(isr: int, elr: int, fenced: int) -> int:
+def candidates(s: State, isr: int, fenced: int) -> int:
     """The replicas that can be elected cleanly now: the unfenced members of the ISR or, without any, of the ELR."""
-    return elr & ~fenced if isr & ~fenced == 0 else isr & ~fenced
+    return s.controller.elr & ~fenced & ~state.current(s).unassigned if isr & ~fenced == 0 else isr & ~fenced
+
+
+# ------------------------------------------------------------------------------------------------ elections and fencing
 
 
 @upholds("REP-7", leader="REP-1", isr="REP-3", partition_epoch="REP-5")
@@ -86,7 +100,7 @@ def controller_fence(s: State, replica: int, successor: int) -> bool:
     leader_epoch = state.current(s).leader_epoch
     isr = isr_without(s, replica)
     if leader == replica:
-        eligible = candidates(isr, s.controller.elr, fenced)
+        eligible = candidates(s, isr, fenced)
         if not contains(eligible, successor) and not (eligible == 0 and successor == NONE):
             return False
         leader = successor
@@ -109,13 +123,13 @@ def controller_unfence(s: State, replica: int) -> bool:
     """A broker's heartbeats arrive again, from the same session or from a new one.
 
     The broker must catch up before it joins the ISR. But if there is no leader and this broker can be elected, it
-    becomes leader immediately.
+    becomes leader immediately. A new session has no heartbeats until the broker has got its broker epoch.
     """
-    if not contains(s.controller.fenced, replica):
+    if not contains(s.controller.fenced, replica) or s.registrations[replica].stage == state.ACCEPTED:
         return False
     fenced = remove(s.controller.fenced, replica)
     isr = state.current(s).isr
-    if state.current(s).leader == NONE and contains(candidates(isr, s.controller.elr, fenced), replica):
+    if state.current(s).leader == NONE and contains(candidates(s, isr, fenced), replica):
         leader_epoch = state.current(s).leader_epoch + 1
         if not can_change_partition(s, leader_epoch):
             return False
@@ -124,87 +138,100 @@ def controller_unfence(s: State, replica: int) -> bool:
     return True
 
 
-@upholds("REP-1", leader_epoch="REP-7", partition_epoch="REP-5")
-@action(replica=REPLICA)
-def controller_readd_replica(s: State, replica: int) -> bool:
-    """Two reassignments remove a follower and add it again. In between, the follower deletes its log.
+@upholds("REP-9", leader_epoch="REP-7", partition_epoch="REP-5")
+@action(leader=REPLICA)
+def controller_elect_uncleanly(s: State, leader: int) -> bool:
+    """The controller elects a replica that may lack acknowledged records, because no better one is alive.
 
-    This happens only if the other members of the ISR are at least min.insync.replicas. Both changes are one record
-    here, because a broker may read both at once. For such a leader the follower was never removed, and only the new
-    leader epoch shows that something has changed. The replica itself knows immediately.
+    The periodic task of the controller does so, or an operator with kafka-leader-election.sh. The acknowledged records
+    that the new leader lacks are lost. It lacks them all if it has yet to read of its removal, and to delete its log.
     """
-    if (
-        s.reassignments >= state.MAX_REASSIGNMENTS
-        or state.current(s).leader == NONE
-        or state.current(s).leader == replica
-    ):
-        return False
+    fenced = s.controller.fenced
     leader_epoch = state.current(s).leader_epoch + 1
-    isr = remove(state.current(s).isr, replica)
-    if count(isr) < state.MIN_INSYNC_REPLICAS or not can_change_partition(s, leader_epoch):
+    if state.current(s).leader != NONE or leader_epoch == 0:
         return False
-    change_partition(s, state.current(s).leader, leader_epoch, isr)
-    state.truncate(s.replicas[replica], 0)
-    state.reset_broker(s, replica)
-    s.reassignments = s.reassignments + 1
+    if contains(fenced | state.current(s).unassigned, leader):
+        return False
+    if candidates(s, state.current(s).isr, fenced) != 0:
+        return False
+    if not can_change_partition(s, leader_epoch):
+        return False
+    elr = s.controller.elr
+    change_partition(s, leader, leader_epoch, insert(state.current(s).isr, leader))  # the ISR was empty
+    s.controller.elr = elr if ELR_KEPT_BY_UNCLEAN_ELECTION else 0
+    log = s.replicas[leader]
+    may_delete_log = any(
+        log.partition_epoch <= change and contains(s.metadata[change].unassigned, leader)
+        for change in range(state.MAX_PARTITION_EPOCH + 1)
+    )
+    for offset in range(LOG_SIZE):
+        if may_delete_log or offset < log.log_start_offset or not state.holds(log, offset, s.acknowledged[offset]):
+            s.acknowledged[offset] = NONE
+    s.unclean_epoch = leader_epoch
     return True
 
 
-def register(s: State, replica: int) -> None:
-    """A broker registers after a restart. Its new broker epoch distinguishes this session from earlier ones.
+# --------------------------------------------------------------------------------------------------------- registration
 
-    It was fenced before, because the controller registers a broker only after it has fenced the last session, and it
-    stays fenced for now. The end of the old session and the start of the new one are a single step, since a broker that
-    is down behaves like a slow one.
+
+def register_cleanly(s: State, replica: int) -> bool:
+    """Give a broker its next broker epoch, which tells this session from earlier ones.
+
+    The controller does so only after it has fenced the last session. The broker stays fenced for now.
     """
-    s.replicas[replica].broker_epoch = s.replicas[replica].broker_epoch + 1
-    state.reset_broker(s, replica)
-
-
-@upholds("REP-1", followers="REP-3", high_watermark="REP-2", entries="REP-4", log_end_offset="REP-4")
-@action(replica=REPLICA)
-def broker_restart(s: State, replica: int) -> bool:
-    """A clean restart: the broker flushed its log before, so the replica has lost nothing."""
     # Each restart raises a broker epoch by one, so their sum counts all restarts, clean or lossy.
     sessions = 0
     for r in range(REPLICAS):
         sessions += s.replicas[r].broker_epoch
     if not contains(s.controller.fenced, replica) or sessions - s.lossy_restarts >= state.MAX_CLEAN_RESTARTS:
         return False
-    register(s, replica)
+    s.replicas[replica].broker_epoch = s.replicas[replica].broker_epoch + 1
     return True
 
 
-@upholds_as(broker_restart)
-@action(replica=REPLICA, kept=OFFSET)
-def broker_restart_uncleanly(s: State, replica: int, kept: int) -> bool:
-    """The machine failed, and the log lost some, all or none of the records that were not flushed.
-
-    The broker finds no marker of a clean shutdown, and reports this when it registers. The controller removes it from
-    the ELR and the ISR. It must catch up with a leader first.
-    """
+def register_uncleanly(s: State, replica: int) -> bool:
+    """As `register_cleanly`, for a broker that may have lost records. It leaves the ISR and the ELR."""
     if not contains(s.controller.fenced, replica) or s.lossy_restarts >= state.MAX_LOSSY_RESTARTS:
         return False
-    if kept > s.replicas[replica].log_end_offset:
-        return False
+    was_eligible = contains(state.current(s).isr | s.controller.elr, replica)
     isr = isr_without(s, replica)
     if isr != state.current(s).isr or contains(s.controller.elr, replica):
         if not can_change_partition(s, 0):  # no new leader epoch is needed, and 0 is always within its bound
             return False
         change_partition(s, state.current(s).leader, state.current(s).leader_epoch, isr)
         s.controller.elr = remove(s.controller.elr, replica)
-    state.truncate(s.replicas[replica], kept)
-    register(s, replica)
+    s.replicas[replica].broker_epoch = s.replicas[replica].broker_epoch + 1
     s.lossy_restarts = s.lossy_restarts + 1
+    if was_eligible:
+        s.recent_lossy_restarts = s.recent_lossy_restarts + 1
     return True
 
 
+@upholds("REP-1", isr="REP-3", elr="REP-6.loss")
+@action(replica=REPLICA)
+def controller_register_broker(s: State, replica: int) -> bool:
+    """The controller accepts the registration of a broker that has restarted, once its last session has ended."""
+    registration = s.registrations[replica]
+    if registration.stage != state.REQUEST:
+        return False
+    is_registered = register_uncleanly(s, replica) if registration.is_unclean else register_cleanly(s, replica)
+    if not is_registered:
+        return False
+    registration.stage = state.ACCEPTED
+    return True
+
+
+# ------------------------------------------------------------------------------------------------------- AlterPartition
+
+
 def is_eligible_isr(s: State, leader: int) -> bool:
-    """Whether the members of a requested ISR are unfenced, and a new member has not restarted since it fetched.
+    """Whether the members of a requested ISR are unfenced replicas, and a new one has not restarted since it fetched.
 
     After a restart it may have lost records that it had when it fetched.
     """
     request = s.requests[leader]
+    if request.isr & state.current(s).unassigned != 0:
+        return False
     if request.isr & s.controller.fenced != 0 and not ablations.FENCED_REPLICA_REJOINS_ISR:
         return False
     return ablations.STALE_BROKER_EPOCH_JOINS_ISR or all(

@@ -12,14 +12,23 @@ Left out: which records are due for removal (see `specs.log.retention` and `spec
 
 from __future__ import annotations
 
-from logproof.specs.catalogue.action_clauses import upholds
+from logproof.specs.catalogue.action_clauses import upholds, upholds_as
 from logproof.specs.language import NONE, Bool, Expect, ablation, action, contains
 from logproof.specs.replication.replica_log import Log, copy_prefix, epoch_before, first_offset_above_epoch
-from logproof.specs.replication.small import messages as protocol
-from logproof.specs.replication.whole_replication import state
-from logproof.specs.replication.whole_replication.state import OFFSET, REPLICA
-from logproof.specs.replication.whole_replication.whole_state import GAPS, State, are_elections_clean, may_drop_records
+from logproof.specs.replication.whole_replication import follower as followers
+from logproof.specs.replication.whole_replication import leader as leaders
+from logproof.specs.replication.whole_replication import properties, state
+from logproof.specs.replication.whole_replication.state import (
+    GAPS,
+    MAX_PARTITION_EPOCH,
+    OFFSET,
+    REPLICA,
+    REPLICAS,
+    State,
+    are_elections_clean,
+)
 
+TWO_LEADERS = {"gaps": 1, "max_records": 2, "max_leader_epoch": 1, "max_lossy_restarts": 0, "max_reassignments": 0}
 RETENTION_BEYOND_HIGH_WATERMARK = ablation(
     "retention_beyond_high_watermark",
     "Retention removes old records that are not committed yet.",
@@ -31,6 +40,17 @@ ANY_TRUNCATION_IN_GAP = ablation(
     "A follower that can't look up where the logs diverge also drops records that its leader has.",
     Expect("leader_completeness", 15, {"gaps": 1, "max_fences": 0, "max_reassignments": 0}),
 )
+TRUNCATION_BELOW_LOG_START = ablation(
+    "truncation_below_log_start",
+    "A follower that can't look up where the logs diverge truncates its log below its own log start offset.",
+    Expect("log_starts_never_go_back", 14, TWO_LEADERS | {"log_size": 2, "max_fences": 0}),
+)
+REMOVED_EPOCH_ENDS_AT_LOG_START = ablation(
+    "removed_epoch_ends_at_log_start",
+    "Apache Kafka 4.4, LeaderEpochFileCache: a leader takes an epoch that it has removed to end at its log start, so "
+    "it counts the fetch of a follower whose log diverges below that.",
+    Expect("leader_completeness", 13, TWO_LEADERS | {"max_fences": 0, "max_partition_epoch": 3}),
+)
 
 # --------------------------------------------------------------------------------------------------------- every broker
 
@@ -40,7 +60,7 @@ ANY_TRUNCATION_IN_GAP = ablation(
 def replica_advance_log_start(s: State, replica: int, start: int) -> bool:
     """Retention or DeleteRecords removes the first records of a log, or a follower adopts its leader's log start."""
     log = s.replicas[replica]
-    if GAPS == 0 or not log.log_start_offset < start <= log.log_end_offset:
+    if GAPS == 0 or not state.is_running(s, replica) or not log.log_start_offset < start <= log.log_end_offset:
         return False
     if start > log.high_watermark and not RETENTION_BEYOND_HIGH_WATERMARK:
         return False
@@ -54,7 +74,7 @@ def replica_advance_log_start(s: State, replica: int, start: int) -> bool:
 def replica_compact(s: State, replica: int, end: int) -> bool:
     """Compaction removes some records below an offset, which is at most the high watermark."""
     log = s.replicas[replica]
-    if GAPS == 0 or not log.intact_offset < end <= log.high_watermark:
+    if GAPS == 0 or not state.is_running(s, replica) or not log.intact_offset < end <= log.high_watermark:
         return False
     log.intact_offset = end
     return True
@@ -77,7 +97,7 @@ def broker_recover_removed_records(s: State, replica: int, start: int) -> bool:
 def is_asked(s: State, leader: int, follower: int, stage: int) -> bool:
     """Whether a leader has a fetch of its own epoch at a stage, and logs may have gaps."""
     fetch = s.fetches[follower]
-    return GAPS == 1 and fetch.stage == stage and protocol.leads_in(s, leader, fetch.leader_epoch)
+    return GAPS == 1 and fetch.stage == stage and leaders.leads_in(s, leader, fetch.leader_epoch)
 
 
 def send_prefix(s: State, leader: int, follower: int, stage: int, end: int) -> None:
@@ -95,6 +115,35 @@ def share_no_record(log: Log, other: Log, first: int) -> bool:
     return all(log.entries[offset].id != other.entries[offset].id for offset in range(first, end))
 
 
+def leads_or_will_lead(s: State, replica: int) -> bool:
+    """Whether a broker is the leader in the record of the metadata log that it has read last, or in a later one."""
+    return any(
+        s.replicas[replica].partition_epoch <= change and s.metadata[change].leader == replica
+        for change in range(MAX_PARTITION_EPOCH + 1)
+    )
+
+
+def may_drop_records(s: State, replica: int, end_offset: int) -> bool:
+    """Whether nobody relies on the records that a replica has from an offset on.
+
+    The replica can't be elected and has not been, and the leader of its epoch has counted no fetch beyond the offset.
+    A fetch from before the replica's restart does not matter, since it can't bring the replica into the ISR.
+    """
+    if properties.is_electable(s, replica) or leads_or_will_lead(s, replica):
+        return False
+    return all(
+        s.replicas[leader].followers[replica].log_end_offset <= end_offset
+        for leader in range(REPLICAS)
+        if state.view(s, leader).leader_epoch == state.view(s, replica).leader_epoch
+        and s.replicas[leader].followers[replica].broker_epoch == s.replicas[replica].broker_epoch
+    )
+
+
+def has_removed_epoch(fetch: state.Fetch, log: state.Replica) -> bool:
+    """Whether a leader has no record left of the last epoch of a fetch, nor of any earlier epoch."""
+    return first_offset_above_epoch(log, fetch.epoch) <= log.log_start_offset
+
+
 def is_empty(log: state.Replica) -> bool:
     return log.log_start_offset == log.log_end_offset
 
@@ -107,6 +156,9 @@ def leader_answer_with_log_start(s: State, leader: int, follower: int, is_outsid
     It does so if the offset is outside its log (OFFSET_OUT_OF_RANGE), and may do so if it has no record left to compare
     with. Either way the follower has none of the records that the leader still has. After an unclean election, the
     follower's empty log may also end beyond the leader's.
+
+    A removed epoch is reason enough, and the leader can see it. The other reasons are about offsets inside batches,
+    which the spec does not have, so it asks the follower's log in their place.
     """
     if not is_asked(s, leader, follower, state.REQUEST):
         return False
@@ -114,7 +166,8 @@ def leader_answer_with_log_start(s: State, leader: int, follower: int, is_outsid
         return False  # it has the committed records, and would forget what it knows of their producers
     start = s.replicas[leader].log_start_offset
     is_leftover = not are_elections_clean(s) and is_empty(s.replicas[follower]) and may_drop_records(s, follower, 0)
-    if not share_no_record(s.replicas[follower], s.replicas[leader], start) and not is_leftover:
+    has_reason = has_removed_epoch(s.fetches[follower], s.replicas[leader]) or is_leftover
+    if not has_reason and not share_no_record(s.replicas[follower], s.replicas[leader], start):
         return False  # REP-1: the follower would drop records that the leader has
     send_prefix(s, leader, follower, state.OUT_OF_RANGE, start)
     return True
@@ -132,9 +185,10 @@ def leader_answer_from_gap(s: State, leader: int, follower: int, end: int) -> bo
     if not fetch.offset <= end <= min(log.log_end_offset, log.intact_offset + state.FETCH_SIZE):
         return False
     if is_request:
-        if protocol.diverges(fetch, log):
+        is_at_start = fetch.offset == log.log_start_offset and has_removed_epoch(fetch, log)
+        if leaders.diverges(fetch, log) and not (is_at_start and REMOVED_EPOCH_ENDS_AT_LOG_START):
             return False
-        protocol.count_fetch(fetch, log.followers[follower])
+        leaders.count_fetch(fetch, log.followers[follower])
     send_prefix(s, leader, follower, state.RESPONSE_WITH_GAP, end)
     fetch.end_offset = log.high_watermark
     return True
@@ -164,7 +218,7 @@ def leader_guess_divergence(s: State, leader: int, follower: int) -> bool:
 def may_take(s: State, follower: int, stage: int) -> bool:
     """Whether a follower has a response of some kind that is not outdated, and logs may have gaps."""
     has_response = GAPS == 1 and s.fetches[follower].stage == stage
-    return has_response and state.follows(s, follower) and protocol.is_answer_now(s, follower)
+    return has_response and state.acts_as_follower(s, follower) and followers.is_answer_now(s, follower)
 
 
 def drop_response(s: State, follower: int) -> None:
@@ -205,8 +259,24 @@ def follower_append_from_gap(s: State, follower: int, intact_offset: int) -> boo
         return False  # it lacks a record that may not be committed
     copy_prefix(prefix, log, prefix.log_end_offset)
     log.intact_offset = max(log.intact_offset, intact_offset)
-    log.high_watermark = protocol.adopted_high_watermark(s.fetches[follower], log)
+    log.high_watermark = followers.adopted_high_watermark(s.fetches[follower], log)
     drop_response(s, follower)
+    return True
+
+
+@upholds_as(followers.follower_append_with_other_high_watermark)
+@action(follower=REPLICA, intact_offset=OFFSET, high_watermark=OFFSET)
+def follower_append_from_gap_with_other_high_watermark(
+    s: State, follower: int, intact_offset: int, high_watermark: int
+) -> bool:
+    """A follower appends what compaction has left, and takes another high watermark than the leader's."""
+    log = s.replicas[follower]
+    log_end_offset = s.prefixes[follower].log_end_offset
+    if not followers.is_other_high_watermark(s.fetches[follower], log, log_end_offset, high_watermark):
+        return False  # REP-2: the follower would expose a record that may not be committed
+    if not follower_append_from_gap(s, follower, intact_offset):
+        return False
+    log.high_watermark = high_watermark
     return True
 
 
@@ -214,7 +284,7 @@ def keeps_common_records(s: State, follower: int, end: int) -> bool:
     """Whether a follower that truncates to an offset keeps all that its response has not shown to diverge."""
     fetch = s.fetches[follower]
     if fetch.stage == state.DIVERGING:
-        return end >= protocol.truncation_offset(fetch, s.replicas[follower])
+        return end >= followers.truncation_offset(fetch, s.replicas[follower])
     return share_no_record(s.replicas[follower], s.prefixes[follower], end)
 
 
@@ -234,7 +304,7 @@ def follower_truncate_in_gap(s: State, follower: int, end: int) -> bool:
         return False
     if end > log.log_end_offset or (end == log.log_end_offset and not is_empty(log)):
         return False
-    if end < log.log_start_offset and are_elections_clean(s):
+    if end < log.log_start_offset and are_elections_clean(s) and not TRUNCATION_BELOW_LOG_START:
         return False  # LOG-7.forward: the log would start earlier than before
     if (
         not keeps_common_records(s, follower, end)
@@ -261,7 +331,7 @@ def follower_forget_lost_records(s: State, leader: int, follower: int, offset: i
         return False
     if contains(state.maximal_isr(s, leader), follower) or offset > s.replicas[leader].log_end_offset:
         return False
-    if protocol.is_answer_now(s, follower):
+    if followers.is_answer_now(s, follower):
         if not is_empty(log) or not may_drop_records(s, follower, 0):
             return False
         start_over(log, s.replicas[leader], offset)

@@ -9,6 +9,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from logproof.specs.catalogue import assumptions
+from logproof.specs.catalogue.hypotheses import assumed
 from logproof.specs.language import NONE, contains, count, is_subset
 from logproof.specs.replication.replica_log import same_entry
 from logproof.specs.replication.whole_replication import state
@@ -34,9 +36,18 @@ def leader_completeness(s: State) -> bool:
     )
 
 
+@assumed(assumptions.REPLICAS_SURVIVE)
+def has_kept_enough_replicas(s: State) -> bool:
+    """Whether fewer than min.insync.replicas eligible replicas have crashed since the ISR last had that many members.
+
+    If a reassignment has left one eligible replica, one crash can lose a record, whatever min.insync.replicas is.
+    """
+    return s.recent_lossy_restarts < MIN_INSYNC_REPLICAS and not s.has_had_too_few_replicas
+
+
 def no_acknowledged_record_lost(s: State) -> bool:
-    """REP-6.loss: if fewer than min.insync.replicas restarts lost records, some log has each acknowledged record."""
-    return s.lossy_restarts >= MIN_INSYNC_REPLICAS or all(
+    """REP-6.loss: fewer lossy restarts than min.insync.replicas since the ISR had that size lose no record."""
+    return not has_kept_enough_replicas(s) or all(
         s.acknowledged[offset] == NONE
         or any(state.holds(s.replicas[r], offset, s.acknowledged[offset]) for r in range(REPLICAS))
         for offset in range(LOG_SIZE)

@@ -15,8 +15,10 @@ from __future__ import annotations
 
 from typing import Final
 
+from logproof.specs.catalogue import assumptions
 from logproof.specs.catalogue.action_clauses import upholds
-from logproof.specs.language import NONE, Array, Id, Int, Maybe, Nested, Record, SetOf, bound, insert
+from logproof.specs.catalogue.hypotheses import assumed
+from logproof.specs.language import NONE, Array, Bool, Id, Int, Maybe, Nested, Record, SetOf, bound, contains, insert
 from logproof.specs.replication.replica_log import Log
 from logproof.specs.replication.whole_replication import ablations
 
@@ -35,6 +37,10 @@ MAX_REASSIGNMENTS = bound(
 FETCH_SIZE = bound("fetch_size", 1, low=1, high=6, doc="records that fit a fetch response")
 PARKED_FETCHES = bound("parked_fetches", 0, low=0, high=1, doc="1 if a leader holds back fetches until it has news")
 ACKS_1 = bound("acks_1", 0, low=0, high=1, doc="1 if there are also producers that don't wait for the ISR")
+GAPS = bound("gaps", 0, low=0, high=1, doc="1 if retention and compaction remove records")
+REPLICA_CHANGES = bound("replica_changes", 1, low=0, high=1, doc="0 if all brokers have a replica from start to end")
+ISR_RESPONSES = bound("isr_responses", 0, low=0, high=1, doc="1 if a leader may take its new ISR from the response")
+SLOW_RESTARTS = bound("slow_restarts", 0, low=0, high=1, doc="1 if a broker may restart long before it is registered")
 
 REPLICA = Id("replica", REPLICAS)
 EPOCH = Int(0, MAX_LEADER_EPOCH)
@@ -63,7 +69,7 @@ STAGES: Final = (
     "NOTHING", "REQUEST", "RESPONSE", "DIVERGING", "PARKED", "OUT_OF_RANGE", "DIVERGING_IN_GAP", "RESPONSE_WITH_GAP",
 )  # fmt: skip
 ACCEPTED: Final = 2
-"""An accepted AlterPartition request. The leader learns of it from the response or from the metadata log."""
+"""An accepted AlterPartition request or registration. A leader learns of it from the response or the metadata log."""
 REFUSED: Final = 3
 """An AlterPartition request that was refused because a member is not eligible. The response is in flight."""
 
@@ -86,8 +92,9 @@ class Follower(Record):
 
 
 class Replica(Record):
-    """A broker and its replica. `partition_epoch` is the last record of the metadata log that the broker has read.
+    """A broker and its replica. `partition_epoch` is the newest record of the metadata log that the broker knows.
 
+    The controller writes `broker_epoch` when it registers the broker. All other fields are the broker's own.
     `epoch_start_offset` is the log end offset at which a leader's epoch began; 0 for other replicas.
     The replica has no record below `log_start_offset`, and may lack any below `intact_offset`. `entries` keeps them all
     the same, so that the properties can speak of them. Only the actions of `gaps` raise these two offsets.
@@ -102,6 +109,8 @@ class Replica(Record):
     followers = Array(Follower, REPLICA)
     log_start_offset = OFFSET
     intact_offset = OFFSET
+    is_ahead_of_metadata = Bool()
+    """Whether a response of the controller has told the broker of a record that it has not read in the metadata log."""
 
 
 class Fetch(Record):
@@ -130,43 +139,87 @@ class AlterPartition(Record):
     partition_epoch = PARTITION_EPOCH
     leader_epoch = EPOCH
     broker_epoch = BROKER_EPOCH
+    is_forgotten = Bool()
+    """Whether the leader no longer knows that it has sent the request. Only Apache Kafka's rule sets this."""
+
+
+class Registration(Record):
+    """The request of a broker that has restarted, and waits for its new broker epoch."""
+
+    stage = Int(NOTHING, ACCEPTED, names=("NOTHING", "REQUEST", "ACCEPTED"))
+    is_unclean = Bool()
 
 
 class Partition(Record):
     """A record of the metadata log: the state of the partition from one partition epoch on.
 
-    The ELR is left out, because brokers don't use it.
+    The ELR is left out, because brokers don't use it. The replicas are all brokers but those in `unassigned`, from
+    which a reassignment has removed the partition. A broker that has never had it is simply outside the ISR.
     """
 
     leader = Maybe(REPLICA)
     leader_epoch = Maybe(EPOCH)
     isr = SetOf(REPLICA)
+    unassigned = SetOf(REPLICA)
 
 
 class Controller(Record):
-    """What the controller knows besides its metadata log. It also knows the broker epochs, which the brokers hold."""
+    """What the controller knows besides its metadata log. It also knows the `broker_epoch` of each replica."""
 
     partition_epoch = PARTITION_EPOCH
     elr = SetOf(REPLICA)
     fenced = SetOf(REPLICA)
 
 
-class State(Record):
-    """The partition. A record of `metadata`, indexed by partition epoch, is cleared when every broker has read past it.
+class Prefix(Record):
+    """The beginning of a leader's log, with the records that the leader has removed."""
 
-    `acknowledged[offset]` is the record that was acknowledged last at this offset. Only the properties use it.
-    """
+    entries = Array(Entry, LOG_SIZE)
+    log_end_offset = OFFSET
+    intact_offset = OFFSET
+
+
+class State(Record):
+    """The partition. `nodes` says who may use which field."""
 
     replicas = Array(Replica, REPLICA)
     fetches = Array(Fetch, REPLICA)
     requests = Array(AlterPartition, REPLICA)
+    registrations = Array(Registration, REPLICA)
     controller = Nested(Controller)
     metadata = Array(Partition, MAX_PARTITION_EPOCH + 1)
+    """By partition epoch. A record is cleared when every broker has read past it."""
     next_record_id = Int(0, MAX_RECORDS)
     acknowledged = Array(Maybe(RECORD), LOG_SIZE)
+    """The record that was acknowledged last at each offset."""
     fences = Int(0, MAX_FENCES)
     lossy_restarts = Int(0, MAX_LOSSY_RESTARTS)
     reassignments = Int(0, MAX_REASSIGNMENTS)
+    unclean_epoch = Maybe(EPOCH)
+    """The leader epoch of the last unclean election."""
+    prefixes = Array(Prefix, REPLICA)
+    """For each follower with a response of `gaps`, the part of the leader's log that the response stands for."""
+    has_had_too_few_replicas = Bool()
+    """Whether the creation or a reassignment has left fewer eligible replicas than min.insync.replicas.
+
+    Like `recent_lossy_restarts`, it is cleared when the ISR has min.insync.replicas members, since each of them then
+    has every acknowledged record.
+    """
+    recent_lossy_restarts = Int(0, MAX_LOSSY_RESTARTS)
+    """The unclean restarts of eligible replicas since the ISR last had min.insync.replicas members."""
+
+
+HISTORY = (
+    "acknowledged",
+    "fences",
+    "lossy_restarts",
+    "reassignments",
+    "unclean_epoch",
+    "prefixes",
+    "has_had_too_few_replicas",
+    "recent_lossy_restarts",
+)
+"""The fields of the state, at its end, that an implementation lacks."""
 
 
 @upholds("REP-1")
@@ -199,6 +252,26 @@ def follows(s: State, replica: int) -> bool:
     return view(s, replica).leader != NONE and view(s, replica).leader != replica
 
 
+def is_running(s: State, replica: int) -> bool:
+    """Whether a broker acts on the partition. After a restart it does not, until the controller has registered it."""
+    return s.registrations[replica].stage == NOTHING
+
+
+def acts_as_leader(s: State, replica: int) -> bool:
+    return is_running(s, replica) and leads(s, replica)
+
+
+def acts_as_follower(s: State, replica: int) -> bool:
+    """Whether a running broker knows another leader, and has a replica as far as it knows."""
+    return is_running(s, replica) and follows(s, replica) and not contains(view(s, replica).unassigned, replica)
+
+
+@assumed(assumptions.CLEAN_ELECTIONS)
+def are_elections_clean(s: State) -> bool:
+    """Whether no election has been unclean so far. No node knows that."""
+    return s.unclean_epoch == NONE
+
+
 def request_isr(s: State, leader: int, isr: int, broker_epoch: int) -> None:
     """Send an AlterPartition request that is based on the metadata that the leader has read."""
     request = s.requests[leader]
@@ -207,12 +280,14 @@ def request_isr(s: State, leader: int, isr: int, broker_epoch: int) -> None:
     request.partition_epoch = s.replicas[leader].partition_epoch
     request.leader_epoch = view(s, leader).leader_epoch
     request.broker_epoch = broker_epoch
+    request.is_forgotten = False
 
 
 def awaits_controller(s: State, leader: int) -> bool:
     """Whether a leader waits for a response to its request: it has read no newer record of the partition since."""
     request = s.requests[leader]
-    return request.stage != NOTHING and request.partition_epoch == s.replicas[leader].partition_epoch
+    is_known = request.stage != NOTHING and not request.is_forgotten
+    return is_known and request.partition_epoch == s.replicas[leader].partition_epoch
 
 
 def maximal_isr(s: State, leader: int) -> int:
@@ -266,6 +341,7 @@ def drop_request(request: AlterPartition) -> None:
     request.partition_epoch = 0
     request.leader_epoch = 0
     request.broker_epoch = 0
+    request.is_forgotten = False
 
 
 def drop_answered_request(s: State, replica: int) -> None:
@@ -284,6 +360,7 @@ def drop_read_metadata(s: State) -> None:
             s.metadata[epoch].leader = NONE
             s.metadata[epoch].leader_epoch = NONE
             s.metadata[epoch].isr = 0
+            s.metadata[epoch].unassigned = 0
 
 
 def forget_followers(s: State, replica: int) -> None:
@@ -299,6 +376,7 @@ def reset_broker(s: State, replica: int) -> None:
     Requests that it sent before may still arrive.
     """
     s.replicas[replica].partition_epoch = s.controller.partition_epoch
+    s.replicas[replica].is_ahead_of_metadata = False
     s.replicas[replica].epoch_start_offset = 0
     forget_followers(s, replica)
     drop_answered_request(s, replica)

@@ -14,9 +14,9 @@ from __future__ import annotations
 from logproof.specs.language import NONE, Expect, Maybe, Refinement, Spec, ablation, action, contains
 from logproof.specs.language.redeclare import redeclare
 from logproof.specs.log import partition_log
-from logproof.specs.replication.small import unclean_election
-from logproof.specs.replication.whole_replication import gaps, state, whole_state
+from logproof.specs.replication.whole_replication import controller, gaps, reassignment, state
 from logproof.specs.replication.whole_replication import spec as whole_protocol
+from logproof.specs.replication.whole_replication.changes import SINCE_0_9
 from logproof.specs.replication.whole_replication.state import LOG_SIZE, MAX_RECORDS, OFFSET, RECORD, REPLICA, REPLICAS
 from logproof.specs.replication.whole_replication.view import logs_view
 
@@ -33,7 +33,7 @@ LOG_END_IS_READ = ablation(
 )
 
 
-class State(whole_state.State):
+class State(state.State):
     """The partition, the last acknowledgement that the producer has got, and the consumer's last record."""
 
     told_offset = OFFSET
@@ -47,7 +47,7 @@ class State(whole_state.State):
 def leader_acknowledge(s: State, leader: int, offset: int) -> bool:
     """A broker that believes that it leads tells the producer the offset of a record below its high watermark."""
     log = s.replicas[leader]
-    if not state.leads(s, leader) or offset >= (
+    if not state.acts_as_leader(s, leader) or offset >= (
         log.log_end_offset if ACKNOWLEDGED_WHEN_APPENDED else log.high_watermark
     ):
         return False
@@ -60,6 +60,8 @@ def leader_acknowledge(s: State, leader: int, offset: int) -> bool:
 def consumer_fetch(s: State, replica: int) -> bool:
     """The consumer gets the record at its position from any replica whose high watermark has passed it."""
     log = s.replicas[replica]
+    if not state.is_running(s, replica):
+        return False
     if not log.log_start_offset <= s.position < (log.log_end_offset if LOG_END_IS_READ else log.high_watermark):
         return False
     s.previous_position = s.position
@@ -109,7 +111,7 @@ def record_is_read_and_removed(s: State) -> bool:
     return s.received_record != NONE and any(log.log_start_offset > 0 for log in s.replicas)
 
 
-UNCLEAN = unclean_election.controller_elect_uncleanly, gaps.follower_forget_lost_records
+UNCLEAN = controller.controller_elect_uncleanly, gaps.follower_forget_lost_records
 EXPECTATIONS = {
     "retention_beyond_high_watermark": (Expect(REFINEMENT, 4, {}),),
     "high_watermark_below_min_isr": (
@@ -135,7 +137,7 @@ SPEC = Spec(
     name="replication_with_clients",
     doc="The main spec of replication with a producer and a consumer, which refines the main spec of the log.",
     state=State,
-    initial=whole_state.initial,
+    initial=reassignment.initial,
     actions=(
         *(step for step in whole_protocol.ACTIONS if step not in UNCLEAN),
         leader_acknowledge,
@@ -148,10 +150,11 @@ SPEC = Spec(
     variants=tuple(redeclare(flag, EXPECTATIONS) for flag in INHERITED_ABLATIONS),
     vacuous_if_zero=(
         *((step, bound) for step, bound in whole_protocol.SPEC.vacuous_if_zero if step not in UNCLEAN),
-        (consumer_reset, whole_state.GAPS),
-        (record_is_read_and_removed, whole_state.GAPS),
+        (consumer_reset, state.GAPS),
+        (record_is_read_and_removed, state.GAPS),
     ),
     defaults=NO_FAULTS | {"gaps": 1, "max_partition_epoch": 2},
     columns="replicas",
     view=logs_view,
+    changes=(SINCE_0_9,),
 )

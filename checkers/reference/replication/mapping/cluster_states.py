@@ -32,6 +32,7 @@ from logproof.checkers.reference.replication.mapping.partition_mapping import (
     ECHOED_FIELDS,
     ENTRY_COLUMNS,
     FETCH_COLUMNS,
+    FETCH_END_OFFSET_AT,
     FOLLOWER_COLUMNS,
     FOLLOWERS_AT,
     HIGH_WATERMARK_AT,
@@ -68,6 +69,10 @@ FOR_ONE_MIN_ISR: Final = (
     "isr_and_elr_are_valid",
 )
 """The properties that speak of one value of min.insync.replicas."""
+WITH_OTHER_HIGH_WATERMARK: Final = {
+    "follower_take_response": "follower_append_with_other_high_watermark",
+    "follower_append_from_gap": "follower_append_from_gap_with_other_high_watermark",
+}
 
 
 class PartitionStates(PartitionObserver, Journal):
@@ -302,13 +307,23 @@ class PartitionStates(PartitionObserver, Journal):
             parts = (mapping.appended_part(follower, response),)
         else:
             parts = mapping.cut_parts(follower)
-        parts = *mapping.fetch_parts(follower), mapping.end_part(follower), *parts
+        end_part = mapping.end_part(follower)
+        if isinstance(response, FetchResponse) and self.has_other_high_watermark(follower, end_part):
+            action = WITH_OTHER_HIGH_WATERMARK[action]
+            arguments = *arguments, end_part[-1]
+        parts = *mapping.fetch_parts(follower), end_part, *parts
         step = [self.numbers[action], mapping.index[follower], *arguments, len(parts)]
         for part in parts:
             step += part
         self.add(step)
         if self.replicas[follower].log.intact_offset:  # it may have adopted the leader's log start offset
             self.remove_records(follower)
+
+    def has_other_high_watermark(self, follower: int, end_part: Part) -> bool:
+        """Whether a follower has chosen another high watermark than that of its response. The spec judges which."""
+        _column, _count, log_end, high_watermark = end_part
+        offered = self.mapping.fetch_fields[follower][FETCH_END_OFFSET_AT]
+        return high_watermark != max(min(offered, log_end), self.mapping.whole[follower].removed_batches)
 
     def remove_records(self, number: int) -> None:
         if not self.stopped:
@@ -328,9 +343,13 @@ class PartitionStates(PartitionObserver, Journal):
         self.write("broker_read_metadata", number, (epoch,), *parts)
 
     def shrink_isr(self, leader: int, follower: int) -> None:
-        self.write(
-            "leader_request_isr_shrink", leader, (self.mapping.index[follower],), self.mapping.request_part(leader)
-        )
+        replica = self.replicas[leader]
+        laggards = replica.state.isr - (replica.pending or replica.state).isr
+        request_part = self.mapping.request_part(leader)
+        if len(laggards) > 1:
+            self.write("leader_request_isr_shrink_by_several", leader, (self.mapping.members(laggards),), request_part)
+        else:
+            self.write("leader_request_isr_shrink", leader, (self.mapping.index[follower],), request_part)
 
     def expand_isr(self, leader: int, follower: int) -> None:
         self.write(
@@ -349,7 +368,6 @@ class PartitionStates(PartitionObserver, Journal):
 
     def elect_uncleanly(self, leader: int) -> None:
         self.has_had_unclean_election = True
-        self.is_excused = True
         self.write("controller_elect_uncleanly", leader, (), *self.mapping.controller_parts())
 
     def fence(self, number: int, successor: int | None) -> None:
@@ -411,15 +429,19 @@ class PartitionStates(PartitionObserver, Journal):
         elif (completion := self.note_new_replicas()) is not None:
             self.write(f"{action}_and_complete", number, (*arguments, *completion), *parts)
 
-    def note_new_replicas(self) -> tuple[int, int] | None:
-        """The replicas that the newest record has removed, and its leader. None if the journal ends here."""
+    def note_new_replicas(self) -> tuple[int, int, int] | None:
+        """The replicas that the newest record has removed, its leader, and all unassigned brokers.
+
+        None if the journal ends here.
+        """
         new = self.partition.state
         if self.is_of_a_run and new.min_isr != self.min_isr:
             self.stop(OTHER_MIN_ISR)
             return None
         removed = self.mapping.members(self.assigned.difference(new.replicas))
         self.assigned = frozenset(new.replicas)
-        return removed, NONE if new.leader is None else self.mapping.index[new.leader]
+        leader = NONE if new.leader is None else self.mapping.index[new.leader]
+        return removed, leader, self.mapping.members(self.mapping.unassigned_at(new.partition_epoch))
 
     def delete_replica(self, number: int) -> None:
         parts = *self.mapping.cut_parts(number), self.mapping.broker_part(number)

@@ -67,14 +67,15 @@ FETCH_END_OFFSET_AT: Final = 5
 ECHOED_FIELDS: Final = slice(1, 4)
 """The fields of a fetch that its response keeps: `leader_epoch`, `broker_epoch` and `offset`."""
 ISR_REQUEST_COLUMNS: Final = 5
+"""The fields of a request for another ISR, but for `is_forgotten`, which the reference never sets."""
 ENTRY_COLUMNS: Final = 2
 """The fields of a batch in a log or a fetch: its id and its leader epoch."""
 FOLLOWER_COLUMNS: Final = 2
 """What a leader knows of a follower: its log end offset and its broker epoch."""
 CONTROLLER_COLUMNS: Final = 3
-METADATA_COLUMNS: Final = 3
-"""The fields of a record of the metadata log: the leader, its epoch and the ISR."""
-BLANK_METADATA: Final = (NONE, NONE, 0)
+METADATA_COLUMNS: Final = 4
+"""The fields of a record of the metadata log: the leader, its epoch, the ISR and the unassigned brokers."""
+BLANK_METADATA: Final = (NONE, NONE, 0, 0)
 
 
 class Ranks(dict[int, int]):
@@ -139,6 +140,9 @@ class PartitionMapping:
         """The fetch of each follower or its response, as the spec has it."""
         self.high_watermarks = dict.fromkeys(self.replicas, 0)
         """The high watermarks of leaders, in batches."""
+        self.ever_assigned = frozenset[int]()
+        self.unassigned: list[frozenset[int]] = []
+        """By partition epoch, as far as `unassigned_at` has been asked."""
 
     def add_replica(self, number: int) -> None:
         """Give a new replica the next index. `find_columns` must follow, with a spec that has room for it."""
@@ -272,7 +276,16 @@ class PartitionMapping:
             leader,
             self.leader_epochs[partition_state.leader_epoch],
             self.members(partition_state.isr),
+            self.members(self.unassigned_at(epoch)),
         )
+
+    def unassigned_at(self, epoch: int) -> frozenset[int]:
+        """The brokers that have had a replica before a partition epoch, and have none in it."""
+        states = self.partition.states
+        for state_of_epoch in states[len(self.unassigned) : epoch + 1]:
+            self.ever_assigned = self.ever_assigned.union(state_of_epoch.replicas)
+            self.unassigned.append(self.ever_assigned.difference(state_of_epoch.replicas))
+        return self.unassigned[epoch]
 
     def controller_parts(self) -> tuple[Part, Part]:
         """What the controller knows, and the newest record of its log."""

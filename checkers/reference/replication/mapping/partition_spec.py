@@ -9,7 +9,7 @@ from logproof.checkers.oracle.oracle import Oracle
 from logproof.model.cluster.settings import Settings
 from logproof.specs.language.schema import MAX_VALUES
 from logproof.specs.replication.whole_replication import spec as whole_protocol
-from logproof.specs.replication.whole_replication import whole_state
+from logproof.specs.replication.whole_replication import state
 
 RECORDS: Final = 512
 """For how many batches and changes of a partition the spec has room at first."""
@@ -47,7 +47,7 @@ def oracle_for(settings: Settings, replicas: int, min_insync_replicas: int, room
 @lru_cache(maxsize=16)
 def oracle_with(**bounds: int) -> Oracle:
     """The spec that checks clusters with these bounds."""
-    oracle = Oracle(whole_protocol.SPEC, bounds, whole_state.HISTORY, checks_properties=True)
+    oracle = Oracle(whole_protocol.SPEC, bounds, state.HISTORY, checks_properties=True)
     oracle.expected = frozenset(action.__name__ for action in whole_protocol.PROTOCOL)
     return oracle
 

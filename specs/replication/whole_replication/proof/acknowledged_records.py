@@ -1,6 +1,6 @@
 """Why no acknowledged record is lost when replication goes message by message: the rest of the inductive invariant.
 
-`inductive_invariant` shows that logs match, and `history_variables` defines heirs and blockers. The leader of an epoch
+`matching_logs` shows that logs match, and `history_variables` defines heirs and blockers. The leader of an epoch
 waits for each heir that has not left that epoch. An heir that leaves the epoch without some record blocks that record:
 this leader can never acknowledge it. Each record that is not blocked is on every heir that has left. So an acknowledged
 record is on all heirs, which include all replicas that can be elected.
@@ -110,6 +110,11 @@ def large_isrs_have_no_elr(s: State) -> bool:
         for change in range(CHANGES)
         if s.metadata[change].leader != NONE
     )
+
+
+def requests_are_remembered(s: State) -> bool:
+    """So a leader waits for each replica that it has asked to add."""
+    return not any(request.is_forgotten for request in s.requests)
 
 
 def requests_are_of_the_past(s: State) -> bool:
@@ -455,6 +460,7 @@ def refines_log_order(before: State, after: State) -> bool:
 OF_ANY_ELECTIONS: tuple[Callable[..., bool], ...] = (
     *matching.CONJUNCTS,
     properties.logs_start_below_high_watermark,
+    requests_are_remembered,
     requests_are_of_the_past,
     sessions_rise,
     epoch_logs_have_written_records,

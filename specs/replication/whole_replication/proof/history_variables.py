@@ -1,4 +1,4 @@
-"""The history variables with which `inductive_invariant` and `acknowledged_records` explain the protocol.
+"""The history variables with which `matching_logs` and `acknowledged_records` explain the protocol.
 
 The *epoch log* of a leader epoch is the log of its leader, for as long as that broker has led in the epoch. It only
 grows.
@@ -15,8 +15,12 @@ from collections.abc import Callable, Mapping
 
 from logproof.specs.language import NONE, Array, Bool, Maybe, Record
 from logproof.specs.replication.replica_log import append, copy_prefix
-from logproof.specs.replication.small import messages as protocol
-from logproof.specs.replication.whole_replication import controller, properties, state, whole_state
+from logproof.specs.replication.whole_replication import broker, controller, properties, reassignment, state
+from logproof.specs.replication.whole_replication.leader import (
+    leader_advance_high_watermark,
+    leader_append,
+    leader_append_with_acks_1,
+)
 from logproof.specs.replication.whole_replication.state import (
     EPOCH,
     LOG_SIZE,
@@ -38,7 +42,7 @@ class EpochLog(Record):
     log_end_offset = OFFSET
 
 
-class State(whole_state.State):
+class State(state.State):
     """The partition with its history."""
 
     epoch_logs = Array(EpochLog, EPOCHS)
@@ -52,9 +56,9 @@ class State(whole_state.State):
     written_at = Array(OFFSET, MAX_RECORDS)
     """The epoch and the offset at which a leader has appended each record."""
     acknowledged_in = Array(EPOCH, LOG_SIZE)
-    """The epoch of the leader whose high watermark has passed each offset last."""
+    """The earliest epoch in which the high watermark of a leader has passed each offset."""
     has_kept_diverging_log = Bool()
-    """Only `proved_protocol` uses this."""
+    """Only `theorem` uses this."""
 
 
 def epoch_of(s: State, replica: int) -> int:
@@ -117,19 +121,22 @@ def note_append(before: State, s: State, leader: int) -> None:
 
 
 def note_acknowledgement(before: State, s: State, leader: int) -> None:
-    s.acknowledged_in[before.replicas[leader].high_watermark] = epoch_of(before, leader)
+    offset = before.replicas[leader].high_watermark
+    if before.acknowledged[offset] == NONE or epoch_of(before, leader) < before.acknowledged_in[offset]:
+        s.acknowledged_in[offset] = epoch_of(before, leader)
 
 
 UPDATES: Mapping[Callable[..., bool], Callable[..., None]] = {
     controller.controller_elect_leader: note_election,
     controller.controller_fence: note_election,
     controller.controller_unfence: note_election,
-    controller.controller_readd_replica: note_deleted_log,
+    reassignment.controller_readd_replica: note_deleted_log,
     controller.controller_alter_partition: note_elr,
-    protocol.broker_read_metadata: note_new_epoch,
-    controller.broker_restart: note_blocked_records,
-    controller.broker_restart_uncleanly: note_lost_records,
-    protocol.leader_append: note_append,
-    protocol.leader_append_with_acks_1: note_append,
+    broker.broker_read_metadata: note_new_epoch,
+    broker.broker_restart: note_blocked_records,
+    broker.broker_restart_uncleanly: note_lost_records,
+    leader_append: note_append,
+    leader_append_with_acks_1: note_append,
+    leader_advance_high_watermark: note_acknowledgement,
 }
-"""The updates after the actions of `protocol`. Each spec adds `note_acknowledgement` for its own action."""
+"""The updates after the actions of `replication_messages`."""

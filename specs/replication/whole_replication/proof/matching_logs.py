@@ -12,8 +12,8 @@ from __future__ import annotations
 
 from logproof.specs.language import NONE, contains
 from logproof.specs.replication.replica_log import Log, last_epoch, same_entry
-from logproof.specs.replication.small import messages as protocol
 from logproof.specs.replication.whole_replication import properties
+from logproof.specs.replication.whole_replication.follower import is_answer_now
 from logproof.specs.replication.whole_replication.proof.history_variables import EPOCHS, State, epoch_of
 from logproof.specs.replication.whole_replication.state import (
     LOG_SIZE,
@@ -68,7 +68,8 @@ def leaders_stay_in_their_isr(s: State) -> bool:
 
 def restarts_are_counted(s: State) -> bool:
     """Each restart raises one broker epoch, so these stay in their range."""
-    return sum(replica.broker_epoch for replica in s.replicas) - s.lossy_restarts <= MAX_CLEAN_RESTARTS
+    clean_restarts = sum(replica.broker_epoch for replica in s.replicas) - s.lossy_restarts
+    return clean_restarts <= MAX_CLEAN_RESTARTS and s.recent_lossy_restarts <= s.lossy_restarts
 
 
 # -------------------------------------------------------------------------------------------------------------- fetches
@@ -76,7 +77,7 @@ def restarts_are_counted(s: State) -> bool:
 
 def is_current(s: State, r: int) -> bool:
     """Whether a replica has a fetch whose response it would take."""
-    return s.fetches[r].stage != NOTHING and protocol.is_answer_now(s, r)
+    return s.fetches[r].stage != NOTHING and is_answer_now(s, r)
 
 
 def fetches_describe_their_logs(s: State) -> bool:

@@ -20,12 +20,22 @@ from functools import wraps
 
 from logproof.specs.language import NONE, HistoryVariables, count
 from logproof.specs.replication.replica_log import last_epoch
-from logproof.specs.replication.small import messages as protocol
-from logproof.specs.replication.small import unclean_election
-from logproof.specs.replication.whole_replication import conditional_properties as whole_properties
-from logproof.specs.replication.whole_replication import gaps, properties, reassignment
+from logproof.specs.replication.whole_replication import (
+    broker,
+    conditional_properties,
+    controller,
+    gaps,
+    properties,
+    reassignment,
+)
 from logproof.specs.replication.whole_replication import spec as whole_protocol
-from logproof.specs.replication.whole_replication.proof import acknowledged_records, history_variables
+from logproof.specs.replication.whole_replication.follower import follower_take_response
+from logproof.specs.replication.whole_replication.gaps import may_drop_records
+from logproof.specs.replication.whole_replication.proof import (
+    acknowledged_records,
+    history_variables,
+    removals_and_restarts,
+)
 from logproof.specs.replication.whole_replication.proof.history_variables import (
     State,
     epoch_of,
@@ -35,16 +45,18 @@ from logproof.specs.replication.whole_replication.proof.history_variables import
 from logproof.specs.replication.whole_replication.proof.matching_logs import is_current, is_prefix
 from logproof.specs.replication.whole_replication.state import (
     DIVERGING,
+    LOG_SIZE,
     MIN_INSYNC_REPLICAS,
     OUT_OF_RANGE,
     REPLICAS,
     REQUEST,
+    RESPONSE,
     RESPONSE_WITH_GAP,
+    are_elections_clean,
     current,
     holds,
     leads,
 )
-from logproof.specs.replication.whole_replication.whole_state import are_elections_clean, may_drop_records
 
 # ----------------------------------------------------------------------------------------------------------- truncation
 
@@ -104,6 +116,18 @@ def note_restart_and_election(before: State, s: State, replica: int, kept: int, 
     note_election(before, s)
 
 
+def note_deleted_replica(_before: State, s: State, replica: int) -> None:
+    s.elected[replica] = NONE
+
+
+def note_resumption(before: State, s: State, replica: int, _kept: int) -> None:
+    """As for all steps of a restart in a row: a broker that may have lost records is no heir any more."""
+    if before.registrations[replica].is_unclean:
+        s.elected[replica] = NONE
+    else:
+        history_variables.note_blocked_records(before, s, replica)
+
+
 def note_dropped_records(before: State, s: State, replica: int, *_: int) -> None:
     """A replica on which nobody relies has truncated its log. It is no heir any more."""
     if may_drop_records(before, replica, s.replicas[replica].log_end_offset):
@@ -113,7 +137,7 @@ def note_dropped_records(before: State, s: State, replica: int, *_: int) -> None
 def enough_can_be_elected(s: State) -> bool:
     """Only an unclean restart takes the ISR and the ELR together below min.insync.replicas, and only by one."""
     eligible = count(current(s).isr | s.controller.elr)
-    return s.has_had_too_few_replicas or eligible + s.lossy_restarts >= MIN_INSYNC_REPLICAS
+    return s.has_had_too_few_replicas or eligible + s.recent_lossy_restarts >= MIN_INSYNC_REPLICAS
 
 
 def new_partitions_have_no_leader(s: State) -> bool:
@@ -144,6 +168,31 @@ def prefixes_lack_only_acknowledged_records(s: State) -> bool:
         for r, fetch in enumerate(s.fetches)
         if fetch.stage == RESPONSE_WITH_GAP
         for offset in range(s.prefixes[r].intact_offset)
+    )
+
+
+def exposed_records_are_of_known_epochs(s: State) -> bool:
+    """What a replica or a response has below its high watermark was acknowledged in its epoch, or before."""
+    return all(
+        s.acknowledged_in[offset] <= epoch_of(s, r)
+        for r, log in enumerate(s.replicas)
+        for offset in range(LOG_SIZE)
+        if offset < log.high_watermark
+    ) and all(
+        s.acknowledged_in[offset] <= fetch.leader_epoch
+        for fetch in s.fetches
+        for offset in range(LOG_SIZE)
+        if fetch.stage in (RESPONSE, RESPONSE_WITH_GAP, OUT_OF_RANGE) and offset < fetch.end_offset
+    )
+
+
+def responses_spare_exposed_records(s: State) -> bool:
+    """So a follower's leader has these records, and makes it neither truncate them nor start over before their end."""
+    return all(
+        acknowledged_records.keeps(s, r, offset, s.acknowledged[offset])
+        for r, log in enumerate(s.replicas)
+        for offset in range(LOG_SIZE)
+        if offset < log.high_watermark
     )
 
 
@@ -186,41 +235,50 @@ CONJUNCTS = (
     followers_keep_what_is_counted,
     diverging_responses_cut_the_log,
     diverging_followers_truncate,
+    *removals_and_restarts.OF_ANY_ELECTIONS,
     *map(while_clean, acknowledged_records.OF_CLEAN_ELECTIONS),
+    *map(while_clean, removals_and_restarts.OF_CLEAN_ELECTIONS),
     while_clean(enough_can_be_elected),
+    while_clean(exposed_records_are_of_known_epochs),
+    while_clean(responses_spare_exposed_records),
     while_clean(prefixes_lack_only_acknowledged_records),
-    whole_properties.only_acknowledged_records_are_removed,
+    conditional_properties.only_acknowledged_records_are_removed,
 )
 CONSEQUENCES = (
     *acknowledged_records.LEMMAS_OF_ANY_ELECTIONS,
     properties.follower_prefix,
     *map(while_clean, acknowledged_records.LEMMAS_OF_CLEAN_ELECTIONS),
-    while_clean(whole_properties.leader_completeness),
-    whole_properties.isr_has_what_leaders_expose,
-    whole_properties.no_acknowledged_record_lost,
-    whole_properties.exposed_records_are_acknowledged,
-    whole_properties.logs_agree_below_high_watermark,
+    while_clean(conditional_properties.leader_completeness),
+    conditional_properties.isr_has_what_leaders_expose,
+    conditional_properties.no_acknowledged_record_lost,
+    conditional_properties.exposed_records_are_acknowledged,
+    conditional_properties.logs_agree_below_high_watermark,
     while_clean(properties.replication_quorum_covers_election_quorum),
 )
-STEP_LEMMAS = (*acknowledged_records.STEP_LEMMAS, for_clean_steps(whole_properties.acknowledged_records_are_final))
+STEP_LEMMAS = (
+    *acknowledged_records.STEP_LEMMAS,
+    for_clean_steps(conditional_properties.acknowledged_records_are_final),
+)
 STEP_PROPERTIES = (
     properties.high_watermark_never_regresses,
     properties.small_isrs_commit_nothing,
     properties.outdated_fetches_are_refused,
     properties.outdated_isr_changes_are_refused,
+    conditional_properties.log_starts_never_go_back,
     for_clean_steps(acknowledged_records.refines_log_order),
 )
 UPDATES: dict[Callable[..., bool], Callable[..., None]] = {
     **history_variables.UPDATES,
-    unclean_election.leader_advance_high_watermark: history_variables.note_acknowledgement,
-    protocol.follower_take_response: note_response,
+    follower_take_response: note_response,
     reassignment.controller_create_partition: note_election,
     reassignment.controller_add_replica: history_variables.note_blocked_records,
     reassignment.controller_reassign: note_election,
     reassignment.controller_alter_partition_and_complete: note_election,
     reassignment.broker_restart_uncleanly_and_complete: note_restart_and_election,
-    reassignment.broker_delete_replica: note_dropped_records,
+    reassignment.broker_delete_replica: note_deleted_replica,
+    controller.controller_register_broker: history_variables.note_elr,
+    broker.broker_resume: note_resumption,
     gaps.follower_truncate_in_gap: note_dropped_records,
 }
 
-SPEC = replace(whole_protocol.SPEC, history_variables=HistoryVariables(State, UPDATES))
+SPEC = replace(whole_protocol.SPEC, history_variables=HistoryVariables(State, UPDATES), nodes=None)

@@ -100,7 +100,7 @@ def judge_commit(leader: Leader, high_watermark: int) -> None:
 
 @lru_cache(maxsize=CACHED_STEPS)
 def judge_isr_request(leader: Leader, isr: int) -> None:
-    """The spec asks for one member at a time. It must allow the request for each member that comes or goes."""
+    """The spec must allow the removal of each member that goes, and the addition of each that comes."""
     for follower in members_of(leader.isr & ~isr):
         leader.in_spec().take("leader_request_isr_shrink", leader.broker, follower)
     for follower in members_of(isr & ~leader.isr):

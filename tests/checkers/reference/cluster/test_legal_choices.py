@@ -1,4 +1,4 @@
-"""A leader may send fewer records than fit a response. It must not send none, too many, or the wrong ones."""
+"""The specs allow other legal choices than the reference's, and refuse the harmful ones beside them."""
 
 import ast
 from contextlib import contextmanager
@@ -40,6 +40,36 @@ def test_a_leader_may_send_fewer_batches(fuzzer, seed):
 def test_a_leader_must_send_the_next_batch(kept):
     with changed_model("cluster/replica.py", SERVED, SERVED + kept):
         assert "REP-4" in str(failure_of("replication", 0).violation)
+
+
+ONE_LAGGARD = "self.state.isr - {follower}, new_member_epoch=0"
+ALL_LAGGARDS = (
+    "self.state.isr - {n for n in self.state.isr - {self.number} "
+    "if self.followers[n].log_end_offset != self.log.end_offset "
+    "and self.followers[n].last_caught_up_ms <= self.followers[follower].last_caught_up_ms}, new_member_epoch=0"
+)
+ADOPTED = "max(min(response.high_watermark, log.end_offset), log.start_offset)"
+
+
+def actions_taken(fuzzer, seeds):
+    totals = run_seeds(FUZZERS[fuzzer].with_bug(), seeds)
+    assert totals.failure is None
+    return {rule.name for rule, cases in totals.examined.items() if cases}
+
+
+def test_a_leader_may_remove_all_laggards_at_once():
+    with changed_model("cluster/replica.py", ONE_LAGGARD, ALL_LAGGARDS):
+        assert "leader_request_isr_shrink_by_several" in actions_taken("replication", range(6))
+
+
+def test_a_follower_may_keep_its_own_higher_high_watermark():
+    with changed_model("cluster/replica.py", ADOPTED, f"max({ADOPTED}, self.high_watermark)"):
+        assert "follower_append_with_other_high_watermark" in actions_taken("replication", range(6))
+
+
+def test_a_follower_must_not_expose_more_than_its_leader():
+    with changed_model("cluster/replica.py", ADOPTED, "log.end_offset"):
+        assert failure_of("replication", 0).violation.guarantee == "REP-2"
 
 
 def test_a_leader_may_hand_out_fewer_records_to_a_share_group():

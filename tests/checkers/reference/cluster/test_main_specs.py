@@ -42,7 +42,7 @@ MISSES = {
 TOO_STRICT = {
     "partition_log": ("log/partition_log.py", "if offset < reader.position and", "if offset <= reader.position and"),
     "whole_replication": (
-        "replication/small/messages.py",
+        "replication/whole_replication/leader.py",
         "replica.followers[r].log_end_offset <= offset:",
         "replica.followers[r].log_end_offset <= offset + 1:",
     ),

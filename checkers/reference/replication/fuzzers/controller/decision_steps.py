@@ -164,7 +164,8 @@ class Explanation:
             pending.stage = state.REQUEST
         if is_accepted and change.removed:
             self.rules.append(DECISIONS_FOLLOW_THE_SPEC)
-            self.spec.take("controller_alter_partition_and_complete", change.broker, change.removed, change.new.leader)
+            completion = change.removed, change.new.leader, change.removed
+            self.spec.take("controller_alter_partition_and_complete", change.broker, *completion)
 
     def follow_broker(self) -> None:
         change = self.change
@@ -187,9 +188,9 @@ class Explanation:
         if leader not in {NONE, self.roles.leader} and contains(self.roles.isr, leader):
             self.spec.take("controller_elect_leader", leader)
         if change.removed and not change.request:
-            self.spec.take("controller_reassign", change.removed, leader)
+            self.spec.take("controller_reassign", change.removed, leader, change.removed)
         elif self.roles.elr != change.new.elr and change.cause != "settings":
-            self.spec.take("controller_reassign", 0, self.roles.leader)  # each record brings the ELR up to date
+            self.spec.take("controller_reassign", 0, self.roles.leader, 0)  # each record updates the ELR
 
     def compare_roles(self) -> None:
         right = self.roles

@@ -8,19 +8,16 @@ from __future__ import annotations
 
 from logproof.specs.catalogue.action_clauses import upholds
 from logproof.specs.language import NONE, Bool, Maybe, action
-from logproof.specs.replication.small import messages as protocol
 from logproof.specs.replication.whole_replication import state
 from logproof.specs.replication.whole_replication.gaps import may_take
-from logproof.specs.replication.whole_replication.state import EPOCH, OFFSET, REPLICA
-from logproof.specs.replication.whole_replication.whole_state import GAPS, State
+from logproof.specs.replication.whole_replication.leader import leads_in
+from logproof.specs.replication.whole_replication.state import EPOCH, GAPS, OFFSET, REPLICA, State
 
 
 def is_asked(s: State, leader: int, follower: int) -> bool:
     """Whether a leader has a fetch of its own epoch to serve, and logs may have gaps."""
     fetch = s.fetches[follower]
-    return (
-        GAPS == 1 and fetch.stage in (state.REQUEST, state.PARKED) and protocol.leads_in(s, leader, fetch.leader_epoch)
-    )
+    return GAPS == 1 and fetch.stage in (state.REQUEST, state.PARKED) and leads_in(s, leader, fetch.leader_epoch)
 
 
 def send_prefix(s: State, leader: int, follower: int, end: int) -> None:

@@ -1,0 +1,1 @@
+"""The actions that earlier releases had, for their traces, classes and counterexamples. `changes` lists them."""

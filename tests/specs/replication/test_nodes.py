@@ -1,0 +1,80 @@
+"""No node of the main spec knows more than a real one, and so the spec can fail as Apache Kafka does."""
+
+from copy import deepcopy
+from dataclasses import replace
+
+import pytest
+
+import logproof
+from logproof.checkers.prove.locality.check import find_leaks, find_problems
+from logproof.reports.gallery import FOLDER
+from logproof.specs.language.instance import at, variants
+from logproof.specs.replication.whole_replication import gaps, reassignment
+from logproof.specs.replication.whole_replication.earlier import release_0_9
+from logproof.specs.replication.whole_replication.nodes import BROKER, CONTROLLER, NODES
+from logproof.specs.replication.whole_replication.spec import SPEC
+
+RULES_OF_KAFKA = {
+    "returning-leader": "follower_state_kept_by_returning_leader",
+    "removed-replica": "removed_replica_stays_in_elr",
+    "forgotten-expansion": "known_metadata_ends_request",
+    "deleted-divergence": "removed_epoch_ends_at_log_start",
+    "unregistered-leader": "leads_before_registration",
+}
+
+
+def test_only_three_actions_about_gaps_use_more_than_their_broker_knows():
+    assert list(find_problems(at(SPEC))) == []
+    assert set(NODES.exceptions) == {
+        gaps.leader_answer_with_log_start,
+        gaps.leader_guess_divergence,
+        gaps.follower_truncate_in_gap,
+    }
+
+
+def test_a_deletion_that_asks_the_controller_is_found():
+    actions = (
+        release_0_9.broker_delete_replica if one is reassignment.broker_delete_replica else one for one in SPEC.actions
+    )
+    (problem,) = find_problems(at(replace(SPEC, actions=tuple(actions))))
+    assert problem.startswith("broker_delete_replica (release_0_9.py")
+    assert "its guard reads controller.elr" in problem
+
+
+@pytest.mark.parametrize("bug", RULES_OF_KAFKA.values(), ids=RULES_OF_KAFKA)
+@pytest.mark.one_by_default("removed-replica")
+def test_a_rule_of_kafka_is_local_and_must_break_a_property(bug):
+    assert variants(SPEC)[bug].expects
+    leaking = {action for action, leaks in find_leaks(at(SPEC, bug)).items() if leaks}
+    assert leaking == set(NODES.exceptions)
+
+
+def with_other_nodes_of(state, other, broker):
+    """A state in which a broker, its messages and the metadata log are as in `state`, and the rest as in `other`."""
+    mixed = deepcopy(state)
+    mixed.controller.elr = other.controller.elr
+    mixed.controller.fenced = other.controller.fenced
+    for number in range(len(state.replicas)):
+        if number != broker:
+            mixed.replicas[number] = other.replicas[number]
+            mixed.requests[number] = other.requests[number]
+    return mixed
+
+
+@pytest.mark.slow
+def test_in_plain_python_a_broker_acts_alike_whatever_the_other_nodes_have():
+    """A second opinion on the check of the formulas, on the steps of the stored counterexamples."""
+    of_brokers = set(BROKER.actions) - set(CONTROLLER.actions) - set(NODES.exceptions)
+    names = {action.__name__ for action in of_brokers}
+    taken = set()
+    for bug in RULES_OF_KAFKA.values():
+        (file,) = FOLDER.glob(f"whole_replication-{bug}-*.json")
+        replayed = logproof.replay(file)
+        states = replayed.violated.trace.states
+        for before, entry in zip(states, replayed.violated.trace.steps, strict=False):
+            for other in (states[0], states[-1]) if entry.step.action in names else ():
+                (_, broker), *_ = entry.step.parameters
+                after = replayed.instance.take(with_other_nodes_of(before, other, broker), entry.step)
+                assert (after.replicas[broker], after.fetches) == (entry.state.replicas[broker], entry.state.fetches)
+                taken.add(entry.step.action)
+    assert len(taken) >= 14
