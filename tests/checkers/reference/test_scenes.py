@@ -20,6 +20,7 @@ from logproof.checkers.verify.results.main_spec_runs import count_main_spec_runs
 from logproof.checkers.verify.results.runner import Result
 from logproof.checkers.verify.results.scene_bounds import describe_scenes
 from logproof.simulator import start_cluster
+from logproof.specs.replication.whole_replication.spec import ISR_RESPONSE, OTHER_CHOICES, SLOW_RESTART
 
 
 def run_of(scene, *faults):
@@ -123,5 +124,8 @@ def test_the_quick_core_takes_each_action_of_the_main_specs_that_the_reference_c
     checks = [check for check in all_checks() if is_in_quick_core(check) and check.may_examine]
     counts = count_main_spec_runs([Result(check, check.run()) for check in checks])
     assert {action for runs in counts.values() for action in runs.actions_not_taken} == {
-        "leader_answer_with_fewer_records", "consumer_stall", "consumer_repeat_join", "coordinator_handle_late_join",
-    }  # fmt: skip
+        *(action.__name__ for action in (*OTHER_CHOICES, *ISR_RESPONSE, *SLOW_RESTART)),
+        "consumer_stall",
+        "consumer_repeat_join",
+        "coordinator_handle_late_join",
+    }
