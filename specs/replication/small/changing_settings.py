@@ -204,6 +204,7 @@ FOR_FIXED_SETTINGS = (
 """The predicates that speak of one value of min.insync.replicas."""
 SHARED_CONJUNCTS = (*acknowledged_records.OF_ANY_ELECTIONS, *acknowledged_records.OF_CLEAN_ELECTIONS)
 CONJUNCTS: tuple[Callable[..., bool], ...] = (
+    state.are_elections_clean,
     leaders_learn_the_setting,
     large_isrs_have_no_elr,
     isr_and_elr_are_valid,
