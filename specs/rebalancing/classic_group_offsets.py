@@ -39,6 +39,7 @@ from logproof.specs.rebalancing.classic import (
     with_offsets,
 )
 from logproof.specs.rebalancing.committed_offsets import READING
+from logproof.specs.rebalancing.nodes import classic_nodes
 from logproof.specs.rebalancing.views import also_offsets, classic_view
 
 EXPECTATIONS = {
@@ -46,59 +47,60 @@ EXPECTATIONS = {
     "unknown_member_joins": (Expect("fenced_requests_change_nothing", 7, {"reading": 0, "max_disturbances": 1}),),
 }
 """What the ablations of the included specs must break here. Each spec has its own expectations, too."""
+ACTIONS = (
+    # Consumers.
+    consumers.consumer_become_static,
+    consumers.consumer_join,
+    consumers.consumer_repeat_join,
+    with_offsets.consumer_handle_join_response,
+    with_offsets.consumer_handle_sync_response,
+    with_offsets.consumer_lose_membership,
+    with_offsets.consumer_leave,
+    consumers.consumer_stall,
+    # The coordinator.
+    with_offsets.coordinator_replace_member,
+    with_offsets.coordinator_handle_join,
+    joining.coordinator_handle_late_join,
+    joining.coordinator_complete_join,
+    coordinator.leader_assign,
+    with_offsets.coordinator_handle_sync,
+    coordinator.coordinator_expel,
+    coordinator.coordinator_fail_over,
+    changing_topics.leader_omit,
+    # The way of a member's commit.
+    with_offsets.member_send_commit,
+    with_offsets.coordinator_accept_commit,
+    with_offsets.coordinator_write_commit,
+    committed_offsets.log_store_commit,
+    # The offset of the partition, as in `group_offsets`.
+    members.member_begin,
+    members.member_begin_at_outdated_answer,
+    members.member_receive,
+    members.member_process,
+    members.member_reset_position,
+    members.member_hand_over,
+    offsets_coordinator.client_send_commit,
+    offsets_coordinator.transaction_commit,
+    offsets_coordinator.coordinator_refuse_commit,
+    offsets_coordinator.coordinator_acknowledge,
+    offsets_coordinator.coordinator_answer_fetch,
+    offsets_coordinator.former_coordinator_answer_fetch,
+    offsets_coordinator.coordinator_load_offsets,
+    removal.coordinator_read_clock,
+    removal.group_change_members,
+    removal.coordinator_expire_offset,
+    removal.operator_delete_offset,
+    removal.operator_delete_topic,
+    removal.coordinator_clean_deleted_topic,
+    removal.operator_create_topic,
+    removal.coordinator_answer_for_new_topic,
+)
 SPEC = Spec(
     name="classic_group_offsets",
     doc="The main spec of classic groups: generations, rebalances, fail-over, and the commits of their members.",
     state=with_offsets.State,
     initial=with_offsets.initial,
-    actions=(
-        # Consumers.
-        consumers.consumer_become_static,
-        consumers.consumer_join,
-        consumers.consumer_repeat_join,
-        with_offsets.consumer_handle_join_response,
-        with_offsets.consumer_handle_sync_response,
-        with_offsets.consumer_lose_membership,
-        with_offsets.consumer_leave,
-        consumers.consumer_stall,
-        # The coordinator.
-        with_offsets.coordinator_replace_member,
-        with_offsets.coordinator_handle_join,
-        joining.coordinator_handle_late_join,
-        joining.coordinator_complete_join,
-        coordinator.leader_assign,
-        with_offsets.coordinator_handle_sync,
-        coordinator.coordinator_expel,
-        coordinator.coordinator_fail_over,
-        changing_topics.leader_omit,
-        # The way of a member's commit.
-        with_offsets.member_send_commit,
-        with_offsets.coordinator_accept_commit,
-        with_offsets.coordinator_write_commit,
-        committed_offsets.log_store_commit,
-        # The offset of the partition, as in `group_offsets`.
-        members.member_begin,
-        members.member_begin_at_outdated_answer,
-        members.member_receive,
-        members.member_process,
-        members.member_reset_position,
-        members.member_hand_over,
-        offsets_coordinator.client_send_commit,
-        offsets_coordinator.transaction_commit,
-        offsets_coordinator.coordinator_refuse_commit,
-        offsets_coordinator.coordinator_acknowledge,
-        offsets_coordinator.coordinator_answer_fetch,
-        offsets_coordinator.former_coordinator_answer_fetch,
-        offsets_coordinator.coordinator_load_offsets,
-        removal.coordinator_read_clock,
-        removal.group_change_members,
-        removal.coordinator_expire_offset,
-        removal.operator_delete_offset,
-        removal.operator_delete_topic,
-        removal.coordinator_clean_deleted_topic,
-        removal.operator_create_topic,
-        removal.coordinator_answer_for_new_topic,
-    ),
+    actions=ACTIONS,
     invariants=(
         properties.one_owner,
         properties.partitions_go_to_members,
@@ -145,5 +147,6 @@ SPEC = Spec(
     defaults={"partitions": 1, "instances": 0, "max_disturbances": 0, "max_writes": 1, "max_faults": 0},
     columns="consumers",
     view=also_offsets(classic_view),
+    nodes=classic_nodes(ACTIONS),
     changes=changes.CHANGES,
 )

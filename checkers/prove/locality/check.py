@@ -74,6 +74,7 @@ def find_problems(instance: Instance) -> Iterator[str]:
     assert nodes is not None
     yield from shared_state(nodes, Sizes(instance.spec, {}).state)
     declared = {*names_of(nodes.environment), *(name for node in nodes.nodes for name in names_of(node.actions))}
+    declared.update(names_of(instance.spec.all_changes.all_removed_actions))  # an old bound may bring them back
     for action in instance.spec.actions:
         if action.__name__ not in declared:
             yield f"{action.__name__} has no node: list it in the actions of a Node, or in environment"

@@ -9,7 +9,7 @@ restrict both: see `classic_group_offsets` and `consumer_group_offsets` in `spec
 actions. Offsets of different partitions don't depend on each other, so an instance of this spec follows each partition
 of each group in a run of the reference.
 
-`SPEC` below lists all actions and properties, each with the module of this folder in which it is written.
+This file lists all actions and properties, each with the module of this folder in which it is written.
 
 Source: KIP-211, KIP-496, KIP-516; OffsetMetadataManager and CoordinatorRuntime of Apache Kafka; its documentation,
 Message Delivery Semantics.
@@ -30,6 +30,7 @@ from logproof.specs.offsets.group_offsets import (
     removal,
     state,
 )
+from logproof.specs.offsets.group_offsets.nodes import declare_nodes
 from logproof.specs.offsets.group_offsets.view import offsets_view
 
 
@@ -40,39 +41,40 @@ def initial(s: state.State, commits_first: bool) -> None:
     s.offsets.commits_first = commits_first
 
 
+ACTIONS = (
+    members.member_take,
+    members.member_begin,
+    members.member_begin_at_outdated_answer,
+    members.member_receive,
+    members.member_process,
+    members.member_reset_position,
+    members.member_send_commit,
+    members.member_hand_over,
+    members.member_drop,
+    coordinator.client_send_commit,
+    coordinator.transaction_commit,
+    coordinator.coordinator_write_commit,
+    coordinator.coordinator_refuse_commit,
+    coordinator.log_store_commit,
+    coordinator.coordinator_acknowledge,
+    coordinator.coordinator_answer_fetch,
+    coordinator.former_coordinator_answer_fetch,
+    coordinator.coordinator_load_offsets,
+    removal.coordinator_read_clock,
+    removal.group_change_members,
+    removal.coordinator_expire_offset,
+    removal.operator_delete_offset,
+    removal.operator_delete_topic,
+    removal.coordinator_clean_deleted_topic,
+    removal.operator_create_topic,
+    removal.coordinator_answer_for_new_topic,
+)
 SPEC = Spec(
     name="group_offsets",
     doc="The committed offset of a group: commits, fetches, fail-over, expiry, and the positions of members.",
     state=state.State,
     initial=initial,
-    actions=(
-        members.member_take,
-        members.member_begin,
-        members.member_begin_at_outdated_answer,
-        members.member_receive,
-        members.member_process,
-        members.member_reset_position,
-        members.member_send_commit,
-        members.member_hand_over,
-        members.member_drop,
-        coordinator.client_send_commit,
-        coordinator.transaction_commit,
-        coordinator.coordinator_write_commit,
-        coordinator.coordinator_refuse_commit,
-        coordinator.log_store_commit,
-        coordinator.coordinator_acknowledge,
-        coordinator.coordinator_answer_fetch,
-        coordinator.former_coordinator_answer_fetch,
-        coordinator.coordinator_load_offsets,
-        removal.coordinator_read_clock,
-        removal.group_change_members,
-        removal.coordinator_expire_offset,
-        removal.operator_delete_offset,
-        removal.operator_delete_topic,
-        removal.coordinator_clean_deleted_topic,
-        removal.operator_create_topic,
-        removal.coordinator_answer_for_new_topic,
-    ),
+    actions=ACTIONS,
     invariants=(
         properties.acknowledged_commits_are_kept,
         properties.answers_have_acknowledged_commits,
@@ -108,5 +110,6 @@ SPEC = Spec(
         (removal.coordinator_answer_for_new_topic, state.MAX_FAULTS),
     ),
     view=offsets_view,
+    nodes=declare_nodes(ACTIONS, {}),
     changes=(changes.SINCE_0_8,),
 )
