@@ -161,10 +161,9 @@ class Oracle:
             yield f"    if not waived[{number}] and not {name}({states}, {ablation_bits}):"
             yield f"        return {number}"
         yield "    return -1"
-        yield from ("", "", "def note_conditions(before, after, broken):")
+        yield from ("", "", "def note_conditions(after, broken):")
         for number, condition in enumerate(self.conditions):
-            states = "before, after" if condition.__code__.co_argcount == 2 else "after"
-            yield f"    if not {translator.predicate_name(condition)}({states}, {ablation_bits}):"
+            yield f"    if not {translator.predicate_name(condition)}(after, {ablation_bits}):"
             yield f"        broken[{number}] = True"
         yield "    return"
 
@@ -238,7 +237,7 @@ def check_steps(journal, expected, reported, memcmp, size, counts, at, before, w
                 i += 1
         if call_at(memcmp, address_of(reported), address_of(expected), size) & {C_INT} != 0:
             return {WRONG_RESULT}
-        note_conditions(before[0], expected[0], broken)
+        note_conditions(expected[0], broken)
         number = false_property(before[0], expected[0], waived)
         if number >= 0:
             return {FALSE_PROPERTY} + number

@@ -16,7 +16,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
 from types import CodeType, FunctionType, ModuleType
-from typing import Any, Final, TypeVar, cast, get_type_hints
+from typing import Any, Final, TypeVar, get_type_hints
 
 from logproof.specs.catalogue import assumptions
 from logproof.specs.catalogue.assumptions import Assumption
@@ -90,20 +90,21 @@ def names_in(code: CodeType) -> Iterator[str]:
 
 
 def assumed_conditions(spec: Spec) -> tuple[Function, ...]:
-    """The conditions about its whole state, or about a step, that the properties of a spec take for granted.
+    """The conditions about its whole state that the properties of a spec take for granted.
 
     A run is outside the spec's theorem if one of them is ever false. The conditions about an included spec's state are
-    left to the instance of that spec.
+    left to the instance of that spec. A condition about a step concerns only the steps that its property examines.
     """
     properties = *spec.invariants, *spec.step_properties
     called = dict.fromkeys(function for promise in properties for function in functions_called_by(promise))
     assumed_ones = (function for function in called if (basis := basis_of(function)) and basis.assumptions)
-    return tuple(function for function in assumed_ones if issubclass(spec.state, state_class_of(function)))
+    return tuple(function for function in assumed_ones if is_about(function, spec.state))
 
 
-def state_class_of(condition: Function) -> type:
-    first_type, *_ = get_type_hints(condition).values()
-    return cast("type", first_type)
+def is_about(condition: Function, state: type) -> bool:
+    """Whether a condition takes one state, of this class."""
+    parameter_types = [hint for name, hint in get_type_hints(condition).items() if name != "return"]
+    return len(parameter_types) == 1 and issubclass(state, parameter_types[0])
 
 
 @dataclass(frozen=True, slots=True)
