@@ -49,6 +49,8 @@ COVERED_BY = {
     "sticky_moves": "sticky_any_group",
 }
 """The names of lemmas in earlier releases. Each now runs the proof of the whole."""
+OF_MAIN_SPECS = {"whole_replication": "replication_messages", "consumer_group_offsets": "partition_owners"}
+"""The proofs of the main specs that have another name than their spec. Either name runs them."""
 
 
 @cache
@@ -71,7 +73,7 @@ def find_proofs(names: list[str], *, deep: bool) -> list[Proof]:
     """
     by_name = dict(proofs())
     if names:
-        by_name |= {old: replace(by_name[new], name=old) for old, new in COVERED_BY.items()}
+        by_name |= {old: replace(by_name[new], name=old) for old, new in (COVERED_BY | OF_MAIN_SPECS).items()}
     for name in names:
         if name not in by_name:
             hint = hint_for(name, by_name, f"choose from {', '.join(by_name)}")
