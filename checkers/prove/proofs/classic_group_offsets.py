@@ -15,6 +15,7 @@ from logproof.checkers.prove.every_size.obligations import Theorem
 from logproof.specs.language import insert
 from logproof.specs.language.instance import at
 from logproof.specs.offsets.group_offsets.properties import commits_come_in_turn
+from logproof.specs.offsets.group_offsets.protocol import SPEC as OFFSETS
 from logproof.specs.rebalancing import committed_offsets, handover_invariant
 from logproof.specs.rebalancing.classic import (
     commit_invariant,
@@ -36,6 +37,8 @@ def classic_theorem(variant: str) -> Theorem:
         *commit_invariant.CONJUNCTS,
         *handover_invariant.CONJUNCTS,
         commits_come_in_turn,
+        *OFFSETS.auxiliary_invariants,
+        *OFFSETS.invariants,
     )
     consequences = (
         inductive_invariant.one_holder_in_the_last_generation,
@@ -48,6 +51,7 @@ def classic_theorem(variant: str) -> Theorem:
         main_properties.fenced_requests_change_nothing,
         main_properties.outdated_commits_are_refused,
         committed_offsets.late_commits_are_refused,
+        *OFFSETS.step_properties,
     )
     instance = at(SPEC, variant, instances=1, max_disturbances=1, max_commits=2, max_writes=2, max_faults=1)
     return Theorem(instance, conjuncts, consequences, step_properties)
@@ -103,7 +107,7 @@ PROOFS = (
             "has one member, and each assignment is in the log. Eager members give up all partitions, and cooperative "
             "ones only those that move. Fenced members neither join nor assign. Only the commits of members of the "
             "current generation are written, none after the partition has gone to another member, and so the commits "
-            "of different owners come in turn.",
+            "of different owners come in turn. No step of the group breaks the theorem of `group_offsets`.",
             supports=("OFF-2",),
         ),
         is_slow=True,

@@ -19,6 +19,7 @@ from logproof.checkers.prove.induction.parallel import Task, prove_sections
 from logproof.checkers.prove.proof import Proof, ProofResult
 from logproof.specs.language.instance import FIXED, at, variants
 from logproof.specs.offsets.group_offsets.properties import commits_come_in_turn
+from logproof.specs.offsets.group_offsets.protocol import SPEC as OFFSETS
 from logproof.specs.rebalancing import committed_offsets, consumer_group_offsets, handover_invariant
 from logproof.specs.rebalancing.consumer import (
     ablations,
@@ -73,6 +74,8 @@ def ownership_theorem(variant: str) -> Theorem:
         main_properties.one_member_per_instance,
         *handover_invariant.CONJUNCTS,
         commits_come_in_turn,
+        *OFFSETS.auxiliary_invariants,
+        *OFFSETS.invariants,
     )
     consequences = (*SAFETY, properties.owner_may_commit)
     step_properties = (
@@ -82,6 +85,7 @@ def ownership_theorem(variant: str) -> Theorem:
         properties.static_member_keeps_its_partitions,
         main_properties.outdated_commits_are_refused,
         committed_offsets.late_commits_are_refused,
+        *OFFSETS.step_properties,
     )
     bounds = {"instances": 1, "max_disturbances": 1, "max_commits": 2, "max_writes": 2, "max_faults": 1}
     instance = at(consumer_group_offsets.SPEC, variant, renumbered=0, **bounds)
@@ -163,7 +167,7 @@ PROOFS = (
         "members change nothing. A new coordinator has the same group. The coordinator accepts the commits of an "
         "owner, and writes none after the partition has gone to another member, so the commits of different owners "
         "come in turn. Members give up only what moves, and a static member that is back in time has its partitions "
-        "again.",
+        "again. No step of the group breaks the theorem of `group_offsets`.",
         supports=("OFF-2",),
     ),
     Proof(
