@@ -43,6 +43,7 @@ RUN_SPECS = {
     "checkers/compiler/translation/source.py",
     "checkers/compiler/translation/overflow.py",
     "checkers/counterexample/conditions.py",
+    "checkers/explore/property_parts/parts.py",
     "checkers/verify/edits/rewriting.py",
     "checkers/prove/mining/atoms.py",
     "systems/traces/split_properties.py",

@@ -42,7 +42,7 @@ from logproof.specs.catalogue.hypotheses import assumed_conditions
 from logproof.specs.language import Items, Record, Spec
 from logproof.specs.language.instance import FIXED, BoundAction, Instance, variants
 from logproof.specs.language.properties import Property, properties
-from logproof.specs.language.schema import Path, holds_bag, struct_of
+from logproof.specs.language.schema import holds_bag, struct_of, write_field
 
 if TYPE_CHECKING:
     from logproof.checkers.compiler.translation.translate import Translator
@@ -171,7 +171,7 @@ class Oracle:
         """A row of columns as a state of the spec."""
         state = self.instance.struct.default()
         for path, column in self.places.items():
-            write(state, path, int(row[column]))
+            write_field(state, path, int(row[column]))
         return state
 
     def row_of(self, state: Record) -> Array:
@@ -365,14 +365,3 @@ def numbers_in(value: Record | Items[Any]) -> list[int]:
         else:
             numbers += numbers_in(cast("Record", part))
     return numbers
-
-
-def write(state: Any, path: Path, value: int) -> None:
-    """Give a field its value."""
-    *parents, last = path
-    for step in parents:
-        state = state[step] if isinstance(step, int) else getattr(state, step)
-    if isinstance(last, int):
-        state[last] = value
-    else:
-        setattr(state, last, value)

@@ -71,6 +71,7 @@ def add(parser: ArgumentParser) -> None:
     add("--spill", type=Path, metavar="DIRECTORY", help="continue on disk when memory is full, or resume from there")
     add_executor(parser, "states")
     add_flag(parser, "--coverage", "name the lines of the spec that never run")
+    add_flag(parser, "--unneeded-parts", "name the conditions of properties that no bug's counterexample needs")
     add_output(parser, "--graph", "write the state graph, as .graphml or .dot")
 
 
@@ -102,6 +103,10 @@ def run(arguments: Namespace) -> int:
     finally:
         stop()
     result = replace(result, notes=(*result.notes, *notes_on_nodes))
+    if arguments.unneeded_parts:
+        from logproof.checkers.explore.property_parts import by_bugs  # noqa: PLC0415 - a quick start
+
+        result = replace(result, notes=(*result.notes, *by_bugs.describe_unneeded_parts(instance, options)))
     for option, declared in {"liveness": instance.spec.liveness, "refine": instance.spec.refines}.items():
         if getattr(arguments, option) and not declared:
             result = replace(result, notes=(*result.notes, f"--{option} checks nothing: the spec declares none"))

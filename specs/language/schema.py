@@ -589,6 +589,17 @@ def scalars_in(shape: Shape) -> Iterator[Scalar]:
             yield from scalars_in(inner)
 
 
+def write_field(state: Any, path: Path, value: int) -> None:
+    """Give a field its value."""
+    *parents, last = path
+    for step in parents:
+        state = state[step] if isinstance(step, int) else getattr(state, step)
+    if isinstance(last, int):
+        state[last] = value
+    else:
+        setattr(state, last, value)
+
+
 def value_at(record: Any, path: Path) -> Any:
     """The value at a path of field names and indexes."""
     for step in path:

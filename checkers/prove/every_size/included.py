@@ -16,6 +16,7 @@ from logproof.checkers.prove.every_size.hypotheses_file import write_table
 from logproof.checkers.prove.every_size.obligations import Obligations, Theorem
 from logproof.checkers.prove.every_size.prover import Outcome, Prover
 from logproof.checkers.prove.every_size.small_sizes import small_proofs
+from logproof.checkers.prove.every_size.weakening import weakened_properties
 from logproof.checkers.prove.logic.hints import Hints
 from logproof.checkers.prove.logic.solving import GLANCE, THOROUGH
 from logproof.checkers.prove.proof import WHOLE, NegativeControl, Proof, ProofResult, Share
@@ -135,10 +136,12 @@ class ProtocolProof:
         usual_variants = [] if self.clauses else list(self.breaks)[:1]
         variants = list(self.breaks) if deep else usual_variants
         controls = (*self.traced_controls(deep=deep, share=share), *map(self.control, share.of(variants)))
-        detail = "\n".join(str(outcome) for outcome in outcomes if outcome.hypotheses is None)
+        weakened = list(weakened_properties(theorem.instance.spec.name)) if share.number == 0 else []
+        detail = "\n".join((*(str(outcome) for outcome in outcomes if outcome.hypotheses is None), *weakened))
+        verdict = verdict_of(outcomes)
         keys = tuple(obligation.key for obligation in every)
         return ProofResult(
-            verdict_of(outcomes),
+            "unknown" if weakened and verdict == "holds" else verdict,
             obligations=len(outcomes),
             paths=0,
             seconds=now() - started,

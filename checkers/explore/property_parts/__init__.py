@@ -1,0 +1,1 @@
+"""Which conditions a property consists of, and whether anything needs each of them. Begin with `parts`."""

@@ -1,0 +1,64 @@
+"""Stores the witnesses of the main specs' properties: `python tools/write_witnesses.py [SPEC ...]`.
+
+Run it after a property has been changed on purpose. It prints the parts for which it finds no witness. Such a part
+should go if it follows from the others, or have a reason in `WITHOUT_WITNESS` of
+`checkers/prove/every_size/weakening.py`.
+"""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Iterator
+from itertools import pairwise
+
+import msgspec
+
+from logproof.checkers.counterexample.file_format import fields_of, load
+from logproof.checkers.counterexample.replay import Replayed, replay
+from logproof.checkers.environment.choices import choices_from_seed
+from logproof.checkers.explore.property_parts.witnesses import States, WitnessSearch, state_with
+from logproof.checkers.prove.every_size.weakening import SEARCHED_BOUNDS, own_properties, witness_file
+from logproof.reports.gallery import FOLDER
+from logproof.specs.catalogue import find_spec
+from logproof.specs.language import Spec
+from logproof.specs.language.instance import FIXED, Instance, variants
+
+ATTEMPTS = 0, 5, 25, 100
+"""How often each step of each counterexample is corrupted, round by round."""
+
+
+def steps_of_counterexamples(spec: Spec) -> Iterator[tuple[Instance, States]]:
+    """The states before and after each step of the gallery, the last steps first, with room for further records."""
+    names = spec.name, spec.name.replace("_group_offsets", "_group")  # a group without offsets has the same fields
+    for file in sorted({file for name in names for file in FOLDER.glob(f"{name}-*.json")}):
+        replayed = replay(load(file))
+        assert isinstance(replayed, Replayed)
+        bounds = {bound.name: replayed.instance.bounds.get(bound.name, bound.default) for bound in spec.bounds}
+        larger = {name: max(bounds[name], value) for name, value in SEARCHED_BOUNDS[spec.name].items()}
+        instance = Instance(spec, bounds | larger, variants(spec)[FIXED])
+        states = [fields_of(replayed.instance, state) for state in replayed.violated.trace.states]
+        for before, after in reversed(list(pairwise(states))):
+            yield instance, (state_with(instance, before), state_with(instance, after))
+
+
+def write_witnesses(spec: Spec) -> None:
+    steps = list(steps_of_counterexamples(spec))
+    lines = []
+    for promise in own_properties(spec):
+        search = WitnessSearch(promise, choices_from_seed(0))
+        for attempts in ATTEMPTS:
+            for instance, step in steps:
+                states = step if promise in spec.step_properties else step[1:]
+                if attempts == 0:
+                    search.examine(instance, states)
+                search.corrupt(instance, states, attempts)
+        lines += [msgspec.json.encode(witness).decode() for witness in search.witnesses]
+        for part in search.open_parts:
+            print(f"{spec.name}: {promise.__name__}: nothing needs `{part.text}` ({part.place})", flush=True)
+    witness_file(spec).write_text("[\n" + ",\n".join(lines) + "\n]\n", encoding="utf-8")
+    print(f"{spec.name}: {len(lines)} witnesses")
+
+
+if __name__ == "__main__":
+    for spec_name in sys.argv[1:] or SEARCHED_BOUNDS:
+        write_witnesses(find_spec(spec_name))
