@@ -55,7 +55,7 @@ REFRESH_COMMAND: Final = "python tools/refresh_known_runs.py"
 
 def checks() -> Iterator[GuaranteeCheck]:
     """The seeds of each fuzzer by budget with its control, the saved run of each bug, and the control of each spec."""
-    for fuzzer in sorted(FUZZERS.values(), key=is_of_cluster):
+    for fuzzer in FUZZERS.values():
         yield from checks_of(fuzzer)
     for bug in (*all_bugs(), *further_runs()):
         evidence = simulated(bug.guarantee, bug.breaks)
