@@ -142,7 +142,8 @@ def as_python(shape: Shape, value: Any) -> object:
         if shape.optional and value == NONE:
             return None
         if shape.element is not None:
-            return {as_python(shape.element, member) for member in range(value.bit_length()) if (value >> member) & 1}
+            members = (as_python(shape.element, member) for member in range(value.bit_length()) if value >> member & 1)
+            return {frozenset(member) if isinstance(member, set) else member for member in members}
         return bool(value) if shape.kind == "bool" else int(value)
     if isinstance(shape, Vector):
         return [as_python(shape.element, element) for element in value.values]

@@ -12,8 +12,11 @@ from hypothesis.stateful import run_state_machine_as_test
 
 import logproof
 from logproof import Array, Bool, Id, Maybe, Nested, Record, Seq, SetOf, Spec, action, append, bound, insert
+from logproof.specs.catalogue import find_spec
+from logproof.specs.language.instance import at
 from logproof.specs.log import log_order
 from logproof.testing import in_step
+from logproof.testing.schedule import as_python
 
 SIZE = bound("size", 2, low=1, high=5, doc="members")
 MEMBER = Id("member", SIZE)
@@ -196,3 +199,10 @@ def test_no_verdict_is_no_pass(monkeypatch: pytest.MonkeyPatch) -> None:
         logproof.assert_in_step(log_order.SPEC, OwnTeam, length=1, actions=())
     with pytest.raises(logproof.UserError, match="log_order has no action 'append'; it has produce, commit"):
         logproof.assert_in_step("log_order", Log, length=9, actions=["append"])
+
+
+def test_a_set_of_sets_is_a_set_of_frozensets():
+    instance = at(find_spec("alter_partition"))
+    shapes = (shape for _, shape in instance.struct.leaves())
+    shape = next(shape for shape in shapes if shape.element is not None and shape.element.element is not None)
+    assert as_python(shape, 0b1001) == {frozenset(), frozenset({0, 1})}

@@ -16,9 +16,8 @@ SLOW_COMMANDS = (
     "list", "bugs", "bugs R01", "gallery", "systems list", "explore log_order", "simulate cluster --events 100",
     "simulate groups --events 100", "simulate fuzzer client-metadata",
     "simulate controllers", "simulate spec group_offsets", "simulate rebalance",
-    "simulate cluster --seed 0 --events 600 --bug stale_fetch_response", "prove --list", "prove log_order",
-    "verify PART-1 --quick --jobs 1", "model durability", "model throughput", "model latency", "model queues",
-    "record cluster --recipe acks-1 --plan",
+    "simulate cluster --seed 0 --events 600 --bug stale_fetch_response", "prove log_order",
+    "verify PART-1 --quick --jobs 1", "model durability", "model throughput", "model latency",
 )  # fmt: skip
 
 

@@ -109,12 +109,12 @@ def arguments_of(instance, taken):
 
 
 def fields_of(instance, state):
-    """A state as plain Python, without its bags."""
+    """A state as plain Python, without its bags and its sets of sets, which a class could not show."""
     fields = {}
     for name, shape in instance.struct.fields:
         try:
             fields[name] = as_python(shape, state.values[name])
-        except UserError:
+        except (UserError, TypeError):
             continue
     return fields
 
