@@ -23,8 +23,8 @@ from logproof.specs.catalogue.hypotheses import (
     Basis,
     Condition,
     basis_of,
-    functions_called_by,
 )
+from logproof.specs.language.calls import functions_called_by
 from logproof.specs.language.instance import FIXED
 
 

@@ -13,17 +13,16 @@ A condition in the code of a property is a function that says what stands behind
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass
-from types import CodeType, FunctionType, ModuleType
-from typing import Any, Final, TypeVar, get_type_hints
+from typing import Final, TypeVar, get_type_hints
 
 from logproof.specs.catalogue import assumptions
 from logproof.specs.catalogue.assumptions import Assumption
 from logproof.specs.language import Spec
+from logproof.specs.language.calls import Function, functions_called_by
 
 F = TypeVar("F", bound=Callable[..., object])
-Function = Callable[..., Any]
 
 
 @dataclass(frozen=True, slots=True)
@@ -59,43 +58,13 @@ def basis_of(function: Callable[..., object]) -> Basis | None:
     return getattr(function, "basis", None)
 
 
-def functions_called_by(function: Function) -> list[Function]:
-    """The functions that the code of a function names, directly or through others."""
-    found = [function]
-    for caller in found:  # the list grows
-        found += [callee for callee in functions_named_in(caller) if callee not in found]
-    return found[1:]
-
-
-def functions_named_in(function: Function) -> list[Function]:
-    """The functions that a function names, in its own module or in another, as in `properties.is_at_most_once`.
-
-    A wrapper may add a condition, so both the wrapper and the function that it wraps are read.
-    """
-    if not isinstance(function, FunctionType):
-        return []
-    names = list(dict.fromkeys(names_in(function.__code__)))
-    values = [function.__globals__.get(name) for name in names]
-    values.append(getattr(function, "__wrapped__", None))
-    modules = [value for value in values if isinstance(value, ModuleType)]
-    values += [vars(module).get(name) for module in modules for name in names]
-    return list(dict.fromkeys(value for value in values if isinstance(value, FunctionType)))
-
-
-def names_in(code: CodeType) -> Iterator[str]:
-    yield from code.co_names
-    for constant in code.co_consts:
-        if isinstance(constant, CodeType):  # a generator expression
-            yield from names_in(constant)
-
-
 def assumed_conditions(spec: Spec) -> tuple[Function, ...]:
     """The conditions about its whole state that the properties of a spec take for granted.
 
     A run is outside the spec's theorem if one of them is ever false. The conditions about an included spec's state are
     left to the instance of that spec. A condition about a step concerns only the steps that its property examines.
     """
-    properties = *spec.invariants, *spec.step_properties
+    properties: tuple[Function, ...] = *spec.invariants, *spec.step_properties
     called = dict.fromkeys(function for promise in properties for function in functions_called_by(promise))
     assumed_ones = (function for function in called if (basis := basis_of(function)) and basis.assumptions)
     return tuple(function for function in assumed_ones if is_about(function, spec.state))

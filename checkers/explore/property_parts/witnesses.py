@@ -16,8 +16,8 @@ import msgspec
 from logproof.checkers.counterexample.file_format import changes, fields_of
 from logproof.checkers.environment.choices import Choices
 from logproof.checkers.explore.property_parts.parts import Part, parts_of
-from logproof.specs.catalogue.hypotheses import functions_called_by, names_in
 from logproof.specs.language import Record, Spec
+from logproof.specs.language.calls import functions_called_by, names_in
 from logproof.specs.language.faults import FAULT_ERRORS
 from logproof.specs.language.instance import FIXED, Instance, variants
 from logproof.specs.language.schema import Path as FieldPath
@@ -46,7 +46,8 @@ def read_witnesses(file: Path) -> list[Witness]:
 
 
 def safety_properties_of(spec: Spec) -> dict[str, Promise]:
-    return {promise.__name__: promise for promise in (*spec.invariants, *spec.step_properties)}
+    promises: tuple[Promise, ...] = *spec.invariants, *spec.step_properties
+    return {promise.__name__: promise for promise in promises}
 
 
 def state_with(instance: Instance, fields: Mapping[str, int]) -> Record:

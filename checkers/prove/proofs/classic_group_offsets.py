@@ -13,6 +13,7 @@ from logproof.checkers.prove.every_size.dropped_effects import DroppedEffect
 from logproof.checkers.prove.every_size.included import ProtocolProof
 from logproof.checkers.prove.every_size.obligations import Theorem
 from logproof.specs.language import insert
+from logproof.specs.language.calls import Function
 from logproof.specs.language.instance import at
 from logproof.specs.offsets.group_offsets.properties import commits_come_in_turn
 from logproof.specs.offsets.group_offsets.protocol import SPEC as OFFSETS
@@ -30,7 +31,7 @@ from logproof.specs.rebalancing.classic_group_offsets import SPEC
 
 
 def classic_theorem(variant: str) -> Theorem:
-    conjuncts = (
+    conjuncts: tuple[Function, ...] = (
         properties.members_are_in_the_log,
         properties.one_member_per_instance,
         *inductive_invariant.CONJUNCTS,
@@ -45,7 +46,7 @@ def classic_theorem(variant: str) -> Theorem:
         properties.one_owner,
         main_properties.eager_members_revoke_all,
     )
-    step_properties = (
+    step_properties: tuple[Function, ...] = (
         properties.static_member_keeps_its_partitions,
         main_properties.members_revoke_what_moves,
         main_properties.fenced_requests_change_nothing,

@@ -17,6 +17,7 @@ from logproof.checkers.prove.every_size.obligations import Theorem
 from logproof.checkers.prove.induction.induction import Invariant
 from logproof.checkers.prove.induction.parallel import Task, prove_sections
 from logproof.checkers.prove.proof import Proof, ProofResult
+from logproof.specs.language.calls import Function
 from logproof.specs.language.instance import FIXED, at, variants
 from logproof.specs.offsets.group_offsets.properties import commits_come_in_turn
 from logproof.specs.offsets.group_offsets.protocol import SPEC as OFFSETS
@@ -67,7 +68,7 @@ def prove_owners(*, deep: bool) -> ProofResult:
 
 
 def ownership_theorem(variant: str) -> Theorem:
-    conjuncts = (
+    conjuncts: tuple[Function, ...] = (
         *CONJUNCTS,
         group_log.group_is_in_the_log,
         *commit_invariant.CONJUNCTS,
@@ -78,7 +79,7 @@ def ownership_theorem(variant: str) -> Theorem:
         *OFFSETS.invariants,
     )
     consequences = (*SAFETY, properties.owner_may_commit)
-    step_properties = (
+    step_properties: tuple[Function, ...] = (
         properties.fenced_heartbeats_change_nothing,
         properties.only_what_moves_is_revoked,
         properties.consumers_keep_what_is_theirs,

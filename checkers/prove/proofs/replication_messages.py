@@ -20,6 +20,8 @@ from logproof.specs.language.instance import at
 from logproof.specs.replication.small import changing_settings
 from logproof.specs.replication.small import messages as protocol
 from logproof.specs.replication.whole_replication import controller, state, variants
+from logproof.specs.replication.whole_replication import follower as follower_steps
+from logproof.specs.replication.whole_replication import leader as leader_steps
 from logproof.specs.replication.whole_replication import spec as whole_protocol
 from logproof.specs.replication.whole_replication.ablations import TWO_RECORDS
 from logproof.specs.replication.whole_replication.proof.theorem import (
@@ -55,7 +57,7 @@ SURVIVAL = (
 
 BUGS = (
     (controller.controller_elect_leader, variants.elect_in_the_same_epoch),
-    (protocol.leader_handle_fetch, variants.follow_the_slowest_fetch),
+    (leader_steps.leader_handle_fetch, variants.follow_the_slowest_fetch),
 )
 """For the clauses that no ablation of the spec violates."""
 VARIANTS = tuple(Variant(new.__name__, str(new.__doc__), replaces=((old, new),)) for old, new in BUGS)
@@ -88,7 +90,7 @@ TWO_COPIES = NO_RESTARTS | {
     "max_partition_epoch": 2,
 }
 ONE_LOSS = TWO_COPIES | {"max_fences": 1, "max_lossy_restarts": 1, "max_partition_epoch": 3, "max_leader_epoch": 1}
-NOT_STORED = partial(DroppedEffect, protocol.follower_take_response, records_are_not_stored, bounds=TWO_COPIES)
+NOT_STORED = partial(DroppedEffect, follower_steps.follower_take_response, records_are_not_stored, bounds=TWO_COPIES)
 
 
 def messages_theorem(variant: str) -> Theorem:
@@ -136,7 +138,7 @@ EVERY_SIZE = ProtocolProof(
         "REP-2.safe": NOT_STORED("exposed_records_are_acknowledged"),
         "REP-3": NOT_STORED("isr_has_what_leaders_expose"),
         "REP-4": DroppedEffect(
-            protocol.follower_take_response, log_is_not_truncated, "diverging_followers_truncate", NO_RESTARTS
+            follower_steps.follower_take_response, log_is_not_truncated, "diverging_followers_truncate", NO_RESTARTS
         ),
         "REP-5.fenced": DroppedEffect(controller.controller_fence, isr_is_not_changed, "isr_is_unfenced", NO_RESTARTS),
         "REP-6.loss": NOT_STORED("no_acknowledged_record_lost", bounds=ONE_LOSS),
@@ -152,7 +154,7 @@ EVERY_SIZE = ProtocolProof(
         *(
             Control(bug.name, bug.expects[0].breaks)
             for bug in protocol.SPEC.ablations
-            if bug is not protocol.OUTDATED_LEADER_COUNTS
+            if bug.name != "outdated_leader_counts"
         ),
         Control("removed_replica_stays_in_elr", "leader_completeness", NO_FAULTS | {"min_insync_replicas": 2}),
         Control("known_metadata_ends_request", "leader_completeness"),

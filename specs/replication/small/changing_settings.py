@@ -22,7 +22,10 @@ from functools import wraps
 
 from logproof.specs.language import NONE, Array, Bool, Expect, HistoryVariables, Int, ablation, action, count, remove
 from logproof.specs.replication.small import messages as protocol
+from logproof.specs.replication.whole_replication import broker as broker_steps
 from logproof.specs.replication.whole_replication import controller, properties, state
+from logproof.specs.replication.whole_replication import leader as leader_steps
+from logproof.specs.replication.whole_replication import reassignment as reassignment_steps
 from logproof.specs.replication.whole_replication.proof import acknowledged_records, history_variables
 from logproof.specs.replication.whole_replication.proof.history_variables import CHANGES
 from logproof.specs.replication.whole_replication.state import OFFSET, REPLICA, REPLICAS, current
@@ -80,8 +83,8 @@ def with_settings(step: Callable[..., bool]) -> Callable[..., bool]:
 
 
 alter_partition = with_settings(controller.controller_alter_partition)
-readd_replica = with_settings(protocol.controller_readd_replica)
-restart_uncleanly = with_settings(protocol.broker_restart_uncleanly)
+readd_replica = with_settings(reassignment_steps.controller_readd_replica)
+restart_uncleanly = with_settings(broker_steps.broker_restart_uncleanly)
 
 
 @action(leader=REPLICA)
@@ -116,7 +119,7 @@ def broker_restart_uncleanly(s: State, replica: int, kept: int) -> bool:
 def leader_advance_high_watermark(s: State, leader: int) -> bool:
     """The high watermark advances only if the ISR has as many members as the leader believes it needs."""
     min_isr = s.known_min_isr[s.replicas[leader].partition_epoch]
-    return count(state.view(s, leader).isr) >= min_isr and protocol.leader_advance_high_watermark(s, leader)
+    return count(state.view(s, leader).isr) >= min_isr and leader_steps.leader_advance_high_watermark(s, leader)
 
 
 @action(min_isr=MIN_ISR)
@@ -155,10 +158,10 @@ REPLACED: dict[Callable[..., bool], Callable[..., bool]] = {
     controller.controller_elect_leader: with_settings(controller.controller_elect_leader),
     controller.controller_fence: with_settings(controller.controller_fence),
     controller.controller_unfence: with_settings(controller.controller_unfence),
-    protocol.controller_readd_replica: controller_readd_replica,
+    reassignment_steps.controller_readd_replica: controller_readd_replica,
     controller.controller_alter_partition: controller_alter_partition,
-    protocol.broker_restart_uncleanly: broker_restart_uncleanly,
-    protocol.leader_advance_high_watermark: leader_advance_high_watermark,
+    broker_steps.broker_restart_uncleanly: broker_restart_uncleanly,
+    leader_steps.leader_advance_high_watermark: leader_advance_high_watermark,
 }
 
 # ------------------------------------------------------------------------------------------------------------ the proof

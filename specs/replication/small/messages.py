@@ -11,7 +11,9 @@ Source: see the modules of `whole_replication`.
 
 from __future__ import annotations
 
-from logproof.specs.language import Refinement, Spec
+from typing import cast
+
+from logproof.specs.language import Ablation, Refinement, Spec
 from logproof.specs.language.redeclare import redeclare
 from logproof.specs.log import log_order
 from logproof.specs.replication.whole_replication import controller, properties, state
@@ -102,7 +104,7 @@ SPEC = Spec(
         (properties.replica_is_in_elr, state.MAX_FENCES),
         (properties.isr_change_is_refused, state.MAX_FENCES),
     ),
-    variants=(redeclare(OUTDATED_LEADER_COUNTS, {}),),
+    variants=(redeclare(cast("Ablation", OUTDATED_LEADER_COUNTS), {}),),
     columns="replicas",
     view=logs_view,
     changes=(LATER_FIELDS,),

@@ -16,7 +16,10 @@ from dataclasses import replace
 from logproof.specs.language import NONE, Eventually, Expect, Fairness, ablation, action, count
 from logproof.specs.language.redeclare import redeclare
 from logproof.specs.replication.small import messages as protocol
+from logproof.specs.replication.whole_replication import broker as broker_steps
 from logproof.specs.replication.whole_replication import controller, state
+from logproof.specs.replication.whole_replication import follower as follower_steps
+from logproof.specs.replication.whole_replication import leader as leader_steps
 from logproof.specs.replication.whole_replication.state import REPLICA, REPLICAS, State
 
 REFUSED_CHANGE_STAYS_PENDING = ablation(
@@ -34,7 +37,7 @@ ONLY_FETCHES_COMMIT = ablation(
 @action(leader=REPLICA)
 def leader_give_up_isr_change(s: State, leader: int) -> bool:
     """The leader learns that the controller has refused its request."""
-    return not REFUSED_CHANGE_STAYS_PENDING and protocol.leader_give_up_isr_change(s, leader)
+    return not REFUSED_CHANGE_STAYS_PENDING and leader_steps.leader_give_up_isr_change(s, leader)
 
 
 @action(leader=REPLICA)
@@ -42,7 +45,7 @@ def leader_advance_high_watermark(s: State, leader: int) -> bool:
     """The high watermark passes a record that the whole ISR has."""
     if ONLY_FETCHES_COMMIT and count(state.view(s, leader).isr) == 1:
         return False
-    return protocol.leader_advance_high_watermark(s, leader)
+    return leader_steps.leader_advance_high_watermark(s, leader)
 
 
 def is_out_of_epochs(s: State) -> bool:
@@ -70,11 +73,13 @@ REPLACED = {one.__name__: one for one in (leader_give_up_isr_change, leader_adva
 """The actions of this module, by the names of those in `messages` that they replace."""
 FAIRNESS = (
     Fairness((controller.controller_elect_leader, controller.controller_unfence)),
-    Fairness((controller.controller_alter_partition, leader_give_up_isr_change, protocol.follower_fetch), each=True),
-    Fairness((protocol.broker_read_metadata,), each=("replica",)),
-    Fairness((leader_advance_high_watermark, protocol.leader_request_isr_expand), each=True),
-    Fairness((protocol.leader_handle_fetch, protocol.follower_take_response), strong=True, each=True),
-    Fairness((protocol.fetch_is_lost,), each=True),
+    Fairness(
+        (controller.controller_alter_partition, leader_give_up_isr_change, follower_steps.follower_fetch), each=True
+    ),
+    Fairness((broker_steps.broker_read_metadata,), each=("replica",)),
+    Fairness((leader_advance_high_watermark, leader_steps.leader_request_isr_expand), each=True),
+    Fairness((leader_steps.leader_handle_fetch, follower_steps.follower_take_response), strong=True, each=True),
+    Fairness((follower_steps.fetch_is_lost,), each=True),
 )
 
 SPEC = replace(

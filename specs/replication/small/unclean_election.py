@@ -24,7 +24,6 @@ from logproof.specs.replication.whole_replication import (
     broker,
     conditional_properties,
     controller,
-    leader,
     properties,
     reassignment,
     state,
@@ -86,7 +85,7 @@ SPEC = replace(
     step_properties=(properties.high_watermark_never_regresses, acknowledged_records_are_final),
     reachable=(acknowledged_record_is_lost,),
     refines=(),
-    variants=tuple(keep(flag) for flag in messages.SPEC.ablations if flag is not leader.OUTDATED_LEADER_COUNTS),
+    variants=tuple(keep(flag) for flag in messages.SPEC.ablations if flag.name != "outdated_leader_counts"),
     vacuous_if_zero=tuple(
         (what, bound)
         for what, bound in messages.SPEC.vacuous_if_zero
