@@ -32,11 +32,12 @@ OWNERS = {
     ("checkers/environment/event_loop/stalls.py", "time"),
     ("checkers/environment/event_loop/kept_clocks.py", "datetime"),
     *(("checkers/environment/event_loop/replacements.py", name) for name in ("time", "datetime", "random")),
+    ("checkers/history/formats/call_fields.py", "datetime"),
     ("systems/traces/logged_values.py", "datetime"),
     ("systems/wire/coders.py", "datetime"),
     ("logproof/reproductions/copying_workers.py", "datetime"),
 }
-"""The modules that own the clock and chance, real or virtual. The last three only parse times or have durations."""
+"""The modules that own the clock and chance, real or virtual. The last four only parse times or have durations."""
 LOADERS_OF_CODE = {"pickle", "marshal", "shelve", "dill"}
 RUNNERS_OF_CODE = {"eval", "exec", "compile", "__import__"}
 RUN_SPECS = {

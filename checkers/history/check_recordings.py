@@ -184,18 +184,7 @@ def _check_family(
     _require_logs(histories.values(), request.options)
     recreated = [topic for history in histories.values() for topic in restarts(history)]
     settings = replace(settings, recreated=tuple(dict.fromkeys((*settings.recreated, *recreated))))
-
-    def digest_of(value: Json) -> int:
-        text = text_of(canonical(value))
-        return digest(text.rstrip("\r\n") if builder.strips_line_ends else text)
-
-    for number, history in histories.items():
-        part_settings = _settings_of_part(history, settings, request)
-        prepared = with_own_listeners(without_own_events(history, part_settings), part_settings)
-        ledger = ledger_of(identify_by_field(prepared, settings), part_settings)
-        if part_settings.isolation != settings.isolation:  # it is read_uncommitted, so it may have aborted records
-            ledger.deliveries.status[ledger.deliveries.status == Status.CERTAIN] = Status.UNCERTAIN
-        builder.add_ledger(number, ledger, digest_of)
+    _add_histories(builder, histories, settings, request)
     fates = fates_of(builder.build(lambda log: any(map(log.is_named, settings.compacted))), settings)
     _require_comparable_payloads(fates)
     order = Order(fates)
@@ -215,6 +204,24 @@ def _check_family(
         return _check_ledger(part_order, parts, members, workers)
 
     return None, _check_and_suggest(check, settings, request.rule)
+
+
+def _add_histories(
+    builder: LedgerBuilder, histories: Mapping[int, History], settings: Settings, request: Request
+) -> None:
+    """Add the ledger of each history to the builder, under the number of its file."""
+
+    def digest_of(value: Json) -> int:
+        text = text_of(canonical(value))
+        return digest(text.rstrip("\r\n") if builder.strips_line_ends else text)
+
+    for number, history in histories.items():
+        part_settings = _settings_of_part(history, settings, request)
+        prepared = with_own_listeners(without_own_events(history, part_settings), part_settings)
+        ledger = ledger_of(identify_by_field(prepared, settings), part_settings)
+        if part_settings.isolation != settings.isolation:  # it is read_uncommitted, so it may have aborted records
+            ledger.deliveries.status[ledger.deliveries.status == Status.CERTAIN] = Status.UNCERTAIN
+        builder.add_ledger(number, ledger, digest_of)
 
 
 def _check_and_suggest(check: Callable[[Settings], CheckResult], settings: Settings, rule: FailureRule) -> CheckResult:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Mapping
 from contextlib import suppress
-from datetime import UTC, datetime  # noqa: TID251 - it only parses dates
+from datetime import UTC, datetime, timedelta  # noqa: TID251 - it only parses dates
 from decimal import Decimal
 from math import isfinite
 from typing import NamedTuple
@@ -52,8 +52,8 @@ def has_call_fields(names: Iterable[str]) -> bool:
     return {"f", "start", "end"} <= fields and not {"partition", "offset"} <= fields
 
 
-def as_time(value: Json) -> int | Decimal | datetime | None:
-    """A whole number, one with a fraction, or a date. None for anything else."""
+def as_time(value: Json) -> int | Decimal | Time | None:
+    """A whole number, one with a fraction, or the `Time` of a date. None for anything else."""
     if type(value) is int:
         return value
     if type(value) is float and isfinite(value):
@@ -65,7 +65,9 @@ def as_time(value: Json) -> int | Decimal | datetime | None:
             number = Decimal(value.replace(",", "."))
             return int(number) if number == int(number) else number
         with suppress(ValueError):
-            return datetime.fromisoformat(value)
+            date = datetime.fromisoformat(value)
+            microseconds = (date.replace(tzinfo=date.tzinfo or UTC) - EPOCH) // timedelta(microseconds=1)
+            return Time(microseconds, NANOSECONDS["us"])
     return None
 
 

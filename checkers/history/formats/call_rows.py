@@ -12,7 +12,6 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
-from datetime import UTC, datetime, timedelta  # noqa: TID251 - it only parses dates
 from decimal import Decimal
 from itertools import pairwise
 from typing import Any, NamedTuple, NoReturn
@@ -23,7 +22,6 @@ from logproof.checkers.history.events.builder import HistoryBuilder
 from logproof.checkers.history.events.history import History, Json
 from logproof.checkers.history.formats.call_csv import csv_rows, decode_line, find_header
 from logproof.checkers.history.formats.call_fields import (
-    EPOCH,
     NAMES,
     NANOSECONDS,
     TIME_NAME,
@@ -145,9 +143,8 @@ class CallRows:
             self.refuse(
                 f"{name} = {shorten_value(value)}: must be a time: a number, or a date as in 2024-05-01T12:00:00.5Z"
             )
-        if isinstance(time, datetime):
-            microseconds = (time.replace(tzinfo=time.tzinfo or UTC) - EPOCH) // timedelta(microseconds=1)
-            return Time(microseconds, NANOSECONDS["us"])
+        if isinstance(time, Time):
+            return time
         match = TIME_NAME.fullmatch(plain_name(name))
         return Time(time, NANOSECONDS.get(match["unit"]) if match else None)
 
@@ -156,7 +153,8 @@ class CallRows:
         times = [time for row in self._rows for time in (row.start, row.end) if time and time.unit is None]
         has_fraction = any(isinstance(time.number, Decimal) for time in times)
         fits_seconds = all(abs(int(time.number)) * NANOSECONDS["s"] <= MAX_INTEGER for time in times)
-        unit = NANOSECONDS["s" if fits_seconds else "ms"] if has_fraction else 1
+        unit_of_fractions = "s" if fits_seconds else "ms"
+        unit = NANOSECONDS[unit_of_fractions if has_fraction else "ns"]
         calls = [self._call_of(row, unit) for row in self._rows if row.start or row.end]
         consumers = {call.client for call in calls if (call.invoke or call.completion or {})["f"] in OF_CONSUMERS}
         name_producers(calls)
@@ -265,8 +263,9 @@ def name_producers(calls: list[TimedCall]) -> None:
     for own in sends.values():
         pairs = pairwise(sorted(own, key=lambda call: call.start))
         if all(one.start < other.start and one.end <= other.start for one, other in pairs):
-            for event in (call.invoke for call in own if call.invoke):
-                event.setdefault(PRODUCER_NAME, str(event["process"]))
+            for call in own:
+                if call.invoke:
+                    call.invoke.setdefault(PRODUCER_NAME, str(call.invoke["process"]))
 
 
 def read_call_rows(chunks: Iterable[bytes], name: str) -> History:

@@ -153,7 +153,7 @@ def new_enumerate(run: Run, values: Value) -> Value:
 
 
 def new_reversed(run: Run, values: Value, /) -> Value:
-    """The same elements. A loop takes them in any order, as it does for all but a range."""
+    """The elements of `values`. A loop takes them in any order, as it does for all but a range."""
     del run
     is_set = isinstance(values, Collection) and values.kind in (set, frozenset)
     if is_set or isinstance(values, Row) or not is_container(values):

@@ -159,7 +159,8 @@ def commits_beyond_end_across_files(models: Sequence[GroupModel], fates: Fates) 
     if any(events_of(model.history, "txn").any() for model in models):
         return
     ends = {str(fates.ledger.logs[log].name): end for log, end in fates.ledger.log_ends.items()}
-    for history in (model.history for model in models):
+    for model in models:
+        history = model.history
         is_answer = (history.kind == Kind.END) & (history.type[history.event] == EventType.OK)
         for key, end in zip(history.key[is_answer].tolist(), history.offset[is_answer].tolist(), strict=True):
             name = str(history.decode_key(key))

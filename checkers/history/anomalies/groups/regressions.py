@@ -160,8 +160,10 @@ def regressions_of_tool(model: GroupModel) -> Iterator[Case]:
 def regressions_across_files(works: Sequence[Work]) -> Iterator[Case]:
     """Commits below the offset at which their member began to read, and which another file has committed."""
     for (group, _), rivals in grouped(works, lambda work: work.partition).items():
+        if group is None:
+            continue
         finished = grouped((work for work in rivals if work.last_commit), lambda work: work.committed)
-        for work in rivals if group is not None else ():
+        for work in rivals:
             model = work.model
             first = work.deliveries[0]
             former = (other.last_commit for other in finished.get(work.first_offset, ()) if other.model is not model)
