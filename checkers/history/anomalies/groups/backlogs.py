@@ -17,7 +17,11 @@ from logproof.checkers.history.logs.subscriptions import events_of
 
 
 class Backlog(NamedTuple):
-    """The acknowledged messages of a log behind the farthest position of a group, which others have received."""
+    """The acknowledged messages of a log behind the farthest position of a group.
+
+    In a whole recording, these are only the messages that others have received, since the rest is `unseen`. A partial
+    recording allows `unseen`, so there the rest counts too.
+    """
 
     key: int
     offset: int
@@ -76,7 +80,9 @@ def backlogs_of(model: GroupModel, group: str | None, left_out: Collection[Consu
     fates = model.analysis.fates
     messages = fates.messages
     passed = last_passed_offsets(model, group, left_out)
-    is_due = messages.is_acknowledged & fates.is_read & ~fates.is_gone & ~fates.removal.is_removable
+    is_due = messages.is_acknowledged & ~fates.is_gone & ~fates.removal.is_removable
+    if not fates.settings.partial:
+        is_due &= fates.is_read
     is_due &= messages.offset > np.maximum(passed[messages.log], NONE)
     for key, log in enumerate(model.analysis.log_of_key.tolist()):
         due: Ints = messages.begin[log] + np.flatnonzero(is_due[messages.begin[log] : messages.begin[log + 1]])

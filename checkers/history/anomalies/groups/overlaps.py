@@ -7,10 +7,12 @@ commits another one that it has had all along.
 
 Files have no order among each other. There, the offsets take the place of time: whoever gets a partition begins at
 its committed offset. If each of two members began below what the other one committed, neither came after the other.
+Generations order files too: an owner should have given a partition up before the generation of the next owner.
 """
 
 from __future__ import annotations
 
+from bisect import bisect_right
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from itertools import groupby, starmap
@@ -30,6 +32,10 @@ UNRECORDED_REBALANCE = undeclared(REBALANCES, "the partition may have gone back 
 REVOKED_LATE = (
     "without a later commit of the former owner: it has read the partition beside the next owner, and has given it up "
     "in that owner's generation, but it may have been expelled"
+)
+REVOKED_LATE_IN_OTHER_FILE = (
+    "with a file for each member: the former owner has read the same records as the next owner, and has given the "
+    "partition up only in that owner's generation, but it may have been expelled"
 )
 OUTDATED_OFFSET = "in different generations: the next owner may have been given an outdated offset, and began too low"
 UNRECORDED_RESET = undeclared(SEEKS, "one member may have followed the other after a reset of the committed offset")
@@ -122,7 +128,7 @@ def late_revocation(one: Work, other: Work) -> int | None:
     end = one.tenure.end
     if end is None or end.generation is None or not one.tenure.is_revoked or one.tenure.is_lost:
         return None
-    is_late = (one.tenure.begin.generation or 0) < (other.tenure.begin.generation or 0) <= end.generation
+    is_late = generation_of(one) < generation_of(other) <= end.generation
     return end.event if is_late else None
 
 
@@ -152,9 +158,35 @@ def overlapping_owners_across_files(works: Sequence[Work]) -> Iterator[Case | No
             is_undecided |= group is None or not all(work.last_commit for work in rivals)
         if group is not None:
             yield from filter(None, starmap(judge_crossing, crossing_pairs(rivals)))
+            yield from late_revocations_across_files(rivals)
     if is_undecided:
         why = "members in different files have read one partition, and tell neither generations nor a group and commits"
         yield NotExamined("two_owners", why, UNLESS_NAMED)
+
+
+def late_revocations_across_files(rivals: Sequence[Work]) -> Iterator[Case]:
+    """Owners that revoke a partition in the generation of an owner in another file, and have read the same records."""
+    by_generation = sorted((work for work in rivals if work.has_generation), key=generation_of)
+    for one in by_generation:
+        later = bisect_right(by_generation, generation_of(one), key=generation_of)
+        for number in range(later, len(by_generation)):
+            other = by_generation[number]
+            revoked = late_revocation(one, other)
+            if revoked is None:
+                break
+            if other.model is not one.model and other.name != one.name and (poll := common_poll(one, other)):
+                places = [other.model.place(other.tenure.begin.event), *map(one.model.place, (poll.end, revoked))]
+                evidence = describe_owners(one, other) | {"operations": places}
+                yield Case(evidence, REVOKED_LATE_IN_OTHER_FILE, is_doubt=True)
+
+
+def generation_of(work: Work) -> int:
+    return work.tenure.begin.generation or 0
+
+
+def common_poll(one: Work, other: Work) -> Delivery | None:
+    """The first poll of the former owner that reaches the offset at which the next owner began."""
+    return next((delivery for delivery in one.deliveries if delivery.offsets[-1] >= other.first_offset), None)
 
 
 def judge_crossing(one: Work, other: Work) -> Case | None:

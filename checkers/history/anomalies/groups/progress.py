@@ -2,6 +2,7 @@
 
 A history is finite, so the rule rests on the setting that consumers had time to finish, which `--ends-early` takes
 back. Messages that nobody has read are `unseen`. This rule is about the others, so that one reader can't hide another.
+In a partial recording, which allows `unseen`, it is about both.
 
 A stall is a violation if nothing that may be missing from the history explains it. Otherwise a short stall is a note,
 and a lasting one makes the verdict unknown.

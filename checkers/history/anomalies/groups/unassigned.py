@@ -116,17 +116,29 @@ def poll_begin(model: GroupModel, delivery: Delivery) -> int:
 
 
 def is_assigned_soon(model: GroupModel, owner: Member | Consumer, key: int, event: int) -> bool:
-    """Whether an observer may only be late in reporting the assignment under which an event happened."""
+    """Whether an observer may only be late in reporting the assignment under which an event happened.
+
+    The history may end before the observer's report. That is no excuse if a whole history ends with another owner.
+    """
     tenures = model.tenures_by_partition.get((owner.group, key), [])
     later = next((one.begin.event for one in tenures if one.member == owner and one.begin.event > event), None)
     if later is not None:
         return (model.seconds_between(event, later) or 0) <= OBSERVER_SECONDS_MAX
+    if not model.settings.partial and model.settings.drained and any(lasts_to_the_end(model, one) for one in tenures):
+        return False
     has_reported_since = bool(model.tenures.reports_between(owner, event, len(model.history))) or any(
         tenure.member == owner and tenure.end is not None and tenure.end.event > event for tenure in model.tenures.all
     )
     return (
         not has_reported_since and (model.seconds_between(event, len(model.history) - 1) or 0) <= OBSERVER_SECONDS_MAX
     )
+
+
+def lasts_to_the_end(model: GroupModel, tenure: Tenure) -> bool:
+    """Whether an observed tenure is never revoked, and its member never stops."""
+    consumer = model.consumer_of_member.get(tenure.member) if tenure.member else None
+    choice = model.last_choice(consumer or tenure.consumer, len(model.history))
+    return tenure.end is None and (choice is None or choice.function not in STOPS)
 
 
 def unassigned_commit(model: GroupModel) -> Iterator[Case]:

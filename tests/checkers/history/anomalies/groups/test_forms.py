@@ -70,6 +70,18 @@ def test_one_file_with_all_declarations_is_violated(planted, tmp_path):
     assert check_history(recording.paths, **recording.options).verdict == "violated"
 
 
+@pytest.mark.parametrize("planted", [None, *HABITS, *STALLS])
+@pytest.mark.parametrize(
+    "form",
+    [Form(is_partial=True), Form(is_partial=True, has_one_file=False), Form(layout="tool", is_partial=True)],
+    ids=["one file", "a file each", "tools"],
+)
+def test_a_stall_shows_without_a_second_reader(planted, form, tmp_path):
+    run = generate(0, planted)
+    steps = [step for step in run.steps if step.client != "archive"]
+    require_right_verdict(replace(run, steps=steps), form, tmp_path)
+
+
 @pytest.mark.parametrize("seeds", [range(8), pytest.param(range(8, 300), marks=pytest.mark.deep)], ids=["few", "many"])
 def test_each_part_of_a_legal_run_holds(seeds, tmp_path):
     """The recording begins and ends amid the run, at the first send of a round."""

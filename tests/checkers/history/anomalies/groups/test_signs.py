@@ -57,6 +57,20 @@ def other_sends(*offsets):
     return [event for sent, acknowledged in pairs for event in call("p", "send", [sent], [acknowledged])]
 
 
+def observed(events):
+    return [event | {"process": "o"} for event in events]
+
+
+OBSERVED_HANDOVER = (
+    sends(0, 1, 2)
+    + subscribe("a")
+    + observed(assigned("a", 1))
+    + poll("a", 0)
+    + observed(revoked("a", 1) + assigned("b", 2))
+    + poll("b", 1)
+    + poll("a")
+    + poll("z", 0, 1, 2, group="h")
+)
 POLLED = sends(*range(4)) + assigned("a", 1) + poll("a", *range(4))
 REGAINED = ARCHIVED + assigned("a", 1) + poll("a", 0) + PAUSE + revoked("a", 1) + assigned("a", 2)
 TWO_PARTITIONS = sends(0, 1, 2) + other_sends(0, 1, 2) + poll("z", 0, 1, 2, group="h") + assigned("a", 1, "t-0", "t-1")
@@ -119,6 +133,11 @@ CASES = {
         ),
         "holds",
     ),
+    "an observer sees another owner to the end": (quickly(OBSERVED_HANDOVER + poll("a", 1, 2)), "unknown"),
+    "that owner has closed": (
+        quickly(OBSERVED_HANDOVER + call("b", "close", None, group="g") + poll("a", 2)),
+        "holds",
+    ),
     "a seek back is never served": (slowly(READ + seek("a", 0) + poll("a") * 5), "unknown"),
     "a seek to the end": (slowly(READ + seek("a", 3) + poll("a") * 5), "holds"),
 }
@@ -134,6 +153,29 @@ def test_a_lasting_stall_names_the_declaration_unless_the_history_ends_early():
     events, _ = CASES["100 quick empty polls"]
     assert "--complete pauses" in str(*check(events).scope_of_verdict.gaps)
     assert check(events, drained=False).verdict == "holds"
+
+
+def test_an_observer_may_be_late_if_the_history_ends_early():
+    events, _ = CASES["an observer sees another owner to the end"]
+    assert check(events, drained=False).verdict == "holds"
+
+
+@pytest.mark.parametrize(
+    ("offsets", "revocation", "verdict"),
+    [
+        ((1, 2), revoked("a", 2), "unknown"),
+        ((1, 2), revoked("a", 1), "holds"),  # an orderly handover of records that were not committed
+        ((1, 2), revoked("a", 2, lost=True), "holds"),
+        ((), revoked("a", 2), "holds"),
+    ],
+)
+def test_generations_show_a_late_revocation_across_files(offsets, revocation, verdict, tmp_path):
+    former = BEGUN + poll("a", 0) + commit("a", 1, 1) + poll("a", *offsets) + revocation
+    successor = assigned("b", 2) + poll("b", 1, 2) + commit("b", 2, 3)
+    result = check_files([write(tmp_path / "a.jsonl", former), write(tmp_path / "b.jsonl", successor)])
+    assert result.verdict == verdict
+    if verdict == "unknown":
+        assert group_story(result, "two_owners", result.anomalies["two_owners"][0])
 
 
 @pytest.mark.parametrize("offset", [0, 3])
