@@ -51,7 +51,8 @@ class ChoiceCase(SavableCase):
     def play(self) -> ChoiceCase | None:
         choices = choices_from_script(script_of(self.run.record))
         outcome = self.subject.run(choices)
-        found, wanted = outcome.violation, self.run.violation
+        found = outcome.violation
+        wanted = self.run.violation
         if found is None or (found.property, found.clause) != (wanted.property, wanted.clause):
             return None
         return replace(self, run=FailingRun(self.run.seed, choices.record, found, outcome))

@@ -121,7 +121,7 @@ class FaultSequence:
     weight: int = 1
 
     def then(self, offers: Sequence[Offer], index: int) -> FaultSequence:
-        """The same faults, followed by one of the faults that its run has offered."""
+        """The longer sequence that ends with one of the faults that this run has offered."""
         offer = offers[index]
         number = self.number + (index + 1) * self.stride
         return FaultSequence((*self.faults, offer.fault), number, self.stride * len(offers), offer.weight)

@@ -137,13 +137,13 @@ class ChangesSince:
         return {**bounds, **renamed, **self.removed_bounds}
 
     def with_old_actions(self, counts: Mapping[str, int]) -> dict[str, int]:
-        """The same for the number of steps of each action."""
+        """The number of steps of each action, also under the names of the release."""
         renamed = {old: counts[new] for old, new in self.renamed_actions.items() if new in counts}
         removed = {action.__name__: counts.get(action.__name__, 0) for action in self.all_removed_actions}
         return {**counts, **renamed, **removed}
 
     def with_old_parameters(self, action: str, values: Mapping[str, Any]) -> dict[str, Any]:
-        """The same for the parameters of a step."""
+        """The parameters of a step, also under the names of the release."""
         renames = self.renamed_parameters.get(action, {})
         return {**values, **{old: values[new] for old, new in renames.items() if new in values}}
 

@@ -75,7 +75,7 @@ def identity_of(recorder: Recorder, settings: Settings) -> Hashable:
 def find_recorded_anomalies(
     recorder: Recorder, settings: Settings, context: Context | None = None, gaps: list[NotExamined] | None = None
 ) -> Iterator[Violation]:
-    """The same as `find_anomalies`, for a history that is not built yet."""
+    """Find the anomalies of a history that is not built yet, as `find_anomalies` does."""
     known = _known_findings.get()
     if known is None or not recorder.entries:
         return find_anomalies(recorder.build(), settings, context, gaps)
