@@ -53,8 +53,6 @@ def stalled_group(model: GroupModel) -> Iterator[Case | NotExamined]:
     if not model.settings.drained or model.healed_at is None or not model.polls:
         return
     is_partial = model.analysis.fates.settings.partial
-    if is_partial and PAUSES not in model.settings.complete:
-        return
     for group, members in grouped(model.polls, lambda consumer: consumer.group).items():
         if not is_of_tool(model) and (group is None or not is_known_group(model, group, members)):
             continue

@@ -23,8 +23,8 @@ def legal_explanation(planted, form):
         return "the second owner follows the first one, after a reset of the offset"
     if not form.is_partial:
         return None
-    if planted in STALLS and not form.is_declared and not form.is_tool:
-        return "a pause that is not recorded, in a history that need not reach its end"
+    if planted in STALLS and form.listener == "observer" and not form.is_declared and not form.is_tool:
+        return "a member that is not recorded has got the partition, in a rebalance that the observer has missed"
     has_own_monitor = form.commits == "observer" and not form.has_one_file and not form.is_tool
     if planted == "partition_without_owner" or (planted == "reset_to_the_end" and has_own_monitor):
         return "a member that is not recorded has the partition"
@@ -73,8 +73,13 @@ def test_one_file_with_all_declarations_is_violated(planted, tmp_path):
 @pytest.mark.parametrize("planted", [None, *HABITS, *STALLS])
 @pytest.mark.parametrize(
     "form",
-    [Form(is_partial=True), Form(is_partial=True, has_one_file=False), Form(layout="tool", is_partial=True)],
-    ids=["one file", "a file each", "tools"],
+    [
+        Form(is_partial=True),
+        Form(is_partial=True, is_declared=False),
+        Form(is_partial=True, has_one_file=False),
+        Form(layout="tool", is_partial=True),
+    ],
+    ids=["one file", "no declarations", "a file each", "tools"],
 )
 def test_a_stall_shows_without_a_second_reader(planted, form, tmp_path):
     run = generate(0, planted)
