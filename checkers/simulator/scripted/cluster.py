@@ -19,6 +19,7 @@ from logproof.checkers.simulator.scripted.views import GroupView, PartitionView,
 from logproof.checkers.simulator.scripted.witness import Witness
 from logproof.checkers.simulator.shrinking.explanation import explain
 from logproof.checkers.simulator.simulation import Simulation
+from logproof.checkers.simulator.story.last_changes import Moment, describe_last_changes
 from logproof.checkers.simulator.workload import Send
 from logproof.model.client import events as client_events
 from logproof.model.client.applications import Delivered, Polled
@@ -72,6 +73,7 @@ class ScriptedCluster(Simulation):
         super().__init__(Scenario(system, checks=(*checks, Witness)), seed)
         self._correlation_ids = count()
         self._late_members = list[int]()
+        self._calls = list[Moment]()
         self.wait_ms = wait_ms_for(system)
         """How long a step waits unless it says otherwise."""
         self.is_directed = False
@@ -83,7 +85,7 @@ class ScriptedCluster(Simulation):
         return self
 
     def __exit__(self, kind: object, error: BaseException | None, traceback: TracebackType | None) -> None:
-        """End the faults, and demand that the run holds. An error of the test gets what the checks have found."""
+        """End the faults, and demand that the run holds. An error of the test gets notes that tell the run."""
         __tracebackhide__ = True
         if self.is_directed:
             return
@@ -91,8 +93,11 @@ class ScriptedCluster(Simulation):
             self.heal()
             if self.verdict != "holds":
                 raise RunDoesNotHold(explain(self))
-        elif isinstance(error, Exception) and self.error_of_check is None and self.violation is not None:
-            error.add_note("\n".join(describe_violation(self.violation)))
+        elif isinstance(error, Exception) and self.error_of_check is None:
+            if self.violation is not None:
+                error.add_note("\n".join(describe_violation(self.violation)))
+            if isinstance(error, AssertionError | TimeoutError):
+                error.add_note(self.describe_run())
 
     def _has_no_records(self) -> bool:
         """A test of a group may need no records. It has assertions of its own."""
@@ -116,9 +121,15 @@ class ScriptedCluster(Simulation):
 
     def apply(self, action: Action) -> bool:
         """Let a fault begin now, or let an operator act. Raises ValueError if that is not possible."""
+        call = Moment(len(self.events), self.now, f"the test: {action.name}")
         if not super().apply(action):
             raise ValueError(f"{action.name} is not possible at {self.now:,} ms")
+        self._calls.append(call)
         return True
+
+    def end_faults(self) -> None:
+        self._calls.append(Moment(len(self.events), self.now, "the faults end"))
+        super().end_faults()
 
     def send(
         self,
@@ -210,6 +221,10 @@ class ScriptedCluster(Simulation):
         return values
 
     # -- what a test sees
+
+    def describe_run(self) -> str:
+        """The test's actions, the last events that have changed a partition or a group, and the state now."""
+        return describe_last_changes(self, self._calls)
 
     @property
     def producers(self) -> list[int]:

@@ -1,5 +1,7 @@
 """A scripted test fails if the specs refuse its run, and says what is wrong with a step that is not possible."""
 
+import re
+
 import pytest
 
 from logproof.checkers.simulator import healing
@@ -7,6 +9,7 @@ from logproof.simulator import (
     ActiveController,
     CreateTopic,
     ElectLeader,
+    Isolate,
     Kill,
     Leader,
     Pause,
@@ -36,6 +39,48 @@ def test_a_false_assertion_gets_what_the_specs_have_found():
     with pytest.raises(AssertionError) as failure:
         script()
     assert failure.value.__notes__[0].startswith("violated: REP-3")
+
+
+def test_a_wrong_belief_gets_the_events_that_refute_it():
+    def script():
+        with start_cluster("orders", acks=1) as cluster:
+            cluster.apply(Isolate(0))
+            cluster.send()
+            cluster.run_for(500)
+            cluster.end_faults()
+            cluster.run_for(500)
+            assert cluster.replica(0).log == [0]
+
+    with pytest.raises(AssertionError) as failure:
+        script()
+    steps = (
+        "the test: Isolate(0)",
+        "broker 0, orders-0: log [0 of epoch 0]",
+        "metadata of orders-0: leader 1 in epoch 1",
+        "the faults end",
+        "broker 0, orders-0: log []",
+        "the state at",
+        "broker 0, orders-0: follows 1 in epoch 1, log []",
+    )
+    assert re.search(".*".join(map(re.escape, steps)), failure.value.__notes__[0], re.DOTALL)
+
+
+@pytest.mark.parametrize("protocol", ["eager", "consumer"])
+def test_a_wait_that_times_out_shows_the_group(protocol):
+    def script():
+        with start_cluster("orders", members=2, protocol=protocol) as cluster:
+            late_fetch = cluster.hold("Fetch", sender=cluster.consumers[0])
+            cluster.send(3)
+            late_fetch.deliver()
+            cluster.apply(Kill(Leader("orders")))
+            cluster.fetch_offsets()
+            cluster.run_until(lambda: False, within_ms=1000)
+
+    with pytest.raises(TimeoutError) as failure:
+        script()
+    events, state = failure.value.__notes__[0].split("the state at")
+    assert "committed offsets [orders-0: 3]" in events
+    assert "committed offsets [orders-0: 3]" in state
 
 
 def deliver_twice(cluster):
