@@ -9,6 +9,7 @@ with start_cluster("orders") as cluster:
 
 from __future__ import annotations
 
+from logproof.checkers.reference.scenes.own_scenario import under_all_faults
 from logproof.checkers.results.violation import Property, Violation
 from logproof.checkers.simulator.actions import (
     Action,
@@ -74,5 +75,5 @@ __all__ = [
     "Network", "OnRequest", "OnStep", "Pause", "Property", "QuorumSettings", "Reassign", "Resign", "RestartInTurn",
     "Role", "Scenario", "ScriptedCluster", "Send", "ShutDown", "Simulation", "SplitNetwork", "Stall", "Stop",
     "TakeOver", "TakeSnapshot", "Topic", "Violation", "When", "Write", "WriteMetadata", "cluster_with", "explain",
-    "start_cluster",
+    "start_cluster", "under_all_faults",
 ]  # fmt: skip

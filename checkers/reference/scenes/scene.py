@@ -8,9 +8,10 @@ from typing import Final
 
 from logproof.checkers.reference.cluster.fuzzers.applications import CHECKS, outcome_of_result
 from logproof.checkers.results.scope import NotExamined
-from logproof.checkers.results.violation import count_examined
+from logproof.checkers.results.violation import Property, Violation, count_examined
 from logproof.checkers.search.fault_sequences import Faults, Played
 from logproof.checkers.search.subject import Outcome
+from logproof.checkers.simulator.scripted.cluster import ScriptedCluster
 from logproof.checkers.simulator.scripted.under_faults import RunUnderFaults
 
 WAIT_MS: Final = 1_500
@@ -30,33 +31,54 @@ class Scene:
 
     step: str
     """The step of the protocol, such as "join"."""
-    script: Callable[[], None]
-    apis: frozenset[str]
-    """The APIs of the protocol's step. Faults begin only at their messages."""
+    script: Callable[[], object]
+    apis: frozenset[str] | None
+    """The APIs of the protocol's step. Faults begin only at their messages. None: at all messages."""
     guarantees: frozenset[str]
     """The guarantees for which `verify` plays it. A run is judged by all checks all the same."""
     variant: str = ""
+    wait_ms: int | None = WAIT_MS
+    """None: as long as in any test on `start_cluster`."""
+    at_the_end: Callable[[ScriptedCluster], object] | None = None
+    """Further assertions about each healed run."""
 
     @property
     def name(self) -> str:
         return f"{self.step}-{self.variant}" if self.variant else self.step
 
+    def begin_run(self, faults: Faults, bug: str | None = None) -> RunUnderFaults:
+        return RunUnderFaults(faults, bug, self.apis, CHECKS, self.wait_ms)
+
     def play(self, faults: Faults, *, is_judged: bool, bug: str | None = None) -> Played:
         """Run the scene under some faults. See `Play`."""
-        run = RunUnderFaults(faults, bug, self.apis, CHECKS, WAIT_MS)
+        run = self.begin_run(faults, bug)
         with count_examined() as examined:
             run.play(self.script)
             if not is_judged:
                 return Played(Outcome(), run.points.offers)
             run.heal()
             result = run.cluster.result
-            outcome = outcome_of_result(run.cluster, result, result.violation, examined)
+            violation = result.violation or self._check_the_end(run.cluster)
+            outcome = outcome_of_result(run.cluster, result, violation, examined)
         if len(faults) > 1:
             # Two kills may leave a partition without a leader, by right. Any share of the sequences may be like that.
             counts = {**outcome.counts, STALLED_RUNS: result.stalled_runs}
             outcome = replace(outcome, account=replace(result, stalled_runs=0), counts=counts)
         gaps = *outcome.not_examined, *self._find_gaps(run)
         return Played(replace(outcome, not_examined=gaps, goals=frozenset()), run.points.offers)
+
+    def _check_the_end(self, cluster: ScriptedCluster) -> Violation | None:
+        if self.at_the_end is None:
+            return None
+        try:
+            answer = self.at_the_end(cluster)
+        except (AssertionError, TimeoutError) as error:
+            found = str(error) or type(error).__name__
+        else:
+            if answer is None or answer:
+                return None
+            found = f"it returns {answer!r}"
+        return Property(self.name, "at_the_end", "the check of the healed run passes").violated(found)
 
     def _find_gaps(self, run: RunUnderFaults) -> list[NotExamined]:
         """Without faults, a scene must reach its end. Otherwise its later points would be missing unnoticed."""

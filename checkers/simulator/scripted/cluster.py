@@ -128,7 +128,8 @@ class ScriptedCluster(Simulation):
         return True
 
     def end_faults(self) -> None:
-        self._calls.append(Moment(len(self.events), self.now, "the faults end"))
+        if self.state.lasting:
+            self._calls.append(Moment(len(self.events), self.now, "the faults end"))
         super().end_faults()
 
     def send(
