@@ -84,6 +84,12 @@ GROUP_STAYS: Final = Assumption(
     "generations begin anew.",
     share_max=0.05,
 )
+ONE_PROCESS_PER_INSTANCE: Final = Assumption(
+    "one_process_per_instance",
+    "In a classic group, no two running consumers have the same group.instance.id. Otherwise the second one inherits "
+    "the generation, and the first one reads on until a response fences it.",
+    share_max=0.05,
+)
 NO_LATE_HEARTBEAT: Final = Assumption(
     "no_late_heartbeat",
     "With KIP-848, no heartbeat that releases partitions arrives after a later heartbeat of the same member. The "
@@ -158,6 +164,7 @@ ASSUMPTIONS: Final[Mapping[str, Assumption]] = {
         RISING_RESETS,
         INPUTS_OUTLAST_THEIR_READER,
         GROUP_STAYS,
+        ONE_PROCESS_PER_INSTANCE,
         NO_LATE_HEARTBEAT,
         NO_LATE_COMMIT,
         NO_LATE_REQUEST_OF_VERSION_1,

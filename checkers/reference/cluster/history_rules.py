@@ -15,6 +15,7 @@ from logproof.specs.catalogue.assumptions import (
     NO_LATE_COMMIT,
     NO_LATE_HEARTBEAT,
     NO_LATE_REQUEST_OF_VERSION_1,
+    ONE_PROCESS_PER_INSTANCE,
     RESET_TO_EARLIEST,
     RISING_RESETS,
     SAFE_PRODUCERS,
@@ -69,7 +70,7 @@ SKIPS: Final = "lost_write", "unseen", "missed_by_group"
 """The anomalies that show that a group has left out a record."""
 OF_GROUPS: Final = HistoryRules(
     unless={
-        "two_owners": ONE_SERIES_OF_OWNERS,
+        "two_owners": (*ONE_SERIES_OF_OWNERS, ONE_PROCESS_PER_INSTANCE),
         "zombie_write": ONE_SERIES_OF_OWNERS,
         "unassigned_commit": ONE_SERIES_OF_OWNERS,
         "committed_offset_regression": (*ONE_SERIES_OF_OWNERS, TOPICS_STAY, NO_LATE_COMMIT, RISING_RESETS),

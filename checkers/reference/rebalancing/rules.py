@@ -10,6 +10,7 @@ from logproof.specs.catalogue.assumptions import (
     CLEAN_ELECTIONS,
     GROUP_STAYS,
     NO_LATE_HEARTBEAT,
+    ONE_PROCESS_PER_INSTANCE,
     REPLACED_COORDINATORS_ARE_SILENT,
     REPLICAS_SURVIVE,
     TOPICS_STAY,
@@ -24,7 +25,14 @@ OWNERS_READ_ALONE = Property(
     "GRP-1.owner",
     "owners_read_alone",
     "no member reads a partition that another has in its generation",
-    unless=(CLEAN_ELECTIONS, TOPICS_STAY, GROUP_STAYS, NO_LATE_HEARTBEAT, REPLACED_COORDINATORS_ARE_SILENT),
+    unless=(
+        CLEAN_ELECTIONS,
+        TOPICS_STAY,
+        GROUP_STAYS,
+        NO_LATE_HEARTBEAT,
+        REPLACED_COORDINATORS_ARE_SILENT,
+        ONE_PROCESS_PER_INSTANCE,
+    ),
     control="old_assignment_applied",
 )
 CLASSIC_RESPONSES_ARE_DUE = Property(

@@ -4,6 +4,7 @@ import re
 
 import pytest
 
+from logproof.checkers.results.excuses import collect_excuses
 from logproof.checkers.simulator import healing
 from logproof.simulator import (
     ActiveController,
@@ -81,6 +82,18 @@ def test_a_wait_that_times_out_shows_the_group(protocol):
     events, state = failure.value.__notes__[0].split("the state at")
     assert "committed offsets [orders-0: 3]" in events
     assert "committed offsets [orders-0: 3]" in state
+
+
+@pytest.mark.parametrize("protocol", ["eager", "cooperative"])
+@pytest.mark.parametrize(("instance_ids", "is_excused"), [((0, 0), True), ((0, 1), False), ((), False)])
+def test_only_a_shared_instance_id_excuses_two_owners(protocol, instance_ids, is_excused):
+    with (
+        collect_excuses() as excused,
+        start_cluster("orders", members=2, protocol=protocol, instance_ids=instance_ids) as cluster,
+    ):
+        cluster.send(3)
+        cluster.run_for(1000)
+    assert excused["one_process_per_instance"] is is_excused
 
 
 def deliver_twice(cluster):

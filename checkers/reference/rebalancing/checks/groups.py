@@ -75,9 +75,8 @@ class GroupRules(GroupObserver):
         self.run = run
         self.history = history
         self.group_id = history.settings.group_id
-        instances = [
-            consumer.group_instance_id for consumer in run.system.consumers if consumer.group_id == self.group_id
-        ]
+        members = (consumer for consumer in run.system.consumers if consumer.group_id == self.group_id)
+        instances = [member.group_instance_id for member in members if member.group_instance_id is not None]
         self.has_rivals = len(set(instances)) < len(instances)
         """Whether two consumers have the same instance id."""
         self.resets_to_latest = any(
@@ -91,6 +90,8 @@ class GroupRules(GroupObserver):
         """The partitions in which a commit has counted after its member had got them again; see `accept_commit`."""
         self.broken = set(broken_if(self.resets_to_latest, assumptions.RESET_TO_EARLIEST))
         """The assumptions that the run has broken for the whole group."""
+        if self.has_rivals and history.settings.protocol is not Protocol.CONSUMER:
+            self.broken.add(assumptions.ONE_PROCESS_PER_INSTANCE)
         self.late_event = -1
         """The last event in which a request has arrived that its member had given up."""
         self.held: dict[int, tuple[ConsumerGroup, PartitionSet]] = {}
