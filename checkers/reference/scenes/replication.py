@@ -12,7 +12,7 @@ from logproof.checkers.simulator.faults.nodes import Kill, Pause
 from logproof.checkers.simulator.faults.operations import ElectLeader, Resign
 from logproof.checkers.simulator.run import Role
 from logproof.checkers.simulator.scripted.cluster import ScriptedCluster, start_cluster
-from logproof.checkers.simulator.workload import MoveReplicas
+from logproof.checkers.simulator.workload import AlterTopic, MoveReplicas
 from logproof.model.cluster.events import CleanLog, FailDisk
 from logproof.model.protocol import Topic
 
@@ -73,6 +73,23 @@ def growth_of_the_isr() -> None:
         cluster.run_until(lambda: cluster.replica(2).log)
         cluster.send()
         cluster.run_until(lambda: cluster.partition().isr == ALL_BROKERS)
+
+
+def change_of_a_topic() -> None:
+    """The leader reads a new configuration while it asks to add a follower. It must still wait for that follower."""
+    with start_brokers(ORDERS, consumers=0) as cluster:
+        with cluster.without_faults():
+            cluster.apply(Isolate(2, from_=0))
+            cluster.send()
+            cluster.end_faults()
+            growth = cluster.hold("AlterPartition")
+            cluster.apply(Isolate(2, from_=0))
+            cluster.apply(AlterTopic("orders"))
+            cluster.run_for(10)
+            cluster.send(wait=False)
+            cluster.run_for(10)
+        growth.deliver()
+        cluster.run_for(5)
 
 
 def fenced_follower() -> None:
@@ -270,6 +287,7 @@ SCENES: Final = (
     Scene("election", election, CHANGES, GUARANTEES),
     Scene("isr-shrink", shrink_of_the_isr, CHANGES | WRITES, GUARANTEES),
     Scene("isr-growth", growth_of_the_isr, CHANGES, GUARANTEES),
+    Scene("topic-change", change_of_a_topic, frozenset({"MetadataRecords"}), GUARANTEES),
     Scene("fenced-follower", fenced_follower, frozenset({"AlterPartition"}), GUARANTEES),
     Scene("leader-returns", leader_returns, frozenset({"MetadataRecords"}), GUARANTEES),
     Scene("controller-fail-over", controller_fails_over, frozenset({"MetadataRecords"}), GUARANTEES),

@@ -19,6 +19,7 @@ from logproof.checkers.verify.core import is_in_quick_core
 from logproof.checkers.verify.results.main_spec_runs import count_main_spec_runs
 from logproof.checkers.verify.results.runner import Result
 from logproof.checkers.verify.results.scene_bounds import describe_scenes
+from logproof.model.cluster.partition import Partition
 from logproof.simulator import start_cluster
 from logproof.specs.replication.whole_replication.spec import ISR_RESPONSE, OTHER_CHOICES, SLOW_RESTART
 
@@ -129,3 +130,16 @@ def test_the_quick_core_takes_each_action_of_the_main_specs_that_the_reference_c
         "consumer_repeat_join",
         "coordinator_handle_late_join",
     }
+
+
+def test_a_leader_that_forgets_its_request_for_a_new_configuration_is_caught(monkeypatch):
+    read_metadata = Partition.read_metadata
+
+    def read_and_forget(partition, number, state, now):
+        replica = partition.replicas[number]
+        if state.partition_epoch == replica.state.partition_epoch:
+            replica.adopt(state)
+        read_metadata(partition, number, state, now)
+
+    monkeypatch.setattr(Partition, "read_metadata", read_and_forget)
+    assert SCENES["topic-change"].play((), is_judged=True).outcome.violation.guarantee == "REP-3"
