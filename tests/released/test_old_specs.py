@@ -35,6 +35,7 @@ def test_the_bound_commits_finds_a_late_commit():
     assert (found.verdict.broken, found.verdict.trace.depth) == ("late_commits_are_refused", 15)
 
 
+@pytest.mark.ignores_notes
 def test_a_class_of_release_0_8_has_its_own_parameters_and_fields():
     class Store:
         sent = 0

@@ -165,6 +165,7 @@ class LogWithWrongCrash(OldLog):
         self.length += 1
 
 
+@pytest.mark.ignores_notes
 def test_an_old_class_gets_the_calls_of_its_release():
     take_notes()
     programs = logproof.assert_in_step(SPEC, OldLog, length=3, capacity=4)
