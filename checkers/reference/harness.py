@@ -68,6 +68,14 @@ class Finding(NamedTuple):
     follows_delay: bool = False
 
 
+def is_harm(violation: Violation) -> bool:
+    """Whether a violation says more than an earlier delay.
+
+    The rules of client algorithms predict a client's very steps. After a step at the wrong time, they are out of step.
+    """
+    return not violation.is_about_progress and not violation.guarantee.startswith("CLI-")
+
+
 def find_violations(create: Callable[[Harness], Driver], harness: Harness, steps: Sized) -> list[Finding]:
     """Run a driver, also beyond a violation of timing or progress. Returns the harm, and then the first such delay."""
     delays = list[Finding]()
@@ -75,7 +83,7 @@ def find_violations(create: Callable[[Harness], Driver], harness: Harness, steps
         with going_on_after_delays(lambda violation: delays.append(Finding(violation, len(steps)))):
             take_steps(create, harness)
     except PropertyViolated as error:
-        if not (delays and error.violation.is_about_progress):
+        if not delays or is_harm(error.violation):
             return [Finding(error.violation, len(steps), follows_delay=bool(delays)), *delays[:1]]
     except (AssertionError, AttributeError, LookupError, TypeError, ValueError):
         if not delays:  # otherwise the driver has relied on what the violated rule demands

@@ -51,6 +51,9 @@ PORCUPINE = b"""{"ClientId": 0, "Input": {"op": "put", "key": "a", "value": "1"}
 {"ClientId": 1, "Input": {"op": "get", "key": "a"}, "Call": 2, "Output": {"value": "1"}, "Return": 4}
 {"ClientId": 0, "Input": {"op": "append", "key": "a", "value": "1"}, "Call": 3, "Output": {"err": "late"}, "Return": 5}
 """
+CALLS = b"""{"process": 0, "f": "write", "value": 1, "start": 10, "end": 20}
+{"process": 1, "f": "read", "value": null, "result": 1, "start": 15, "end": 30.5}
+"""
 TEXTS = {
     "json-lines": JSON_LINES,
     "json": b"[" + JSON_LINES.strip().replace(b"}\n{", b"},\n {") + b"]\n",
@@ -58,6 +61,7 @@ TEXTS = {
     "jepsen-txt": TEXT,
     "jepsen-log": LOG,
     "porcupine": PORCUPINE,
+    "calls": CALLS,
 }
 TOKENS = [
     *(b"null", b"true", b"-1", b"1e999", b"9223372036854775808", b'"', b'"f"', b'"read"', b'"\\ud800"', b"\\", b"\n"),

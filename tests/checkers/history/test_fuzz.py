@@ -27,7 +27,7 @@ EDITS = st.builds(
 def test_the_texts_that_are_edited_are_histories(name: str) -> None:
     history = read_bytes(TEXTS[name])
     check(history)
-    counts = {"json-lines": 11, "json": 11, "edn": 6, "jepsen-txt": 5, "jepsen-log": 5, "porcupine": 6}
+    counts = {"json-lines": 11, "json": 11, "edn": 6, "jepsen-txt": 5, "jepsen-log": 5, "porcupine": 6, "calls": 4}
     assert counts[name] == len(history)
 
 

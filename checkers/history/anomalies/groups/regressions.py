@@ -148,12 +148,13 @@ def committed_offset_regression(analysis: Analysis) -> list[Evidence]:
 def regressions_of_tool(model: GroupModel) -> Iterator[Case]:
     """The commits of a verifiable consumer that go back, unless it has read these records again.
 
-    The rules about polls judge such a repeat, which a reset of the offset may explain.
+    The rules about polls judge such a repeat, which a reset of the offset may explain. A file without the
+    lines `records_consumed` does not show a repeat, so its commits are not judged.
     """
     for higher, operation in regressions(model):
         deliveries = model.own_deliveries.get((operation.consumer, operation.key), [])
         between = (delivery for delivery in deliveries if higher.event < delivery.end < operation.event)
-        if not any(delivery.offsets[0] < operation.offset for delivery in between):
+        if model.deliveries and not any(delivery.offsets[0] < operation.offset for delivery in between):
             yield Case(with_operations(model, higher, operation))
 
 

@@ -54,14 +54,20 @@ def test_an_empty_log_goes_on_after_an_unclean_election():
 
 
 @pytest.mark.parametrize(
-    ("old", "new", "seed", "clause"),
+    ("old", "new", "seed", "action", "clause"),
     [
-        (LOOKUP, TO_THE_START + LOOKUP, 23, "REP-4"),
-        (CLAMPED, "min(response.high_watermark, log.end_offset)", 9, "REP-2"),
+        (LOOKUP, TO_THE_START + LOOKUP, 23, "follower_take_response", "REP-4"),
+        (
+            CLAMPED,
+            "min(response.high_watermark, log.end_offset)",
+            9,
+            "follower_append_with_other_high_watermark",
+            "REP-2",
+        ),
     ],
     ids=["a follower truncates to its log start", "a high watermark falls below the log start"],
 )
-def test_the_spec_refuses_a_harmful_follower(old, new, seed, clause):
+def test_the_spec_refuses_a_harmful_follower(old, new, seed, action, clause):
     with changed_model("cluster/replica.py", old, new):
         violation = run_with_retention(seed).violation
-    assert (violation.check, violation.property, violation.clause) == ("spec", "follower_take_response", clause)
+    assert (violation.check, violation.property, violation.clause) == ("spec", action, clause)
