@@ -92,7 +92,7 @@ verify
 verify --quick
 verify REP-3 txn
 verify --start './broker --port {port} --data {directory}'
-verify --format github --junit results.xml --max-seconds 900
+verify --format github --junit results.xml --max-seconds 1800
 recipes
 recipes acks-1
 model durability
