@@ -9,7 +9,7 @@ from functools import partial
 from itertools import groupby
 from operator import itemgetter
 from pathlib import Path
-from shlex import quote
+from shlex import join, quote
 from typing import Any
 
 from logproof.checkers.compiler.specs.successors import PARTITIONS
@@ -30,7 +30,7 @@ from logproof.cli.report import Report, emit, render, shows_text
 from logproof.cli.spec_arguments import add_subject, requested_properties, unchecked_instance_of
 from logproof.reports.progress import progress_line
 from logproof.specs.catalogue import all_specs
-from logproof.specs.language.instance import Instance
+from logproof.specs.language.instance import FIXED, Instance
 
 INTERRUPTED = Unknown("interrupted (Ctrl-C)")
 ALL_LIVENESS = "*"
@@ -72,6 +72,7 @@ def add(parser: ArgumentParser) -> None:
     add_executor(parser, "states")
     add_flag(parser, "--coverage", "name the lines of the spec that never run")
     add_flag(parser, "--unneeded-parts", "name the conditions of properties that no bug's counterexample needs")
+    add_output(parser, "--html", "write a counterexample as an HTML page, to be read step by step")
     add_output(parser, "--graph", "write the state graph, as .graphml or .dot")
 
 
@@ -145,7 +146,32 @@ def report_of(arguments: Namespace, instance: Instance, result: Exploration) -> 
             *draw_violation(arguments, instance, result.verdict),
         ],
         json=lambda: as_json(arguments, instance, result),
+        page=lambda: page_of(arguments, instance, result),
     )
+
+
+def page_of(arguments: Namespace, instance: Instance, result: Exploration) -> str:
+    """Without a counterexample, the page has the text of the result, so that no earlier page stays in its place."""
+    from logproof.reports.pages.counterexample import counterexample_page  # noqa: PLC0415 - few need pages
+    from logproof.reports.pages.page import render_page  # noqa: PLC0415
+
+    command = command_of(arguments, instance)
+    if isinstance(result.verdict, Violated):
+        return counterexample_page(instance, result.verdict, command)
+    heading = f"{instance.spec.name}: {result.verdict.verdict}"
+    return render_page("story.html", heading, lines=list(lines(arguments, instance, result)), command=command)
+
+
+def command_of(arguments: Namespace, instance: Instance) -> str:
+    """The command that searches the same states for the same properties."""
+    words = ["logproof", "explore", arguments.subject]
+    bugs = [name for name in (instance.variant.name, *further_ablations(instance)) if name != FIXED]
+    words += (f"--bug={name}" for name in bugs)
+    words += (f"--set={name}={value}" for name, value in instance.bounds.items())
+    words += (f"--property={name}" for name in arguments.property or ())
+    words += ("--liveness" if name == ALL_LIVENESS else f"--liveness={name}" for name in arguments.liveness or ())
+    words += (f"--{flag}" for flag in ("refine", "deadlock") if getattr(arguments, flag))
+    return join(words)
 
 
 def draw_violation(arguments: Namespace, instance: Instance, verdict: Verdict) -> list[str]:

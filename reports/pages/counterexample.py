@@ -11,7 +11,9 @@ from logproof.checkers.results.state_changes import CellRenderer, columns_of
 from logproof.checkers.results.verdict import Trace, Violated
 from logproof.reports.counterexample import ending, false_part, promise_of, what_happened
 from logproof.reports.pages.page import render_page
-from logproof.reports.pages.picture import PICTURE_STYLES, picture_of
+from logproof.reports.pages.picture import PICTURE_SCRIPT, PICTURE_STYLES, picture_of
+from logproof.reports.pages.picture.blame import Blame, clause_in
+from logproof.reports.pages.picture.checked_view import checked_view
 from logproof.reports.pages.picture.layout import Picture
 from logproof.reports.pages.picture.svg import picture_as_svg
 from logproof.reports.pages.space_time import SCRIPT, SHARED, STYLES, data_of, lay_out
@@ -47,8 +49,8 @@ def counterexample_page(instance: Instance, violated: Violated, command: str) ->
         "counterexample.html",
         harm,
         styles=(*STYLES, *PICTURE_STYLES),
-        picture=picture_of_trace(instance, violated.trace),
-        scripts=[SCRIPT],
+        picture=picture_of_trace(instance, violated),
+        scripts=[SCRIPT, PICTURE_SCRIPT],
         data=data_of(diagram),
         story=(*cause, *background_of(instance, violated)) if cause else story_of(instance, violated),
         diagram=diagram,
@@ -65,18 +67,37 @@ def counterexample_page(instance: Instance, violated: Violated, command: str) ->
 
 def counterexample_svg(instance: Instance, violated: Violated) -> str:
     """The picture as a file. For a spec without a view, that is the space-time diagram."""
-    picture = picture_of_trace(instance, violated.trace)
+    picture = picture_of_trace(instance, violated)
     title = title_of(instance, violated)
     return as_svg(lay_out(instance, violated.trace), title) if picture is None else picture_as_svg(picture, title)
 
 
-def picture_of_trace(instance: Instance, trace: Trace) -> Picture | None:
+def picture_of_trace(instance: Instance, violated: Violated) -> Picture | None:
+    """None for a spec without a view. Raises UserError if the view is wrong."""
     view = instance.spec.view
     if view is None:
         return None
+    trace = violated.trace
     actions = "", *(str(entry.step) for entry in trace.steps)
-    steps = enumerate(zip(actions, trace.states, strict=True))
-    return picture_of([(str(number), action, view(state)) for number, (action, state) in steps])
+    steps = [
+        (str(number), action, checked_view(view, state, f"the view of {instance.spec.name}, after step {number}"))
+        for number, (action, state) in enumerate(zip(actions, trace.states, strict=True))
+    ]
+    return picture_of(steps, blame_of(instance, violated))
+
+
+def blame_of(instance: Instance, violated: Violated) -> Blame:
+    trace = violated.trace
+    promise = promise_of(instance, violated.broken)
+    clause = clause_in(promise)
+    broken = promise if clause else f"{violated.broken}{f': {promise}' if promise else '.'}"
+    if trace.loop is not None:
+        course = "stays as it is" if trace.loop == trace.depth else f"repeats the steps from {trace.loop + 1} on"
+        return Blame(clause, f"The run {course} for ever, which breaks {broken}", is_last_step=False)
+    changes = last_changes(CellRenderer(instance, columns_of(instance)), trace)
+    texts = tuple(f"{change.node}: {change.after}" for change in changes) or (trace.fault or "nothing",)
+    culprit = f"Step {trace.depth}" if trace.steps else "The initial state"
+    return Blame(clause, f"{culprit} breaks {broken}", last_changes=texts)
 
 
 def last_changes(cells: CellRenderer, trace: Trace) -> list[NodeChange]:

@@ -6,7 +6,8 @@ from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.violation import Place
 from logproof.checkers.simulator.story import Story
 from logproof.reports.pages.page import render_page
-from logproof.reports.pages.picture import PICTURE_STYLES, picture_of
+from logproof.reports.pages.picture import PICTURE_SCRIPT, PICTURE_STYLES, picture_of
+from logproof.reports.pages.picture.blame import Blame
 from logproof.reports.pages.picture.layout import Picture
 from logproof.reports.pages.picture.svg import picture_as_svg
 from logproof.reports.pages.space_time import SCRIPT, STYLES, data_of
@@ -36,7 +37,7 @@ def run_page(story: Story, command: str) -> str:
         title_of(story),
         styles=(*STYLES, *PICTURE_STYLES),
         picture=picture_of_story(story),
-        scripts=[SCRIPT],
+        scripts=[SCRIPT, PICTURE_SCRIPT],
         data=data_of(diagram),
         story=(f"{violation.guarantee}: {GUARANTEES[violation.guarantee].statement}", f"The system: {story.system}."),
         diagram=diagram,
@@ -61,7 +62,18 @@ def run_svg(story: Story) -> str:
 def picture_of_story(story: Story) -> Picture | None:
     """The steps have the numbers of the rows in the space-time diagram."""
     steps = ((str(number), story.headline_of(line), line.view) for number, line in enumerate(story.lines, 1))
-    return picture_of([("0", "", story.first_view), *steps])
+    return picture_of([("0", "", story.first_view), *steps], blame_of(story))
+
+
+def blame_of(story: Story) -> Blame:
+    """No single step is to blame for what shows only in a history, or after the faults have ended."""
+    violation = story.violation
+    clause = violation.clause or violation.guarantee
+    is_last_step = bool(story.lines) and violation.check not in ("clients", "convergence", "time")
+    culprit = f"Step {len(story.lines)}" if is_last_step else "The run"
+    caption = f"{culprit} breaks {clause}. Expected: {violation.expected}. Found: {violation.found}."
+    changes = tuple(f"{story.nodes[node]}, {text}" for line in story.lines[-1:] for node, text in line.changes)
+    return Blame(clause, caption, is_last_step, changes or (violation.step or violation.found,))
 
 
 def replicas_at_end(story: Story, partition: str) -> list[tuple[str, str]]:

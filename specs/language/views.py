@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import NamedTuple
+from typing import Literal, NamedTuple
 
 
 class LoggedRecord(NamedTuple):
@@ -52,6 +52,29 @@ class MemberShare:
     """Its generation or member epoch. None if it is not in the group."""
     owned: frozenset[str]
     positions: Mapping[str, int] = field(default_factory=dict)
+    facts: Sequence[str] = ()
+    """What else its box shows. Each fact goes on from the name, as "has the instance id 1" does."""
+
+
+Outcome = Literal["accepted", "refused", "acknowledged", "lost"]
+
+
+@dataclass(frozen=True, slots=True)
+class Message:
+    """A request of a client to the coordinator, or a response. It is drawn in the box of that client."""
+
+    client: str
+    name: str
+    """That of the API, such as OffsetCommit."""
+    detail: str = ""
+    """Such as "generation 1, offset 3"."""
+    is_response: bool = False
+    outcome: Outcome | None = None
+    """None while a request is in flight."""
+    objection: str = ""
+    """Why the coordinator must refuse it, if it must. A picture names that only if the fencing of commits is broken."""
+    offsets: Mapping[str, int] = field(default_factory=dict)
+    """What a commit would store, by partition."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -64,6 +87,9 @@ class GroupView:
     committed: Mapping[str, int] = field(default_factory=dict)
     generation_word: str = "generation"
     """What the protocol calls the numbers: with KIP-848, "epoch". It is empty if there are none."""
+    messages: Sequence[Message] = ()
+    facts: Sequence[str] = ()
+    """What else the coordinator's box shows, such as "waits for the assignment"."""
 
 
 View = LogsView | GroupView

@@ -11,6 +11,7 @@ from logproof.checkers.simulator.plan import Replay
 from logproof.checkers.simulator.reproduce import Failure, Stage
 from logproof.checkers.simulator.run import Run
 from logproof.checkers.simulator.scenario import describe_system
+from logproof.checkers.simulator.story.commits import Commits
 from logproof.checkers.simulator.story.events import describe_event, is_routine
 from logproof.checkers.simulator.story.last_events import trace_last_events
 from logproof.checkers.simulator.story.states import States, changes_between, states_of
@@ -65,10 +66,11 @@ class Story:
 class Narrator:
     """Performs the events of a plan, and notes those that are worth describing."""
 
-    def __init__(self, run: Run, place: Place) -> None:
+    def __init__(self, run: Run, place: Place, commits: Commits | None) -> None:
         """`place` is that of the violation."""
         self.run = run
         self.place = place
+        self.commits = commits
         self.focus = str(Place(place.topic, place.partition))
         self.lines = list[Line]()
         self.before = states_of(run)
@@ -90,7 +92,7 @@ class Narrator:
         elif isinstance(event, ReceiveResponse):
             sender = self.arrivals.get((event.client, event.correlation_id), sender)
         states = states_of(self.run)
-        view = view_of(self.run, self.place)
+        view = view_of(self.run, self.place, self.commits)
         if not self.run.scheduler.perform_at(event, now):
             return False
         self.begin_line(Line(self.number, now, text, node, sender), states, view)
@@ -136,9 +138,11 @@ class Narrator:
 
 def build_story(failure: Failure) -> Story:
     """Repeat a failing plan, and describe what happens."""
-    run = failure.begin_again().state
+    simulation = failure.begin_again((Commits,))
+    run = simulation.state
+    commits = simulation.check(Commits) if run.has_cluster else None
     place = failure.violation.place
-    narrator = Narrator(run, place)
+    narrator = Narrator(run, place, commits)
     first_view = view_of(run, place)
     replay = Replay(run, narrator.perform)
     for number, step in enumerate(failure.plan.steps, 1):
@@ -150,9 +154,9 @@ def build_story(failure: Failure) -> Story:
         if missing_names:
             text += f", without {' and '.join(missing_names)}"
         ending = Line(number=None, at=run.now, text=text, node=None, sender=None)
-        narrator.begin_line(ending, states_of(run), view_of(run, place))
+        narrator.begin_line(ending, states_of(run), view_of(run, place, commits))
         run = failure.simulation.state
-    narrator.begin_line(None, states_of(run), view_of(run, place))
+    narrator.begin_line(None, states_of(run), view_of(run, place, commits))
     nodes = {node: run.name_of(node) for node in narrator.involved_nodes()}
     system = ", ".join(describe_system(failure.plan.system))
     calls = tuple(trace_last_events(failure))

@@ -2,29 +2,33 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from typing import Final
 
 from logproof.checkers.results.violation import Place
 from logproof.checkers.simulator.history.ledger import records_of
+from logproof.checkers.simulator.network.requests import api_of
 from logproof.checkers.simulator.run import Run
+from logproof.checkers.simulator.story.commits import Commits
 from logproof.model.client.group_member import GroupMember
 from logproof.model.cluster.partition import Partition
 from logproof.model.cluster.replica import Replica
 from logproof.model.group.coordinator.consumer_group import ConsumerGroup
 from logproof.model.group.partitions import partitions_of
 from logproof.model.group.settings import Protocol
-from logproof.specs.language.views import GroupView, LoggedRecord, LogsView, MemberShare, ReplicaLog, View
+from logproof.model.protocol import JOINS, ConsumerGroupHeartbeatRequest, JoinGroupRequest, SyncGroupRequest
+from logproof.specs.language.views import GroupView, LoggedRecord, LogsView, MemberShare, Message, ReplicaLog, View
 
 BATCHES_MAX: Final = 32
 """Of a longer log, the view has only the last batches, and the log seems to start there."""
 DIGITS_MAX: Final = 3
 
 
-def view_of(run: Run, place: Place) -> View | None:
+def view_of(run: Run, place: Place, commits: Commits | None = None) -> View | None:
     """None if the place is neither a group with members nor a partition that exists by now."""
     if not run.has_cluster:
         return None
-    if place.group is not None and (group := group_view(run, place.group)) is not None:
+    if place.group is not None and (group := group_view(run, place.group, commits)) is not None:
         return group
     wanted = Place(place.topic, place.partition)
     number = next((number for number, known in run.ledger.places.items() if known == wanted), None)
@@ -69,7 +73,7 @@ def replica_log(replica: Replica, *, has_messages: bool) -> ReplicaLog:
     )
 
 
-def group_view(run: Run, group_id: str) -> GroupView | None:
+def group_view(run: Run, group_id: str, commits: Commits | None) -> GroupView | None:
     """The committed offsets are those in the memory of the broker that the controller has made the coordinator."""
     everybody = (consumer.member for consumer in run.deployment.consumers)
     members = [member for member in everybody if member is not None and member.settings.group_id == group_id]
@@ -85,16 +89,38 @@ def group_view(run: Run, group_id: str) -> GroupView | None:
     hosted = None if coordinator is None else coordinator.groups.get(group_id)
     generation = None
     committed = {}
+    facts = []
     if hosted is not None:
         generation = hosted.group.epoch if isinstance(hosted.group, ConsumerGroup) else hosted.group.generation
         committed = {names[one]: commit.offset for one, commit in hosted.offsets.committed.items() if one in names}
+        known = [f"consumer {member.client}" for member in members if member.member_id in hosted.group.members]
+        facts = [f"has {name} as a member" for name in known]
+    messages = [message for member in members for message in messages_of(run, member, commits)]
     return GroupView(
         partitions=list(names.values()),
         members=[member_share(member, names) for member in members],
         generation=generation,
         committed=committed,
         generation_word="epoch" if settings.protocol is Protocol.CONSUMER else "generation",
+        messages=messages,
+        facts=facts,
     )
+
+
+def messages_of(run: Run, member: GroupMember, commits: Commits | None) -> Iterator[Message]:
+    """The commits of a member, and its requests in flight that change the group. Other heartbeats are left out."""
+    name = f"consumer {member.client}"
+    for exchange in run.deployment.clients[member.client].exchanges.values():
+        request = exchange.request
+        if exchange.has_arrived or exchange.done is None:
+            continue
+        if isinstance(request, JoinGroupRequest | SyncGroupRequest):
+            generation = f"generation {request.generation}" if request.generation > 0 else "no generation"
+            yield Message(name, api_of(request), generation)
+        elif isinstance(request, ConsumerGroupHeartbeatRequest) and request.member_epoch <= JOINS:
+            yield Message(name, "Heartbeat", f"epoch {request.member_epoch}")
+    if commits is not None:
+        yield from commits.messages_of(member.client)
 
 
 def member_share(member: GroupMember, names: dict[int, str]) -> MemberShare:

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
+from logproof.reports.pages.picture.blame import Blame
 from logproof.reports.pages.picture.layout import (
     COLOURS,
     COLUMNS_MAX,
@@ -22,6 +23,9 @@ from logproof.reports.pages.picture.layout import (
 )
 from logproof.specs.language.views import LoggedRecord, LogsView, ReplicaLog
 
+ABOUT_LOSS = frozenset({"", "LOG-1", "LOG-2", "LOG-3", "REP-1", "REP-2", "REP-3", "REP-6", "REP-9"})
+"""The guarantees that a lost record can break. A property without a clause may be about that, too."""
+
 
 class Exposure(NamedTuple):
     """Who has shown a record to consumers first, and in which step."""
@@ -33,7 +37,8 @@ class Exposure(NamedTuple):
 class LogFrames:
     """Follows the views of a partition from step to step."""
 
-    def __init__(self, steps: Sequence[tuple[str, str, LogsView]]) -> None:
+    def __init__(self, steps: Sequence[tuple[str, str, LogsView]], blame: Blame | None) -> None:
+        self._marks_loss = blame is None or blame.guarantee in ABOUT_LOSS
         self._exposed: dict[LoggedRecord, Exposure] = {}
         self._removed_in: dict[tuple[str, LoggedRecord], str] = {}
         """The step in which each replica has last removed a record."""
@@ -70,11 +75,13 @@ class LogFrames:
         first = first_offset_shown(view, [record for part in (*lacking.values(), *removed.values()) for record in part])
         boxes = (box_of(view, one, first, removed[one.name], lacking[one.name]) for one in view.replicas)
         deeds = {one.name: list(deeds_of(earlier.get(one.name, one), one)) for one in view.replicas}
+        deeds |= {name: ["is added"] for name in deeds if name not in earlier}
+        deeds |= {name: ["is removed"] for name in earlier if name not in deeds}
         sentences = (sentence(name, of_replica) for name, of_replica in deeds.items() if of_replica)
         return Frame(number, action, (*controller_sentences(before, view), *sentences), tuple(boxes))
 
     def _lacking(self, view: LogsView, replica: ReplicaLog) -> list[LoggedRecord]:
-        if replica.name not in {view.leader, *view.isr, *view.elr}:
+        if not self._marks_loss or replica.name not in {view.leader, *view.isr, *view.elr}:
             return []
         by_offset = {record.offset: record for record in replica.records}
         return [
@@ -108,8 +115,8 @@ def removed_records(before: ReplicaLog, after: ReplicaLog) -> list[LoggedRecord]
 
 def first_offset_shown(view: LogsView, notable: Sequence[LoggedRecord]) -> int:
     """A box has room for the ends of the logs, unless something is missing before these."""
-    end = max([*(replica.end_offset for replica in view.replicas), *(record.offset + 1 for record in notable)])
-    start = min(replica.start_offset for replica in view.replicas)
+    end = max([0, *(replica.end_offset for replica in view.replicas), *(record.offset + 1 for record in notable)])
+    start = min((replica.start_offset for replica in view.replicas), default=0)
     return min([max(end - COLUMNS_MAX, start), *(record.offset for record in notable)])
 
 

@@ -32,7 +32,7 @@ def picture_as_svg(picture: Picture, title: str) -> str:
     for row in picture.rows:
         lines = lines_of(row)
         rows.append({"row": row, "top": top, "lines": lines})
-        top += max(picture.box_height, LINE_HEIGHT * len(lines)) + GAP
+        top += max(row.height(picture.box_width), LINE_HEIGHT * len(lines)) + GAP
     legend = []
     left = MARGIN
     for item in picture.legend:

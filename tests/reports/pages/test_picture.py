@@ -1,21 +1,27 @@
 """The picture tells which replica loses which record, and marks nothing in a run that is right."""
 
+import re
 from dataclasses import replace
+from types import SimpleNamespace
 from xml.etree.ElementTree import fromstring
 
 import pytest
 
 from logproof.checkers.counterexample.file_format import load
 from logproof.checkers.counterexample.replay import replay
+from logproof.checkers.results.verdict import UserError
 from logproof.checkers.results.violation import Place
 from logproof.checkers.simulator.bugs import KNOWN_RUNS
 from logproof.checkers.simulator.story.views import view_of
 from logproof.reports.gallery import FOLDER
 from logproof.reports.pages.counterexample import counterexample_page, counterexample_svg, picture_of_trace
 from logproof.reports.pages.picture import picture_of
+from logproof.reports.pages.picture.blame import Blame
+from logproof.reports.pages.picture.checked_view import checked_view
 from logproof.reports.pages.picture.svg import picture_as_svg
 from logproof.simulator import ElectLeader, Isolate, Kill, Leader, Topic, start_cluster
 from logproof.specs.catalogue import all_specs
+from logproof.specs.language import views
 from logproof.specs.language.views import GroupView, LoggedRecord, LogsView, MemberShare, ReplicaLog
 from tests.command_line import logproof
 from tests.reports.pages.parsed_page import Page
@@ -41,7 +47,7 @@ def test_the_picture_follows_the_headline_and_the_false_condition_comes_after_it
 
 def test_the_record_is_seen_to_vanish():
     found = replayed("replication-kip_279-strong_isr")
-    *_, before, last = picture_of_trace(found.instance, found.violated.trace).rows
+    *_, before, last = picture_of_trace(found.instance, found.violated).rows
     assert [[(cell.text, cell.style) for cell in box.cells] for box in before.boxes] == [
         [("A", "present")], [], [("A", "present")],
     ]  # fmt: skip
@@ -53,26 +59,55 @@ def test_the_record_is_seen_to_vanish():
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", DRAWN)
-def test_each_counterexample_of_a_spec_with_a_view_is_drawn(name):
+def test_the_violating_step_of_each_counterexample_changes_its_picture(name):
     found = replayed(name)
     fromstring(counterexample_svg(found.instance, found.violated))  # noqa: S314 - our own file
+    picture = picture_of_trace(found.instance, found.violated)
+    trace = found.violated.trace
+    assert picture.summary
+    if trace.loop is not None:
+        assert "for ever" in picture.summary or "has shown that record" in picture.summary
+        return
+    *_, before, last = picture.rows
+    assert last.lines[-1][0] == str(trace.depth)
+    assert [replace(box, is_changed=True) for box in last.boxes] != [
+        replace(box, is_changed=True) for box in before.boxes
+    ]
+    assert any(box.is_wrong for box in last.boxes)
+    view = found.instance.spec.view
+    if isinstance(view(trace.initial), GroupView):
+        assert view(trace.states[-1]) != view(trace.states[-2])  # so it needs no box with raw changes
     if found.violated.broken in ("strong_isr", "isr_has_what_leaders_expose"):
-        assert "has shown that record" in picture_of_trace(found.instance, found.violated.trace).summary
-    if found.violated.broken == "one_owner":
-        assert "each believe that they own" in picture_of_trace(found.instance, found.violated.trace).summary
+        assert "has shown that record" in picture.summary
+    is_about_owners = found.violated.broken in ("one_owner", "one_committer")
+    assert ("each believe that they own" in picture.summary) == is_about_owners
+    assert ("It must refuse it" in picture.summary) == found.violated.broken.endswith("commits_are_refused")
+
+
+def test_the_picture_of_a_fenced_commit_says_whose_it_is_and_why_it_is_wrong():
+    found = replayed("classic_group_offsets-unfenced_commit-outdated_commits_are_refused")
+    picture = picture_of_trace(found.instance, found.violated)
+    assert "accepts the OffsetCommit (generation 1, offset 0) of consumer 0" in picture.summary
+    assert picture.summary.endswith("it is of generation 1, and the group is in generation 2.")
+    notes = [[note for box in row.boxes for note in box.notes if "OffsetCommit" in note.text] for row in picture.rows]
+    assert [note.style for (note,) in notes[-2:]] == ["message", "wrong"]
 
 
 @pytest.mark.parametrize(
     ("bug", "summary"),
     [
         ("high_watermark_is_furthest", "Broker 1 lacks record m0 (offset 0, epoch 0)."),
-        ("unfenced_commit", "each believe that they own"),
+        ("unfenced_commit", "It must refuse it: its sender is no longer a member."),
     ],
 )
 def test_a_saved_run_gets_the_same_picture(bug, summary, tmp_path):
     logproof("replay", KNOWN_RUNS / f"{bug}.json", "--html", tmp_path / "page.html", "--svg", tmp_path / "page.svg")
     assert summary in Page((tmp_path / "page.html").read_text(encoding="utf-8")).texts_in("figcaption")[0]
-    assert 'class="box wrong"' in (tmp_path / "page.svg").read_text(encoding="utf-8").replace(" outside", "")
+    image = (tmp_path / "page.svg").read_text(encoding="utf-8")
+    assert 'class="box wrong"' in image.replace(" outside", "")
+    assert ("cell wrong" in image or "cell lost" in image) == (
+        bug != "unfenced_commit"
+    )  # two believed owners are legal
 
 
 @pytest.mark.parametrize("removal", [{"is_compacted": True}, {"retention_ms": 100}])
@@ -94,7 +129,91 @@ def test_an_offset_that_goes_back_is_named():
     first = GroupView(["t-0"], [MemberShare("consumer 1", 1, frozenset({"t-0"}))], 1, {"t-0": 3})
     loading = replace(first, generation=None, committed={})
     steps = [("0", "", first), ("1", "", loading), ("2", "", replace(first, committed={"t-0": 1}))]
-    assert picture_of(steps).summary == "The committed offset of t-0 goes back from 3 to 1 in step 2."
+    assert picture_of(steps, Blame("OFF-1.last", "")).summary == (
+        "The committed offset of t-0 goes back from 3 to 1 in step 2."
+    )
+    assert picture_of(steps, Blame("GRP-4", "The caption.")).summary == "The caption."
+
+
+VIEWED = """
+from logproof import Int, Record, Spec, action
+from logproof.specs.language.views import *
+
+class State(Record):
+    n = Int(0, 2)
+
+@action()
+def grow(s):
+    if s.n == 2:
+        return False
+    s.n += 1
+    return True
+
+def initial(s):
+    return True
+
+def stays_small(s):
+    return s.n < 2
+
+def view(s):
+    return {}
+
+SPEC = Spec(
+    name="viewed", doc="It grows.", state=State, initial=initial, actions=(grow,), invariants=(stays_small,), view=view
+)
+"""
+
+
+WORKING_VIEWS = [
+    'GroupView(["p"], [MemberShare(f"m{n}", 1, frozenset("p")) for n in range(s.n)], 1)',
+    'GroupView(["p"], [MemberShare(f"m{n}", 1, frozenset()) for n in range(s.n, 3)], 1)',
+    "GroupView([0, 1], [MemberShare(0, 1, {s.n}, {s.n: 4})], 1, {0: s.n, 1: None})",
+    'GroupView([], [MemberShare("m", s.n, ["p"])], None, messages=[Message(7, "Join", str(s.n))])',
+    "LogsView([ReplicaLog(n, [LoggedRecord(0, 5, 0)], 1, 1, 0, n == 0) for n in range(s.n)], 0, 0, {0, 1})",
+    "LogsView([ReplicaLog(n, [], 0, 0, s.n, False) for n in range(s.n, 2)], None, s.n, [])",
+    'GroupView(["p"], [], s.n) if s.n else None',
+]
+WRONG_VIEWS = {
+    "s.n": "the result is 0; it must be a LogsView or a GroupView",
+    "s.missing": "after step 0: the function raises AttributeError",
+    'GroupView(["p"], [MemberShare("m", 1, 3)], 1)': "owned is 3; it must be a list or a set; `names_in`",
+    'GroupView(["p"], ["m"], 1)': "an item of members is 'm'; it must be a MemberShare",
+    'GroupView(["p"], [MemberShare("", 1, ())], 1)': "the name of a member is ''",
+    'GroupView(["p"], [MemberShare("m", 1, ())] * 2, 1)': "two members are named 'm'",
+    'GroupView(["p"], [], 1, [3])': "committed is [3]; it must be a dict",
+    'LogsView([ReplicaLog("r", [], None, 0, 0, True)], "r", 0, ())': "end_offset is None; it must be a whole number",
+}
+
+
+def steps_of(expression):
+    def view(s):
+        return eval(expression, vars(views) | {"s": s})  # noqa: S307 - the texts above
+
+    return [(str(n), "grow()", checked_view(view, SimpleNamespace(n=n), f"after step {n}")) for n in range(3)]
+
+
+@pytest.mark.parametrize("expression", WORKING_VIEWS)
+def test_a_view_may_have_numbers_as_names_and_members_that_come_and_go(expression):
+    picture = picture_of(steps_of(expression), Blame("", "Step 2 breaks it."))
+    assert picture.rows[-1].lines[-1][0] == "2"
+    fromstring(picture_as_svg(picture, "title"))  # noqa: S314 - our own file
+
+
+@pytest.mark.parametrize(("expression", "message"), WRONG_VIEWS.items())
+def test_a_wrong_view_is_refused(expression, message):
+    with pytest.raises(UserError, match=re.escape(message)):
+        steps_of(expression)
+
+
+@pytest.mark.parametrize(
+    ("option", "code", "text"), [((), 1, "Step 2 breaks stays_small."), (("--max-states", 1), 2, "")]
+)
+def test_explore_writes_a_page(option, code, text, tmp_path):
+    spec = tmp_path / "viewed.py"
+    spec.write_text(VIEWED.format(WORKING_VIEWS[2]), encoding="utf-8")
+    assert logproof("explore", f"{spec}:SPEC", "--jobs", 1, "--html", tmp_path / "page.html", *option)[0] == code
+    page = Page((tmp_path / "page.html").read_text(encoding="utf-8"))
+    assert "".join(page.texts_in("figcaption")[:1]) == text
 
 
 def test_the_names_in_a_view_stay_text():
