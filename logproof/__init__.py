@@ -59,6 +59,7 @@ if TYPE_CHECKING:
         Finding,
         HistoryVariables,
         Id,
+        Include,
         Int,
         Items,
         Maybe,
@@ -82,6 +83,7 @@ if TYPE_CHECKING:
         add,
         append,
         bound,
+        compose,
         contains,
         copy_of,
         count,
@@ -96,6 +98,7 @@ if TYPE_CHECKING:
         members_of,
         remove,
         take,
+        together,
         truncate,
     )
     from logproof.systems.traces.results import TraceResult
@@ -131,6 +134,7 @@ __all__ = [
     "HistoryVariables",
     "Holds",
     "Id",
+    "Include",
     "Int",
     "Items",
     "Maybe",
@@ -169,6 +173,7 @@ __all__ = [
     "bound",
     "check_history",
     "check_trace",
+    "compose",
     "contains",
     "copy_of",
     "count",
@@ -186,6 +191,7 @@ __all__ = [
     "replay",
     "state_machine",
     "take",
+    "together",
     "truncate",
 ]
 

@@ -47,10 +47,11 @@ RUN_SPECS = {
     "checkers/explore/property_parts/parts.py",
     "checkers/verify/edits/rewriting.py",
     "checkers/prove/mining/atoms.py",
+    "specs/language/generated.py",
     "systems/traces/split_properties.py",
 }
-"""The modules that compile functions of a spec, which Python has run already, or invariants guessed from its fields,
-or another version of the model."""
+"""The modules that compile functions of a spec, which Python has run already, calls of such functions, invariants
+guessed from its fields, or another version of the model."""
 LOOK_UP_BY_NAME = {"getattr", "setattr", "attrgetter", "methodcaller"}
 CHECK_THEIR_FIELDS = {"model/log/config.py", "model/theory/capacity.py", "model/theory/durability.py"}
 """The modules of the model that go over the numbers in their own settings."""

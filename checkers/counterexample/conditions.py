@@ -23,12 +23,13 @@ from pathlib import Path
 from types import CodeType, FrameType, FunctionType
 from typing import Any, Final, NamedTuple
 
+from logproof.checkers.counterexample.expression_types import set_shape_of, shape_of_field
 from logproof.specs import language
 from logproof.specs.language import NONE, Record
 from logproof.specs.language.faults import FAULT_ERRORS
 from logproof.specs.language.instance import BoundAction, Instance
 from logproof.specs.language.rebinding import is_from_python
-from logproof.specs.language.schema import Scalar, Shape, Vector, struct_of
+from logproof.specs.language.schema import Scalar, Shape, struct_of
 
 NOTE: Final = "logproof_note"
 NOTED: Final = (
@@ -142,8 +143,20 @@ ShowValue = Callable[[Refusal, ast.AST, int], str | None]
 """Gives the text for the value of an expression in a call, or None to leave the value out."""
 
 
-def show_number(_refusal: Refusal, _node: ast.AST, value: int) -> str:
-    return "NONE" if value == NONE else str(value)
+def show_number(parameters: Mapping[str, Shape], refusal: Refusal, node: ast.AST, value: int) -> str:
+    """A set as a set, and any other value as its number."""
+    definition = ast.parse("".join(linecache.getlines(refusal.code.co_filename)))
+    function = next(filter(partial(is_definition_of, refusal.code), ast.walk(definition)), definition)
+    shape = set_shape_of(node, function, refusal.value_of, parameters)
+    if value == NONE:
+        return "NONE"
+    return str(value) if shape is None or value < 0 else shape.show(value)
+
+
+def is_definition_of(code: CodeType, node: ast.AST) -> bool:
+    if not isinstance(node, ast.FunctionDef) or node.name != code.co_name:
+        return False
+    return min(part.lineno for part in (node, *node.decorator_list)) == code.co_firstlineno
 
 
 def refusing_conditions(action: Callable[[], object], show: ShowValue) -> list[Condition]:
@@ -168,10 +181,11 @@ def find_guard(instance: Instance, state: Record, action: BoundAction, binding: 
     """The condition before the last `return False`. Of alternatives, the one that held."""
     scratch = instance.struct.stored_copy(state, "state")
     guard = Guard()
+    show = partial(show_number, dict(action.shapes))
     for refusal in reversed(refusals_in(lambda: action.function(scratch, *binding))):
         if not guard.text or f"{refusal.code.co_name}(" in guard.text.partition(")")[0]:  # `not f(...)`: look into f
             node = refusal.guard()
-            text = guard.text if node is None else str(refusal.describe(node, show_number))
+            text = guard.text if node is None else str(refusal.describe(node, show))
             guard = Guard(text, refusal.comment or guard.comment)
     return guard
 
@@ -422,14 +436,9 @@ class NotedCall:
                 yield from ast.iter_child_nodes(node)
 
     def _show(self, node: ast.AST, value: int) -> str:
-        shape = self._shape_of(node)
+        shape = shape_of_field(node, self._values.get)
+        if shape is None and value >= 0:
+            shape = set_shape_of(node, self._definition, self._values.get, {})
         if isinstance(shape, Scalar):
             return shape.show(value)
         return str(value).lower() if value != NONE else f"{value} (NONE)"
-
-    def _shape_of(self, node: ast.AST) -> Shape | None:
-        if isinstance(node, ast.Attribute) and isinstance(owner := self._values.get(node.value), Record):
-            return struct_of(owner).by_name.get(node.attr)
-        if isinstance(node, ast.Subscript) and isinstance(array := self._shape_of(node.value), Vector):
-            return array.element
-        return None

@@ -8,6 +8,7 @@ from typing import Any
 
 from logproof.checkers.results.verdict import UserError
 from logproof.specs.language import NONE, Record, SeqOf, is_full
+from logproof.specs.language.array_parameters import gather_arrays
 from logproof.specs.language.changes import ChangesSince
 from logproof.specs.language.encoding import Words
 from logproof.specs.language.instance import BoundAction, Instance, Step
@@ -86,7 +87,7 @@ class Schedule:
         name = self.since.current_action(method)
         action = next(action for action in self.instance.actions if action.name == name)
         later = self.since.added_parameters.get(name, ())
-        return {self.since.earlier_parameter(name, new): new for new, _ in action.parameters if new not in later}
+        return {self.since.earlier_parameter(name, new): new for new, _ in action.shapes if new not in later}
 
     def require_actions(self, names: Iterable[str], where: str) -> None:
         for name in names:
@@ -121,7 +122,7 @@ class Schedule:
         if len(step.taken) < len(positions.elements):  # there is no element at that position
             return None
         shapes = dict(action.parameters)
-        arguments = {name: as_python(shapes[name], value) for name, value in step.parameters}
+        arguments = gather_arrays((name, as_python(shapes[name], value)) for name, value in step.parameters)
         arguments |= {name: as_python(shape, element) for name, shape, element in step.taken}
         method = self.since.earlier_action(action.name)
         passed = {name: arguments[in_spec] for name, in_spec in self.parameters_of(method).items()}

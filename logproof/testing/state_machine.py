@@ -10,6 +10,7 @@ from hypothesis import Phase, settings, strategies
 from hypothesis.stateful import RuleBasedStateMachine, precondition, rule
 
 from logproof.specs.language import Spec
+from logproof.specs.language.array_parameters import gather_arrays
 from logproof.testing.earlier_classes import fitting_schedules, note_release, schedules_of
 from logproof.testing.notes import note, note_missing
 from logproof.testing.program_in_step import Adapter, ProgramInStep, name_of
@@ -43,7 +44,8 @@ class StateMachine(RuleBasedStateMachine):
         return [binding for binding in enabled if self.drawn.items() <= binding.items()]
 
     def _binding(self, move: Move) -> dict[str, int]:
-        values = dict(move.step.parameters)
+        gathered = gather_arrays(move.step.parameters)
+        values: dict[str, Any] = {name: str(one) if isinstance(one, list) else one for name, one in gathered.items()}
         return {name: values[in_spec] for name, in_spec in self.schedule.parameters_of(move.method).items()}
 
     def take(self, action: str, parameters: dict[str, int]) -> None:

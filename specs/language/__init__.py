@@ -60,6 +60,7 @@ containers, `all`, `any`, `sum`, `min` and `max`, `assert`, and calls of other s
   `discard(s.votes, vote)`, `copy_of(vote, term=0)`. `@action(vote=ElementOf(State.votes))` takes any of them.
 - A property that is declared with `for_each(p=PROCESS)` takes `p` after the state and must hold for each process.
 - `OneOf` holds a member of an `IntEnum`, which is printed by its name. An `Int` can give names to its values, too.
+- A spec can include others: `compose(Include(log.SPEC, under="log"), ..., actions=(together(a, b),))`.
 
 Source: TLA+ (Lamport, Specifying Systems) for the semantics of actions, fairness and stuttering; stateright for
 `reachable` (its `sometimes`).
@@ -68,6 +69,7 @@ Left out: unbounded data, real time, probabilities.
 
 from __future__ import annotations
 
+from logproof.specs.language.composition import compose
 from logproof.specs.language.constants import (
     Ablation,
     Bound,
@@ -100,6 +102,8 @@ from logproof.specs.language.fields import (
     SeqOf,
     SetOf,
 )
+from logproof.specs.language.inclusion import Include
+from logproof.specs.language.joint_steps import together
 from logproof.specs.language.nodes import Node, Nodes
 from logproof.specs.language.operators import (
     add,
@@ -149,6 +153,7 @@ __all__ = [
     "Finding",
     "HistoryVariables",
     "Id",
+    "Include",
     "Int",
     "Items",
     "Maybe",
@@ -172,6 +177,7 @@ __all__ = [
     "add",
     "append",
     "bound",
+    "compose",
     "contains",
     "copy_of",
     "count",
@@ -186,5 +192,6 @@ __all__ = [
     "members_of",
     "remove",
     "take",
+    "together",
     "truncate",
 ]

@@ -31,7 +31,7 @@ def functions_named_in(function: Function) -> list[Function]:
     values = [function.__globals__.get(name) for name in names]
     values.append(getattr(function, "__wrapped__", None))
     modules = [value for value in values if isinstance(value, ModuleType)]
-    values += [vars(module).get(name) for module in modules for name in names]
+    values += [getattr(module, name, None) for module in modules for name in names]
     return list(dict.fromkeys(value for value in values if isinstance(value, FunctionType)))
 
 

@@ -36,6 +36,8 @@ class ElementOf(Int):
         super().__init__(0, container.size - 1)
         self.path = path
         self.is_of_bag = isinstance(container, Bag)
+        self.is_included = False
+        """Whether `Include` has checked the path in its own spec, and has rewritten it for the whole state."""
 
     def text(self, state: str, names: Mapping[str, str]) -> str:
         """The container as spec code, given what the state and the parameters are called there."""
@@ -72,7 +74,7 @@ def check_paths(action: Callable[..., Any], state: type[Record]) -> None:
     numbers = getattr(action, "domains", {}).keys() - elements.keys()
     for name, domain in elements.items():
         where = f"{action.__name__}({name})"
-        if domain.path[0] not in state.fields.values():
+        if not domain.is_included and domain.path[0] not in state.fields.values():
             raise SpecError(f"{where}: ElementOf begins with a field of {state.__name__}: {USAGE}")
         for step in domain.path:
             if isinstance(step, str) and step not in numbers:

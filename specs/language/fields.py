@@ -240,7 +240,8 @@ class Record(StatePart):
         problems = [f"{cls.__name__}.{text}" for text in wrong_declarations(cls)]
         if problems:
             raise SpecError("; ".join(problems))
-        cls.fields = dict(cls.fields)
+        bases = (base for base in cls.__bases__ if issubclass(base, Record))
+        cls.fields = {name: declared for base in bases for name, declared in base.fields.items()}
         for name, value in list(vars(cls).items()):
             if isinstance(value, FieldType):
                 copy = object.__new__(type(value))

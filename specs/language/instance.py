@@ -14,7 +14,6 @@ from typing import Any, NamedTuple, cast
 
 from logproof.specs.language import (
     Ablation,
-    Array,
     Domain,
     Expect,
     Expression,
@@ -27,6 +26,7 @@ from logproof.specs.language import (
     enabled,
     evaluate,
 )
+from logproof.specs.language.array_parameters import array_domains, by_numbers, gather_arrays, show_nested
 from logproof.specs.language.editions import current_bounds, restored_by_bounds
 from logproof.specs.language.elements import ElementOf, by_positions, check_paths, element_domains
 from logproof.specs.language.encoding import Packing, Words, packing
@@ -96,8 +96,8 @@ class Step:
 
     def __str__(self) -> str:
         values = self.shown or [str(value) for _, value in self.parameters]
-        named = (f"{name}={value}" for (name, _), value in zip(self.parameters, values, strict=True))
-        return f"{self.action}({', '.join(named)})"
+        named = gather_arrays(zip((name for name, _ in self.parameters), values, strict=True))
+        return f"{self.action}({', '.join(f'{name}={show_nested(value)}' for name, value in named.items())})"
 
 
 @dataclass(frozen=True)
@@ -109,7 +109,7 @@ class BoundAction:
     source: Callable[..., bool]
     """The function as the spec declares it, without values for the bounds."""
     parameters: Parameters
-    """An array, which only `initial` can take, counts as one parameter for each of its numbers."""
+    """An array counts as one parameter for each of its numbers."""
     arrays: tuple[tuple[str, Shape], ...] = ()
     """The parameters as they are declared, if one of them is an array."""
 
@@ -189,7 +189,9 @@ class Instance:
         """The width in bits of the integers in which the compiled code stores fields."""
         struct = resolve_record(self.spec.state, self.bounds, self.spec.name)
         records = (resolve_record(record, self.bounds, record.__name__) for record in self.spec.records)
-        scalars = [scalar for shape in (struct, *records) for scalar in scalars_in(shape)]
+        domains = (pair for action in self.declared_actions for pair in array_domains(action).items())
+        arrays = (resolve(domain, self.bounds, name) for name, domain in domains)
+        scalars = [scalar for shape in (struct, *records, *arrays) for scalar in scalars_in(shape)]
         extremes = [limit for scalar in scalars for limit in (scalar.low, scalar.high)]
         return next(
             bits
@@ -243,8 +245,11 @@ class Instance:
         """The function that writes an initial state into a record whose fields have their defaults."""
         function = cast("Callable[..., bool]", self.spec.initial)
         refuse_elements(function)
-        if not any(isinstance(domain, Array) for domain in getattr(function, "domains", {}).values()):
-            return self.bound_action(function)
+        action = self.bound_action(function)
+        return replace(action, function=self.rebind(function)) if action.arrays else action
+
+    def _with_arrays(self, function: Callable[..., bool]) -> BoundAction:
+        """An action, or `initial`, with an array among its parameters."""
         where = f"{self.spec.name}.{function.__name__}"
         domains = declared_domains(function, self.spec.name).items()
         shapes = tuple((name, resolve(domain, self.bounds, f"{where}({name})")) for name, domain in domains)
@@ -255,13 +260,16 @@ class Instance:
         numbers = tuple((show_path(path), leaf) for name, shape in shapes for path, leaf in shape.leaves((name,)))
         limit = signed_max(self.storage_bits)
         stored = tuple((name, with_limit(shape, limit)) for name, shape in shapes)
-        return BoundAction(function.__name__, self.rebind(function), function, numbers, stored)
+        take_step = by_positions(self.rebind(by_numbers(function, self.bounds)))
+        return BoundAction(function.__name__, take_step, function, numbers, stored)
 
     def bound_action(self, function: Callable[..., bool]) -> BoundAction:
         """An action of any variant of the spec, with these bounds."""
+        check_paths(function, self.spec.state)
+        if array_domains(function):
+            return self._with_arrays(function)
         parameters = action_parameters(function, self.bounds, self.spec.name)
         self.check_parameters(function, parameters)
-        check_paths(function, self.spec.state)
         return BoundAction(function.__name__, by_positions(self.rebind(function)), function, parameters)
 
     def predicate(self, function: Callable[..., Any]) -> BoundPredicate:

@@ -31,10 +31,7 @@ PAIR = Kind("a pair", lambda value: isinstance(value, tuple) and len(value) == 2
 
 
 def action(*bare: object, **domains: Domain | Array[Any]) -> Callable[[F], F]:
-    """Declare the domains of an action's parameters. The function stays an ordinary function.
-
-    Those of `initial` may also be arrays.
-    """
+    """Declare the domains of an action's parameters. The function stays an ordinary function."""
     if bare:
         raise SpecError("write @action(...) with the domain of each parameter by its name, or @action() if it has none")
 

@@ -58,7 +58,7 @@ class Action:
 
 
 def values_of(layout: Layout) -> Iterator[Any]:
-    """All values of a parameter. Only `initial` takes arrays."""
+    """All values of a parameter."""
     if layout.kind == "scalar":
         yield from layout.scalar.values
         return

@@ -9,6 +9,7 @@ from math import prod
 
 from logproof.checkers.compiler.translation.syntax import FLAGS
 from logproof.specs.language import Spec, SpecError
+from logproof.specs.language.array_parameters import as_name
 from logproof.specs.language.instance import BoundAction
 from logproof.specs.language.predicates import Parameters
 from logproof.specs.language.schema import Scalar
@@ -29,6 +30,7 @@ class BindingLoops:
 def binding_loops(parameters: Parameters, indent: str) -> BindingLoops:
     """A loop for each parameter, the last innermost, as `specs.language.predicates.bindings` counts."""
     lines = []
+    parameters = tuple((as_name(place), scalar) for place, scalar in parameters)
     for parameter, scalar in parameters:
         if scalar.has_gaps:
             lines.append(f"{indent}for n_{parameter} in range({value_count(scalar)}):")

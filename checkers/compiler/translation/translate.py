@@ -22,6 +22,7 @@ from logproof.checkers.compiler.translation.records import blank_literal
 from logproof.checkers.compiler.translation.source import Source, place_of, source_of
 from logproof.checkers.compiler.translation.syntax import FLAGS
 from logproof.specs.language import Record, SpecError
+from logproof.specs.language.array_parameters import by_numbers
 from logproof.specs.language.instance import Instance, parameters_of
 from logproof.specs.language.predicates import Member
 from logproof.specs.language.schema import Struct, resolve_record
@@ -50,6 +51,8 @@ class Translator:
         """The places that are not in the language, with file and line."""
         self.returned_values: dict[str, int] = {}
         """The number of values that each translated function returns together, or 0 for a single one."""
+        self.initial: object = None
+        """It gets its arrays as a whole, and an action gets them number by number."""
         self.accepting: set[FunctionType] = set()
         """The functions that may return nothing on some paths."""
         self.covered: CoveredLines | None = None
@@ -66,6 +69,7 @@ class Translator:
         translator = cls(instance.bounds, ablations, fit_bits or instance.storage_bits)
         translator.record_bits = record_bits or instance.storage_bits
         translator.shape_of = instance.shape_of
+        translator.initial = instance.spec.initial
         return translator
 
     def blank_of(self, record: type[Record]) -> str:
@@ -82,6 +86,8 @@ class Translator:
         Raises SpecError, with a line for each place, for code outside the language. A function that returns a tuple is
         refused too, because as a guard or a property it would always count as true.
         """
+        if function is not self.initial:
+            function = by_numbers(function, self.bounds)
         self.require([function])
         return self.translate_function(function)
 

@@ -61,7 +61,7 @@ def functions_of(instance: Instance) -> Iterator[CalledFunction]:
     spec = instance.spec
     state = instance.struct
     for action in instance.actions:
-        yield CalledFunction(action.source, "an action", (state,), action.parameters)
+        yield CalledFunction(action.source, "an action", (state,), action.shapes)
     for invariant in spec.invariants:
         yield CalledFunction(invariant, "an invariant", (state,), parameters_of(invariant, instance.bounds))
     for constraint in spec.constraints:

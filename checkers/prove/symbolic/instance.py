@@ -53,6 +53,7 @@ from logproof.checkers.prove.symbolic.terms import and_, or_, simplify
 from logproof.checkers.prove.symbolic.values import SymbolicBool, SymbolicInt, SymbolicSet, bool_term
 from logproof.specs import language
 from logproof.specs.language import SpecError
+from logproof.specs.language.array_parameters import by_numbers
 from logproof.specs.language.elements import by_positions
 from logproof.specs.language.indexes import counts_from_end
 from logproof.specs.language.instance import BoundAction, Instance, action_parameters
@@ -154,7 +155,7 @@ class SymbolicInstance:
         parameters, limits = self.parameters(action)
         arguments = [value for _, value in parameters]
         paths = Paths(state.cells, (*quantifier_free(state.in_range), *limits, *assumptions))
-        function = by_positions(self.rebind(action.source), self._copy_of)
+        function = by_positions(self.rebind(by_numbers(action.source, self.instance.bounds)), self._copy_of)
         with arithmetic.using_sort(self.numbers):
             outcomes = self._run(paths, function, state.record, *arguments)
 
@@ -171,8 +172,9 @@ class SymbolicInstance:
     def parameters(self, action: BoundAction) -> tuple[tuple[tuple[str, Any], ...], tuple[z3.BoolRef, ...]]:
         """An unknown value for each parameter of an action, and the conditions that these are in their domains."""
         scalars = dict(action.parameters)
-        domains = getattr(action.source, "domains", {})
-        refuse_open_sizes(domains.items(), self.bounds)
+        refuse_open_sizes(getattr(action.source, "domains", {}).items(), self.bounds)
+        of_numbers = getattr(by_numbers(action.source, self.instance.bounds), "domains", {})
+        domains = dict(zip(scalars, of_numbers.values(), strict=True))
         named = tuple((name, self.value(f"param!{action.name}.{name}", scalar)) for name, scalar in scalars.items())
         return named, tuple(
             limit for name, value in named for limit in self.limits(domains[name], scalars[name], value)
