@@ -192,6 +192,12 @@ CLEANINGS_REMOVE_WHAT_A_PLAIN_LOG_MAY = Property(
     "compaction removes only what is due",
     control="tombstones_removed_at_once",
 )
+REPLICAS_GET_TOMBSTONES_AND_MARKERS = Property(
+    "LOG-6.markers",
+    "replicas_get_tombstones_and_markers",
+    "a tombstone or a marker stays while another replica needs it",
+    "service",
+)
 CLEANINGS_REMOVE_ALL_THAT_IS_DUE = Property(
     "LOG-6.removes", "cleanings_remove_all_that_is_due", "a cleaning removes just what nobody needs any more"
 )

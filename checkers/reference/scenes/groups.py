@@ -6,6 +6,7 @@ Brokers 0 and 1 have the group's log, and broker 0 coordinates first. Broker 2 h
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
 from functools import partial
 from typing import Any, Final, get_args
 
@@ -19,6 +20,7 @@ from logproof.checkers.simulator.faults.operations import ElectLeader
 from logproof.checkers.simulator.scripted.cluster import ScriptedCluster, start_cluster
 from logproof.checkers.simulator.workload import CreateTopic, DeleteTopic
 from logproof.model.client.events import DeleteOffsets
+from logproof.model.cluster.events import CleanLog
 from logproof.model.outside_events import OutsideRequest
 from logproof.model.protocol import NO_GENERATION, NO_MEMBER, OFFSETS_TOPIC, OffsetCommitRequest, PartitionOffset, Topic
 
@@ -40,6 +42,8 @@ QUICK_GROUP: Final = {
 SELDOM_MS: Final = 150
 """An interval of commits that is longer than a rebalance, so that a member has something to commit in that."""
 FOR_GOOD_MS: Final = 10_000
+CLEANINGS_OF_A_TOMBSTONE: Final = 3
+"""The first removes the value, the second sets the delete horizon, and the third may remove the tombstone."""
 KEYS: Final = 0, 1
 """A key of each partition."""
 GUARANTEES: Final = frozenset(
@@ -49,13 +53,14 @@ MEMBERSHIP: Final = frozenset({"JoinGroup", "SyncGroup", "LeaveGroup", "Consumer
 OFFSETS: Final = frozenset({"OffsetCommit", "OffsetFetch"})
 
 
-def start_group(
+def start_group(  # noqa: PLR0913 - those of `start_cluster`
     protocol: GroupProtocol,
     members: int,
     *,
     late_members: int = 0,
     instance_ids: Sequence[int] = (),
     consumer_settings: Mapping[str, object] | None = None,
+    offsets_log: Topic = OFFSETS_LOG,
     **settings: object,
 ) -> ScriptedCluster:
     return start_cluster(
@@ -65,7 +70,7 @@ def start_group(
         protocol=protocol,
         late_members=late_members,
         instance_ids=instance_ids,
-        broker_settings=QUICK_BROKERS | {"offsets_topic": OFFSETS_LOG},
+        broker_settings=QUICK_BROKERS | {"offsets_topic": offsets_log},
         consumer_settings=consumer_settings,
         group_settings=QUICK_GROUP | settings,
     )
@@ -79,6 +84,12 @@ def send_to_each_partition(cluster: ScriptedCluster) -> None:
 def wait_for_processing(cluster: ScriptedCluster) -> None:
     """One poll returns the records, and the next one shows that they are processed."""
     cluster.run_for(2 * POLL_INTERVAL_MS)
+
+
+def commit_from_outside(cluster: ScriptedCluster, partition: int, offset: int = 0) -> None:
+    """An operator sets an offset of the empty group at broker 0."""
+    commit = OffsetCommitRequest(NO_MEMBER, None, NO_GENERATION, (PartitionOffset(partition, offset),), group_id="g")
+    cluster.perform(OutsideRequest.of(0, len(cluster.events), commit))
 
 
 def commit_and_fetch(protocol: GroupProtocol) -> None:
@@ -182,11 +193,32 @@ def removal_of_offsets(protocol: GroupProtocol) -> None:
             wait_for_processing(cluster)
             cluster.apply(CloseConsumer(second, downtime_ms=100))
             cluster.run_for(25)
-            commit = OffsetCommitRequest(NO_MEMBER, None, NO_GENERATION, (PartitionOffset(0, 1),), group_id="g")
-            cluster.perform(OutsideRequest.of(0, 0, commit))
+            commit_from_outside(cluster, partition=0, offset=1)
             cluster.run_for(5)
         cluster.perform(DeleteOffsets(cluster.deployment.operator, "g", broker=0))
         cluster.run_for(10)
+
+
+def missed_tombstone() -> None:
+    """An offset is deleted and its log is compacted while a follower is away. That follower then coordinates."""
+    offsets_log = replace(OFFSETS_LOG, delete_retention_ms=0)
+    with start_group("eager", members=1, offsets_log=offsets_log) as cluster:
+        with cluster.without_faults():
+            cluster.send(key=0)
+            cluster.run_until(cluster.fetch_offsets)
+            cluster.apply(CloseConsumer(cluster.members[0], downtime_ms=FOR_GOOD_MS))
+            cluster.run_for(25)
+            cluster.apply(Isolate(1, from_=0))
+            cluster.perform(DeleteOffsets(cluster.deployment.operator, "g", broker=0))
+            cluster.run_until(lambda: cluster.partition(OFFSETS_TOPIC).isr == {0})
+            for _ in range(CLEANINGS_OF_A_TOMBSTONE):
+                cluster.run_for(5)
+                commit_from_outside(cluster, partition=1)  # only a log with new records is cleaned
+                cluster.perform(CleanLog(broker=0, partition=cluster.cluster.metadata.topics[OFFSETS_TOPIC][0]))
+            cluster.end_faults()
+        cluster.run_until(lambda: cluster.partition(OFFSETS_TOPIC).isr == {0, 1})
+        cluster.apply(ElectLeader(Coordinator("g"), broker=1))
+        cluster.fetch_offsets()
 
 
 def new_topic(protocol: GroupProtocol) -> None:
@@ -245,6 +277,7 @@ SCENES: Final = (
     *for_protocols("fail-over", fail_over, MEMBERSHIP | {"OffsetCommit", "MetadataRecords"}, ALL_PROTOCOLS),
     *for_protocols("missed-generation", missed_generation, frozenset({"Heartbeat", "OffsetCommit"}), ("eager",)),
     *for_protocols("removal", removal_of_offsets, frozenset({"OffsetDelete"}), ONE_FOR_EACH_SPEC),
+    Scene("missed-tombstone", missed_tombstone, frozenset({"AlterPartition"}), GUARANTEES | {"LOG-6"}),
     *for_protocols("new-topic", new_topic, frozenset({"OffsetFetch"}), ONE_FOR_EACH_SPEC),
     *for_protocols("former-coordinator", former_coordinator, frozenset({"OffsetFetch"}), ONE_FOR_EACH_SPEC),
     *for_protocols("transaction", transaction, frozenset({"TxnOffsetCommit"}), ("eager",)),

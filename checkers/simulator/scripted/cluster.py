@@ -157,9 +157,11 @@ class ScriptedCluster(Simulation):
     def heal(
         self, missing: tuple[int, ...] = (), *, loses_members: bool = False, events_max: int | None = None
     ) -> None:
-        """The late members start now, if they have not yet."""
+        """The late members start now, if they have not yet. If the test has closed all members, they come back."""
         for member in tuple(self._late_members):
             self.start_member(member)
+        if all(member.is_closing for member in self._members().values()):
+            self.scheduler.perform_all(map(client_events.Reopen, self.members))
         super().heal(missing, loses_members=loses_members, events_max=events_max)
 
     def delete_records(self, before_offset: int, topic: str | None = None, index: int = 0) -> None:

@@ -14,15 +14,19 @@ from logproof.checkers.reference.log.rules import (
     LAST_VALUES_SURVIVE,
     ONLY_COMMITTED_RECORDS_ARE_REMOVED,
     ONLY_OLD_RECORDS_EXPIRE,
+    REPLICAS_GET_TOMBSTONES_AND_MARKERS,
     YOUNG_RECORDS_STAY,
 )
 from logproof.checkers.reference.replication.checks.service_logs import Call, ReplicaLog
 from logproof.checkers.results.conventions import note_convention
 from logproof.model import protocol
+from logproof.model.cluster.log import Log
 from logproof.model.cluster.messages import ParkedFetch
 from logproof.model.cluster.replica import Replica
 from logproof.model.log.records.batch import records
 from logproof.model.log.records.encoded_batch import EncodedBatch
+from logproof.model.log.records.header import BatchHeader
+from logproof.model.log.records.record import Record
 from logproof.model.protocol import (
     INTERNAL_TOPICS,
     Error,
@@ -147,6 +151,30 @@ class RemovalRules:
                     self.report(
                         LAST_VALUES_SURVIVE, f"compaction has removed offset {record.offset} with key {record.key!r}"
                     )
+                elif not is_replaced:
+                    self.expire(log.replica, header, record)
+
+    def expire(self, replica: Replica, header: BatchHeader, record: Record) -> None:
+        """A tombstone or a marker goes. No other replica may be left with what it has deleted or decided."""
+        partition = self.logs.cluster.partitions[replica.partition]
+        others = (other for broker, other in partition.replicas.items() if broker in partition.state.replicas)
+        needy = [other.number for other in others if needs(other.log, header, record)]
+        if REPLICAS_GET_TOMBSTONES_AND_MARKERS.fails_if(needy):
+            kind = "marker" if header.is_control else "tombstone"
+            problem = f"compaction has removed the {kind} at offset {record.offset}, which broker {needy[0]} needs"
+            self.report(REPLICAS_GET_TOMBSTONES_AND_MARKERS, problem)
+
+
+def needs(log: Log, header: BatchHeader, record: Record) -> bool:
+    """Whether a log ends before a tombstone or a marker, and has a value that it deletes or a batch that it decides."""
+    if log.end_offset > record.offset:
+        return False
+    if header.is_control:
+        own = [one for one in log.headers() if one.producer_id == header.producer_id]
+        return bool(own) and own[-1].is_transactional and not own[-1].is_control
+    data = (batch.data for batch in log.batches if not batch.header.is_control)
+    values = [one.value for batch in data for one in records(batch) if one.key == record.key]
+    return bool(values) and values[-1] is not None
 
 
 def deletion_in(replica: Replica, offset: int) -> tuple[FoundOffset, int]:
