@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 from logproof.checkers.explore.options import Progress
 from logproof.checkers.host.clock import now
 from logproof.checkers.results.printable import printable
+from logproof.reports.evidence.tally import Tally, sort_of
 from logproof.specs.catalogue.guarantees import GUARANTEES
 
 if TYPE_CHECKING:  # a search needs no checks
@@ -23,7 +24,7 @@ SECONDS_BETWEEN_LINES = 10.0
 SECONDS_BETWEEN_REDRAWS = 0.2
 MIB = 2**20
 NAMED_MAX = 3
-SORTS = {"E": "specs", "P": "proofs", "S": "runs", "H": "histories", "M": "runs"}
+LINES_BESIDE_TABLE = 3
 SILENCE_MAX = 6
 """How many lines are left out at most while nothing has changed."""
 
@@ -77,7 +78,12 @@ def describe_progress(progress: Progress, started: float) -> str:
 class CheckProgress:
     """Counts the checks that are done, and reports at once which have failed."""
 
-    def __init__(self, checks: Sequence[GuaranteeCheck], show: Callable[[str], None]) -> None:
+    def __init__(
+        self, checks: Sequence[GuaranteeCheck], show: Callable[[str], None], guarantees: Collection[str] = ()
+    ) -> None:
+        self.tally = Tally(checks, guarantees)
+        self.prints_areas = True
+        """Whether an area gets a line when a kind of its evidence is done, and has not only come from the cache."""
         self._total = len(checks)
         self._totals = Counter(map(sort_of, checks))
         self._finished = Counter[str]()
@@ -98,6 +104,9 @@ class CheckProgress:
             self._done += 1
             self._finished[sort_of(result.check)] += 1
             self._unchanged += int(result.is_kept)
+            for line in self.tally.add(result):
+                if self.prints_areas and not result.is_kept:
+                    self.print_line(line)
         if result.outcome.problem is not None:
             if result.outcome.has_failed:
                 self._failed += 1
@@ -131,10 +140,6 @@ class CheckProgress:
         self._show(f"{now() - self._started:6.0f} s  {printable(text)}")
 
 
-def sort_of(check: GuaranteeCheck) -> str:
-    return SORTS[check.evidence[0].kind if check.evidence else "S"]
-
-
 def name_some(guarantees: Collection[str]) -> str:
     """The first few of some guarantees, in the order of the catalogue."""
     names = [name for name in GUARANTEES if name in guarantees]
@@ -143,18 +148,25 @@ def name_some(guarantees: Collection[str]) -> str:
 
 
 @contextmanager
-def check_progress(checks: Sequence[GuaranteeCheck]) -> Iterator[CheckProgress]:
-    """Show the progress of checks on standard error."""
+def check_progress(checks: Sequence[GuaranteeCheck], guarantees: Collection[str] = ()) -> Iterator[CheckProgress]:
+    """Show the progress of checks on standard error. A terminal has a table of some guarantees, which fills in."""
     if sys.stderr.isatty():
         from rich.console import Console  # noqa: PLC0415 - only where there is a terminal
+        from rich.live import Live  # noqa: PLC0415
+        from rich.text import Text  # noqa: PLC0415
 
         console = Console(stderr=True)
-        with console.status("starting") as status:
-            progress = CheckProgress(checks, console.out)
-            with repeated(lambda: status.update(str(progress)), SECONDS_BETWEEN_REDRAWS):
-                yield progress
+        progress = CheckProgress(checks, console.out, guarantees)
+        progress.prints_areas = False
+
+        def picture() -> Text:
+            table = progress.tally.table(console.height - LINES_BESIDE_TABLE) if guarantees else ()
+            return Text("\n".join((*table, str(progress))))
+
+        with Live(console=console, get_renderable=picture, transient=True, redirect_stdout=False):
+            yield progress
         return
-    progress = CheckProgress(checks, lambda line: print(line, file=sys.stderr, flush=True))
+    progress = CheckProgress(checks, lambda line: print(line, file=sys.stderr, flush=True), guarantees)
     with repeated(progress.print_counts, SECONDS_BETWEEN_LINES):
         yield progress
     progress.print_counts()

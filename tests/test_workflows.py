@@ -14,7 +14,9 @@ from tests.command_line import logproof
 from tests.tree import ROOT, files_of_the_tree
 
 BY_NAME = re.compile(rb"""\b(?:pip[3x]? install|uv add|uv tool install)(?: +[^\s`&;#]+)*? +["'`]?logproof(?![\w/-])""")
-ACTIONS = {"checkout": 7, "setup-python": 7, "cache/restore": 6, "cache/save": 6, "upload-artifact": 7}
+ACTIONS = {
+    "checkout": 7, "setup-python": 7, "cache/restore": 6, "cache/save": 6, "upload-artifact": 7, "download-artifact": 7,
+}  # fmt: skip
 """The current major version of each action."""
 
 
@@ -45,14 +47,14 @@ def workflows(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> list[str]:
     assert logproof("init", "my tests: #1")[0] == 0
     pages = "\n".join(path.read_text(encoding="utf-8") for path in files_of_the_tree() if path.suffix == ".md")
     documented = re.findall(r"^    name: .*\n    on: .*\n(?:    .*\n)+", pages, re.MULTILINE)
-    assert len(documented) == pages.count("runs-on:") > 0
+    assert "".join(documented).count("runs-on:") == pages.count("runs-on:") > 0
     return [init.WORKFLOW.read_text(encoding="utf-8"), *map(dedent, documented)]
 
 
 def test_workflows_use_current_actions_and_always_save_their_cache(workflows: list[str]) -> None:
     for text in workflows:
         assert set(re.findall(r"uses: (\S+)", text)) <= {f"actions/{name}@v{major}" for name, major in ACTIONS.items()}
-        assert re.search(r"uses: actions/cache/save@\S+\n +if: always\(\)", text)
+        assert "--shard" in text or re.search(r"uses: actions/cache/save@\S+\n +if: always\(\)", text)
         assert not BY_NAME.search(text.encode())
 
 

@@ -28,6 +28,41 @@ jobs:
         with:
           path: ~/.cache/logproof
           key: long-tests-${{ github.run_id }}
+  shards:
+    runs-on: ubuntu-latest
+    timeout-minutes: 90
+    strategy:
+      fail-fast: false
+      matrix:
+        shard: [1, 2, 3, 4]
+    steps:
+      - uses: actions/checkout@v7
+      - uses: actions/setup-python@v7
+        with:
+          python-version: "3.11"
+      - run: pip install .
+      - run: logproof verify --shard ${{ matrix.shard }}/4
+      - uses: actions/upload-artifact@v7
+        if: always()
+        with:
+          name: shard-${{ matrix.shard }}
+          path: logproof-shard-*.json
+  verdict:
+    needs: shards
+    if: always()
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v7
+      - uses: actions/setup-python@v7
+        with:
+          python-version: "3.11"
+      - uses: actions/download-artifact@v7
+        with:
+          pattern: shard-*
+          path: shards
+      - run: pip install .
+      - run: logproof verify --merge shards --format github
   platforms:
     runs-on: ubuntu-latest
     timeout-minutes: 90

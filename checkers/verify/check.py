@@ -199,6 +199,8 @@ class GuaranteeCheck:
     division: Division | None = None
     scene: str | None = None
     """The scene in which it enumerates faults. Its figures then have the `bounds` that it has completed."""
+    tries_all_pairs: bool = False
+    """Whether it tries all further pairs of faults in its scene. `verify --pairs` selects these checks."""
 
     @property
     def guarantees(self) -> frozenset[str]:

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from functools import partial
-from typing import Final
+from typing import Final, NamedTuple
 
 from logproof.checkers.reference.cluster.checks.anomalies import checking_each_history_once
 from logproof.checkers.reference.scenes.catalogue import CONTROLS, SCENES, SUBJECT, seed_of
@@ -16,36 +16,45 @@ from logproof.checkers.verify.fuzzing import FAMILY, list_examinations
 from logproof.checkers.verify.seeded_trial import outcome_of_failure
 
 PREFIX: Final = "scene-"
-BUDGETS: Final[Mapping[Effort, tuple[int, ...]]] = {
-    "quick": (ALL, 8),
-    "default": (ALL, 80),
-    "deep": (ALL, ALL, 500),
-}
-"""The most single faults, pairs and triples that each scene gets."""
-SUFFIXES: Final[Mapping[Effort, str]] = {"quick": "", "default": "-pairs", "deep": "-triples"}
+SOME_PAIRS: Final = 80
+
+
+class Budget(NamedTuple):
+    """The most single faults, pairs and triples that each scene gets, and those that other checks have judged."""
+
+    suffix: str
+    effort: Effort
+    sequences: tuple[int, ...]
+    judged_before: tuple[int, ...] = ()
+
+
+QUICK: Final = Budget("", "quick", (ALL, 8))
+PAIRS: Final = Budget("-pairs", "default", (ALL, SOME_PAIRS), QUICK.sequences)
+ALL_PAIRS: Final = Budget("-all-pairs", "default", (ALL, ALL), PAIRS.sequences)
+TRIPLES: Final = Budget("-triples", "deep", (ALL, SOME_PAIRS, 500), PAIRS.sequences)
+OPTIONS: Final = {QUICK: " --quick", PAIRS: "", ALL_PAIRS: " --pairs all", TRIPLES: " --deep"}
 
 
 def checks() -> Iterator[GuaranteeCheck]:
     """For each scene and each budget, the sequences that the smaller budgets lack. And the controls of the search."""
-    judged_before: tuple[int, ...] = ()
-    for effort, budgets in BUDGETS.items():
+    for budget, option in OPTIONS.items():
         for name, scene in SCENES.items():
-            check_name = f"{PREFIX}{name}{SUFFIXES[effort]}"
+            check_name = f"{PREFIX}{name}{budget.suffix}"
             check = GuaranteeCheck(
                 name=check_name,
-                group=f"{PREFIX}{scene.step}" if effort == "quick" else check_name,
-                command=f"logproof verify {min(scene.guarantees)}{'' if effort == 'default' else f' --{effort}'}",
+                group=f"{PREFIX}{scene.step}" if budget is QUICK else check_name,
+                command=f"logproof verify {min(scene.guarantees)}{option}",
                 evidence=(),
-                run=partial(search_scene, name, budgets, judged_before),
-                effort=effort,
+                run=partial(search_scene, name, budget.sequences, budget.judged_before),
+                effort=budget.effort,
                 may_examine=scene.guarantees,
                 family=FAMILY,
                 scene=name,
+                tries_all_pairs=budget is ALL_PAIRS,
             )
             yield check
-            if effort == "quick" and name in CONTROLS:
+            if budget is QUICK and name in CONTROLS:
                 yield replace(check, name=f"{check_name}-control", run=partial(find_control, name), scene=None)
-        judged_before = budgets
 
 
 def enumerate_scene(

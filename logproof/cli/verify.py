@@ -22,7 +22,7 @@ from logproof.checkers.host.worker_processes import prepare_processes, processor
 from logproof.checkers.results.printable import printable
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.verdict import UserError
-from logproof.checkers.verify.check import EFFORTS, Evidence, GuaranteeCheck, Site, simulated
+from logproof.checkers.verify.check import Evidence, GuaranteeCheck, Site, simulated
 from logproof.checkers.verify.results.coverage import Coverage, all_evidence, coverage_of, overall_verdict, verdict_of
 from logproof.checkers.verify.results.git_revisions import checkout_root, is_run_from_checkout
 from logproof.checkers.verify.results.kept_results import KeptResults
@@ -41,6 +41,8 @@ from logproof.cli.options import (
 )
 from logproof.cli.report import Report, emit, print_text, render
 from logproof.cli.verify_output import publish
+from logproof.cli.verify_selection import select_checks, select_guarantees, tries_all_pairs
+from logproof.cli.verify_shards import merged_results, verify_shard
 from logproof.reports.evidence.advice import advice_lines
 from logproof.reports.evidence.causes import cause_of
 from logproof.reports.evidence.github import annotate_advice
@@ -49,8 +51,7 @@ from logproof.reports.evidence.machine_readable import as_json, check_as_json
 from logproof.reports.evidence.text import count_problems, describe_failures, failures, list_statements, report
 from logproof.reports.paragraphs import indented, text_width
 from logproof.reports.progress import check_progress
-from logproof.specs.catalogue.guarantees import AREA_WORDS, AREAS, CORE, CORE_GUARANTEES, GUARANTEES
-from logproof.specs.language.nearest_names import hint_for
+from logproof.specs.catalogue.guarantees import CORE, GUARANTEES
 
 if TYPE_CHECKING:
     from logproof.checkers.verify.edits.advice import Advice
@@ -96,6 +97,13 @@ def add(parser: ArgumentParser) -> None:
     add_flag(reference, "--fresh", "repeat all checks, not only those for which something has changed")
     text = "take the edit of model/ since this git revision (default: since the last whole run that has passed)"
     reference.add_argument("--since", metavar="REVISION", help=text)
+    text = "the pairs of faults in the scenes (all; but some with --quick, --max-seconds, or IDs other than core)"
+    reference.add_argument("--pairs", choices=("all", "some"), help=text)
+    machines = reference.add_mutually_exclusive_group()
+    text = "run only this part of the checks, such as 2/4, and write logproof-shard-I-of-N.json"
+    machines.add_argument("--shard", metavar="I/N", help=text)
+    text = "take the results from the files of all shards, which may be in this folder; give the same IDs and budget"
+    machines.add_argument("--merge", action="append", type=Path, metavar="PATH", help=text)
     add_executor(reference, "checks")
     kafka = parser.add_argument_group(
         "Apache Kafka's own classes, with --seed, --expected-failures and --scripts",
@@ -118,16 +126,7 @@ def run(arguments: Namespace) -> int:
     ids = select_guarantees(arguments.ids)
     if arguments.list:
         return emit(list_guarantees(ids), arguments)
-    if arguments.specs and arguments.start is None:
-        raise UserError(
-            "--spec needs --start COMMAND; for the logs of a cluster that runs already, use `logproof check`"
-        )
-    if arguments.since is not None and (arguments.kafka is not None or broker.is_named(arguments)):
-        raise UserError("--since is about edits of the reference implementation; leave it out to check other code")
-    if arguments.part and arguments.kafka is None:
-        raise UserError("--part needs --kafka VERSION")
-    if arguments.against is not None and arguments.kafka is None:
-        raise UserError("--against needs --kafka VERSION")
+    refuse_contradictions(arguments)
     if arguments.kafka is not None:
         from logproof.cli.verify_kafka import verify_kafka  # noqa: PLC0415 - --help starts without
 
@@ -139,18 +138,41 @@ def run(arguments: Namespace) -> int:
     return verify_reference(arguments, ids)
 
 
+def refuse_contradictions(arguments: Namespace) -> None:
+    """Raise UserError for an option that does not go with the others."""
+    if arguments.specs and arguments.start is None:
+        raise UserError(
+            "--spec needs --start COMMAND; for the logs of a cluster that runs already, use `logproof check`"
+        )
+    is_of_other_code = arguments.kafka is not None or broker.is_named(arguments)
+    if arguments.since is not None and is_of_other_code:
+        raise UserError("--since is about edits of the reference implementation; leave it out to check other code")
+    for option in ("pairs", "shard", "merge"):
+        if getattr(arguments, option) is not None and is_of_other_code:
+            raise UserError(f"--{option} is about the reference implementation; leave it out to check other code")
+    if arguments.part and arguments.kafka is None:
+        raise UserError("--part needs --kafka VERSION")
+    if arguments.against is not None and arguments.kafka is None:
+        raise UserError("--against needs --kafka VERSION")
+
+
 def verify_reference(arguments: Namespace, ids: frozenset[str]) -> int:
     """Run the checks of logproof's own specs and reference cluster, and publish the results."""
     print_text(arguments, *indented(OPENING, indent=0, width=text_width()))
     deadline = now() + (arguments.max_seconds or inf)
     kept = KeptResults(results_folder(), reuse=not arguments.fresh)
+    if arguments.shard is not None:
+        checks, _ = start_checks(kept, arguments)
+        return verify_shard(arguments, checks, lambda own: results_of(own, kept, deadline, arguments))
     changes = ModelChanges(results_folder(), kept.sources.copies, arguments.since)
-    results = run_first_seeds(changes, ids, deadline)
+    results = [] if arguments.merge else run_first_seeds(changes, ids, deadline)
     left_out: list[GuaranteeCheck] = []
-    if not (results and arguments.exitfirst):
-        if arguments.executor is None and (arguments.fresh or kept.sources.is_new):
-            prepare_processes("logproof.checkers.verify.preloaded")
-        checks, left_out = select_checks(arguments.ids, arguments.effort)
+    if arguments.merge:
+        checks, left_out = select_checks(arguments.ids, arguments.effort, all_pairs=tries_all_pairs(arguments))
+        results = merged_results(arguments, checks)
+        results += run_checks(goal_checks(results, arguments.effort), resources_of(arguments, deadline), kept)
+    elif not (results and arguments.exitfirst):
+        checks, left_out = start_checks(kept, arguments)
         checks = changes.aim(checks, has_extra_seeds=arguments.effort != "quick")
         results += results_of(checks, kept, deadline, arguments)
     results = with_stories(results, deadline, changes, failures_folder(arguments))
@@ -169,6 +191,13 @@ def verify_reference(arguments: Namespace, ids: frozenset[str]) -> int:
     )
     annotations = () if advice is None else annotate_advice(advice.notes, checkout_root())
     return publish(arguments, result, covered, results, annotations)
+
+
+def start_checks(kept: KeptResults, arguments: Namespace) -> tuple[list[GuaranteeCheck], list[GuaranteeCheck]]:
+    """Select the checks, while the processes for them start."""
+    if arguments.executor is None and (arguments.fresh or kept.sources.is_new):
+        prepare_processes("logproof.checkers.verify.preloaded")
+    return select_checks(arguments.ids, arguments.effort, all_pairs=tries_all_pairs(arguments))
 
 
 def find_advice(
@@ -221,12 +250,15 @@ def run_first_seeds(changes: ModelChanges, ids: frozenset[str], deadline: float)
 def results_of(
     checks: Sequence[GuaranteeCheck], kept: KeptResults, deadline: float, arguments: Namespace
 ) -> list[Result]:
-    """Run the checks, and then that of their goals."""
+    """Run the checks, and then that of their goals. A shard leaves the goals to the merge."""
+    runs = frozenset(check.name for check in checks if check.may_examine and not check.tries_all_pairs)
+    goals = FollowUp(runs, partial(goal_checks, effort=arguments.effort)) if arguments.shard is None else None
+    return collect_results(checks, run_checks(checks, resources_of(arguments, deadline), kept, goals), arguments)
+
+
+def resources_of(arguments: Namespace, deadline: float) -> Resources:
     started = None if arguments.max_seconds is None else deadline - arguments.max_seconds
-    resources = Resources(arguments.jobs, arguments.executor, arguments.max_seconds, arguments.exitfirst, started)
-    simulation_checks = frozenset(check.name for check in checks if check.may_examine)
-    goals = FollowUp(simulation_checks, partial(goal_checks, effort=arguments.effort))
-    return collect_results(checks, run_checks(checks, resources, kept, goals), arguments)
+    return Resources(arguments.jobs, arguments.executor, arguments.max_seconds, arguments.exitfirst, started)
 
 
 def list_guarantees(ids: Collection[str]) -> Report:
@@ -311,55 +343,11 @@ def results_folder() -> Path:
     return cache_folder() / RESULTS
 
 
-def select_guarantees(names: Sequence[str]) -> frozenset[str]:
-    """The guarantees that the arguments name in any case, or all of them without arguments. Raises UserError."""
-    selected: set[str] = set()
-    for name in names:
-        wanted = AREA_WORDS.get(name.lower(), name.upper())
-        members = {known for known, guarantee in GUARANTEES.items() if wanted in {known, guarantee.area}}
-        if name.lower() == CORE:
-            members = set(CORE_GUARANTEES)
-        if not members:
-            choices = CORE, *AREAS, *AREA_WORDS, *GUARANTEES
-            hint = hint_for(name, choices, f"choose from {', '.join(choices)}")
-            raise UserError(f"unknown guarantee {name}; {hint}")
-        selected |= members
-    return frozenset(selected) or frozenset(GUARANTEES)
-
-
-def select_checks(names: Sequence[str], effort: str) -> tuple[list[GuaranteeCheck], list[GuaranteeCheck]]:
-    """The checks that support the named guarantees: those to run at an effort, and the others of `verify`.
-
-    Raises UserError if there are none to run.
-    """
-    from logproof.checkers.verify import catalogue, core  # noqa: PLC0415 - they import all engines
-
-    ids = select_guarantees(names)
-    other_names = [name for name in names if name.lower() != CORE]
-    has_quick_core = effort == "quick" and len(other_names) < len(names)
-    other_ids = select_guarantees(other_names) if other_names else frozenset()
-    affordable = EFFORTS[: EFFORTS.index(effort) + 1]
-
-    def is_run(check: GuaranteeCheck) -> bool:
-        if has_quick_core:
-            return core.is_in_quick_core(check) or (check.effort in affordable and bool(check.guarantees & other_ids))
-        return check.effort in affordable
-
-    supporting = [check for check in catalogue.all_checks() if check.guarantees & ids]
-    checks = list(filter(is_run, supporting))
-    if not checks:
-        reason = f"its checks need more than --{effort}" if supporting else "there is no evidence for it yet"
-        raise UserError(f"nothing to check for {', '.join(sorted(ids))}: {reason}")
-    if has_quick_core:  # so that the slow proofs start first, and don't run alone at the end
-        checks = [replace(check, effort="quick") for check in checks]
-    return checks, [check for check in supporting if check.effort != "deep" and not is_run(check)]
-
-
 def collect_results(checks: Sequence[GuaranteeCheck], arriving: Iterator[Result], arguments: Namespace) -> list[Result]:
     """The results in the order of the checks. Meanwhile, show the progress."""
     places = {check.name: place for place, check in enumerate(checks)}
     results: list[Result] = []
-    with check_progress(checks) as progress:
+    with check_progress(checks, select_guarantees(arguments.ids)) as progress:
         on_interrupt(lambda: render(report_at_interrupt(results, len(checks)), arguments))
         for result in arriving:
             results.append(result)

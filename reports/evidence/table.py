@@ -31,6 +31,8 @@ ID_WIDTH: Final = 9
 VERDICT_WIDTH: Final = 9
 REMARK: Final = (
     "2/3 means that a kind of evidence can apply to three clauses, and two have it. * marks assumptions. "
+    'Runs are judged "by spec" if a spec has followed each step, "by rule" if hand-written rules have, or "by both". '
+    '"holds" is about the specs and the reference; a finding is a known case in which Apache Kafka differs. '
     "`logproof verify ID` lists the clauses, the assumptions and the findings."
 )
 

@@ -99,7 +99,10 @@ RUN_ELSEWHERE = {
     "simulate bugs groups --seeds 1000",  # tests/cli/test_group_bugs.py, with fewer seeds
     "simulate cover",  # tests/checkers/simulator/scenarios/schedules/test_state_cover.py, as a deep test
     *(it.values[0] for it in test_models_page.COMMANDS if not it.marks),
-    *re.findall(r"^logproof (verify) --jobs", (ROOT / ".ci" / "run").read_text(), re.MULTILINE),
+    *re.findall(r"logproof (verify --pairs some) --jobs", (ROOT / ".ci" / "run").read_text()),
+    "verify",  # the nightly workflow, in shards
+    "verify --shard ${{ matrix.shard }}/4",
+    "verify --merge shards --format github",  # tests/cli/test_verify_shards.py, with a small selection
 }
 """Other tests run these, or .ci/run does."""
 

@@ -7,8 +7,8 @@ import pytest
 from logproof.checkers.verify.catalogue import all_checks
 from logproof.specs.catalogue.guarantees import GUARANTEES
 
-CHECKS = tuple(check for check in all_checks() if check.effort != "deep")
-"""`test_deep_areas.py` runs the deep checks."""
+CHECKS = tuple(check for check in all_checks() if check.effort != "deep" and not check.tries_all_pairs)
+"""`test_deep_areas.py` runs the deep checks, and all pairs of faults."""
 
 
 def guarantees_of(check):

@@ -168,6 +168,7 @@ class Rank(NamedTuple):
 
     calm: float
     """The negative of the urgency."""
+    tries_all_pairs: bool
     is_proof: bool
     is_unchanged: bool
     effort: int
@@ -181,7 +182,7 @@ class Rank(NamedTuple):
 def groups_of(checks: Sequence[GuaranteeCheck], kept: KeptResults | None) -> list[Group]:
     """The checks that share a process. What has changed comes first, then what is cheap, to show failures early.
 
-    The proofs come last. They take most of the time, and an edit seldom fails only a proof.
+    The proofs and all pairs of faults come last. They take most of the time, and an edit seldom fails only them.
     """
     groups: dict[str, Group] = {}
     for check in checks:
@@ -191,6 +192,7 @@ def groups_of(checks: Sequence[GuaranteeCheck], kept: KeptResults | None) -> lis
         has_changed = kept is not None and any(kept.has_changed(check) for check in group)
         return Rank(
             calm=-max(check.urgency for check in group),
+            tries_all_pairs=group[0].tries_all_pairs,
             is_unchanged=not has_changed,
             effort=min(EFFORTS.index(check.effort) for check in group),
             has_no_runs=not group[0].may_examine,

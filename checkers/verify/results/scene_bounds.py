@@ -10,9 +10,9 @@ from logproof.checkers.verify.results.runner import Result
 
 
 def bounds_by_scene(results: Sequence[Result]) -> dict[str, list[Bound]]:
-    """For each scene, the bounds of its largest budget. That counts only if the smaller ones have passed, too.
+    """For each scene and each length, the largest bound. A check counts only if those before it have passed, too.
 
-    The checks of a scene are in the order of their budgets, and each leaves out what the earlier ones try.
+    The checks of a scene are in the order of their budgets, and each leaves out what earlier ones try.
     """
     bounds: dict[str, list[Bound]] = {}
     unfinished = set[str]()
@@ -24,8 +24,14 @@ def bounds_by_scene(results: Sequence[Result]) -> dict[str, list[Bound]]:
         if result.outcome.problem is not None:
             unfinished.add(scene)
         elif scene not in unfinished:
-            bounds[scene] = [Bound(**fields) for fields in result.outcome.figures["bounds"]]
+            new = (Bound(**fields) for fields in result.outcome.figures["bounds"])
+            bounds[scene] = largest_bounds([*bounds[scene], *new])
     return bounds
+
+
+def largest_bounds(bounds: Sequence[Bound]) -> list[Bound]:
+    """For each length, the bound with the most sequences. In this order, a larger one replaces the smaller ones."""
+    return list({bound.length: bound for bound in sorted(bounds)}.values())
 
 
 def describe_scenes(results: Sequence[Result]) -> str:

@@ -20,7 +20,8 @@ from logproof.checkers.verify.results.main_spec_runs import count_main_spec_runs
 from logproof.checkers.verify.results.runner import Result
 from logproof.checkers.verify.results.scene_bounds import describe_scenes
 from logproof.model.cluster.partition import Partition
-from logproof.simulator import start_cluster
+from logproof.model.cluster.replica import Replica
+from logproof.simulator import CloseConsumer, start_cluster
 from logproof.specs.replication.whole_replication.spec import ISR_RESPONSE, OTHER_CHOICES, SLOW_RESTART
 
 
@@ -112,7 +113,7 @@ def test_a_control_needs_a_fault_and_repeats_from_its_seed_and_its_file(name, bu
 
 
 def test_the_report_has_the_largest_bound_below_which_everything_has_passed():
-    quick, default, _ = (check for check in scenes.checks() if check.scene == "produce")
+    quick, default, *_ = (check for check in scenes.checks() if check.scene == "produce")
     search = partial(scenes.search_scene, "produce")
     small, large = Result(quick, search((2, 1))), Result(default, search((3, 2)))
     assert describe_scenes([small, large]).startswith("1 scene: 3 of ")
@@ -130,6 +131,20 @@ def test_the_quick_core_takes_each_action_of_the_main_specs_that_the_reference_c
         "consumer_repeat_join",
         "coordinator_handle_late_join",
     }
+
+
+def test_a_cleaner_that_does_not_wait_for_an_absent_replica_is_caught(monkeypatch):
+    clean = Replica.clean
+    monkeypatch.setattr(Replica, "clean", lambda replica, now, _: clean(replica, now, replica.log.cleaned_offset))
+    assert SCENES["missed-tombstone"].play((), is_judged=True).outcome.violation.clause == "LOG-6.markers"
+
+
+def test_a_group_whose_only_member_is_closed_for_long_is_healed():
+    with start_cluster(members=1) as cluster:
+        cluster.send()
+        cluster.apply(CloseConsumer(cluster.members[0], downtime_ms=100_000))
+        cluster.run_for(200)
+    assert cluster.owned_by(cluster.members[0])
 
 
 def test_a_leader_that_forgets_its_request_for_a_new_configuration_is_caught(monkeypatch):

@@ -1,0 +1,69 @@
+"""Which guarantees and which checks the arguments of `logproof verify` select. Neither git nor the cache has a say."""
+
+from __future__ import annotations
+
+from argparse import Namespace
+from collections.abc import Sequence
+from dataclasses import replace
+
+from logproof.checkers.results.verdict import UserError
+from logproof.checkers.verify.check import EFFORTS, GuaranteeCheck
+from logproof.specs.catalogue.guarantees import AREA_WORDS, AREAS, CORE, CORE_GUARANTEES, GUARANTEES
+from logproof.specs.language.nearest_names import hint_for
+
+
+def select_guarantees(names: Sequence[str]) -> frozenset[str]:
+    """The guarantees that the arguments name in any case, or all of them without arguments. Raises UserError."""
+    selected: set[str] = set()
+    for name in names:
+        wanted = AREA_WORDS.get(name.lower(), name.upper())
+        members = {known for known, guarantee in GUARANTEES.items() if wanted in {known, guarantee.area}}
+        if name.lower() == CORE:
+            members = set(CORE_GUARANTEES)
+        if not members:
+            choices = CORE, *AREAS, *AREA_WORDS, *GUARANTEES
+            hint = hint_for(name, choices, f"choose from {', '.join(choices)}")
+            raise UserError(f"unknown guarantee {name}; {hint}")
+        selected |= members
+    return frozenset(selected) or frozenset(GUARANTEES)
+
+
+def select_checks(
+    names: Sequence[str], effort: str, *, all_pairs: bool = False
+) -> tuple[list[GuaranteeCheck], list[GuaranteeCheck]]:
+    """The checks that support the named guarantees: those to run at an effort, and the others of `verify`.
+
+    Raises UserError if there are none to run.
+    """
+    from logproof.checkers.verify import catalogue, core  # noqa: PLC0415 - they import all engines
+
+    ids = select_guarantees(names)
+    other_names = [name for name in names if name.lower() != CORE]
+    has_quick_core = effort == "quick" and len(other_names) < len(names)
+    other_ids = select_guarantees(other_names) if other_names else frozenset()
+    affordable = EFFORTS[: EFFORTS.index(effort) + 1]
+
+    def is_run(check: GuaranteeCheck) -> bool:
+        if check.tries_all_pairs or (all_pairs and check.scene is not None and check.effort != "deep"):
+            return all_pairs
+        if has_quick_core:
+            return core.is_in_quick_core(check) or (check.effort in affordable and bool(check.guarantees & other_ids))
+        return check.effort in affordable
+
+    supporting = [check for check in catalogue.all_checks() if check.guarantees & ids]
+    checks = list(filter(is_run, supporting))
+    if not checks:
+        reason = f"its checks need more than --{effort}" if supporting else "there is no evidence for it yet"
+        raise UserError(f"nothing to check for {', '.join(sorted(ids))}: {reason}")
+    if has_quick_core:  # so that the slow proofs start first, and don't run alone at the end
+        checks = [replace(check, effort="quick") for check in checks]
+    return checks, [check for check in supporting if check.effort != "deep" and not is_run(check)]
+
+
+def tries_all_pairs(arguments: Namespace) -> bool:
+    """All pairs of faults take an hour of a processor. So a run that is meant to be short has only some by default."""
+    if arguments.pairs is not None:
+        return bool(arguments.pairs == "all")
+    is_whole = not arguments.ids or CORE in map(str.lower, arguments.ids)
+    is_short = arguments.effort == "quick" or arguments.max_seconds is not None or not is_whole
+    return arguments.effort == "deep" or not is_short

@@ -1,0 +1,112 @@
+"""Shards together have each check once, and a merge passes only if shards of this code have passed all checks."""
+
+import json
+from argparse import Namespace
+
+import pytest
+
+from logproof.checkers.verify.catalogue import all_checks
+from logproof.checkers.verify.check import CheckOutcome
+from logproof.checkers.verify.results import shards
+from logproof.checkers.verify.results.runner import Result
+from logproof.cli.verify_selection import select_checks, tries_all_pairs
+from logproof.reports.evidence.tally import Tally
+from tests.command_line import logproof, logproof_json
+
+SELECTION = "verify", "CAP-1", "--quick", "--jobs", "1"
+
+
+@pytest.fixture
+def folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    return tmp_path
+
+
+def test_four_shards_have_each_check_once_and_equal_costs():
+    checks, _ = select_checks((), "default", all_pairs=True)
+    costs = json.loads(shards.COSTS.read_text())
+    parts = [shards.checks_of(shards.Shard(number, 4), checks) for number in range(1, 5)]
+    assert sorted(check.name for part in parts for check in part) == sorted(check.name for check in checks)
+    assert sum(len({check.group for check in part}) for part in parts) == len({check.group for check in checks})
+    seconds = [sum(costs.get(check.name, shards.USUAL_SECONDS) for check in part) for part in parts]
+    assert max(seconds) < 1.05 * min(seconds)
+    assert len(costs.keys() & {check.name for check in checks}) > 100, "run tools/refresh_costs.py"
+
+
+@pytest.mark.slow
+def test_a_merge_has_the_verdict_of_one_run_but_not_without_a_shard_or_with_other_code(folder):
+    for number in (1, 2):
+        code, lines = logproof(*SELECTION, "--shard", f"{number}/2")
+        assert (code, any("holds" in line for line in lines)) == (0, False)
+    code, merged = logproof_json(*SELECTION, "--merge", ".")
+    _, whole = logproof_json(*SELECTION)
+    assert code == 0
+    assert [one["verdict"] for one in merged["guarantees"]] == ["holds"]
+    assert merged.keys() == whole.keys()
+
+    code, lines = logproof(*SELECTION, "--merge", "logproof-shard-1-of-2.json")
+    assert (code, "is a shard missing" in " ".join(map(str.strip, lines))) == (2, True)
+
+    second = folder / "logproof-shard-2-of-2.json"
+    second.write_text(json.dumps(json.loads(second.read_text()) | {"code": "other"}))
+    code, lines = logproof(*SELECTION, "--merge", ".")
+    assert (code, "is of other code" in " ".join(map(str.strip, lines))) == (2, True)
+
+
+def test_a_violation_in_one_attempt_of_a_shard_wins(folder):
+    check = all_checks()[0]
+    passed, violated = CheckOutcome("holds", "fine"), CheckOutcome("violated", "", "a record is lost")
+    for name, outcome in {"a": passed, "b": violated, "c": passed}.items():
+        shards.write_shard(folder / name, "code", [Result(check, outcome)])
+    files = {path: shards.read_shard(path) for path in sorted(folder.iterdir())}
+    assert [result.outcome for result in shards.merge([check], files, "code")] == [violated]
+
+
+@pytest.mark.parametrize(
+    ("arguments", "message"),
+    [
+        (["--shard", "0/4"], "--shard 0/4: must be I/N"),
+        (["--shard", "5/4"], "--shard 5/4: must be I/N"),
+        (["--shard", "1/2", "--junit", "out.xml"], "give it to `logproof verify --merge`"),
+        (["--shard", "1/2", "--kafka", "4.4.0"], "--shard is about the reference"),
+        (["--merge", "."], "there is no file logproof-shard-*.json"),
+        (["--merge", "other.json"], "other.json: is no file of `logproof verify --shard`"),
+    ],
+)
+def test_wrong_arguments(folder, arguments, message, capsys):
+    (folder / "other.json").write_text("{}")
+    code, _ = logproof(*SELECTION, *arguments)
+    error = capsys.readouterr().err
+    assert (code, message in " ".join(error.split())) == (2, True), error
+
+
+@pytest.mark.parametrize(
+    ("changes", "has_all"),
+    [
+        ({}, True),
+        ({"ids": ["core"]}, True),
+        ({"ids": ["REP-3"]}, False),
+        ({"ids": ["REP-3"], "pairs": "all"}, True),
+        ({"ids": ["REP-3"], "effort": "deep"}, True),
+        ({"effort": "quick"}, False),
+        ({"effort": "quick", "pairs": "all"}, True),
+        ({"max_seconds": 900}, False),
+        ({"pairs": "some"}, False),
+    ],
+)
+def test_which_selections_try_all_pairs(changes, has_all):
+    arguments = Namespace(**{"ids": [], "effort": "default", "max_seconds": None, "pairs": None} | changes)
+    checks, _ = select_checks(arguments.ids, arguments.effort, all_pairs=tries_all_pairs(arguments))
+    names = {check.name for check in checks}
+    assert "scene-produce" in names
+    assert ({"scene-produce-pairs", "scene-produce-all-pairs"} <= names) == has_all
+
+
+def test_the_table_fills_in_and_an_area_gets_a_line_when_a_kind_is_done():
+    first, second = [check for check in all_checks() if check.name in ("scene-produce", "scene-election")]
+    tally = Tally([first, second], {"REP-1", "REP-2", "LOG-1"})
+    assert tally.add(Result(first, CheckOutcome("holds", ""))) == []
+    assert [line.split() for line in tally.table(20)][1] == ["LOG-1", "-", "-", "1/2", "-", "-"]
+    lines = tally.add(Result(second, CheckOutcome("violated", "", "lost", breaks="REP-1")))
+    assert lines == ["LOG, scenes: unknown (2 checks)", "REP, scenes: FAILED (2 checks)"]
+    assert [line.split()[0] for line in tally.table(3)] == ["specs", "LOG", "REP"]
