@@ -38,7 +38,7 @@ from logproof.model.deployment import System
 from logproof.model.events import Message
 from logproof.specs.log import partition_log
 from logproof.specs.offsets.group_offsets import protocol as group_offsets
-from logproof.specs.rebalancing.consumer import with_offsets as consumer_group
+from logproof.specs.rebalancing.consumer_group_offsets import with_offsets as consumer_group
 
 SHRINK_BUDGET: Final = 200_000
 COMPARISONS_WITH_A_SPEC: Final = "coordinator_decides_as_the_spec", "coordinators_keep_to_the_spec"

@@ -26,7 +26,7 @@ MODULES = (
     "logproof.checkers.prove.proofs.idempotent_producer",
     "logproof.checkers.prove.proofs.transactions",
     "logproof.checkers.prove.proofs.cooperative_rebalance",
-    "logproof.checkers.prove.proofs.partition_owners",
+    "logproof.checkers.prove.proofs.consumer_group_offsets",
     "logproof.checkers.prove.proofs.partitioning",
     "logproof.checkers.prove.proofs.client_backoff",
     "logproof.checkers.prove.proofs.jump_hash",
@@ -47,9 +47,10 @@ COVERED_BY = {
     "round_robin_any_size": "round_robin_any_group",
     "round_robin_any_subscriptions": "round_robin_any_group",
     "sticky_moves": "sticky_any_group",
+    "partition_owners": "consumer_group_offsets",
 }
-"""The names of lemmas in earlier releases. Each now runs the proof of the whole."""
-OF_MAIN_SPECS = {"whole_replication": "replication_messages", "consumer_group_offsets": "partition_owners"}
+"""The names of proofs and lemmas in earlier releases. Each now runs the proof of the whole."""
+OF_MAIN_SPECS = {"whole_replication": "replication_messages"}
 """The proofs of the main specs that have another name than their spec. Either name runs them."""
 
 

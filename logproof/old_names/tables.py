@@ -181,8 +181,10 @@ MOVED_NAMES: Final[Mapping[str, str]] = {
             "properties",
         )
     ),
-    "specs.rebalancing.classic.with_offsets": "SPEC=specs.rebalancing.classic_group_offsets",
-    "specs.rebalancing.consumer.with_offsets": "SPEC=specs.rebalancing.consumer_group_offsets",
+    "specs.rebalancing.classic_group_offsets": "SPEC=specs.rebalancing.classic_group_offsets.spec",
+    "specs.rebalancing.classic_group_offsets.with_offsets": ("SPEC=specs.rebalancing.classic_group_offsets.spec"),
+    "specs.rebalancing.consumer_group_offsets": "SPEC=specs.rebalancing.consumer_group_offsets.spec",
+    "specs.rebalancing.consumer_group_offsets.with_offsets": ("SPEC=specs.rebalancing.consumer_group_offsets.spec"),
 }
 """For a module of today, the names that it used to have, as name=the module that has it now."""
 MEMBERS: Final[Mapping[str, str]] = {

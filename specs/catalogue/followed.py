@@ -10,7 +10,9 @@ from logproof.specs.log import partition_log
 from logproof.specs.offsets import consumer
 from logproof.specs.offsets.group_offsets import protocol as group_offsets
 from logproof.specs.quorum import protocol as quorum
-from logproof.specs.rebalancing import classic_group_offsets, consumer_group_offsets, share_partition
+from logproof.specs.rebalancing import share_partition
+from logproof.specs.rebalancing.classic_group_offsets import spec as classic_group_offsets
+from logproof.specs.rebalancing.consumer_group_offsets import spec as consumer_group_offsets
 from logproof.specs.replication.whole_replication import spec as whole_protocol
 from logproof.specs.transactions import producer
 

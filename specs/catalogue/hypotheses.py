@@ -7,7 +7,7 @@ A condition in the code of a property is a function that says what stands behind
     @assumed(assumptions.NO_POSITION_RESET)
     def no_position_was_reset(s: State) -> bool: ...
 
-    @proved_by("classic_group_offsets", "partition_owners")
+    @proved_by("classic_group_offsets", "consumer_group_offsets")
     def commits_come_in_turn(s: State) -> bool: ...
 """
 
@@ -88,7 +88,7 @@ class Condition:
 
 
 BOUNDS_WITHOUT_EFFECT: Final[Mapping[str, tuple[str, ...]]] = {
-    "partition_owners": ("renumbered",),  # it only merges the states of a search
+    "consumer_group_offsets": ("renumbered",),  # it only merges the states of a search
     "replication_settings": ("min_insync_replicas",),  # only the first value: an action changes it to any other
 }
 """The bounds that a proof may fix without a condition."""
@@ -130,8 +130,8 @@ CONDITIONS: Final[Mapping[str, Condition]] = {
     "for OFF-2.once, the commits of a member keep their order": Condition(
         ("OFF-2.once",), Basis((assumptions.COMMITS_KEEP_THEIR_ORDER,))
     ),
-    "for OFF-2.once, commits come in turn, as classic_group_offsets and partition_owners prove": Condition(
-        ("OFF-2.once",), Basis(proofs=("classic_group_offsets", "partition_owners"))
+    "for OFF-2.once, commits come in turn, as classic_group_offsets and consumer_group_offsets prove": Condition(
+        ("OFF-2.once",), Basis(proofs=("classic_group_offsets", "consumer_group_offsets"))
     ),
     # The small specs of offsets.
     "the group has the classic protocol and one partition": Condition(OF_COMMITS),

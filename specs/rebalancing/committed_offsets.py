@@ -14,15 +14,25 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from logproof.specs.catalogue.action_clauses import upholds_as
-from logproof.specs.language import NONE, Array, Bool, Nested, Record, SetOf, action, bound, contains
+from logproof.specs.language import NONE, Array, Bool, Include, Nested, Record, SetOf, bound, contains, together
 from logproof.specs.offsets.group_offsets import coordinator, members, properties, protocol
 from logproof.specs.offsets.group_offsets import state as offsets
-from logproof.specs.offsets.group_offsets.state import COMMIT, MAX_COMMITS, MEMBER, VERSION
+from logproof.specs.offsets.group_offsets.state import MAX_COMMITS, MEMBER, VERSION
 
 READING = bound(
     "reading", 1, low=0, high=1, doc="1: the owners of one partition read it and commit; 0 makes a search smaller"
 )
+
+OFFSETS = Include(
+    protocol.SPEC,
+    without=(
+        members.member_take,  # `take_position`, when the group gives the partition to the member
+        members.member_drop,  # `drop_position`, when the member no longer owns it
+        properties.partition_is_handed_over,
+        properties.record_is_processed_twice,
+    ),
+)
+"""The spec of offsets as a part of a group's spec. Its state is the field `offsets`."""
 
 
 class Handover(Record):
@@ -37,7 +47,7 @@ class Handover(Record):
 
 
 class State(offsets.State):
-    """The specs of groups have the same fields beside their own."""
+    """The states of both main specs of groups are derived from this one."""
 
     handover = Nested(Handover)
 
@@ -85,24 +95,23 @@ def has_commit_in_flight(s: State, member: int) -> bool:
     return any(commit.member == member and commit.stage == offsets.SENT for commit in s.offsets.commits)
 
 
-def send_commit(s: State, member: int, offset: int, metadata: int) -> bool:
-    """A member commits. It may not know yet that the partition has gone to another member."""
-    commit = s.offsets.sent
-    if not members.member_send_commit(s, member, offset, metadata):
-        return False
-    s.handover.is_late[commit] = not contains(s.handover.assignee, member)
-    return True
+def note_late_commit(s: State, member: int) -> None:
+    """It may not know yet that the partition has gone to another member."""
+    s.handover.is_late[s.offsets.sent - 1] = not contains(s.handover.assignee, member)
 
 
-@upholds_as(coordinator.log_store_commit)
-@action(commit=COMMIT)
-def log_store_commit(s: State, commit: int) -> bool:
-    """The high watermark of the coordinator's log passes a commit, for which the next owner may be waiting."""
-    if not coordinator.log_store_commit(s, commit):
-        return False
+def note_stored_commit(s: State, commit: int) -> None:
+    """The next owner may be waiting for it."""
     if s.handover.is_late[commit]:
         s.handover.version = s.offsets.end
-    return True
+
+
+def choose_delivery(s: State) -> None:
+    """Without readers, it makes no difference when they commit."""
+    s.offsets.commits_first = s.offsets.commits_first and READING == 1
+
+
+log_store_commit = together(coordinator.log_store_commit, note_stored_commit)
 
 
 def late_commits_are_refused(before: State, after: State) -> bool:
@@ -117,7 +126,6 @@ def is_being_written(before: State, after: State, commit: int) -> bool:
 
 
 VACUOUS_IF_ZERO: tuple[tuple[Callable[..., bool], int], ...] = (
-    *protocol.SPEC.vacuous_if_zero,
     (members.member_begin, READING),
     (members.member_begin_at_outdated_answer, READING),
     (members.member_receive, READING),

@@ -9,8 +9,8 @@ from typing import Any
 from logproof.specs.language import NONE, contains
 from logproof.specs.language.views import GroupView, MemberShare, Message, names_in
 from logproof.specs.offsets.group_offsets.view import with_offsets
-from logproof.specs.rebalancing.classic import state as classic
-from logproof.specs.rebalancing.consumer import state as consumer
+from logproof.specs.rebalancing.classic_group_offsets import state as classic
+from logproof.specs.rebalancing.consumer_group_offsets import state as consumer
 
 PARTITION_NAMES = tuple(f"partition {number}" for number in range(16))
 """No spec of a group has more partitions."""

@@ -187,7 +187,7 @@ def test_the_pth_file_leaves_the_module_of_a_user_alone_if_logproof_is_gone(tmp_
     [
         ("specs.log_order", "specs.log.log_order"),
         ("specs.kraft_replication.protocol", "specs.replication.small.messages"),
-        ("specs.groups.classic.protocol", "specs.rebalancing.classic.protocol"),
+        ("specs.groups.classic.protocol", "specs.rebalancing.classic_group_offsets.protocol"),
         ("specs.groups.deleted_topic_offsets", "specs.offsets.findings.deleted_topic_offsets"),
         ("specs.clients.producer", "specs.transactions.producer"),
         ("specs.guarantees", "specs.catalogue.guarantees"),

@@ -1,6 +1,6 @@
 """The proof of the main spec of classic groups.
 
-The invariant is that of `inductive_invariant` and `commit_invariant` in `specs.rebalancing.classic`, with the conjuncts
+The invariant is that of `inductive_invariant` and `commit_invariant` in `classic_group_offsets`, with the conjuncts
 of `specs.rebalancing.handover_invariant`.
 """
 
@@ -18,16 +18,16 @@ from logproof.specs.language.instance import at
 from logproof.specs.offsets.group_offsets.properties import commits_come_in_turn
 from logproof.specs.offsets.group_offsets.protocol import SPEC as OFFSETS
 from logproof.specs.rebalancing import committed_offsets, handover_invariant
-from logproof.specs.rebalancing.classic import (
+from logproof.specs.rebalancing.classic_group_offsets import (
     commit_invariant,
     consumers,
     inductive_invariant,
+    joint_steps,
     main_properties,
     properties,
-    with_offsets,
 )
-from logproof.specs.rebalancing.classic.with_offsets import State
-from logproof.specs.rebalancing.classic_group_offsets import SPEC
+from logproof.specs.rebalancing.classic_group_offsets.spec import SPEC
+from logproof.specs.rebalancing.classic_group_offsets.with_offsets import State
 
 
 def classic_theorem(variant: str) -> Theorem:
@@ -90,10 +90,10 @@ EVERY_SIZE = ProtocolProof(
             consumers.consumer_join, nothing_is_revoked, "eager_members_revoke_all", GROUP_ALONE
         ),
         "GRP-3.unique": DroppedEffect(
-            with_offsets.coordinator_replace_member, old_member_stays, "one_member_per_instance", GROUP_ALONE
+            joint_steps.coordinator_replace_member, old_member_stays, "one_member_per_instance", GROUP_ALONE
         ),
         "GRP-4": DroppedEffect(
-            with_offsets.coordinator_handle_sync, assignment_is_not_logged, "members_are_in_the_log", GROUP_ALONE
+            joint_steps.coordinator_handle_sync, assignment_is_not_logged, "members_are_in_the_log", GROUP_ALONE
         ),
     },
     deep_controls=(

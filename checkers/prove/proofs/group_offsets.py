@@ -75,7 +75,7 @@ PROOFS = (
             "for OFF-1.last, OFF-2.once and OFF-2.next, no replaced coordinator answers",
             "for OFF-2.all and OFF-2.once, only members change the offset and no position is reset",
             "for OFF-2.once, the commits of a member keep their order",
-            "for OFF-2.once, commits come in turn, as classic_group_offsets and partition_owners prove",
+            "for OFF-2.once, commits come in turn, as classic_group_offsets and consumer_group_offsets prove",
         ),
     ),
 )

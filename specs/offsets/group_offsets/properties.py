@@ -44,7 +44,7 @@ def commits_have_kept_their_order(s: State) -> bool:
     return not s.offsets.is_reordered
 
 
-@proved_by("classic_group_offsets", "partition_owners")
+@proved_by("classic_group_offsets", "consumer_group_offsets")
 def commits_come_in_turn(s: State) -> bool:
     """OFF-1.fenced, OFF-2: between a member's fetch of the offset and its commit, no other member's commit is stored.
 

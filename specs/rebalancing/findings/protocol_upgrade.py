@@ -15,7 +15,7 @@ the coordinator believes that nobody has the partition.
 
 Source: KIP-848, Online Migration; convertToConsumerGroup and convertToClassicGroup of Apache Kafka's
 GroupMetadataManager; ConsumerGroup.fromClassicGroup.
-Left out: lost and late messages, and fail-over (see `specs.rebalancing.classic` and `specs.rebalancing.consumer`);
+Left out: lost and late messages, and fail-over (see `classic_group` and `consumer_group`);
 eager classic members, who have no partitions while they join.
 """
 

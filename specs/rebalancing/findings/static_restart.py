@@ -13,7 +13,7 @@ member 1, so member 0 must give it up. It restarts before it has joined again. T
 
 Source: KIP-345, KIP-429; GroupMetadataManager.updateStaticMemberThenRebalanceOrCompleteJoin of Apache Kafka.
 Left out: members that leave or are expelled, restarts while the leader assigns partitions, and the ids of members (see
-`specs.rebalancing.classic`).
+`classic_group`).
 """
 
 from __future__ import annotations

@@ -15,7 +15,7 @@ it gets the assignment, because member 1 may be earlier.
 
 Source: KIP-429, Compatibility and Upgrade; ConsumerCoordinator (its constructor and onJoinPrepare) and
 ClassicGroup.selectProtocol of Apache Kafka; consumer_group.go of franz-go up to 1.21.5.
-Left out: expelled members, lost and late messages (see `specs.rebalancing.classic.protocol`); how balanced assignments
+Left out: expelled members, lost and late messages (see `classic_group`); how balanced assignments
 are.
 """
 

@@ -13,7 +13,7 @@ The other one takes this group for its own new one, which can't be full, and add
 
 Source: KIP-389, KIP-394; KAFKA-9844 and KAFKA-9885; GroupCoordinator.handleJoinGroup and acceptJoiningMember of Apache
 Kafka up to 3.x, and GroupMetadataManager.acceptJoiningMember, which has one thread for each partition of the log.
-Left out: static members, which count while they are away; assignments (see `specs.rebalancing.classic.protocol`).
+Left out: static members, which count while they are away; assignments (see `classic_group`).
 """
 
 from __future__ import annotations

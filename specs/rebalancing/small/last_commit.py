@@ -11,7 +11,7 @@ the member does not join. When the time for the rebalance is over, the coordinat
 
 Source: ConsumerCoordinator.onJoinPrepare of Apache Kafka; KAFKA-13310, which made the commit asynchronous, and
 KAFKA-14024.
-Left out: what happens to a member that was expelled (see `specs.rebalancing.classic.protocol`); commits in an old
+Left out: what happens to a member that was expelled (see `classic_group`); commits in an old
 generation (see `specs.offsets`).
 """
 

@@ -10,7 +10,7 @@ the second response arrives. The consumer takes -1 for its new epoch, and asks t
 refuses.
 
 Source: AbstractMembershipManager.onHeartbeatSuccess of Apache Kafka's clients; KAFKA-19335.
-Left out: partitions, other members, and fencing (see `specs.rebalancing.consumer.protocol`).
+Left out: partitions, other members, and fencing (see `consumer_group`).
 """
 
 from __future__ import annotations

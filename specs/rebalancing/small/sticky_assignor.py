@@ -11,7 +11,7 @@ generations lets both members keep what they name.
 
 Source: KIP-54, KIP-341; StickyAssignor and AbstractStickyAssignor of Apache Kafka, and StickyAssignor before KIP-341
 (prepopulateCurrentAssignments), which never compared the lists of the members.
-Left out: lost and late messages, and fail-over (see `specs.rebalancing.classic.protocol`); members that subscribe to
+Left out: lost and late messages, and fail-over (see `classic_group`); members that subscribe to
 different topics; partitions that return to the owner before the last one.
 """
 

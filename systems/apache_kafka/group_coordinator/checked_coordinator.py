@@ -3,7 +3,7 @@
 Commits of members of both protocols are checked, too (`committers`), and so is that no member is removed before its
 timeout (`sessions`). Offsets are read back (`stored_offsets`), and a fail-over must leave the group as it is.
 
-Source: `specs.rebalancing.consumer`.
+Source: `consumer_group`.
 Left out: how members with the classic protocol join, change to the new one, and back.
 """
 
@@ -23,7 +23,7 @@ from logproof.model.group.coordinator.consumer_group import ConsumerGroup
 from logproof.model.group.coordinator.encoding.messages import decode_record
 from logproof.model.group.coordinator.encoding.names import GroupNames
 from logproof.model.protocol import JOINS, NO_OFFSET, Error
-from logproof.specs.rebalancing.consumer import state
+from logproof.specs.rebalancing.consumer_group_offsets import state
 from logproof.systems.apache_kafka.classes.build import KafkaBuild
 from logproof.systems.apache_kafka.classes.exchanges import Exchange, Received
 from logproof.systems.apache_kafka.group_coordinator.committers import Committers

@@ -5,7 +5,7 @@ may choose any member for a partition, or none, and an epoch may begin at any ti
 hand a partition out or take it away later than the reference does, which is noted as a difference. `delayed_members`
 bounds such a delay.
 
-Source: `specs.rebalancing.consumer`.
+Source: `consumer_group`.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ from logproof.model.group.partitions import PartitionSet, partitions_of
 from logproof.model.protocol import JOINS, LEAVES_FOR_A_WHILE
 from logproof.specs.language import NONE
 from logproof.specs.language.instance import FIXED
-from logproof.specs.rebalancing.consumer import coordinator, protocol, state
+from logproof.specs.rebalancing.consumer_group_offsets import coordinator, protocol, state
 
 KAFKA_RULES: Final = "kafka_4_4"
 """The variant of the spec with the rules of the findings rewound-offsets and inherited-commit."""

@@ -23,7 +23,7 @@ from logproof.model.group.partitions import PartitionSet, partitions_of, set_of
 from logproof.model.group.settings import Settings
 from logproof.model.protocol import JOINS, Error
 from logproof.specs.language.instance import FIXED
-from logproof.specs.rebalancing.consumer import state
+from logproof.specs.rebalancing.consumer_group_offsets import state
 from logproof.systems.apache_kafka.classes.adapter import numbers_of_version
 from logproof.systems.apache_kafka.classes.assumptions import HEIRS_COMMIT_IN_TIME
 from logproof.systems.apache_kafka.classes.build import KafkaBuild

@@ -15,7 +15,7 @@ def test_a_fetch_returns_the_last_commit(claim):
 def test_an_outdated_member_cannot_commit(claim):
     claim.is_explored("classic_group_offsets", "outdated_commits_are_refused")
     claim.is_explored("consumer_group_offsets", "late_commits_are_refused")
-    claim.is_proved("partition_owners")
+    claim.is_proved("consumer_group_offsets")
     claim.is_kept_in("groups", "coordinator_accept_commit")
     claim.is_broken_by("unfenced_commit-coordinator_accept_commit")
 

@@ -7,7 +7,7 @@ from tests.guarantees.claims import clause
 def test_a_partition_has_one_owner_in_a_generation(claim):
     claim.is_explored("classic_group_offsets", "one_owner")
     claim.is_explored("consumer_group_offsets", "one_owner")
-    claim.is_proved("partition_owners")
+    claim.is_proved("consumer_group_offsets")
     claim.is_kept_in("groups", "coordinator_accept_heartbeat")
     claim.is_broken_by("old_assignment_applied")
 
@@ -16,7 +16,7 @@ def test_a_partition_has_one_owner_in_a_generation(claim):
 def test_a_fenced_member_does_not_change_the_group(claim):
     claim.is_explored("classic_group_offsets", "fenced_requests_change_nothing")
     claim.is_explored("consumer_group_offsets", "fenced_heartbeats_change_nothing")
-    claim.is_proved("partition_owners")
+    claim.is_proved("consumer_group_offsets")
     claim.is_kept_in("groups", "coordinator_handle_join")
     claim.is_broken_by("unknown_member_joins")
 
@@ -32,7 +32,7 @@ def test_eager_members_give_up_all_partitions_first(claim):
 def test_other_members_give_up_only_what_moves(claim):
     claim.is_explored("classic_group_offsets", "members_revoke_what_moves")
     claim.is_explored("consumer_group_offsets", "only_what_moves_is_revoked")
-    claim.is_proved("partition_owners")
+    claim.is_proved("consumer_group_offsets")
     claim.is_kept_in("groups", "consumer_revoke")
     claim.is_broken_by("named_partitions_taken_for_all")
 
@@ -41,7 +41,7 @@ def test_other_members_give_up_only_what_moves(claim):
 def test_a_static_member_gets_its_partitions_back(claim):
     claim.is_explored("classic_group_offsets", "static_member_keeps_its_partitions")
     claim.is_explored("consumer_group_offsets", "static_member_keeps_its_partitions")
-    claim.is_proved("partition_owners")
+    claim.is_proved("consumer_group_offsets")
     claim.is_kept_in("groups", "coordinator_replace_member")
     claim.is_broken_by("returning_member_needs_room")
 

@@ -13,7 +13,7 @@ from logproof.checkers.results.verdict import Holds, Violated
 from logproof.checkers.verify.model_checking import ExpectedViolation, expected_violations, search_violation
 from logproof.specs.language import SpecError
 from logproof.specs.language.instance import at
-from logproof.specs.rebalancing.consumer.protocol import SPEC
+from logproof.specs.rebalancing.consumer_group_offsets.protocol import SPEC
 
 Columns = dict[tuple[str | int, ...], np.ndarray[Any, np.dtype[np.int64]]]
 MEMBERS = 2

@@ -38,7 +38,7 @@ from logproof.model.group.partitions import partitions_of
 from logproof.model.log.records.encoded_batch import EncodedBatch
 from logproof.model.metadata import Metadata
 from logproof.model.protocol import JOINS, LEAVES_FOR_A_WHILE, NO_OFFSET, Error, GroupRequest, Response
-from logproof.specs.rebalancing.classic.with_offsets import accepts_classic_commit
+from logproof.specs.rebalancing.classic_group_offsets.with_offsets import accepts_classic_commit
 
 Values = Mapping[Key, Any]
 """The last value of each key of a group."""

@@ -8,8 +8,8 @@ from typing import Final
 
 from logproof.checkers.oracle.oracle import Oracle
 from logproof.checkers.reference.rebalancing.mapping.consumer_oracle import MEMBERS, PARTITIONS, bounds_of_offsets
-from logproof.specs.rebalancing import classic_group_offsets
-from logproof.specs.rebalancing.classic import with_offsets
+from logproof.specs.rebalancing.classic_group_offsets import spec as classic_group_offsets
+from logproof.specs.rebalancing.classic_group_offsets import with_offsets
 
 GENERATIONS: Final = 2000
 INSTANCES: Final = 5

@@ -1,4 +1,4 @@
-"""What a group of the classic protocol does, as a journal of steps and writes in the state of `rebalancing.classic`.
+"""What a group of the classic protocol does, as a journal of steps and writes in the state of `classic_group`.
 
 The spec takes the leader's assignments as soon as they are on their way to the log, and the group waits until they are
 committed. Nobody can tell the difference: until then, the group responds to nobody.
@@ -21,7 +21,7 @@ from logproof.model.group.coordinator.generations import Generations, Member, Me
 from logproof.model.group.partitions import PartitionSet, partitions_of, set_of
 from logproof.model.protocol import NO_MEMBER, Error, JoinGroupResponse, RequestId
 from logproof.specs.language import NONE
-from logproof.specs.rebalancing.classic import state
+from logproof.specs.rebalancing.classic_group_offsets import state
 
 STATES: Final[Mapping[State, int]] = {
     State.EMPTY: state.EMPTY,

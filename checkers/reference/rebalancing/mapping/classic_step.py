@@ -1,4 +1,4 @@
-"""Lets `specs.rebalancing.classic` check a step of a coordinator whose consumers are not known.
+"""Lets `classic_group_offsets` check a step of a coordinator whose consumers are not known.
 
 The spec gets consumers that have sent just the request. What members claim and are assigned is opaque: each value gets
 a number, which the spec takes for a set of partitions.
@@ -15,7 +15,7 @@ from logproof.checkers.oracle.single_step import NO_LIMIT, Ids, Refused, SmallSp
 from logproof.checkers.reference.rebalancing.mapping.classic_states import STATES
 from logproof.model.group.coordinator.generations import Generations
 from logproof.model.group.settings import Protocol
-from logproof.specs.rebalancing.classic import coordinator, protocol, state
+from logproof.specs.rebalancing.classic_group_offsets import coordinator, protocol, state
 
 SPEC: Final = SmallSpec(
     protocol.SPEC,

@@ -1,4 +1,4 @@
-"""What a group of KIP-848 does, as a journal of steps and writes in the state of `specs.rebalancing.consumer`.
+"""What a group of KIP-848 does, as a journal of steps and writes in the state of `consumer_group_offsets`.
 
 This module only translates. Whatever needs a decision belongs in the spec.
 """
@@ -29,7 +29,7 @@ from logproof.model.protocol import (
     Response,
 )
 from logproof.specs.language import NONE
-from logproof.specs.rebalancing.consumer import state
+from logproof.specs.rebalancing.consumer_group_offsets import state
 
 NOBODY: Final = Member(None)
 RESPONSES: Final = {

@@ -1,4 +1,4 @@
-"""Lets `specs.rebalancing.consumer` check a step of a coordinator whose consumers are not known.
+"""Lets `consumer_group_offsets` check a step of a coordinator whose consumers are not known.
 
 The spec gets a consumer that has sent just the request. It has no subscriptions, so the assignor is free to leave out
 partitions.
@@ -17,7 +17,7 @@ from logproof.model.group.coordinator.consumer_group import FIRST_EPOCH, Consume
 from logproof.model.group.partitions import PartitionSet, partitions_of
 from logproof.model.protocol import JOINS, LEAVES_FOR_A_WHILE
 from logproof.specs.language import NONE
-from logproof.specs.rebalancing.consumer import coordinator, joining, protocol, state
+from logproof.specs.rebalancing.consumer_group_offsets import coordinator, joining, protocol, state
 
 SPEC: Final = SmallSpec(
     protocol.SPEC,

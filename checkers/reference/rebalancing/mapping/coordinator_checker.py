@@ -30,7 +30,7 @@ from logproof.model.protocol import (
     RequestId,
     SyncGroupRequest,
 )
-from logproof.specs.rebalancing.consumer.state import FENCED
+from logproof.specs.rebalancing.consumer_group_offsets.state import FENCED
 
 Group = Generations | ConsumerGroup
 Snapshot = classic_step.Snapshot | consumer_step.Snapshot

@@ -1,4 +1,4 @@
-"""Bounds in time the delays that `coordinator_accept_heartbeat` of `specs.rebalancing.consumer` allows."""
+"""Bounds in time the delays that `coordinator_accept_heartbeat` of `consumer_group_offsets` allows."""
 
 from __future__ import annotations
 

@@ -3,7 +3,7 @@
 One request may be several steps of the spec: a member joins or is replaced, others are expelled, and the next
 generation begins. A rebalance that the spec would not begin is a difference, unless a static member has restarted.
 
-Source: `specs.rebalancing.classic`.
+Source: `classic_group`.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from logproof.checkers.oracle.single_step import NO_LIMIT, Refused, SmallSpec
 from logproof.checkers.reference.rebalancing.mapping import classic_step
 from logproof.checkers.reference.rebalancing.mapping.classic_step import Snapshot, Step, Translation
 from logproof.checkers.results.excuses import excuses
-from logproof.specs.rebalancing.classic import coordinator, joining, protocol, state
+from logproof.specs.rebalancing.classic_group_offsets import coordinator, joining, protocol, state
 from logproof.systems.apache_kafka.classes.assumptions import STATIC_MEMBERS_SYNC_FIRST
 from logproof.systems.apache_kafka.classes.reference_differences import note_difference
 from logproof.systems.apache_kafka.group_coordinator.classic.group import (

@@ -25,7 +25,13 @@ PROOFS = {name: proof.run for name, proof in proofs().items() if isinstance(proo
 
 def test_each_protocol_is_proved_for_every_size_by_default():
     names = {name for name, proof in proofs().items() if not proof.deep_only and not proof.limits_of(deep=False)}
-    protocols = {"replication_messages", "committed_offsets", "cooperative_rebalance", "partition_owners", "log_order"}
+    protocols = {
+        "replication_messages",
+        "committed_offsets",
+        "cooperative_rebalance",
+        "consumer_group_offsets",
+        "log_order",
+    }
     assert protocols | {"idempotent_producer", "transactions", "controller_quorum"} <= names & PROOFS.keys()
 
 

@@ -52,12 +52,12 @@ TOO_STRICT = {
         "if request.stage != 0 and",
     ),
     "classic_group_offsets": (
-        "rebalancing/classic/with_offsets.py",
+        "rebalancing/classic_group_offsets/with_offsets.py",
         "generation == current_generation and",
         "generation > current_generation and",
     ),
     "consumer_group_offsets": (
-        "rebalancing/consumer/coordinator.py",
+        "rebalancing/consumer_group_offsets/coordinator.py",
         "if epoch > member_epoch:",
         "if epoch >= member_epoch:",
     ),

@@ -12,7 +12,7 @@ from logproof.model.group.coordinator.consumer_group import ConsumerGroup
 from logproof.model.group.coordinator.outbox import Outbox
 from logproof.model.group.settings import Protocol, Settings
 from logproof.model.protocol import JOINS, LEAVES, ConsumerGroupHeartbeatRequest, RequestId
-from logproof.specs.rebalancing.consumer.state import ASSIGNED
+from logproof.specs.rebalancing.consumer_group_offsets.state import ASSIGNED
 
 GROUP_EPOCH = 3
 OTHER = Member(1, None, 2, 1, assigned=0b1000, pending_revocation=0, target=0, since=((3, 1),))

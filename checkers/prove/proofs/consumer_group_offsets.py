@@ -1,0 +1,183 @@
+"""The proof of `consumer_group_offsets`: a partition has one owner in KIP-848, and fenced members change nothing.
+
+The invariant is that of `inductive_invariant` and `commit_invariant` in `consumer_group_offsets`, with the
+conjuncts of `specs.rebalancing.handover_invariant`. Each ablation in `BREAKS` must break the proof. It says where, so
+that a negative control checks only one obligation.
+"""
+
+from __future__ import annotations
+
+from functools import partial
+
+from logproof.checkers.host.clock import now
+from logproof.checkers.prove.every_size.clause_controls import Control
+from logproof.checkers.prove.every_size.dropped_effects import DroppedEffect
+from logproof.checkers.prove.every_size.included import Break, ProtocolProof
+from logproof.checkers.prove.every_size.obligations import Theorem
+from logproof.checkers.prove.induction.induction import Invariant
+from logproof.checkers.prove.induction.parallel import Task, prove_sections
+from logproof.checkers.prove.proof import Proof, ProofResult
+from logproof.specs.language.calls import Function
+from logproof.specs.language.instance import FIXED, at, variants
+from logproof.specs.offsets.group_offsets.properties import commits_come_in_turn
+from logproof.specs.offsets.group_offsets.protocol import SPEC as OFFSETS
+from logproof.specs.rebalancing import committed_offsets, handover_invariant
+from logproof.specs.rebalancing.consumer_group_offsets import (
+    ablations,
+    commit_invariant,
+    consumers,
+    coordinator,
+    group_log,
+    main_properties,
+    properties,
+    protocol,
+    static_members,
+)
+from logproof.specs.rebalancing.consumer_group_offsets import spec as consumer_group_offsets
+from logproof.specs.rebalancing.consumer_group_offsets.inductive_invariant import CONJUNCTS, SAFETY, UNBOUNDED
+from logproof.specs.rebalancing.consumer_group_offsets.state import State
+
+MEMBERS = 3
+PARTITIONS = 3
+BREAKS = {
+    "untaken_partitions_not_named": ("consumer_send_heartbeat", "heartbeats_name_what_consumers_have"),
+    "old_assignment_applied": ("consumer_handle_response", "joining_consumers_have_nothing"),
+    "partition_epoch_lost": ("coordinator_handle_heartbeat", "one_assignee"),
+    "fenced_heartbeat_counts": ("coordinator_handle_heartbeat", "fenced_heartbeats_change_nothing"),
+    "owned_partition_released": ("coordinator_accept_heartbeat", "consumers_have_what_is_assigned"),
+}
+"""The section and the obligation that each ablation breaks, with two members and one partition."""
+
+
+def ownership_invariant(variant: str, members: int, partitions: int) -> Invariant:
+    """One owner per partition, for any number of epochs."""
+    instance = at(protocol.SPEC, variant, members=members, partitions=partitions, commits=0)
+    return Invariant(instance, CONJUNCTS, SAFETY, (properties.fenced_heartbeats_change_nothing,), UNBOUNDED)
+
+
+def prove_owners(*, deep: bool) -> ProofResult:
+    """All sections, and all ablations in `BREAKS` if `deep`, otherwise two of them."""
+    started = now()
+    build = partial(ownership_invariant, FIXED, MEMBERS, PARTITIONS)
+    tasks = [Task(build, section) for section in build().sections]
+    ablations = [*BREAKS] if deep else ["untaken_partitions_not_named", "old_assignment_applied"]
+    controls = {}
+    for ablation in ablations:
+        section, goal = BREAKS[ablation]
+        controls[ablation] = Task(partial(ownership_invariant, ablation, members=2, partitions=1), section, (goal,))
+    return prove_sections(tasks, controls, started)
+
+
+def ownership_theorem(variant: str) -> Theorem:
+    conjuncts: tuple[Function, ...] = (
+        *CONJUNCTS,
+        group_log.group_is_in_the_log,
+        *commit_invariant.CONJUNCTS,
+        main_properties.one_member_per_instance,
+        *handover_invariant.CONJUNCTS,
+        commits_come_in_turn,
+        *OFFSETS.auxiliary_invariants,
+        *OFFSETS.invariants,
+    )
+    consequences = (*SAFETY, properties.owner_may_commit)
+    step_properties: tuple[Function, ...] = (
+        properties.fenced_heartbeats_change_nothing,
+        properties.only_what_moves_is_revoked,
+        properties.consumers_keep_what_is_theirs,
+        properties.static_member_keeps_its_partitions,
+        main_properties.outdated_commits_are_refused,
+        committed_offsets.late_commits_are_refused,
+        *OFFSETS.step_properties,
+    )
+    bounds = {"instances": 1, "max_disturbances": 1, "max_commits": 2, "max_writes": 2, "max_faults": 1}
+    instance = at(consumer_group_offsets.SPEC, variant, renumbered=0, **bounds)
+    return Theorem(instance, conjuncts, consequences, step_properties, fixed=("renumbered",))
+
+
+def control_of(ablation: str, violates: str) -> Control:
+    """A bug of `consumer_group`, at the bounds at which it violates a property there."""
+    expects = variants(protocol.SPEC)[ablation].expects
+    bounds = next(expect.bounds for expect in expects if expect.breaks == violates)
+    return Control(ablation, violates, {**bounds, "reading": 0})
+
+
+def revocation_is_not_noted(before: State, s: State, member: int) -> None:
+    s.members[member].pending_revocation = before.members[member].pending_revocation
+
+
+def assignment_epoch_is_not_noted(before: State, s: State, member: int) -> None:
+    s.members[member].assignment_epochs = before.members[member].assignment_epochs
+
+
+def earlier_partitions_are_dropped(_before: State, s: State, member: int, partitions: int) -> None:
+    s.consumers[member].owned = partitions
+
+
+def partitions_are_not_inherited(before: State, s: State, member: int, _old: int) -> None:
+    s.members[member].assigned = before.members[member].assigned
+
+
+def members_are_not_loaded(_before: State, s: State) -> None:
+    s.joined = 0
+
+
+WITH_COMMITS = {"max_disturbances": 1, "max_epoch": 5}
+GROUP_ALONE = ablations.BOUNDS | {"reading": 0}
+TWO_PARTITIONS = GROUP_ALONE | {"partitions": 2, "commits": 0, "instances": 0, "late_names": 1}
+REPLACE = static_members.coordinator_replace_member
+HEARTBEAT = coordinator.coordinator_handle_heartbeat
+EVERY_SIZE = ProtocolProof(
+    "consumer_group_offsets",
+    ownership_theorem,
+    {variant: Break(*place) for variant, place in BREAKS.items()},
+    sizes=({"partitions": 2}, {"members": MEMBERS, "partitions": 2}),
+    clauses={
+        "GRP-1.owner": control_of("untaken_partitions_not_named", "one_owner"),
+        "GRP-1.fenced": control_of("fenced_heartbeat_counts", "fenced_heartbeats_change_nothing"),
+        "GRP-2.moved": control_of("named_partitions_taken_for_all", "consumers_keep_what_is_theirs"),
+        "GRP-3.back": control_of("returning_member_is_new", "static_member_keeps_its_partitions"),
+        "GRP-4": Control("revocation_not_logged", "group_is_in_the_log"),
+        "OFF-1.fenced": Control("assignment_epoch_ignored", "late_commits_are_refused", WITH_COMMITS),
+    },
+    effects={
+        "GRP-1.owner": DroppedEffect(HEARTBEAT, revocation_is_not_noted, "one_owner", GROUP_ALONE),
+        "GRP-2.moved": DroppedEffect(
+            consumers.consumer_take, earlier_partitions_are_dropped, "consumers_keep_what_is_theirs", TWO_PARTITIONS
+        ),
+        "GRP-3.back": DroppedEffect(
+            REPLACE, partitions_are_not_inherited, "static_member_keeps_its_partitions", GROUP_ALONE
+        ),
+        "GRP-4": DroppedEffect(
+            group_log.coordinator_fail_over, members_are_not_loaded, "group_is_in_the_log", GROUP_ALONE
+        ),
+        "OFF-1.fenced": DroppedEffect(
+            HEARTBEAT, assignment_epoch_is_not_noted, "late_commits_are_refused", WITH_COMMITS
+        ),
+    },
+    deep_controls=(
+        Control(
+            "inherited_partitions_lack_epoch",
+            "late_commits_are_refused",
+            WITH_COMMITS | {"max_disturbances": 2, "instances": 1},
+        ),
+    ),
+)
+GUARANTEES = ("GRP-1",)
+PROOFS = (
+    EVERY_SIZE.as_proof(
+        "In a consumer group of KIP-848, a partition has one owner and one member that may commit it, and fenced "
+        "members change nothing. A new coordinator has the same group. The coordinator accepts the commits of an "
+        "owner, and writes none after the partition has gone to another member, so the commits of different owners "
+        "come in turn. Members give up only what moves, and a static member that is back in time has its partitions "
+        "again. No step of the group breaks the theorem of `group_offsets`.",
+        supports=("OFF-2",),
+    ),
+    Proof(
+        "partition_owners_small",
+        GUARANTEES,
+        "The statement of `consumer_group_offsets` without commit requests, by the back end for given sizes.",
+        {"members": MEMBERS, "partitions": PARTITIONS, "epochs": "any"},
+        prove_owners,
+        deep_only=True,
+    ),
+)

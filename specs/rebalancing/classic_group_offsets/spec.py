@@ -1,0 +1,63 @@
+"""The spec `classic_group_offsets`: `classic_group` and `group_offsets`, composed."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from logproof.specs.language import Expect, Include, compose
+from logproof.specs.offsets.group_offsets.properties import commits_come_in_turn
+from logproof.specs.rebalancing import committed_offsets
+from logproof.specs.rebalancing.classic_group_offsets import (
+    changes,
+    consumers,
+    coordinator,
+    joining,
+    joint_steps,
+    main_properties,
+    protocol,
+    state,
+    with_offsets,
+)
+from logproof.specs.rebalancing.committed_offsets import OFFSETS, READING
+from logproof.specs.rebalancing.nodes import classic_nodes
+from logproof.specs.rebalancing.views import also_offsets, classic_view
+
+GROUP = Include(protocol.SPEC, without=(*protocol.SPEC.reachable, *protocol.SPEC.liveness))
+COMPOSED = compose(
+    GROUP,
+    OFFSETS,
+    name="classic_group_offsets",
+    doc="The main spec of classic groups: generations, rebalances, fail-over, and the commits of their members.",
+    state=with_offsets.State,
+    initial=with_offsets.initial,
+    actions=(*joint_steps.ACTIONS, coordinator.leader_omit, with_offsets.coordinator_accept_commit),
+    invariants=(main_properties.eager_members_revoke_all, commits_come_in_turn),
+    step_properties=(
+        main_properties.members_revoke_what_moves,
+        main_properties.fenced_requests_change_nothing,
+        main_properties.outdated_commits_are_refused,
+        committed_offsets.late_commits_are_refused,
+    ),
+    vacuous_if_zero=(
+        (consumers.consumer_repeat_join, state.MAX_DISTURBANCES),
+        (joint_steps.consumer_lose_membership, state.MAX_DISTURBANCES),
+        (joint_steps.consumer_leave, state.MAX_DISTURBANCES),
+        (consumers.consumer_stall, state.MAX_DISTURBANCES),
+        (joining.coordinator_handle_late_join, state.MAX_DISTURBANCES),
+        (coordinator.coordinator_expel, state.MAX_DISTURBANCES),
+        (coordinator.coordinator_fail_over, state.MAX_DISTURBANCES),
+        (consumers.consumer_repeat_join, state.MEMBERS - 1),
+        (joining.coordinator_handle_late_join, state.MEMBERS - 1),
+        (joint_steps.member_send_commit, READING),
+        (joint_steps.coordinator_write_commit, READING),
+        *committed_offsets.VACUOUS_IF_ZERO,
+    ),
+    expects={
+        "partitions_kept_while_joining": (Expect("eager_members_revoke_all", 13, {"reading": 0}),),
+        "unknown_member_joins": (Expect("fenced_requests_change_nothing", 7, {"reading": 0, "max_disturbances": 1}),),
+    },
+    defaults={"partitions": 1, "instances": 0, "max_disturbances": 0, "max_writes": 1, "max_faults": 0},
+    view=also_offsets(classic_view),
+    changes=changes.CHANGES,
+)
+SPEC = replace(COMPOSED, nodes=classic_nodes(COMPOSED.actions))

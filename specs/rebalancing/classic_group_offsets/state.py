@@ -1,0 +1,154 @@
+"""The state of `classic_group`: the group in the coordinator's memory and in its log, and the consumers.
+
+Source: ClassicGroup, ClassicGroupMember and GroupMetadataValue of Apache Kafka's group coordinator; AbstractCoordinator
+and ConsumerCoordinator of its clients.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from logproof.specs.catalogue.action_clauses import upholds
+from logproof.specs.language import Array, Bool, Id, Int, Maybe, Nested, Record, SetOf, action, bound, contains
+
+MEMBERS = bound("members", 2, low=1, high=60, doc="member ids")
+PARTITIONS = bound("partitions", 2, low=1, high=60, doc="partitions that all of them subscribe to")
+MAX_GENERATION = bound("max_generation", 8, low=1, high=100_000, doc="the last generation of the group")
+MAX_DISTURBANCES = bound(
+    "max_disturbances", 1, low=0, high=1_000_000, doc="needless rejoins, expulsions of live members, and fail-overs"
+)
+INSTANCES = bound("instances", 1, low=0, high=60, doc="instance ids of static members (KIP-345)")
+NEW_LEADERS = bound("new_leaders", 1, low=0, high=1, doc="1: a group may get a new leader though its leader has joined")
+
+MEMBER = Id("member", MEMBERS)
+PARTITION = Id("partition", PARTITIONS)
+OWNED = SetOf(PARTITION)
+GENERATION = Int(0, MAX_GENERATION)
+"""0 is the generation of a consumer that is in none."""
+INSTANCE = Int(0, INSTANCES)
+"""The instance id of a static member. 0 is that of dynamic members, who have none."""
+
+# The states of a group.
+EMPTY: Final = 0
+PREPARING_REBALANCE: Final = 1
+"""The coordinator waits for all members to join again."""
+COMPLETING_REBALANCE: Final = 2
+"""The coordinator waits for the leader to assign the partitions."""
+STABLE: Final = 3
+
+# The states of a consumer.
+ABSENT: Final = 0
+"""No consumer has the member id."""
+UNJOINED: Final = 1
+"""The consumer has heard that it is no longer a member, or not in this generation."""
+JOINING: Final = 2
+"""The consumer has sent a JoinGroup, and repeats it until it gets a response."""
+SYNCING: Final = 3
+"""The consumer has sent a SyncGroup."""
+MEMBER_OF_GROUP: Final = 4
+"""The consumer has its assignment."""
+STALLED: Final = 5
+"""The consumer's application does nothing any more, but its heartbeats go on."""
+
+# The kinds of response.
+NOTHING: Final = 0
+JOINED: Final = 1
+ASSIGNED: Final = 2
+FENCED: Final = 3
+"""Another consumer has taken the instance id."""
+
+
+class GroupMetadata(Record):
+    """What the coordinator writes to its log about a group, and has in its memory.
+
+    `claims` has the partitions that each member owned when it joined, and `claim_generations` in which generation.
+    """
+
+    generation = GENERATION
+    leader = Maybe(MEMBER)
+    members = SetOf(MEMBER)
+    claims = Array(OWNED, MEMBER)
+    claim_generations = Array(GENERATION, MEMBER)
+    assignment = Array(OWNED, MEMBER)
+    instance_ids = Array(INSTANCE, MEMBER)
+
+
+class Consumer(Record):
+    """A consumer, as it sees itself. It consumes the partitions that it owns."""
+
+    state = Int(ABSENT, STALLED, names=("ABSENT", "UNJOINED", "JOINING", "SYNCING", "MEMBER", "STALLED"))
+    generation = GENERATION
+    owned = OWNED
+    rejoin_needed = Bool()
+    """The consumer has given up partitions, which others get when all have joined again."""
+    instance_id = INSTANCE
+
+
+class LateJoin(Record):
+    """A JoinGroup that its consumer has sent again, while the first one was still on its way."""
+
+    is_sent = Bool()
+    generation = GENERATION
+    claims = OWNED
+
+
+class Response(Record):
+    """The response to a JoinGroup, or to a SyncGroup, which has an assignment."""
+
+    kind = Int(NOTHING, FENCED, names=("NOTHING", "JOINED", "ASSIGNED", "FENCED"))
+    generation = GENERATION
+    assignment = OWNED
+
+
+class State(Record):
+    """A group, its log, and the consumers. Only the coordinator's memory has what comes before `log`."""
+
+    is_cooperative = Bool()
+    """Members keep their partitions while they join again (KIP-429)."""
+    state = Int(EMPTY, STABLE, names=("EMPTY", "PREPARING_REBALANCE", "COMPLETING_REBALANCE", "STABLE"))
+    awaiting_join = SetOf(MEMBER)
+    """The members whose JoinGroup the coordinator completes when all have joined."""
+    late_joins = SetOf(MEMBER)
+    """The members of `awaiting_join` that do not wait for the response, since they have sent another JoinGroup."""
+    awaiting_sync = SetOf(MEMBER)
+    """The members whose SyncGroup the coordinator completes when it has the leader's."""
+    listed_members = SetOf(MEMBER)
+    """The members that the leader was told, until it has assigned the partitions to them."""
+    unassigned = SetOf(PARTITION)
+    """The partitions of the leader's SyncGroup that the coordinator has not read yet."""
+    last_generation = GENERATION
+    """The last generation that has begun. Its number goes to the log at once, so that no other one gets it."""
+    group = Nested(GroupMetadata)
+    log = Nested(GroupMetadata)
+    consumers = Array(Consumer, MEMBER)
+    responses = Array(Response, MEMBER)
+    late_requests = Array(LateJoin, MEMBER)
+    disturbances = Int(0, MAX_DISTURBANCES)
+    """How often something has happened that makes the group rebalance again. After the last time, it must settle."""
+
+
+@upholds("GRP-1")
+@action(is_cooperative=Bool())
+def initial(s: State, is_cooperative: bool) -> None:
+    """There is no group, and no consumer."""
+    s.is_cooperative = is_cooperative
+
+
+def drop_response(s: State, member: int) -> None:
+    """Clear the response to a consumer, which has read it or no longer waits for it."""
+    s.responses[member].kind = NOTHING
+    s.responses[member].generation = 0
+    s.responses[member].assignment = 0
+
+
+def is_in_generation(s: State, member: int) -> bool:
+    """Whether the coordinator knows a consumer as a member of the current generation."""
+    return contains(s.group.members, member) and s.consumers[member].generation == s.group.generation
+
+
+def has_other_member_id(s: State, member: int) -> bool:
+    """Whether the coordinator knows the consumer's instance id under another member id."""
+    instance_id = s.consumers[member].instance_id
+    return instance_id != 0 and any(
+        contains(s.group.members, m) and s.group.instance_ids[m] == instance_id for m in range(MEMBERS) if m != member
+    )

@@ -1,1 +1,0 @@
-"""Consumer groups of the KIP-848 protocol."""

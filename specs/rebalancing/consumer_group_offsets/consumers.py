@@ -1,0 +1,137 @@
+"""The consumers of `consumer_group`: they send heartbeats, and give up and take partitions in their own time.
+
+Source: AbstractHeartbeatRequestManager and AbstractMembershipManager of Apache Kafka's clients; KIP-848.
+Left out: how long callbacks take. A consumer may wait for any time before it gives up a partition, and before it takes
+one.
+"""
+
+from __future__ import annotations
+
+from logproof.specs.catalogue.action_clauses import upholds
+from logproof.specs.language import NONE, action, contains, is_subset
+from logproof.specs.rebalancing.consumer_group_offsets import ablations, epochs, state
+from logproof.specs.rebalancing.consumer_group_offsets.state import (
+    COMMITS,
+    INSTANCE,
+    LATE_NAMES,
+    MAX_DISTURBANCES,
+    MEMBER,
+    OWNED,
+    PARTITION,
+    State,
+)
+
+
+@upholds("GRP-1")
+@action(member=MEMBER, instance_id=INSTANCE)
+def consumer_start(s: State, member: int, instance_id: int) -> bool:
+    """A consumer starts. It chooses a member id that is not in use, and may be configured with an instance id."""
+    if s.consumers[member].is_running or contains(s.joined, member):
+        return False
+    s.consumers[member].is_running = True
+    s.consumers[member].instance_id = instance_id
+    return True
+
+
+@upholds("GRP-1.owner")
+@action(member=MEMBER)
+def consumer_send_heartbeat(s: State, member: int) -> bool:
+    """A consumer sends a heartbeat, maybe because an earlier one got no response in time. It no longer waits for that.
+
+    The heartbeat names the partitions that it has, and those that it was told to take. Otherwise the coordinator could
+    believe that it has given them up, and it would take them afterwards.
+    """
+    c = s.consumers[member]
+    request = s.heartbeats[member]
+    owned = c.owned if ablations.UNTAKEN_PARTITIONS_NOT_NAMED else c.owned | c.assigned
+    if not c.is_running:
+        return False
+    request.is_sent = True
+    request.epoch = c.epoch
+    request.owned = owned
+    state.drop_response(s, member)
+    epochs.renumber(s, member)
+    return True
+
+
+@upholds("GRP-1.owner")
+@action(member=MEMBER)
+def consumer_handle_response(s: State, member: int) -> bool:
+    """A consumer hears of its epoch and its partitions. If it has none, it abandons all of them, and joins again."""
+    c = s.consumers[member]
+    response = s.responses[member]
+    if response.kind == state.NOTHING:
+        return False
+    c.epoch = response.epoch
+    if response.kind != state.ASSIGNED:
+        c.owned = 0
+    if response.kind == state.ASSIGNED or not ablations.OLD_ASSIGNMENT_APPLIED:
+        c.assigned = response.assigned
+    c.unnamed = c.unnamed & response.assigned
+    state.drop_response(s, member)
+    epochs.renumber(s, member)
+    return True
+
+
+@upholds("GRP-2.moved")
+@action(member=MEMBER)
+def consumer_revoke(s: State, member: int) -> bool:
+    """A consumer gives up the partitions that it was told to, after it has committed their offsets."""
+    c = s.consumers[member]
+    if is_subset(c.owned, c.assigned):
+        return False
+    c.owned = c.owned & c.assigned
+    return True
+
+
+@upholds("GRP-1.owner")
+@action(member=MEMBER, partitions=OWNED)
+def consumer_take(s: State, member: int, partitions: int) -> bool:
+    """A consumer starts to consume partitions that it was assigned, once it has given up all others.
+
+    An assignment has the ids of topics. The consumer takes the partitions of those whose names it knows.
+    """
+    c = s.consumers[member]
+    missing = c.assigned & ~c.owned
+    if partitions == 0 or not is_subset(partitions, missing) or not is_subset(c.owned, c.assigned):
+        return False
+    if not LATE_NAMES and partitions != missing:
+        return False
+    if c.unnamed != 0 and ablations.NAMED_PARTITIONS_TAKEN_FOR_ALL:
+        c.assigned = missing
+        c.owned = 0
+    c.owned = c.owned | partitions
+    c.unnamed = missing & ~partitions
+    return True
+
+
+@upholds("OFF-1")
+@action(member=MEMBER, partition=PARTITION)
+def consumer_commit(s: State, member: int, partition: int) -> bool:
+    """A consumer commits an offset of a partition that it owns."""
+    if not COMMITS or s.commits[member].partition != NONE or not contains(s.consumers[member].owned, partition):
+        return False
+    s.commits[member].partition = partition
+    s.commits[member].epoch = s.consumers[member].epoch
+    return True
+
+
+@upholds("GRP-1")
+@action(member=MEMBER)
+def consumer_leave(s: State, member: int) -> bool:
+    """A consumer leaves or crashes. The coordinator hears of it, or its session times out."""
+    c = s.consumers[member]
+    if not c.is_running or s.disturbances >= MAX_DISTURBANCES:
+        return False
+    s.disturbances = s.disturbances + 1
+    c.is_running = False
+    c.epoch = 0
+    c.assigned = 0
+    c.owned = 0
+    c.unnamed = 0
+    c.instance_id = 0
+    s.heartbeats[member].is_sent = False
+    s.heartbeats[member].epoch = 0
+    s.heartbeats[member].owned = 0
+    state.drop_response(s, member)
+    return True

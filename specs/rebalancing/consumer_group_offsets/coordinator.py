@@ -1,0 +1,394 @@
+"""The coordinator of `consumer_group`: it assigns partitions, and moves members towards their assignments.
+
+KIP-848 does not say at which heartbeat a member gets or loses a partition. So `coordinator_accept_heartbeat` allows any
+safe step towards the target, and also none. `coordinator_handle_heartbeat` takes the longest of these steps, as Apache
+Kafka does, or refuses the heartbeat. A group settles if its coordinator takes the longest step again and again.
+
+Source: GroupMetadataManager.consumerGroupHeartbeat, CurrentAssignmentBuilder, TargetAssignmentBuilder and ConsumerGroup
+of Apache Kafka; KIP-848, KIP-1251.
+Left out: subscriptions and the interval between assignments.
+"""
+
+from __future__ import annotations
+
+from logproof.specs.catalogue.action_clauses import upholds
+from logproof.specs.language import NONE, Bool, action, contains, insert, is_subset, remove
+from logproof.specs.rebalancing.consumer_group_offsets import ablations, epochs, joining, state
+from logproof.specs.rebalancing.consumer_group_offsets.state import (
+    BALANCED,
+    COMMITS,
+    DELAYS,
+    MAX_DISTURBANCES,
+    MEMBER,
+    MEMBERS,
+    OWNED,
+    PARTITION,
+    PARTITIONS,
+    State,
+)
+
+
+def begin_epoch(s: State) -> None:
+    """The members or their subscriptions have changed, so the assignor has to assign all partitions anew."""
+    epochs.begin(s)
+    s.unassigned = state.all_partitions()
+
+
+@upholds("GRP-1", "GRP-3.unique")
+@action(member=MEMBER)
+def coordinator_add_member(s: State, member: int) -> bool:
+    """The first heartbeat of a new member arrives, which begins a new epoch.
+
+    `coordinator_handle_heartbeat` or `coordinator_accept_heartbeat` responds.
+    """
+    if not s.heartbeats[member].is_sent or s.heartbeats[member].epoch != 0 or contains(s.joined, member):
+        return False
+    if not epochs.may_begin(s) or joining.is_refused(s, member):
+        return False
+    if joining.is_returning(s, member) and not ablations.RETURNING_MEMBER_IS_NEW:
+        return False  # it takes the place of the member that it was
+    s.joined = insert(s.joined, member)
+    s.members[member].instance_id = s.consumers[member].instance_id
+    begin_epoch(s)
+    return True
+
+
+@upholds("GRP-1")
+@action(partition=PARTITION, member=MEMBER)
+def coordinator_assign(s: State, partition: int, member: int) -> bool:
+    """The assignor chooses the member that should have a partition."""
+    if not contains(s.unassigned, partition) or not contains(s.joined, member):
+        return False
+    if BALANCED and any(load_of(s, m) < load_of(s, member) for m in range(MEMBERS) if contains(s.joined, m)):
+        return False
+    s.target[partition] = member
+    s.unassigned = remove(s.unassigned, partition)
+    return True
+
+
+def load_of(s: State, member: int) -> int:
+    """How many partitions the assignor has given to a member in this epoch."""
+    return sum(1 for p in range(PARTITIONS) if s.target[p] == member and not contains(s.unassigned, p))
+
+
+@upholds("GRP-1")
+@action()
+def coordinator_begin_epoch(s: State) -> bool:
+    """A subscription or a topic has changed."""
+    if s.joined == 0 or not epochs.may_begin(s) or s.disturbances >= MAX_DISTURBANCES:
+        return False
+    s.disturbances = s.disturbances + 1
+    begin_epoch(s)
+    return True
+
+
+@upholds("GRP-1")
+@action(partitions=OWNED)
+def coordinator_notice_topics(s: State, partitions: int) -> bool:
+    """The subscribed topics have other partitions than the assignor has assigned, which begins a new epoch."""
+    if all(contains(partitions, p) == (s.target[p] != NONE) for p in range(PARTITIONS)):
+        return False
+    return coordinator_begin_epoch(s)
+
+
+@upholds("GRP-1")
+@action(partitions=OWNED)
+def coordinator_omit(s: State, partitions: int) -> bool:
+    """The assignor gives some partitions to nobody."""
+    if partitions & ~s.unassigned != 0:
+        return False
+    s.unassigned = s.unassigned & ~partitions
+    for p in range(PARTITIONS):
+        if contains(partitions, p):
+            s.target[p] = NONE
+    return True
+
+
+@upholds("GRP-1")
+@action(member=MEMBER)
+def coordinator_fence(s: State, member: int) -> bool:
+    """A member leaves, or its session or its rebalance times out. The consumer hears of it by its next heartbeat."""
+    if not contains(s.joined, member) or not epochs.may_begin(s):
+        return False
+    if s.consumers[member].is_running:
+        if s.disturbances >= MAX_DISTURBANCES:
+            return False
+        s.disturbances = s.disturbances + 1
+    forget_member(s, member)
+    for p in range(PARTITIONS):
+        if s.target[p] == member:
+            s.target[p] = NONE
+    begin_epoch(s)
+    return True
+
+
+def forget_member(s: State, member: int) -> None:
+    """The member id is not in use any more."""
+    m = s.members[member]
+    m.epoch = 0
+    m.previous_epoch = 0
+    m.assigned = 0
+    m.pending_revocation = 0
+    for p in range(PARTITIONS):
+        m.assignment_epochs[p] = 0
+    s.joined = remove(s.joined, member)
+    s.away = remove(s.away, member)
+    m.instance_id = 0
+
+
+@upholds("GRP-1.owner", "GRP-1.fenced", "GRP-2.moved", kind="GRP-2.moved")
+@action(member=MEMBER)
+def coordinator_handle_heartbeat(s: State, member: int) -> bool:
+    """A heartbeat arrives, once the assignor is done. The member gets all that it can, or hears that it is refused.
+
+    If the consumer has sent another one since, it does not wait for the response.
+    """
+    request = s.heartbeats[member]
+    if not request.is_sent:
+        return False
+    if request.epoch == 0 and not contains(s.joined, member):
+        if not joining.is_refused(s, member):
+            return False  # it joins first
+        s.responses[member].kind = state.REFUSED
+    elif is_fenced(s, member, request.epoch, request.owned):
+        s.responses[member].kind = state.FENCED
+        if ablations.FENCED_HEARTBEAT_COUNTS and contains(s.joined, member):
+            advance(s, member, request.owned)
+    elif s.unassigned != 0:
+        return False
+    else:
+        move_towards_target(s, member, request.owned)
+    drop_heartbeat(s, member)
+    return True
+
+
+@upholds("GRP-1.owner", "GRP-1.fenced", "GRP-2.moved")
+@action(member=MEMBER, assigned=OWNED, revoking=OWNED, advances=Bool(), ends_previous_epoch=Bool())
+def coordinator_accept_heartbeat(  # noqa: PLR0913, PLR0917 - the parameters of an action
+    s: State, member: int, assigned: int, revoking: int, advances: bool, ends_previous_epoch: bool
+) -> bool:
+    """A heartbeat arrives, and the member gets any assignment between its present one and its target.
+
+    The member has yet to give up `revoking`. If it `advances`, it is in the group's epoch afterwards. Any change ends
+    the time in which heartbeats may name the previous epoch. Without a change, `ends_previous_epoch` decides that.
+    """
+    m = s.members[member]
+    if not DELAYS or not is_accepted(s, member):
+        return False  # GRP-1.fenced: the heartbeat is not of a member at its epoch, or the assignor is not done
+    if not is_subset(wanted_of(s, member, m.assigned), assigned):
+        return False  # GRP-2.moved: the member loses a partition that the target still gives it
+    if not may_revoke(s, member, assigned, revoking):
+        return False  # GRP-1.owner: a partition is free although the heartbeat names it, or the member never had it
+    new = assigned & ~m.assigned
+    if not is_subset(new, available_partitions(s, member) & ~(m.pending_revocation & s.heartbeats[member].owned)):
+        return False  # GRP-1.owner: a new partition is not in the member's target, or somebody has yet to give it up
+    may_advance = revoking == 0 and is_subset(assigned, wanted_of(s, member, assigned))
+    must_advance = new != 0 or m.epoch == 0
+    if (advances and not may_advance) or (must_advance and not advances):
+        return False  # GRP-1.owner: it advances before its revocation ends, or joins or gains without advancing
+    epoch_before = m.epoch
+    assigned_before = m.assigned
+    is_changed = assigned != m.assigned or revoking != m.pending_revocation or (advances and m.epoch != s.epoch)
+    if is_changed or ends_previous_epoch:
+        move(s, member, assigned, revoking, advances)
+    respond(s, member, epoch_before, assigned_before)
+    drop_heartbeat(s, member)
+    return True
+
+
+def is_accepted(s: State, member: int) -> bool:
+    """Whether a heartbeat of a member is under way that gets an assignment now."""
+    request = s.heartbeats[member]
+    if not request.is_sent or not contains(s.joined, member) or s.unassigned != 0:
+        return False
+    return not is_fenced(s, member, request.epoch, request.owned)
+
+
+def may_revoke(s: State, member: int, assigned: int, revoking: int) -> bool:
+    """Whether `revoking` has only partitions that a member loses, and all of these that its heartbeat names."""
+    m = s.members[member]
+    lost = (m.assigned | m.pending_revocation) & ~assigned
+    if not is_subset(revoking, lost):
+        return False
+    return is_subset(lost & s.heartbeats[member].owned, revoking) or ablations.OWNED_PARTITION_RELEASED
+
+
+def drop_heartbeat(s: State, member: int) -> None:
+    """Clear the heartbeat of a consumer, which has arrived."""
+    request = s.heartbeats[member]
+    request.is_sent = False
+    request.epoch = 0
+    request.owned = 0
+    epochs.renumber(s, member)
+
+
+def move_towards_target(s: State, member: int, owned: int) -> None:
+    """Give a member its next assignment, unless it has yet to give up partitions, and tell it what it has."""
+    m = s.members[member]
+    epoch_before = m.epoch
+    assigned_before = m.assigned
+    if ablations.PARTITION_EPOCH_LOST:
+        keep_after_all(s, member)
+    if m.pending_revocation & owned == 0 and not is_reconciled(s, member):
+        advance(s, member, owned)
+    respond(s, member, epoch_before, assigned_before)
+
+
+def respond(s: State, member: int, epoch_before: int, assigned_before: int) -> None:
+    """Tell a member its epoch and its partitions, also if it had them before."""
+    m = s.members[member]
+    is_repeated = epoch_before != 0 and s.consumers[member].epoch == 0
+    if is_repeated and ablations.SECOND_JOIN_REFUSED:
+        return
+    response = s.responses[member]
+    response.kind = state.ASSIGNED
+    response.epoch = m.epoch
+    is_told = assigned_before == m.assigned and ablations.ANSWER_NOT_REPEATED
+    response.assigned = s.consumers[member].assigned if is_told else m.assigned
+
+
+def keep_after_all(s: State, member: int) -> None:
+    """Let a member keep the partitions that it should give up and that the target gives back to it."""
+    m = s.members[member]
+    returned = wanted_of(s, member, m.pending_revocation)
+    m.pending_revocation = m.pending_revocation & ~returned
+    m.assigned = m.assigned | returned
+    for p in range(PARTITIONS):
+        if contains(returned, p):
+            m.assignment_epochs[p] = 0
+
+
+def wanted_of(s: State, member: int, partitions: int) -> int:
+    """The subset of `partitions` that a member should have."""
+    wanted = partitions & 0  # the empty set, written so that the prover sees a set
+    for p in range(PARTITIONS):
+        if contains(partitions, p) and s.target[p] == member:
+            wanted = insert(wanted, p)
+    return wanted
+
+
+def held_partitions(s: State, member: int) -> int:
+    """The partitions that the coordinator does not give to others yet, because a member has them."""
+    m = s.members[member]
+    if not ablations.PARTITION_EPOCH_LOST:
+        return m.assigned | m.pending_revocation
+    held = m.assigned & 0  # the empty set, written so that the prover sees a set
+    for p in range(PARTITIONS):
+        if state.is_assigned(s, member, p) and m.assignment_epochs[p] != 0:
+            held = insert(held, p)
+    return held
+
+
+def free_partitions(s: State, member: int) -> int:
+    """The partitions that no other member has."""
+    free = state.all_partitions()
+    for other in range(MEMBERS):
+        if other != member:
+            free = free & ~held_partitions(s, other)
+    return free
+
+
+def available_partitions(s: State, member: int) -> int:
+    """The partitions of its target that a member lacks, and that no other member has."""
+    m = s.members[member]
+    free = free_partitions(s, member)
+    if ablations.OWN_REVOCATION_AWAITED:
+        free = free & ~m.pending_revocation
+    return wanted_of(s, member, free & ~m.assigned)
+
+
+def is_fenced(s: State, member: int, epoch: int, owned: int) -> bool:
+    """Whether a heartbeat is refused. One of the previous epoch is not, since the last response may have been lost."""
+    if epoch in (0, s.members[member].epoch):
+        return False
+    if contains(s.away, member) or epoch != s.members[member].previous_epoch:
+        return True
+    return not is_subset(owned, s.members[member].assigned)
+
+
+def is_reconciled(s: State, member: int) -> bool:
+    """Whether a member is at the group's epoch, and has all that the target gives it."""
+    return s.members[member].epoch == s.epoch and all(
+        contains(s.members[member].assigned, p) == (s.target[p] == member) for p in range(PARTITIONS)
+    )
+
+
+def advance(s: State, member: int, owned: int) -> None:
+    """Move a member towards its target: CurrentAssignmentBuilder.computeNextAssignment.
+
+    It has to give up what goes to others first. Then it gets what is free, and advances to the group's epoch.
+    """
+    m = s.members[member]
+    assigned = wanted_of(s, member, m.assigned)
+    revoking = m.assigned & ~assigned & owned
+    if revoking == 0:
+        assigned = assigned | available_partitions(s, member)
+    move(s, member, assigned, revoking, revoking == 0)
+
+
+def move(s: State, member: int, assigned: int, revoking: int, advances: bool) -> None:
+    """Give a member its next assignment, and if it advances, the group's epoch."""
+    m = s.members[member]
+    new = assigned & ~m.assigned
+    m.previous_epoch = m.epoch
+    m.assigned = assigned
+    m.pending_revocation = revoking
+    if advances:
+        m.epoch = s.epoch
+        for p in range(PARTITIONS):
+            note_epoch(s, member, p, contains(new, p))
+
+
+def note_epoch(s: State, member: int, partition: int, is_new: bool) -> None:
+    """Note since when a member has a partition, or that it does not have it.
+
+    A static member has the partitions that it takes over since its first epoch. Before that, they had another owner.
+    """
+    m = s.members[member]
+    if is_new:
+        m.assignment_epochs[partition] = s.epoch
+        delay_commits(s, partition)
+    elif not contains(m.assigned, partition):
+        m.assignment_epochs[partition] = 0
+    elif m.previous_epoch == 0 and not ablations.INHERITED_PARTITIONS_LACK_EPOCH:
+        m.assignment_epochs[partition] = s.epoch
+
+
+def delay_commits(s: State, partition: int) -> None:
+    """Mark the commits in flight for a partition as late, because it has just been given to a member."""
+    if COMMITS:
+        for m in range(MEMBERS):
+            if s.commits[m].partition == partition:
+                s.commits[m].is_late = True
+
+
+# ---------------------------------------------------------------------------------------------------- committed offsets
+
+
+def accepts_commit(epoch: int, member_epoch: int, is_assigned: bool, assignment_epoch: int) -> bool:
+    """The rule of ConsumerGroup.validateOffsetCommit for one partition. The checks of single requests call it, too."""
+    if epoch > member_epoch:
+        return False
+    if ablations.COMMIT_CHECKED_BY_EPOCH_ALONE and epoch == member_epoch:
+        return True
+    if ablations.COMMIT_NEEDS_CURRENT_EPOCH and epoch < member_epoch:
+        return False
+    return is_assigned and (assignment_epoch <= epoch or ablations.ASSIGNMENT_EPOCH_IGNORED)
+
+
+def may_commit(s: State, member: int, epoch: int, partition: int) -> bool:
+    """Whether the coordinator accepts a commit."""
+    since = s.members[member].assignment_epochs[partition]
+    return epoch != 0 and accepts_commit(epoch, s.members[member].epoch, state.is_assigned(s, member, partition), since)
+
+
+@upholds("OFF-1")
+@action(member=MEMBER)
+def coordinator_handle_commit(s: State, member: int) -> bool:
+    """A commit arrives, which the coordinator accepts if `may_commit`, or it is lost."""
+    if s.commits[member].partition == NONE:
+        return False
+    s.commits[member].partition = NONE
+    s.commits[member].epoch = 0
+    s.commits[member].is_late = False
+    return True

@@ -1,0 +1,69 @@
+"""The spec `consumer_group_offsets`: `consumer_group` and `group_offsets`, composed.
+
+With `commits=1`, the spec also has the simpler commits of `consumer_group` (see `changes`).
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from logproof.specs.language import Expect, Include, compose
+from logproof.specs.offsets.group_offsets.properties import commits_come_in_turn
+from logproof.specs.rebalancing import committed_offsets
+from logproof.specs.rebalancing.committed_offsets import OFFSETS, READING
+from logproof.specs.rebalancing.consumer_group_offsets import (
+    changes,
+    group_log,
+    joint_steps,
+    main_properties,
+    properties,
+    protocol,
+    state,
+    with_offsets,
+)
+from logproof.specs.rebalancing.nodes import consumer_nodes
+from logproof.specs.rebalancing.views import also_offsets, consumer_view
+
+GROUP = Include(
+    protocol.SPEC,
+    without=(
+        *changes.SIMPLE_COMMITS,  # the commits of `group_offsets` take their place
+        properties.late_commits_are_refused,
+        *protocol.SPEC.reachable,
+        *protocol.SPEC.liveness,
+    ),
+)
+COMPOSED = compose(
+    GROUP,
+    OFFSETS,
+    name="consumer_group_offsets",
+    doc="The main spec of groups of KIP-848: heartbeats, assignments, fail-over, and the commits of their members.",
+    state=with_offsets.State,
+    initial=with_offsets.initial,
+    actions=(
+        *joint_steps.ACTIONS,
+        group_log.coordinator_fail_over,
+        with_offsets.coordinator_accept_commit,
+        with_offsets.coordinator_refuse_stale_commit,
+    ),
+    invariants=(main_properties.one_member_per_instance, group_log.group_is_in_the_log, commits_come_in_turn),
+    step_properties=(main_properties.outdated_commits_are_refused, committed_offsets.late_commits_are_refused),
+    vacuous_if_zero=(
+        (joint_steps.consumer_leave, state.MAX_DISTURBANCES),
+        (joint_steps.coordinator_begin_epoch, state.MAX_DISTURBANCES),
+        (joint_steps.coordinator_fence, state.MAX_DISTURBANCES),
+        (joint_steps.coordinator_notice_topics, state.MAX_DISTURBANCES),
+        (joint_steps.consumer_revoke, state.MEMBERS - 1),
+        (joint_steps.member_send_commit, READING),
+        (joint_steps.coordinator_write_commit, READING),
+        *committed_offsets.VACUOUS_IF_ZERO,
+    ),
+    expects={
+        "untaken_partitions_not_named": (Expect("one_owner", 17, {"reading": 0, "delays": 0}),),
+        "assignment_epoch_ignored": (Expect("late_commits_are_refused", 26, {"max_disturbances": 1, "delays": 0}),),
+    },
+    defaults={"commits": 0, "instances": 0, "max_disturbances": 0, "max_writes": 1, "max_faults": 0},
+    view=also_offsets(consumer_view),
+    changes=changes.CHANGES,
+)
+SPEC = replace(COMPOSED, nodes=consumer_nodes(COMPOSED.actions))
