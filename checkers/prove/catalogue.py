@@ -67,6 +67,11 @@ def proofs() -> Mapping[str, Proof]:
     }
 
 
+def module_of(proof: Proof) -> str:
+    """The module that declares a proof."""
+    return next(module for module in MODULES if proof.name in (one.name for one in import_module(module).PROOFS))
+
+
 def find_proofs(names: list[str], *, deep: bool) -> list[Proof]:
     """The proofs with the given names. Without names: all, but those that are `deep_only` only if `deep`.
 

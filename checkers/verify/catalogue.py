@@ -7,6 +7,7 @@ from dataclasses import replace
 from types import ModuleType
 from typing import Final
 
+from logproof.checkers.host.cache_key.used_modules import file_name
 from logproof.checkers.verify import (
     assignors,
     bug_search,
@@ -42,6 +43,8 @@ SLOW: Final = frozenset({
 
 An engine may also ask for more effort itself. `logproof verify --fresh --junit FILE` measures each check.
 """
+REFERENCE: Final = "model/", "specs/", "checkers/reference/", "checkers/simulator/"
+"""The roots of runs. Fuzzers are imported by name, and a rule is known once its module is loaded."""
 
 
 def all_checks() -> tuple[GuaranteeCheck, ...]:
@@ -53,14 +56,14 @@ def all_checks() -> tuple[GuaranteeCheck, ...]:
 def engine_checks() -> Iterator[GuaranteeCheck]:
     """The checks as the engines give them. An engine adds its own here."""
     yield from of_engine(model_checking, "specs/")
-    yield from of_engine(histories)
+    yield from of_engine(histories, "checkers/verify/recorded/")
     yield from stated_rules.checks()
-    yield from of_engine(proofs, "checkers/prove/", "checkers/assignors/proofs/", "specs/")
+    yield from proofs.checks()
     yield from of_engine(assignors)
     yield from partitioning.checks()
-    yield from fuzzing.checks()
-    yield from scenes.checks()
-    yield from bug_search.checks()
+    yield from of_engine(fuzzing, *REFERENCE)
+    yield from of_engine(scenes, *REFERENCE)
+    yield from of_engine(bug_search, *REFERENCE)
     yield from of_engine(storage)
     yield from kafka_files.checks()
     yield from kafka_assignments.checks()
@@ -71,6 +74,6 @@ def engine_checks() -> Iterator[GuaranteeCheck]:
 
 
 def of_engine(engine: ModuleType, *imported_by_name: str) -> Iterator[GuaranteeCheck]:
-    """The checks of a module that imports only a part of the model, so that most edits keep their results."""
-    file = engine.__name__.removeprefix("logproof.").replace(".", "/") + ".py"
-    return (replace(check, roots=(file, *imported_by_name)) for check in engine.checks())
+    """The checks of a module that imports only a part of logproof, so that other edits keep their results."""
+    roots = file_name(engine.__name__), *imported_by_name
+    return (replace(check, roots=roots) for check in engine.checks())

@@ -18,6 +18,7 @@ PASSED: Final = 0
 FAILED: Final = 1
 UNKNOWN: Final = 2
 """The exit codes of a check."""
+EVERYTHING: Final = "checkers/", "model/", "specs/"
 LEMMA: Final = "lemma"
 """The subject of a proof that supports a guarantee without proving one of its clauses."""
 
@@ -190,8 +191,8 @@ class GuaranteeCheck:
     """The guarantees for which its runs may turn out to be evidence."""
     family: str | None = None
     """Groups of one family import the same modules, so a process that is done with one may go on with the next."""
-    roots: tuple[str, ...] = ("model/",)
-    """The files or folders with its code. A change in `model/` keeps its result unless they import that module."""
+    roots: tuple[str, ...] = EVERYTHING
+    """The files or folders with its code. A change elsewhere keeps its result, unless they import or read that file."""
     is_long: bool = False
     """Whether it takes so long that it would run alone at the end, unless it starts early."""
     urgency: float = 0.0

@@ -1,7 +1,7 @@
 """The files of logproof on which the results of checks depend, and their version.
 
-A result depends on all of `checkers/` and `specs/`, and on the modules of `model/` that its engine imports. An edit of
-comments or docstrings keeps the version.
+A result depends on the files of its engine, and on the modules that these import. An edit of comments or docstrings
+keeps the version.
 
 To parse all files would take seconds. So a copy of each is kept from the last run, and only a file that differs from
 its copy is parsed. If the two mean the same, the file keeps the version of its copy.
@@ -89,12 +89,11 @@ class SourceTree:
             self.copies[name] = Copy(content, self._versions[name])
 
     def version_for(self, roots: tuple[str, ...]) -> str:
-        """A digest of all files, except for the modules of the model that the files under some roots don't import."""
+        """A digest of the files under some roots, also of those with data, and of the modules that they import."""
         if roots not in self._root_versions:
             imported = imported_files(roots, {name: copy.source for name, copy in self.copies.items()})
-            unused = {name for name in self.copies if name.startswith("model/")} - imported
-            pairs = (pair for pair in self._versions.items() if pair[0] not in unused)
-            self._root_versions[roots] = digest_of(text for pair in pairs for text in pair)
+            names = (name for name in self._versions if name in imported or name.startswith(roots))
+            self._root_versions[roots] = self.version_of(names)
         return self._root_versions[roots]
 
     def version_of(self, names: Iterable[str]) -> str:

@@ -108,11 +108,11 @@ def file_name(module: str) -> str:
     return f"{path}/__init__.py" if hasattr(sys.modules[module], "__path__") else f"{path}.py"
 
 
-def used_model_files(roots: tuple[str, ...]) -> list[str]:
-    """The files of the model that the files under some roots have used in this process."""
+def used_files(roots: tuple[str, ...]) -> list[str]:
+    """The files of `source_tree` that the files under some roots have used in this process."""
     files = {name: file_name(name) for name in tuple(sys.modules) if f"{name}.".startswith(TREE)}
     used = RECORD.modules_used_by(name for name, file in files.items() if file.startswith(roots))
-    return sorted(file for name, file in files.items() if name in used and file.startswith("model/"))
+    return sorted(file for name, file in files.items() if name in used)
 
 
 def required_modules() -> frozenset[str]:

@@ -34,7 +34,7 @@ def advice_on(changes: ModelChanges, kept: KeptResults, effort: str, deadline: f
     if not edit.added:
         return None
     sources = (source for version in (edit.old, edit.new) for _, source in sorted(version.sources.items()))
-    digest = digest_of([effort, kept.installed.digest, kept.sources.version_for(()), *sources])
+    digest = digest_of([effort, kept.installed.digest, kept.sources.version_for(("checkers/", "specs/")), *sources])
     with suppress(OSError, msgspec.MsgspecError):
         earlier = msgspec.json.decode((changes.folder / FILE).read_bytes(), type=KeptAdvice)
         if kept.reuse and earlier.digest == digest:

@@ -71,7 +71,7 @@ def join(division: Division, parts: Sequence[Part]) -> GroupOutcome:
 def join_used_code(parts: Sequence[UsedCode]) -> UsedCode:
     """All that any part has run or read."""
     return UsedCode(
-        model_files=tuple(sorted({file for part in parts for file in part.model_files})),
+        files=tuple(sorted({file for part in parts for file in part.files})),
         outside_versions=join_versions(part.outside_versions for part in parts),
         inputs=join_versions(part.inputs for part in parts),
     )

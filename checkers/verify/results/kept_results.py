@@ -1,7 +1,7 @@
 """Results of checks, kept between runs. A result is used again only for the same cache key.
 
 The cache key of a check is the function that it calls with its arguments, the versions of Python and the libraries, and
-the version of the code: all of `checkers/` and `specs/`, and the modules of `model/` that its engine imports.
+the version of the code: the files of its engine (`GuaranteeCheck.roots`), and the modules that these import.
 The process of a check also reports the code that it has really used, wherever that is, and all else that it has read
 (`checkers.host.watched_reads`). All of it must be unchanged.
 
@@ -24,19 +24,21 @@ from logproof.checkers.host.cache_key import CacheKey, digest_of
 from logproof.checkers.host.cache_key.code import installed_versions
 from logproof.checkers.host.cache_key.inputs import input_version
 from logproof.checkers.host.cache_key.source_tree import SourceTree
-from logproof.checkers.host.cache_key.used_modules import outside_code, outside_version, used_model_files
+from logproof.checkers.host.cache_key.used_modules import outside_code, outside_version, used_files
 from logproof.checkers.host.files.atomic_write import write_atomically
 from logproof.checkers.host.watched_reads import READS
 from logproof.checkers.results.verdict import UserError
 from logproof.checkers.verify.check import CheckOutcome, GuaranteeCheck
 
 COPIES: Final = "sources.zst"
+RUNNER: Final = "checkers/verify/results/runner.py"
+"""Each result depends on it, and so on the code of the cache."""
 
 
 class UsedCode(msgspec.Struct, frozen=True):
     """What the process of a check has run and read."""
 
-    model_files: tuple[str, ...] = ()
+    files: tuple[str, ...] = ()
     outside_versions: dict[str, str] = {}
     """For the names of `outside_code`."""
     inputs: dict[str, str] = {}
@@ -47,9 +49,9 @@ def used_code(roots: tuple[str, ...]) -> UsedCode:
     """What this process has run so far for the checks with some roots."""
     with READS.paused():
         read_files, inputs = READS.versions()
-        model_files = {*used_model_files(roots), *(file for file in read_files if file.startswith("model/"))}
+        files = {*used_files((*roots, RUNNER)), *read_files}
         outside = {name: outside_version(name) for name in set(outside_code())}
-    return UsedCode(tuple(sorted(model_files)), outside, inputs)
+    return UsedCode(tuple(sorted(files)), outside, inputs)
 
 
 class Kept(msgspec.Struct, frozen=True):
@@ -132,7 +134,7 @@ class KeptResults:
         return kept.outcome.problem is None and is_outside_same and kept.cache_key == self._cache_key(check, kept.used)
 
     def _cache_key(self, check: GuaranteeCheck, used: UsedCode) -> CacheKey:
-        code = digest_of([self.sources.version_for(check.roots), self._version_of_files(used.model_files)])
+        code = digest_of([self.sources.version_for((*check.roots, RUNNER)), self._version_of_files(used.files)])
         return self.installed | {"the code": code, "the call": describe_call(check.run)}
 
 

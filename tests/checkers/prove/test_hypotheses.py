@@ -8,7 +8,7 @@ from logproof.checkers.prove.catalogue import proofs
 from logproof.checkers.prove.hypotheses import marked_conditions, theorem_of, unfounded_hypotheses
 from logproof.checkers.prove.proof import NegativeControl, ProofResult, join_shares
 from logproof.checkers.reference.assumed import clauses_assuming
-from logproof.checkers.verify.proofs import problem_of
+from logproof.checkers.verify.proof_outcome import problem_of
 from logproof.specs.catalogue.guarantees import CLAUSES
 from logproof.specs.catalogue.hypotheses import CONDITIONS
 from logproof.specs.offsets.group_offsets.properties import commits_come_in_turn

@@ -13,7 +13,7 @@ from logproof.checkers.prove import catalogue
 from logproof.checkers.prove.induction.counterexample import Disagreement
 from logproof.checkers.prove.proof import NegativeControl, Proof, ProofResult
 from logproof.checkers.results.verdict import EXIT_CODES, UserError, VerdictName
-from logproof.checkers.verify.proofs import run_proof
+from logproof.checkers.verify.proof_outcome import run_proof
 from logproof.cli import prove
 from logproof.cli.main import main
 from logproof.specs.catalogue.guarantees import GUARANTEES

@@ -14,8 +14,9 @@ from tests.checkers.verify.results.processes import fail, hold
 
 HOLDS = hold("fine")
 OF_THE_MODEL = GuaranteeCheck("runs", "", "", (), partial(hold, "fine"))
-OF_A_SPEC = replace(OF_THE_MODEL, name="lease", roots=())
+OF_A_SPEC = replace(OF_THE_MODEL, name="lease", roots=("specs/",))
 LEASE = '''"""A lease."""
+import logproof.checkers.explorer
 MAX = 3
 def safe(s):
     """REP-1: nothing is lost."""
@@ -23,7 +24,7 @@ def safe(s):
 '''
 FILES = {
     "specs/lease.py": LEASE, "checkers/recorded/one.json": "[1]", "checkers/engine.py": "STEPS = 1",
-    "model/log/segment.py": "SIZE = 1",
+    "model/log/segment.py": "SIZE = 1", "checkers/explorer.py": "STEPS = 1",
 }  # fmt: skip
 
 
@@ -54,9 +55,10 @@ def still_kept(tree):
         pytest.param("specs/lease.py", LEASE.replace("3", "4"), [], id="a constant"),
         pytest.param("specs/lease.py", LEASE.replace("3", "3.0"), [], id="the type of a constant"),
         pytest.param("specs/lease.py", f"{LEASE}(", [], id="a syntax error"),
-        pytest.param("checkers/engine.py", "STEPS = 2", [], id="an engine that no check has imported"),
-        pytest.param("checkers/recorded/one.json", "[1] ", [], id="data"),
-        pytest.param("checkers/recorded/two.json", "[2]", [], id="a new file"),
+        pytest.param("checkers/engine.py", "STEPS = 2", ["lease"], id="another engine"),
+        pytest.param("checkers/explorer.py", "STEPS = 2", [], id="an engine that it imports"),
+        pytest.param("checkers/recorded/one.json", "[1] ", ["lease"], id="data"),
+        pytest.param("specs/two.json", "[2]", [], id="a new file"),
         pytest.param("model/log/segment.py", "SIZE = 2", ["lease"], id="the model"),
     ],
 )
@@ -73,9 +75,9 @@ def test_a_module_that_a_check_has_used_counts_although_its_source_does_not_name
 
 
 def test_a_file_that_is_renamed_or_removed_repeats_the_checks(tree):
-    (tree / "checkers/engine.py").rename(tree / "checkers/other.py")
+    (tree / "checkers/explorer.py").rename(tree / "checkers/other.py")
     assert still_kept(tree) == []
-    (tree / "checkers/other.py").rename(tree / "checkers/engine.py")
+    (tree / "checkers/other.py").rename(tree / "checkers/explorer.py")
     assert still_kept(tree) == ["lease", "runs"]
     (tree / "model/log/segment.py").unlink()
     assert still_kept(tree) == ["lease"]

@@ -6,6 +6,8 @@ import sys
 
 import pytest
 
+from tests.tree import ROOT
+
 PROGRAM = """
 import pathlib, sys
 from logproof.checkers.host.worker_processes import prepare_processes
@@ -16,6 +18,9 @@ from logproof.checkers.verify.results.runner import Resources, run_checks
 def limit():
     return open("outside/limit").read()
 
+def is_watched(file):
+    return file.startswith(("model/", "checkers/simulator/known/"))
+
 def run():
     STATEMENT
     return CheckOutcome("holds", "")
@@ -24,7 +29,7 @@ if __name__ == "__main__":
     prepare_processes(sys.argv[1])
     kept = KeptResults(pathlib.Path("results"))
     (result,) = run_checks([GuaranteeCheck("it", "", "", (), run, roots=())], Resources(workers=1), kept)
-    print(result.outcome.verdict, result.is_kept, *kept._read("it").used.model_files)
+    print(result.outcome.verdict, result.is_kept, *filter(is_watched, kept._read("it").used.files))
 """
 
 
@@ -50,6 +55,12 @@ def test_a_module_of_the_model_counts_although_no_source_names_it(tmp_path):
     statement = "import pkgutil; pkgutil.resolve_name('.'.join(['logproof', 'model', 'theory', 'clocks']))"
     files = run(tmp_path, statement)
     assert ("model/theory/clocks.py" in files, "model/cluster/broker.py" in files) == (True, False)
+
+
+@pytest.mark.slow
+def test_data_of_another_engine_counts_once_a_check_reads_it(tmp_path):
+    name = "checkers/simulator/known/tombstones_removed_at_once.json"
+    assert name in run(tmp_path, f"pathlib.Path({str(ROOT / name)!r}).read_text()")
 
 
 @pytest.mark.slow
