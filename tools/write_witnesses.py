@@ -1,8 +1,8 @@
 """Stores the witnesses of the main specs' properties: `python tools/write_witnesses.py [SPEC ...]`.
 
-Run it after a property has been changed on purpose. It prints the parts for which it finds no witness. Such a part
-should go if it follows from the others, or have a reason in `WITHOUT_WITNESS` of
-`checkers/prove/every_size/weakening.py`.
+Run it after a property has been changed on purpose. It keeps the stored witnesses that still fit, so one may be added
+by hand. It prints the parts for which it finds no witness. Such a part should go if it follows from the others, or
+have a reason in `WITHOUT_WITNESS` of `checkers/prove/every_size/weakening.py`.
 """
 
 from __future__ import annotations
@@ -16,7 +16,13 @@ import msgspec
 from logproof.checkers.counterexample.file_format import fields_of, load
 from logproof.checkers.counterexample.replay import Replayed, replay
 from logproof.checkers.environment.choices import choices_from_seed
-from logproof.checkers.explore.property_parts.witnesses import States, WitnessSearch, state_with
+from logproof.checkers.explore.property_parts.witnesses import (
+    States,
+    WitnessSearch,
+    instance_and_states,
+    read_witnesses,
+    state_with,
+)
 from logproof.checkers.prove.every_size.weakening import SEARCHED_BOUNDS, own_properties, witness_file
 from logproof.reports.gallery import FOLDER
 from logproof.specs.catalogue import find_spec
@@ -43,9 +49,13 @@ def steps_of_counterexamples(spec: Spec) -> Iterator[tuple[Instance, States]]:
 
 def write_witnesses(spec: Spec) -> None:
     steps = list(steps_of_counterexamples(spec))
+    stored = read_witnesses(witness_file(spec))
     lines = []
     for promise in own_properties(spec):
         search = WitnessSearch(promise, choices_from_seed(0))
+        for witness in stored:
+            if witness.property == promise.__name__:
+                search.examine(*instance_and_states(spec, witness))
         for attempts in ATTEMPTS:
             for instance, step in steps:
                 states = step if promise in spec.step_properties else step[1:]

@@ -4,7 +4,7 @@ A request goes into `Broker.handle` with its id. Its response comes out in `resp
 parked, in a later event. A broker that stops forgets the requests that wait.
 
 Source: kafka.server.BrokerServer, KafkaApis, ReplicaManager (applyDelta) and ForwardingManager of Apache Kafka.
-Left out: the time that a restart takes; blocks of producer ids, since each broker has ids of its own.
+Left out: the time that it takes to load the logs; blocks of producer ids, since each broker has ids of its own.
 """
 
 from __future__ import annotations
@@ -325,10 +325,13 @@ class Broker:
             partition.parked_timers.discard(self.number)
             replica.broker_epoch = self.epoch
             partition.start_anew(self.number)
+            if self.number in partition.registrations:
+                partition.request_registration(self.number, is_unclean=loss is not None)  # it may have sent both kinds
             if loss is None:
                 partition.observer.restart(self.number)
             else:
                 partition.observer.restart_uncleanly(self.number)
+            partition.registrations.pop(self.number, None)
             self.leave_if_moved(partition, now=0)
 
 

@@ -184,7 +184,7 @@ class Cluster:
             for partition in changed:
                 leader = partition.state.leader
                 if isinstance(cause, events.AlterPartition):
-                    partition.accept(cause.leader)
+                    partition.accept(cause.leader, cause.controller)
                 elif isinstance(cause, events.Readd):
                     self.brokers[cause.broker].begin_without_data(partition)
                 elif isinstance(cause, events.ElectUncleanly):
@@ -418,10 +418,14 @@ class Cluster:
         return True
 
     def restart(self, broker: int, loss: int | None = None, _now: int = 0) -> bool:
-        """Restart a fenced broker. One that has stopped by itself was not shut down cleanly."""
+        """Restart a broker, which must be fenced unless the settings say otherwise.
+
+        One that has stopped by itself was not shut down cleanly.
+        """
         if loss is None and self.brokers[broker].has_stopped:
             loss = SMALLEST_LOSS
-        return broker in self.metadata.fenced and self.register(broker, self.brokers[broker].epoch, loss)
+        may_restart = broker in self.metadata.fenced or self.settings.restarts_before_fencing
+        return may_restart and self.register(broker, self.brokers[broker].epoch, loss)
 
     def register(self, broker: int, broker_epoch: int, loss: int | None, _now: int = 0) -> bool:
         """Register a broker that has restarted. It does nothing but repeat this until it has a new broker epoch."""
@@ -430,8 +434,13 @@ class Cluster:
         self.brokers[broker].stop()
         cause = events.Register(broker, broker_epoch, loss)
         newest = self.controllers.newest
-        if self.controllers.retry_ms is not None:
-            self.effects.append(Timer(broker, self.controllers.retry_ms, cause))
+        retry_ms = self.controllers.retry_ms
+        if self.settings.restarts_before_fencing:
+            retry_ms = retry_ms or self.settings.broker_heartbeat_interval_ms
+            for partition in self.context.partitions_of(broker):
+                partition.request_registration(broker, is_unclean=loss is not None)
+        if retry_ms is not None:
+            self.effects.append(Timer(broker, retry_ms, cause))
         active = self.controllers.active(newest)
         if active is not None and active.metadata.broker_epochs[broker] == broker_epoch:
             self.decide(newest, cause, lambda _: active.register(broker, is_clean=loss is None))

@@ -116,6 +116,12 @@ class TakeRefusal(PartitionEvent, frozen=True):
     leader: Number
 
 
+class TakeIsrChange(PartitionEvent, frozen=True):
+    """A leader hears that the controller has accepted its request."""
+
+    leader: Number
+
+
 class ExpireRequests(BrokerEvent, frozen=True):
     """Requests of clients have waited for long."""
 

@@ -13,6 +13,8 @@ from collections.abc import Sequence
 from functools import lru_cache
 from typing import Final
 
+from msgspec import structs
+
 from logproof.model.cluster import events
 from logproof.model.cluster.messages import (
     AlterPartitionRequest,
@@ -119,6 +121,8 @@ class Partition:
         """For each leader, its last request to change the ISR, with the controller's response."""
         self.attempts = dict.fromkeys(self.replicas, 0)
         """How often each leader's requests have reached a controller."""
+        self.registrations: dict[int, bool] = {}
+        """For each broker that has restarted and waits for its registration, whether it may have lost records."""
         self.parked_timers = set[int]()
         """The brokers at which a timer for `CheckParked` runs."""
         self.isr_timers = set[int]()
@@ -356,6 +360,9 @@ class Partition:
         replica = self.replicas[number]
         if state.partition_epoch == replica.state.partition_epoch:
             replica.state = state  # its topic may have another configuration
+            if replica.is_ahead_of_metadata:
+                replica.is_ahead_of_metadata = False  # its next request may be under way, and stays valid
+                self.observer.read_known_metadata(number)
         if state.partition_epoch <= replica.state.partition_epoch:
             return
         leader_epoch = replica.state.leader_epoch
@@ -372,6 +379,12 @@ class Partition:
             self.effects.append(Timer(number, self.settings.replica_lag_time_max_ms // 2, check))
         self.follow_up(replica)
         replica.wake()
+
+    def request_registration(self, number: int, *, is_unclean: bool) -> None:
+        """A broker has restarted, and asks for its next session. It may repeat that."""
+        if self.registrations.get(number) != is_unclean:
+            self.registrations[number] = is_unclean
+            self.observer.request_registration(number)
 
     def start_anew(self, number: int) -> None:
         """Start a replica with all metadata and the log that it has now, and without pending responses."""
@@ -441,13 +454,31 @@ class Partition:
         self.effects.append(Message(leader, controller, events.AlterPartition(self.id, leader, controller), again))
         return True
 
-    def accept(self, leader: int) -> None:
+    def accept(self, leader: int, controller: int) -> None:
         """The requested ISR is committed."""
         exchange = self.requests[leader]
         if exchange is not None:
             request, _ = exchange
             self.requests[leader] = request, Error.NONE
         self.observer.alter_partition(leader)
+        if self.settings.takes_isr_from_response:
+            self.effects.append(Message(controller, leader, events.TakeIsrChange(self.id, leader)))
+
+    def take_isr_change(self, leader: int, now: int = 0) -> bool:
+        """Deliver the response to an accepted request. The leader ignores one that is of another leader epoch."""
+        replica = self.replicas[leader]
+        if not replica.leads or replica.pending is None or self.requests[leader] != (replica.pending, Error.NONE):
+            return False
+        state = self.states[replica.pending.partition_epoch + 1]
+        if state.leader_epoch != replica.state.leader_epoch:
+            return False
+        replica.read_metadata(structs.replace(state, topic=replica.state.topic), now)
+        replica.is_ahead_of_metadata = True
+        self.requests[leader] = None
+        self.observer.take_isr_change(leader)
+        self.follow_up(replica)
+        replica.wake()
+        return True
 
     def refuse(self, request: AlterPartitionRequest, error: Error, controller: int) -> None:
         """A controller has refused a request. One that is outdated stays as if it were still under way."""
@@ -489,4 +520,5 @@ PARTITION_HANDLERS.on(events.ExpandIsr, lambda partition, e, now: partition.expa
 PARTITION_HANDLERS.on(
     events.SendAlterPartition, lambda partition, e, now: partition.send_alter_partition(e.leader, now)
 )
+PARTITION_HANDLERS.on(events.TakeIsrChange, lambda partition, e, now: partition.take_isr_change(e.leader, now))
 PARTITION_HANDLERS.on(events.TakeRefusal, lambda partition, e, now: partition.take_refusal(e.leader, now))

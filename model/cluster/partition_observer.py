@@ -50,6 +50,12 @@ class PartitionObserver:
     def take_refusal(self, leader: int) -> None:
         """A leader has learnt that its request was refused."""
 
+    def take_isr_change(self, leader: int) -> None:
+        """A leader has adopted the state of the partition from the response to its request."""
+
+    def read_known_metadata(self, leader: int) -> None:
+        """A leader has read the record of the metadata log that it knows from a response."""
+
     def elect(self, leader: int) -> None:
         """The controller has elected a leader without a failure."""
 
@@ -61,6 +67,9 @@ class PartitionObserver:
 
     def unfence(self, number: int) -> None:
         """The controller has unfenced a broker."""
+
+    def request_registration(self, number: int) -> None:
+        """A broker has restarted, and waits for its registration. `restart` or `restart_uncleanly` follows that."""
 
     def restart(self, number: int) -> None:
         """A broker has restarted after a clean shutdown."""

@@ -5,7 +5,6 @@ clock or draws a random number; where time matters, `now` is the time in ms by t
 
 Source: kafka.cluster.Partition, kafka.cluster.Replica, kafka.server.AbstractFetcherThread of Apache Kafka; KIP-101,
 KIP-320, KIP-497, KIP-595, KIP-903.
-Left out: a leader learns its new ISR from the metadata log, not from the controller's response.
 """
 
 from __future__ import annotations
@@ -84,6 +83,8 @@ class Replica:
         self.followers: dict[int, FollowerState] = {}
         self.pending: AlterPartitionRequest | None = None
         """The requested change of the ISR, until the broker reads newer metadata."""
+        self.is_ahead_of_metadata = False
+        """Whether `state` is from a response of the controller, and the broker has yet to read it in the log."""
         self.watchers: dict[object, Callable[[], object]] = {}
         """What waits for the high watermark or for a change of the leader, and how it is notified."""
         self.forget_followers(now=0)
@@ -181,6 +182,7 @@ class Replica:
         """Adopt a state of the partition."""
         self.state = state
         self.pending = None
+        self.is_ahead_of_metadata = False
         self.leads = state.leader == self.number or (self.switches.former_leader_keeps_leading and self.leads)
         self.follows = state.leader is not None and not self.leads and self.number in state.replicas
 

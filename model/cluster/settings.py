@@ -71,6 +71,13 @@ class Settings:
     """As in Kafka. Otherwise a quorum writes NoOpRecords only while a broker waits for one, which saves events."""
     first_sequence: int = 0
     """Where idempotent producers begin in their first epoch, as if they had sent this many records. In Kafka, 0."""
+    takes_isr_from_response: bool = False
+    """Whether a leader takes its new ISR from the controller's response if that comes first, as in Kafka."""
+    restarts_before_fencing: bool = False
+    """Whether a broker restarts at any time, as in Kafka, and then waits until the controller can register it.
+
+    Otherwise it stays down until the controller has fenced it.
+    """
 
     @property
     def first_topics(self) -> tuple[Topic, ...]:

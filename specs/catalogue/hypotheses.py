@@ -109,13 +109,16 @@ OF_UNIFORM: Final = "ASSIGN-1.simple", "ASSIGN-2.simple", "ASSIGN-3.uniform"
 
 CONDITIONS: Final[Mapping[str, Condition]] = {
     # The log and replication.
-    "elections are clean": Condition((*OF_THE_LOG, "REP-1"), Basis((assumptions.CLEAN_ELECTIONS,))),
+    "elections are clean": Condition((*OF_THE_LOG, "REP-1", "REP-2.safe"), Basis((assumptions.CLEAN_ELECTIONS,))),
     f"for acknowledged records ({', '.join(OF_ACKNOWLEDGED_RECORDS)}), elections are clean": Condition(
         OF_ACKNOWLEDGED_RECORDS, Basis((assumptions.CLEAN_ELECTIONS,))
     ),
     "for the survival of records (REP-2.safe, REP-6.loss, LOG-1.final), since the ISR last had min.insync.replicas "
     "members, fewer eligible replicas have crashed, and no reassignment or creation has left fewer": Condition(
         ("REP-2.safe", "REP-6.loss", "LOG-1.final"), Basis((assumptions.REPLICAS_SURVIVE,))
+    ),
+    "one consumer stands for each, since none affects a broker or another consumer": Condition(
+        ("LOG-1.final", "LOG-2.total", "REP-2.safe"), fixed=("consumers",)
     ),
     "no retention or compaction runs": Condition(("REP-1",)),
     "a replica that has restarted uncleanly is not elected, even while the ELR is off": Condition(("REP-1",)),

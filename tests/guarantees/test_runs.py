@@ -31,6 +31,8 @@ FIXED = {
     "cluster.Settings.fetch_size": "each value takes a spec that must be compiled",
     "quorum.Settings.entries_max": "the same",
     "cluster.Settings.one_step_per_event": "it is for the schedules that follow a spec",
+    "cluster.Settings.takes_isr_from_response": "the fuzzers wide-clusters and brokers draw it, and a scene has it",
+    "cluster.Settings.restarts_before_fencing": "the same",
     "client.ProducerSettings.is_transactional": "processors set it for their own producers",
     "group.Settings.commits_before_processing": "the fuzzer at-most-once sets it, since other runs must skip nothing",
     "transactions.TransactionSettings.checks_id_mapping": "it is for the runs that an earlier release has saved",

@@ -59,6 +59,12 @@ def state_with(instance: Instance, fields: Mapping[str, int]) -> Record:
     return state
 
 
+def instance_and_states(spec: Spec, witness: Witness) -> tuple[Instance, States]:
+    bounds = {bound.name: witness.bounds.get(bound.name, bound.default) for bound in spec.bounds}
+    instance = Instance(spec, bounds, variants(spec)[FIXED])
+    return instance, [state_with(instance, fields) for fields in witness.states]
+
+
 def is_violated(instance: Instance, promise: Promise, states: States) -> bool:
     try:
         return not instance.predicate(promise)(*states)
@@ -77,9 +83,7 @@ def unneeded_parts(spec: Spec, witnesses: Sequence[Witness]) -> Iterator[tuple[s
         if name not in promises:
             yield name, None, f"{spec.name} no longer has the property {name}"
             continue
-        bounds = {bound.name: witness.bounds.get(bound.name, bound.default) for bound in spec.bounds}
-        instance = Instance(spec, bounds, variants(spec)[FIXED])
-        states = [state_with(instance, fields) for fields in witness.states]
+        instance, states = instance_and_states(spec, witness)
         if is_violated(instance, promises[name], states):
             unneeded[name] = [
                 part for part in unneeded[name] if not part.is_needed_by(instance, promises[name], states)

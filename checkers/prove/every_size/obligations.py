@@ -43,6 +43,10 @@ class Theorem:
     """The containers, as `Class.field`, that may grow beyond their declared size."""
     step_lemmas: tuple[Function, ...] = ()
     """Step properties that are proved first, so that the other obligations of a step may assume them."""
+    given: tuple[Function, ...] = ()
+    """Invariants that another theorem proves for the same steps. They are assumed before and after each step."""
+    given_steps: tuple[Function, ...] = ()
+    """Step properties that another theorem proves for the same steps."""
 
     def __post_init__(self) -> None:
         """Raises SpecError if a name is ambiguous, because obligations and hypotheses go by their names."""
@@ -130,7 +134,7 @@ class Obligations:
 
     def _of_safety(self) -> Iterator[Obligation]:
         system = self.system
-        conjuncts = self._formulas(self.theorem.conjuncts)
+        conjuncts = self._formulas((*self.theorem.given, *self.theorem.conjuncts))
         for function in self.theorem.state_predicates:
             predicate = system.predicate(function)
             holds = TRUE if function in self.theorem.conjuncts else predicate.holds
@@ -147,11 +151,21 @@ class Obligations:
         self.system.check_history_variables(action)
         return self.system.step(action)
 
+    def _given_for(self, step: Step) -> dict[str, Term]:
+        system = self.system
+        formulas = self._formulas(self.theorem.given)
+        for function in self.theorem.given:
+            formulas[function.__name__ + AFTER_STEP] = system.invariant_after(step, system.predicate(function))
+        for function in self.theorem.given_steps:
+            predicate = system.predicate(function, states=2)
+            formulas[function.__name__] = system.property_of(step, predicate, with_requirements=False)
+        return formulas
+
     def _of_step(self, section: str) -> Iterator[Obligation]:
         system = self.system
         step = self.step_of(section)
         is_initial = section == INITIAL
-        hypotheses = {} if is_initial else self._formulas(self.theorem.state_predicates)
+        hypotheses = {} if is_initial else self._given_for(step) | self._formulas(self.theorem.state_predicates)
         ranges = () if is_initial else system.in_range
         given = (*system.sizes.facts, *step.in_range)
         for name, requirements in by_obligation(step.requirements).items():

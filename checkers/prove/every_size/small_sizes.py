@@ -35,9 +35,8 @@ class SmallProof:
 
     def __init__(self, theorem: Theorem, instance: Instance) -> None:
         self.instance = instance
-        self._invariant = Invariant(
-            instance, theorem.conjuncts, theorem.consequences, theorem.step_predicates, numbers=NUMBERS
-        )
+        conjuncts = *theorem.given, *theorem.conjuncts
+        self._invariant = Invariant(instance, conjuncts, theorem.consequences, theorem.step_predicates, numbers=NUMBERS)
         self._sections: dict[str, list[small.Obligation]] = {}
 
     @cached_property

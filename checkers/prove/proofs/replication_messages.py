@@ -40,7 +40,7 @@ SMALL_BOUNDS = {
     "parked_fetches": 1,
     "fetch_size": 2,
 }
-SWITCHES = {"gaps": 1, "isr_responses": 1, "slow_restarts": 1}
+SWITCHES = {"gaps": 1, "isr_responses": 1, "slow_restarts": 1, "rare_choices": 1}
 NO_RESTARTS = {"max_lossy_restarts": 0, "max_clean_restarts": 0, "max_reassignments": 0}
 ONE_RESTART = NO_RESTARTS | {"max_lossy_restarts": 1, "max_partition_epoch": 3}
 NO_FAULTS = NO_RESTARTS | {"max_fences": 0, "max_leader_epoch": 1, "max_partition_epoch": 2}
@@ -129,7 +129,9 @@ EVERY_SIZE = ProtocolProof(
         "LOG-3.epoch": Control("elect_in_the_same_epoch", "log_matching", TWO_RECORDS),
         "LOG-3.agree": Control("high_watermark_below_min_isr", "logs_agree_below_high_watermark", RIVAL_RECORDS),
         "LOG-7.forward": Control(
-            "truncation_below_log_start", "log_starts_never_go_back", TWO_IN_GAP | {"log_size": 2}
+            "truncation_below_log_start",
+            "log_starts_never_go_back",
+            NO_FAULTS | {"gaps": 1},
         ),
         "LOG-7.bound": Control("retention_beyond_high_watermark", "logs_start_below_high_watermark"),
     },

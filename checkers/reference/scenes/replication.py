@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from functools import partial
 from typing import Any, Final
 
 from logproof.checkers.reference.scenes.scene import QUICK_BROKERS, Scene
@@ -24,7 +25,8 @@ ALL_BROKERS: Final = {0, 1, 2}
 
 def start_brokers(topic: Topic, batch_size: int = 1, **options: Any) -> ScriptedCluster:
     producer = {"request_timeout_ms": 150, "batch_size": batch_size}
-    return start_cluster(topic, broker_settings=QUICK_BROKERS, producer_settings=producer, **options)
+    brokers = QUICK_BROKERS | options.pop("broker_settings", {})
+    return start_cluster(topic, broker_settings=brokers, producer_settings=producer, **options)
 
 
 def wait_for_outcomes(cluster: ScriptedCluster) -> None:
@@ -92,6 +94,39 @@ def change_of_a_topic() -> None:
         cluster.run_for(5)
 
 
+def overtaking_response() -> None:
+    """A leader knows a change of the ISR from the response. It reads it in the log while it asks for the next one."""
+    with start_brokers(ORDERS, consumers=0, broker_settings={"takes_isr_from_response": True}) as cluster:
+        with cluster.without_faults():
+            cluster.apply(Isolate(1, from_=0))
+            cluster.apply(Isolate(2, from_=0))
+            cluster.send(wait=False)
+            cluster.run_until(lambda: cluster.partition().isr == {0})
+            cluster.run_for(5)
+            cluster.end_faults()
+            first_growth = cluster.hold("MetadataRecords", receiver=0)
+            second_growth = cluster.hold("AlterPartition")
+            cluster.apply(Isolate(set(second_growth.request.isr).difference(cluster.partition().isr).pop(), from_=0))
+        first_growth.deliver()
+        cluster.send(wait=False)
+        cluster.run_for(5)
+        second_growth.deliver()
+        cluster.run_for(5)
+
+
+def quick_restart() -> None:
+    """A leader loses a record that its followers have, and is back before its session has ended. It must not lead."""
+    with start_brokers(ORDERS, consumers=0, broker_settings={"restarts_before_fencing": True}) as cluster:
+        with cluster.without_faults():
+            cluster.send()
+            cluster.apply(Kill(0, duration_ms=1, loses="disk"))
+            cluster.run_for(3)
+            cluster.send(wait=False)
+        cluster.run_until(lambda: cluster.replica(1).leads)
+        with cluster.without_faults():
+            cluster.run_until(lambda: cluster.partition().isr == ALL_BROKERS)
+
+
 def fenced_follower() -> None:
     """A follower is fenced and goes on fetching. The controller refuses the leader's request to take it back."""
     with start_brokers(ORDERS, consumers=0) as cluster:
@@ -155,9 +190,10 @@ def reassignment() -> None:
             cluster.send()
 
 
-def late_end_of_reassignment() -> None:
+def late_end_of_reassignment(*, is_quick: bool = False) -> None:
     """An election makes a reassignment due. The unclean restart of an eligible leader replica completes it."""
-    with start_brokers(replace(PAIR, min_insync_replicas=2), brokers=4, consumers=0) as cluster:
+    topic = replace(PAIR, min_insync_replicas=2)
+    with start_brokers(topic, brokers=4, consumers=0, broker_settings={"restarts_before_fencing": is_quick}) as cluster:
         with cluster.without_faults():
             cluster.apply(Isolate(3, from_=Role.BROKERS))
             cluster.apply(MoveReplicas(LEADER, replicas=(2, 3)))
@@ -288,12 +324,20 @@ SCENES: Final = (
     Scene("isr-shrink", shrink_of_the_isr, CHANGES | WRITES, GUARANTEES),
     Scene("isr-growth", growth_of_the_isr, CHANGES, GUARANTEES),
     Scene("topic-change", change_of_a_topic, frozenset({"MetadataRecords"}), GUARANTEES),
+    Scene("isr-response", overtaking_response, frozenset({"AlterPartition", "MetadataRecords"}), GUARANTEES),
+    Scene("quick-restart", quick_restart, frozenset({"MetadataRecords"}), GUARANTEES),
     Scene("fenced-follower", fenced_follower, frozenset({"AlterPartition"}), GUARANTEES),
     Scene("leader-returns", leader_returns, frozenset({"MetadataRecords"}), GUARANTEES),
     Scene("controller-fail-over", controller_fails_over, frozenset({"MetadataRecords"}), GUARANTEES),
     Scene("last-replica", last_replica_fails, CHANGES, GUARANTEES),
     Scene("reassignment", reassignment, CHANGES, GUARANTEES),
     Scene("late-reassignment", late_end_of_reassignment, frozenset({"AlterPartition"}), GUARANTEES),
+    Scene(
+        "quick-reassignment",
+        partial(late_end_of_reassignment, is_quick=True),
+        frozenset({"AlterPartition"}),
+        GUARANTEES,
+    ),
     Scene("deletion", deletion_of_records, frozenset({"DeleteRecords", "Fetch"}), GUARANTEES),
     Scene("failed-deletion", failed_deletion, frozenset({"DeleteRecords"}), GUARANTEES),
     Scene("retention", retention, frozenset({"Produce"}), GUARANTEES),

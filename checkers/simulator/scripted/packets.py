@@ -106,9 +106,9 @@ def change_of_isr(run: Run, event: brokers.AlterPartition) -> Packet | None:
     return Packet(ALTER_PARTITION, event.leader, event.controller, request, partition=event.partition)
 
 
-def refusal_of_isr(run: Run, event: brokers.TakeRefusal) -> Packet:
+def decision_on_isr(run: Run, event: brokers.TakeRefusal | brokers.TakeIsrChange) -> Packet:
     controller = run.cluster.controllers.addresses[event.leader]
-    response = Response(Error.INELIGIBLE_REPLICA)
+    response = Response(Error.INELIGIBLE_REPLICA if isinstance(event, brokers.TakeRefusal) else Error.NONE)
     return Packet(ALTER_PARTITION, controller, event.leader, response, is_response=True, partition=event.partition)
 
 
@@ -178,7 +178,8 @@ LOOKUPS: Final[Mapping[type[Event], Callable[[Run, Any], Packet | None]]] = {
     brokers.ServeFetch: fetch_of_follower,
     brokers.TakeResponse: fetch_of_follower,
     brokers.AlterPartition: change_of_isr,
-    brokers.TakeRefusal: refusal_of_isr,
+    brokers.TakeRefusal: decision_on_isr,
+    brokers.TakeIsrChange: decision_on_isr,
     brokers.Heartbeat: heartbeat_of_broker,
     brokers.ReadMetadata: records_for_broker,
     brokers.Forward: forwarded_request,

@@ -51,6 +51,7 @@ WORDINGS: Final[Mapping[type[Event], Wording]] = {
         (events.ExpandIsr, "leader", "asks to add broker {follower} to the ISR of {partition}"),
         (events.SendAlterPartition, "leader", "sends its AlterPartition for {partition} again"),
         (events.TakeRefusal, "leader", "AlterPartition response: {partition}: INELIGIBLE_REPLICA", "active"),
+        (events.TakeIsrChange, "leader", "AlterPartition response: {partition}: the new ISR", "active"),
         (events.ExpireRequests, "broker", "responds to the requests whose time is up"),
         (events.CheckLogs, "broker", "applies retention and compaction"),
         (events.CleanLog, "broker", "applies retention and compaction to {partition}"),

@@ -13,7 +13,7 @@ It is explored, proved for every size, and followed by the reference step by ste
     properties                what holds always
     conditional_properties    what holds while elections are clean
 
-`proof` has the inductive invariant. `with_clients` shows that the spec refines `partition_log`. `ablations` and
-`variants` have published bugs. A rule of today's Apache Kafka that loses records is an ablation beside the guard that
-it lacks. `changes` and `earlier` serve the traces and counterexamples of earlier releases.
+`proof` has the inductive invariant. `with_clients` and `proof.refinement` show that the spec refines `partition_log`.
+`ablations` and `variants` have published bugs. A rule of today's Apache Kafka that loses records is an ablation beside
+the guard that it lacks. `changes` and `earlier` serve the traces and counterexamples of earlier releases.
 """

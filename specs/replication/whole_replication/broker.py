@@ -67,10 +67,11 @@ def broker_request_registration(s: State, replica: int, is_unclean: bool) -> boo
     """A broker has stopped and started again, at any time. The controller may still take it for the leader.
 
     After a failure of its machine, it finds no marker of a clean shutdown, and says so in its request. The records that
-    it has lost stay in the spec's log until `broker_resume`, since the broker does not use its log before.
+    it has lost stay in the spec's log until `broker_resume`, since the broker does not use its log before. It may
+    stop and start once more while it waits.
     """
     restarts_max = state.MAX_LOSSY_RESTARTS if is_unclean else state.MAX_CLEAN_RESTARTS
-    if state.SLOW_RESTARTS == 0 or restarts_max == 0 or not state.is_running(s, replica):
+    if state.SLOW_RESTARTS == 0 or restarts_max == 0 or s.registrations[replica].stage == state.ACCEPTED:
         return False
     s.registrations[replica].stage = state.REQUEST
     s.registrations[replica].is_unclean = is_unclean

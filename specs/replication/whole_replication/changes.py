@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 from logproof.specs.language.changes import ChangesSince
-from logproof.specs.replication.whole_replication import reassignment
+from logproof.specs.replication.whole_replication import gaps, reassignment
 from logproof.specs.replication.whole_replication.earlier import release_0_8, release_0_9
 from logproof.specs.replication.whole_replication.earlier.unsafe_gaps import ACROSS_GAPS
 from logproof.specs.replication.whole_replication.state import GAPS
@@ -17,6 +17,7 @@ LATER_FIELDS = ChangesSince(
         "requests.is_forgotten",
         "registrations",
         "metadata.unassigned",
+        "prefixes.allows_any_cut",
         "recent_lossy_restarts",
     ),
     changed_fields=("has_had_too_few_replicas",),
@@ -25,7 +26,7 @@ LATER_FIELDS = ChangesSince(
 SINCE_0_9 = replace(
     LATER_FIELDS,
     added_actions=(
-        "leader_request_isr_shrink_by_several",
+        "leader_request_any_smaller_isr",
         "follower_append_with_other_high_watermark",
         "follower_append_from_gap_with_other_high_watermark",
         "leader_take_isr_change",
@@ -33,14 +34,21 @@ SINCE_0_9 = replace(
         "broker_request_registration",
         "controller_register_broker",
         "broker_resume",
+        "controller_register_broker_and_complete",
+        "controller_fence_in_new_epoch",
+        "controller_refuse_isr_change",
     ),
     changed_actions=(
         (reassignment.controller_reassign, release_0_9.controller_reassign),
         (reassignment.controller_alter_partition_and_complete, release_0_9.controller_alter_partition_and_complete),
         (reassignment.broker_restart_uncleanly_and_complete, release_0_9.broker_restart_uncleanly_and_complete),
         (reassignment.broker_delete_replica, release_0_9.broker_delete_replica),
+        (gaps.leader_answer_with_log_start, release_0_9.leader_answer_with_log_start),
+        (gaps.leader_guess_divergence, release_0_9.leader_guess_divergence),
+        (gaps.follower_start_over, release_0_9.follower_start_over),
+        (gaps.follower_truncate_in_gap, release_0_9.follower_truncate_in_gap),
     ),
-    added_bounds={"isr_responses": 0, "slow_restarts": 0, "replica_changes": 1},
+    added_bounds={"isr_responses": 0, "slow_restarts": 0, "rare_choices": 0, "replica_changes": 1},
 )
 SINCE_0_8 = ChangesSince(
     "0.8",

@@ -44,12 +44,23 @@ def only_acknowledged_records_are_removed(s: State) -> bool:
     )
 
 
+def is_within_unclean_election(before: State, after: State) -> bool:
+    """Whether a step is an unclean election, or the elected broker drops records before it has read of that."""
+    return after.unclean_epoch != before.unclean_epoch or any(
+        after.replicas[r].log_end_offset < log.log_end_offset and state.has_unread_unclean_election(before, r)
+        for r, log in enumerate(before.replicas)
+    )
+
+
 def acknowledged_records_are_final(before: State, after: State) -> bool:
-    """LOG-1.final, REP-9.only: only an unclean election removes an acknowledged record, and none is replaced."""
+    """LOG-1.final, REP-9.only: only an unclean election removes an acknowledged record, and none is replaced.
+
+    It does so at once, or until the elected broker has read of it.
+    """
     return all(
         before.acknowledged[offset] == NONE
         or after.acknowledged[offset] == before.acknowledged[offset]
-        or (after.acknowledged[offset] == NONE and after.unclean_epoch != before.unclean_epoch)
+        or (after.acknowledged[offset] == NONE and is_within_unclean_election(before, after))
         for offset in range(LOG_SIZE)
     )
 

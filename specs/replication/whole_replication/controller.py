@@ -11,7 +11,7 @@ shutdown, heartbeats (a broker may be fenced at any time), requests that add mor
 
 from __future__ import annotations
 
-from logproof.specs.catalogue.action_clauses import upholds
+from logproof.specs.catalogue.action_clauses import upholds, upholds_as
 from logproof.specs.language import NONE, Expect, Maybe, ablation, action, contains, count, insert, remove
 from logproof.specs.replication.whole_replication import ablations, state
 from logproof.specs.replication.whole_replication.state import (
@@ -113,6 +113,22 @@ def controller_fence(s: State, replica: int, successor: int) -> bool:
             return False
         change_partition(s, leader, leader_epoch, isr)
     s.controller.fenced = fenced
+    s.fences = s.fences + 1
+    return True
+
+
+@upholds_as(controller_fence)
+@action(replica=REPLICA)
+def controller_fence_in_new_epoch(s: State, replica: int) -> bool:
+    """A follower leaves the ISR since it is fenced, and the leader gets a new leader epoch, as before KAFKA-15021."""
+    record = state.current(s)
+    leader_epoch = record.leader_epoch + 1
+    if state.RARE_CHOICES == 0 or record.leader == replica or not contains(record.isr, replica):
+        return False
+    if record.leader == NONE or s.fences >= MAX_FENCES or not can_change_partition(s, leader_epoch):
+        return False
+    change_partition(s, record.leader, leader_epoch, remove(record.isr, replica))
+    s.controller.fenced = insert(s.controller.fenced, replica)
     s.fences = s.fences + 1
     return True
 
@@ -269,4 +285,14 @@ def controller_alter_partition(s: State, leader: int) -> bool:
         return False
     change_partition(s, leader, request.leader_epoch, request.isr)
     request.stage = state.ACCEPTED
+    return True
+
+
+@upholds_as(controller_alter_partition)
+@action(leader=REPLICA)
+def controller_refuse_isr_change(s: State, leader: int) -> bool:
+    """The controller refuses a request for any reason of its own, such as a follower that is about to shut down."""
+    if state.RARE_CHOICES == 0 or s.requests[leader].stage != state.REQUEST:
+        return False
+    s.requests[leader].stage = state.REFUSED
     return True

@@ -4,7 +4,9 @@ The *gap* of a log is its part below `intact_offset`. There the replica may lack
 where leader epochs end. The spec's `entries` keep what is removed, or was never fetched. So the properties need no
 exception: for them, a follower that starts over at its leader's log start offset has the leader's records up to there.
 
-A response that touches a gap stands for a prefix of the leader's log, which the spec keeps in `prefixes`.
+A response that touches a gap stands for a prefix of the leader's log, which the spec keeps in `prefixes`. A follower
+compares only its leader epochs with that prefix, and never the records. The spec lets the follower compare where a real
+leader compares offsets, because a record of the spec may be a batch of any size.
 
 Source: AbstractFetcherThread (fetchOffsetAndTruncate), LeaderEpochFileCache and LogCleaner of Apache Kafka; KIP-107.
 Left out: which records are due for removal (see `specs.log.retention` and `specs.log.compaction`).
@@ -14,7 +16,7 @@ from __future__ import annotations
 
 from logproof.specs.catalogue.action_clauses import upholds, upholds_as
 from logproof.specs.language import NONE, Bool, Expect, ablation, action, contains
-from logproof.specs.replication.replica_log import Log, copy_prefix, epoch_before, first_offset_above_epoch
+from logproof.specs.replication.replica_log import Log, copy_prefix, epoch_before, first_offset_above_epoch, last_epoch
 from logproof.specs.replication.whole_replication import follower as followers
 from logproof.specs.replication.whole_replication import leader as leaders
 from logproof.specs.replication.whole_replication import properties, state
@@ -29,6 +31,7 @@ from logproof.specs.replication.whole_replication.state import (
 )
 
 TWO_LEADERS = {"gaps": 1, "max_records": 2, "max_leader_epoch": 1, "max_lossy_restarts": 0, "max_reassignments": 0}
+ONE_RECORD = TWO_LEADERS | {"max_records": 1, "max_fences": 0}
 RETENTION_BEYOND_HIGH_WATERMARK = ablation(
     "retention_beyond_high_watermark",
     "Retention removes old records that are not committed yet.",
@@ -43,7 +46,7 @@ ANY_TRUNCATION_IN_GAP = ablation(
 TRUNCATION_BELOW_LOG_START = ablation(
     "truncation_below_log_start",
     "A follower that can't look up where the logs diverge truncates its log below its own log start offset.",
-    Expect("log_starts_never_go_back", 14, TWO_LEADERS | {"log_size": 2, "max_fences": 0}),
+    Expect("log_starts_never_go_back", 17, ONE_RECORD),
 )
 REMOVED_EPOCH_ENDS_AT_LOG_START = ablation(
     "removed_epoch_ends_at_log_start",
@@ -107,12 +110,7 @@ def send_prefix(s: State, leader: int, follower: int, stage: int, end: int) -> N
     s.fetches[follower].end_offset = end
     copy_prefix(s.replicas[leader], s.prefixes[follower], end)
     s.prefixes[follower].intact_offset = min(s.replicas[leader].intact_offset, end)
-
-
-def share_no_record(log: Log, other: Log, first: int) -> bool:
-    """Whether two logs have no record in common from an offset on."""
-    end = min(log.log_end_offset, other.log_end_offset)
-    return all(log.entries[offset].id != other.entries[offset].id for offset in range(first, end))
+    s.prefixes[follower].allows_any_cut = False
 
 
 def leads_or_will_lead(s: State, replica: int) -> bool:
@@ -148,35 +146,40 @@ def is_empty(log: state.Replica) -> bool:
     return log.log_start_offset == log.log_end_offset
 
 
+def committed_end(log: state.Replica) -> int:
+    """Up to where a replica knows that its records are committed. A follower's high watermark may have fallen."""
+    return max(log.high_watermark, log.intact_offset)
+
+
 @upholds("REP-4", "REP-1")
 @action(leader=REPLICA, follower=REPLICA, is_outside=Bool())
 def leader_answer_with_log_start(s: State, leader: int, follower: int, is_outside: bool) -> bool:
     """A leader does not count a fetch, and tells the follower to start over where the leader's log starts.
 
     It does so if the offset is outside its log (OFFSET_OUT_OF_RANGE), and may do so if it has no record left to compare
-    with. Either way the follower has none of the records that the leader still has. After an unclean election, the
-    follower's empty log may also end beyond the leader's.
-
-    A removed epoch is reason enough, and the leader can see it. The other reasons are about offsets inside batches,
-    which the spec does not have, so it asks the follower's log in their place.
+    with. The records of a diverging follower may be smaller than the leader's. So its offset may be outside the
+    leader's log although it has more records than the leader has removed.
     """
+    fetch = s.fetches[follower]
+    log = s.replicas[leader]
     if not is_asked(s, leader, follower, state.REQUEST):
         return False
     if not is_outside and contains(state.view(s, leader).isr, follower):
         return False  # it has the committed records, and would forget what it knows of their producers
-    start = s.replicas[leader].log_start_offset
-    is_leftover = not are_elections_clean(s) and is_empty(s.replicas[follower]) and may_drop_records(s, follower, 0)
-    has_reason = has_removed_epoch(s.fetches[follower], s.replicas[leader]) or is_leftover
-    if not has_reason and not share_no_record(s.replicas[follower], s.replicas[leader], start):
+    if fetch.offset > log.log_start_offset and not leaders.diverges(fetch, log):
         return False  # REP-1: the follower would drop records that the leader has
-    send_prefix(s, leader, follower, state.OUT_OF_RANGE, start)
+    send_prefix(s, leader, follower, state.OUT_OF_RANGE, log.log_end_offset)
+    fetch.end_offset = log.log_start_offset
     return True
 
 
 @upholds("REP-4")
 @action(leader=REPLICA, follower=REPLICA, end=OFFSET)
 def leader_answer_from_gap(s: State, leader: int, follower: int, end: int) -> bool:
-    """A leader counts a fetch in its gap as any other, and sends what compaction has left up to `end`."""
+    """A leader counts a fetch in its gap as any other, and sends what compaction has left up to `end`.
+
+    To check a fetch at its log start offset, the leader must remember the epoch of the last record that it has removed.
+    """
     fetch = s.fetches[follower]
     log = s.replicas[leader]
     is_request = is_asked(s, leader, follower, state.REQUEST)
@@ -185,8 +188,10 @@ def leader_answer_from_gap(s: State, leader: int, follower: int, end: int) -> bo
     if not fetch.offset <= end <= min(log.log_end_offset, log.intact_offset + state.FETCH_SIZE):
         return False
     if is_request:
-        is_at_start = fetch.offset == log.log_start_offset and has_removed_epoch(fetch, log)
-        if leaders.diverges(fetch, log) and not (is_at_start and REMOVED_EPOCH_ENDS_AT_LOG_START):
+        if fetch.offset == log.log_start_offset and has_removed_epoch(fetch, log):
+            if fetch.epoch != epoch_before(log, log.log_start_offset) and not REMOVED_EPOCH_ENDS_AT_LOG_START:
+                return False  # the follower's last record is not the one that the leader has removed last
+        elif leaders.diverges(fetch, log):
             return False
         leaders.count_fetch(fetch, log.followers[follower])
     send_prefix(s, leader, follower, state.RESPONSE_WITH_GAP, end)
@@ -199,16 +204,18 @@ def leader_answer_from_gap(s: State, leader: int, follower: int, end: int) -> bo
 def leader_guess_divergence(s: State, leader: int, follower: int) -> bool:
     """A leader says that the logs diverge, and can only guess where: the epoch of the fetch ends in a gap.
 
-    It may be wrong. What matters is how far the follower truncates, which `follower_truncate_in_gap` limits.
+    It may be wrong. What matters is how far the follower truncates, which `follower_truncate_in_gap` limits. A guess
+    that is too low does no harm if the follower lacks a committed record, since such a follower can't be elected.
     """
     fetch = s.fetches[follower]
     log = s.replicas[leader]
     if not is_asked(s, leader, follower, state.REQUEST):
         return False
-    ends_in_own_gap = first_offset_above_epoch(log, fetch.epoch) <= log.intact_offset
-    if not ends_in_own_gap and fetch.offset > s.replicas[follower].intact_offset:
-        return False
+    known = log.followers[follower]
+    is_counted = known.log_end_offset != NONE and known.broker_epoch == fetch.broker_epoch
+    lacks_committed_record = first_offset_above_epoch(log, fetch.epoch) < committed_end(log)
     send_prefix(s, leader, follower, state.DIVERGING_IN_GAP, log.log_end_offset)
+    s.prefixes[follower].allows_any_cut = lacks_committed_record and not is_counted
     return True
 
 
@@ -225,6 +232,37 @@ def drop_response(s: State, follower: int) -> None:
     state.drop_fetch(s.fetches[follower])
     copy_prefix(s.replicas[follower], s.prefixes[follower], 0)
     s.prefixes[follower].intact_offset = 0
+    s.prefixes[follower].allows_any_cut = False
+
+
+def differ_from(log: Log, other: Log, offset: int) -> bool:
+    """Whether one of two logs has no record at an offset, or they have different leader epochs there.
+
+    The proof shows that they then have no later record in common.
+    """
+    if offset >= min(log.log_end_offset, other.log_end_offset):
+        return True
+    return bool(log.entries[offset].epoch != other.entries[offset].epoch)
+
+
+def has_leader_lost_records(s: State, follower: int) -> bool:
+    """Whether a response shows that the leader lacks a record which the follower knows to be committed.
+
+    The proof shows that this happens only after an unclean election.
+    """
+    fetch = s.fetches[follower]
+    log = s.replicas[follower]
+    if fetch.stage == state.DIVERGING:
+        return followers.truncation_offset(fetch, log) < committed_end(log)
+    return committed_end(log) > 0 and differ_from(log, s.prefixes[follower], committed_end(log) - 1)
+
+
+def note_records_lost_by_election(s: State, follower: int) -> None:
+    """An unclean election also loses what the elected broker drops before it has read of that election."""
+    if state.has_unread_unclean_election(s, follower):
+        for offset in range(state.LOG_SIZE):
+            if offset >= s.replicas[follower].log_end_offset:
+                s.acknowledged[offset] = NONE
 
 
 def start_over(log: state.Replica, source: Log, start: int) -> None:
@@ -238,10 +276,18 @@ def start_over(log: state.Replica, source: Log, start: int) -> None:
 @upholds("REP-4", high_watermark="REP-2")
 @action(follower=REPLICA)
 def follower_start_over(s: State, follower: int) -> bool:
-    """A follower empties its log, and goes on at the leader's log start offset."""
+    """A follower empties its log, and goes on at the leader's log start offset.
+
+    It has none of the records that the leader still has, unless it sees that an unclean election has lost some.
+    """
     if not may_take(s, follower, state.OUT_OF_RANGE):
         return False
-    start_over(s.replicas[follower], s.prefixes[follower], s.fetches[follower].end_offset)
+    log = s.replicas[follower]
+    start = s.fetches[follower].end_offset
+    if not differ_from(log, s.prefixes[follower], start) and not has_leader_lost_records(s, follower):
+        return False  # REP-1: the follower would drop records that the leader has
+    start_over(log, s.prefixes[follower], start)
+    note_records_lost_by_election(s, follower)
     drop_response(s, follower)
     return True
 
@@ -280,12 +326,24 @@ def follower_append_from_gap_with_other_high_watermark(
     return True
 
 
-def keeps_common_records(s: State, follower: int, end: int) -> bool:
-    """Whether a follower that truncates to an offset keeps all that its response has not shown to diverge."""
+def is_guess(s: State, follower: int) -> bool:
+    """Whether a follower has a response about diverging logs, and the epoch in question ends in either log's gap."""
+    log = s.replicas[follower]
     fetch = s.fetches[follower]
+    prefix = s.prefixes[follower]
+    if may_take(s, follower, state.DIVERGING):
+        return bool(min(first_offset_above_epoch(log, fetch.epoch), fetch.end_offset) <= log.intact_offset)
+    ends_in_leaders_gap = first_offset_above_epoch(prefix, last_epoch(log)) <= prefix.intact_offset
+    return may_take(s, follower, state.DIVERGING_IN_GAP) and (ends_in_leaders_gap or fetch.offset <= log.intact_offset)
+
+
+def allows_cut_at(s: State, follower: int, end: int) -> bool:
+    """Whether a response shows that the logs diverge at an offset or before it, or that the follower is not needed."""
+    fetch = s.fetches[follower]
+    log = s.replicas[follower]
     if fetch.stage == state.DIVERGING:
-        return end >= followers.truncation_offset(fetch, s.replicas[follower])
-    return share_no_record(s.replicas[follower], s.prefixes[follower], end)
+        return end >= followers.truncation_offset(fetch, log)
+    return s.prefixes[follower].allows_any_cut or differ_from(log, s.prefixes[follower], end)
 
 
 @upholds("REP-4", "REP-1", "LOG-7.forward", high_watermark="REP-2")
@@ -293,26 +351,20 @@ def keeps_common_records(s: State, follower: int, end: int) -> bool:
 def follower_truncate_in_gap(s: State, follower: int, end: int) -> bool:
     """A follower truncates its log by a guess: its leader's, or its own if the epoch of the response ends in its gap.
 
-    It may cut too little, since its next fetch is checked again. It may cut too much only if nobody relies on it. An
-    empty log has nothing to cut, so the follower only forgets its last epoch.
+    It may cut too little, since its next fetch is checked again. It may cut too much only if one of the two brokers has
+    seen that the other lacks a committed record. An empty log has nothing to cut, so it only forgets its last epoch.
     """
     log = s.replicas[follower]
-    fetch = s.fetches[follower]
-    ends_in_own_gap = min(first_offset_above_epoch(log, fetch.epoch), fetch.end_offset) <= log.intact_offset
-    is_own_guess = may_take(s, follower, state.DIVERGING) and ends_in_own_gap
-    if not is_own_guess and not may_take(s, follower, state.DIVERGING_IN_GAP):
+    if not is_guess(s, follower) or end > log.log_end_offset or (end == log.log_end_offset and not is_empty(log)):
         return False
-    if end > log.log_end_offset or (end == log.log_end_offset and not is_empty(log)):
-        return False
-    if end < log.log_start_offset and are_elections_clean(s) and not TRUNCATION_BELOW_LOG_START:
-        return False  # LOG-7.forward: the log would start earlier than before
-    if (
-        not keeps_common_records(s, follower, end)
-        and not may_drop_records(s, follower, end)
-        and not ANY_TRUNCATION_IN_GAP
-    ):
-        return False  # REP-1: the follower drops records that its leader has, and that may be acknowledged
+    if not has_leader_lost_records(s, follower):
+        if end < log.log_start_offset:
+            if not TRUNCATION_BELOW_LOG_START:
+                return False  # LOG-7.forward: the log would start earlier than before
+        elif not allows_cut_at(s, follower, end) and not ANY_TRUNCATION_IN_GAP:
+            return False  # REP-1: the follower drops records that its leader has, and that may be acknowledged
     state.truncate(log, end)
+    note_records_lost_by_election(s, follower)
     drop_response(s, follower)
     return True
 

@@ -89,14 +89,11 @@ def leader_advance_high_watermark(s: State, leader: int) -> bool:
 
 
 def request_isr_without(s: State, leader: int, followers: int) -> bool:
-    """Ask to remove some followers, each of which lacks a record."""
+    """Ask to remove some followers."""
     isr = state.view(s, leader).isr
     if not state.acts_as_leader(s, leader) or state.awaits_controller(s, leader):
         return False
     if contains(followers, leader) or not is_subset(followers, isr):
-        return False
-    log = s.replicas[leader]
-    if any(contains(followers, r) and log.followers[r].log_end_offset == log.log_end_offset for r in range(REPLICAS)):
         return False
     state.request_isr(s, leader, isr & ~followers, 0)  # no new member, so no broker epoch
     return True
@@ -106,14 +103,18 @@ def request_isr_without(s: State, leader: int, followers: int) -> bool:
 @action(leader=REPLICA, follower=REPLICA)
 def leader_request_isr_shrink(s: State, leader: int, follower: int) -> bool:
     """The leader asks to remove a follower that has not caught up for replica.lag.time.max.ms. This can be any time."""
+    log = s.replicas[leader]
+    if log.followers[follower].log_end_offset == log.log_end_offset:
+        return False
     return request_isr_without(s, leader, insert(0, follower))
 
 
 @upholds("REP-3")
 @action(leader=REPLICA, followers=SetOf(REPLICA))
-def leader_request_isr_shrink_by_several(s: State, leader: int, followers: int) -> bool:
-    """The leader asks to remove several followers that lag in one request, as Apache Kafka does."""
-    return count(followers) > 1 and request_isr_without(s, leader, followers)
+def leader_request_any_smaller_isr(s: State, leader: int, followers: int) -> bool:
+    """The leader asks to remove several followers at once, as Apache Kafka does, or one that has all records."""
+    is_chosen = count(followers) > 1 or (state.RARE_CHOICES == 1 and followers != 0)
+    return is_chosen and request_isr_without(s, leader, followers)
 
 
 @upholds("REP-3")
@@ -142,7 +143,7 @@ def leader_request_isr_expand(s: State, leader: int, follower: int) -> bool:
 @action(leader=REPLICA)
 def leader_give_up_isr_change(s: State, leader: int) -> bool:
     """The leader learns that the controller has refused its request, and returns to the ISR that it has read."""
-    if s.requests[leader].stage != state.REFUSED or not state.is_running(s, leader):
+    if s.requests[leader].stage != state.REFUSED:
         return False
     state.drop_request(s.requests[leader])
     return True

@@ -209,6 +209,17 @@ def broker_restart_uncleanly_and_complete(  # noqa: PLR0913, PLR0917 - the param
     return complete_reassignment(s, removed, leader, s.controller.elr, unassigned)
 
 
+@upholds_as(controller.controller_register_broker)
+@action(replica=REPLICA, removed=BROKERS, leader=REPLICA, unassigned=BROKERS)
+def controller_register_broker_and_complete(s: State, replica: int, removed: int, leader: int, unassigned: int) -> bool:
+    """The controller's part of `broker_restart_uncleanly_and_complete`, for a broker that has restarted before."""
+    if not contains(s.controller.elr, replica) or not s.registrations[replica].is_unclean:
+        return False
+    if not controller.controller_register_broker(s, replica):
+        return False
+    return complete_reassignment(s, removed, leader, s.controller.elr, unassigned)
+
+
 @upholds("REP-1")
 @action(replica=REPLICA)
 def broker_delete_replica(s: State, replica: int) -> bool:

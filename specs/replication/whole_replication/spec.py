@@ -71,13 +71,24 @@ RETENTION_AND_COMPACTION = (
 )
 OTHER_CHOICES = (
     leader.leader_answer_with_fewer_records,
-    leader.leader_request_isr_shrink_by_several,
+    leader.leader_request_any_smaller_isr,
     follower.follower_append_with_other_high_watermark,
     gaps.follower_append_from_gap_with_other_high_watermark,
+    controller.controller_fence_in_new_epoch,
+    controller.controller_refuse_isr_change,
 )
-"""What the reference does not do, but another implementation may."""
+"""Legal choices beside those of `PROTOCOL`."""
 ISR_RESPONSE = leader.leader_take_isr_change, leader.leader_read_known_metadata
-SLOW_RESTART = broker.broker_request_registration, controller.controller_register_broker, broker.broker_resume
+SLOW_RESTART = (
+    broker.broker_request_registration,
+    controller.controller_register_broker,
+    broker.broker_resume,
+    reassignment.controller_register_broker_and_complete,
+)
+COMPLETING_RESTARTS = (
+    reassignment.broker_restart_uncleanly_and_complete,
+    reassignment.controller_register_broker_and_complete,
+)
 ACTIONS = (*PROTOCOL, *REASSIGNMENT, *OTHER_CHOICES, *RETENTION_AND_COMPACTION, *ISR_RESPONSE, *SLOW_RESTART)
 INVARIANTS = (
     conditional_properties.leader_completeness,
@@ -123,7 +134,12 @@ SPEC = Spec(
         *((step, state.MAX_LOSSY_RESTARTS + state.MAX_CLEAN_RESTARTS) for step in SLOW_RESTART),
         (controller.controller_register_broker, state.MAX_FENCES),
         (broker.broker_resume, state.MAX_FENCES),
-        (leader.leader_request_isr_shrink_by_several, state.REPLICAS - 2),
+        (controller.controller_refuse_isr_change, state.RARE_CHOICES),
+        (controller.controller_fence_in_new_epoch, state.RARE_CHOICES),
+        (controller.controller_fence_in_new_epoch, state.MAX_FENCES),
+        (controller.controller_fence_in_new_epoch, state.MAX_LEADER_EPOCH),
+        (reassignment.controller_register_broker_and_complete, state.REPLICA_CHANGES),
+        (leader.leader_request_any_smaller_isr, state.REPLICAS - 2),
         (gaps.follower_append_from_gap_with_other_high_watermark, GAPS),
         (gaps.broker_recover_removed_records, state.MAX_FENCES),
         (gaps.follower_forget_lost_records, state.MAX_FENCES),
@@ -132,9 +148,9 @@ SPEC = Spec(
         (controller.controller_elect_uncleanly, state.MAX_PARTITION_EPOCH - 2),
         (leader.leader_answer_with_fewer_records, state.FETCH_SIZE - 1),
         (reassignment.controller_alter_partition_and_complete, state.MAX_LEADER_EPOCH),
-        (reassignment.broker_restart_uncleanly_and_complete, state.MIN_INSYNC_REPLICAS - 1),
-        (reassignment.broker_restart_uncleanly_and_complete, state.MAX_LOSSY_RESTARTS),
-        (reassignment.broker_restart_uncleanly_and_complete, state.MAX_PARTITION_EPOCH - 2),
+        *((step, state.MIN_INSYNC_REPLICAS - 1) for step in COMPLETING_RESTARTS),
+        *((step, state.MAX_LOSSY_RESTARTS) for step in COMPLETING_RESTARTS),
+        *((step, state.MAX_PARTITION_EPOCH - 2) for step in COMPLETING_RESTARTS),
     ),
     variants=VARIANTS,
     defaults={"max_partition_epoch": 2, "max_clean_restarts": 0},

@@ -41,6 +41,7 @@ GAPS = bound("gaps", 0, low=0, high=1, doc="1 if retention and compaction remove
 REPLICA_CHANGES = bound("replica_changes", 1, low=0, high=1, doc="0 if all brokers have a replica from start to end")
 ISR_RESPONSES = bound("isr_responses", 0, low=0, high=1, doc="1 if a leader may take its new ISR from the response")
 SLOW_RESTARTS = bound("slow_restarts", 0, low=0, high=1, doc="1 if a broker may restart long before it is registered")
+RARE_CHOICES = bound("rare_choices", 0, low=0, high=1, doc="1 if nodes also make safe choices without a reason")
 
 REPLICA = Id("replica", REPLICAS)
 EPOCH = Int(0, MAX_LEADER_EPOCH)
@@ -177,6 +178,8 @@ class Prefix(Record):
     entries = Array(Entry, LOG_SIZE)
     log_end_offset = OFFSET
     intact_offset = OFFSET
+    allows_any_cut = Bool()
+    """Whether the leader has seen that the follower lacks a committed record, and does not count on that follower."""
 
 
 class State(Record):
@@ -270,6 +273,15 @@ def acts_as_follower(s: State, replica: int) -> bool:
 def are_elections_clean(s: State) -> bool:
     """Whether no election has been unclean so far. No node knows that."""
     return s.unclean_epoch == NONE
+
+
+def has_unread_unclean_election(s: State, replica: int) -> bool:
+    """Whether the last unclean election has elected a broker that has yet to read of it."""
+    return s.unclean_epoch != NONE and any(
+        record.leader == replica and record.leader_epoch == s.unclean_epoch
+        for change, record in enumerate(s.metadata)
+        if change > s.replicas[replica].partition_epoch
+    )
 
 
 def request_isr(s: State, leader: int, isr: int, broker_epoch: int) -> None:

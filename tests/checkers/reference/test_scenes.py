@@ -22,7 +22,8 @@ from logproof.checkers.verify.results.scene_bounds import describe_scenes
 from logproof.model.cluster.partition import Partition
 from logproof.model.cluster.replica import Replica
 from logproof.simulator import CloseConsumer, start_cluster
-from logproof.specs.replication.whole_replication.spec import ISR_RESPONSE, OTHER_CHOICES, SLOW_RESTART
+from logproof.specs.replication.whole_replication.controller import controller_refuse_isr_change
+from logproof.specs.replication.whole_replication.spec import OTHER_CHOICES
 
 
 def run_of(scene, *faults):
@@ -126,7 +127,7 @@ def test_the_quick_core_takes_each_action_of_the_main_specs_that_the_reference_c
     checks = [check for check in all_checks() if is_in_quick_core(check) and check.may_examine]
     counts = count_main_spec_runs([Result(check, check.run()) for check in checks])
     assert {action for runs in counts.values() for action in runs.actions_not_taken} == {
-        *(action.__name__ for action in (*OTHER_CHOICES, *ISR_RESPONSE, *SLOW_RESTART)),
+        *(action.__name__ for action in OTHER_CHOICES if action is not controller_refuse_isr_change),
         "consumer_stall",
         "consumer_repeat_join",
         "coordinator_handle_late_join",

@@ -9,7 +9,7 @@ import logproof
 from logproof.checkers.prove.locality.check import find_leaks, find_problems
 from logproof.reports.gallery import FOLDER
 from logproof.specs.language.instance import at, variants
-from logproof.specs.replication.whole_replication import gaps, reassignment
+from logproof.specs.replication.whole_replication import reassignment
 from logproof.specs.replication.whole_replication.earlier import release_0_9
 from logproof.specs.replication.whole_replication.nodes import BROKER, CONTROLLER, NODES
 from logproof.specs.replication.whole_replication.spec import SPEC
@@ -23,13 +23,19 @@ RULES_OF_KAFKA = {
 }
 
 
-def test_only_three_actions_about_gaps_use_more_than_their_broker_knows():
+def test_no_action_uses_more_than_its_node_knows():
     assert list(find_problems(at(SPEC))) == []
-    assert set(NODES.exceptions) == {
-        gaps.leader_answer_with_log_start,
-        gaps.leader_guess_divergence,
-        gaps.follower_truncate_in_gap,
-    }
+    assert not NODES.exceptions
+
+
+@pytest.mark.parametrize(
+    "name", ["leader_answer_with_log_start", "leader_guess_divergence", "follower_truncate_in_gap"]
+)
+def test_an_earlier_guard_on_gaps_that_reads_another_broker_is_found(name):
+    actions = (getattr(release_0_9, name) if one.__name__ == name else one for one in SPEC.actions)
+    (problem,) = find_problems(at(replace(SPEC, actions=tuple(actions))))
+    assert problem.startswith(name)
+    assert "of another node" in problem
 
 
 def test_a_deletion_that_asks_the_controller_is_found():
@@ -45,8 +51,7 @@ def test_a_deletion_that_asks_the_controller_is_found():
 @pytest.mark.one_by_default("removed-replica")
 def test_a_rule_of_kafka_is_local_and_must_break_a_property(bug):
     assert variants(SPEC)[bug].expects
-    leaking = {action for action, leaks in find_leaks(at(SPEC, bug)).items() if leaks}
-    assert leaking == set(NODES.exceptions)
+    assert not any(find_leaks(at(SPEC, bug)).values())
 
 
 def with_other_nodes_of(state, other, broker):
@@ -64,7 +69,7 @@ def with_other_nodes_of(state, other, broker):
 @pytest.mark.slow
 def test_in_plain_python_a_broker_acts_alike_whatever_the_other_nodes_have():
     """A second opinion on the check of the formulas, on the steps of the stored counterexamples."""
-    of_brokers = set(BROKER.actions) - set(CONTROLLER.actions) - set(NODES.exceptions)
+    of_brokers = set(BROKER.actions) - set(CONTROLLER.actions)
     names = {action.__name__ for action in of_brokers}
     taken = set()
     for bug in RULES_OF_KAFKA.values():

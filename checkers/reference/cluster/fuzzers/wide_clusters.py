@@ -146,6 +146,8 @@ def widen_brokers(domains: Domains, usual: Settings) -> Settings:
         cluster,
         broker_heartbeat_interval_ms=domains.number(longest_ms, "broker_heartbeat_interval_ms", 20, longest_ms),
         disk=cluster.disk and domains.settings(cluster.disk, DISK),
+        takes_isr_from_response=domains.choices.flag("leaders take their ISR from responses"),
+        restarts_before_fencing=domains.choices.flag("brokers restart before they are fenced"),
         quorum=cluster.quorum and widen_quorum(domains, cluster.quorum),
     )
 

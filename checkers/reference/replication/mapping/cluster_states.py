@@ -56,7 +56,7 @@ from logproof.model.cluster.partition import Partition
 from logproof.model.cluster.partition_observer import PartitionObserver
 from logproof.model.log.records.encoded_batch import EncodedBatch
 from logproof.model.metadata import Metadata
-from logproof.model.protocol import NO_EPOCH
+from logproof.model.protocol import Error
 from logproof.specs.language import NONE
 from logproof.specs.replication.whole_replication import state
 
@@ -88,6 +88,8 @@ class PartitionStates(PartitionObserver, Journal):
         self.brokers = list(partition.replicas)
         self.assigned = frozenset(partition.state.replicas)
         """The partition's replicas as of the last step."""
+        self.written_epoch = partition.state.partition_epoch
+        """The partition's epoch as of the last step."""
         self.min_isr = partition.state.min_isr
         self.is_of_a_run = events is not None
         is_disputed = any(replica.state.min_isr != self.min_isr for replica in partition.replicas.values())
@@ -159,6 +161,7 @@ class PartitionStates(PartitionObserver, Journal):
         """Append an action with its arguments. Of these steps, only the controller's read min.insync.replicas."""
         if self.min_isr_changes or self.partition.state.min_isr != self.min_isr:
             self.use_min_isr(self.partition.state.min_isr)
+        self.written_epoch = self.partition.state.partition_epoch
         step.append(len(parts))
         for part in parts:
             step += part
@@ -248,10 +251,9 @@ class PartitionStates(PartitionObserver, Journal):
 
     def serve_fetch(self, leader: int, follower: int) -> None:
         response = self.partition.fetches[follower]
-        if self.has_had_unclean_election and isinstance(response, FetchResponse | ParkedFetch):
-            request = response.request
-            if request.last_epoch == NO_EPOCH and (step := forget_lost_records(self.mapping, leader, request)):
-                self.write(step.action, leader, step.arguments, *step.parts)
+        assert isinstance(response, ParkedFetch | AnyFetchResponse)
+        if self.has_had_unclean_election and (step := forget_lost_records(self.mapping, leader, response)):
+            self.write(step.action, leader, step.arguments, *step.parts)
         self.respond(leader, follower, "leader_handle_fetch")
 
     def complete_parked_fetch(self, leader: int, follower: int) -> None:
@@ -334,22 +336,32 @@ class PartitionStates(PartitionObserver, Journal):
         self.write("fetch_is_lost", follower, (), *self.mapping.fetch_parts(follower))
 
     def read_metadata(self, number: int) -> None:
+        epoch = self.mapping.partition_epochs[self.replicas[number].state.partition_epoch]
+        self.adopt_state("broker_read_metadata", number, (epoch,))
+
+    def take_isr_change(self, leader: int) -> None:
+        self.adopt_state("leader_take_isr_change", leader, ())
+
+    def adopt_state(self, action: str, number: int, arguments: tuple[int, ...]) -> None:
+        """Append the step by which a replica has learnt of a later state of the partition."""
         mapping = self.mapping
         broker_part = mapping.broker_part(number)
-        parts = broker_part, mapping.request_part(number), mapping.blank_metadata_part()
+        parts = broker_part, mapping.request_part(number), mapping.ahead_part(number), mapping.blank_metadata_part()
         _column, _count, *values = broker_part
         mapping.high_watermarks[number] = values[HIGH_WATERMARK_AT]
-        epoch = mapping.partition_epochs[self.replicas[number].state.partition_epoch]
-        self.write("broker_read_metadata", number, (epoch,), *parts)
+        self.write(action, number, arguments, *parts)
+
+    def read_known_metadata(self, leader: int) -> None:
+        self.write("leader_read_known_metadata", leader, (), self.mapping.ahead_part(leader))
 
     def shrink_isr(self, leader: int, follower: int) -> None:
         replica = self.replicas[leader]
-        laggards = replica.state.isr - (replica.pending or replica.state).isr
+        leaving = replica.state.isr - (replica.pending or replica.state).isr
         request_part = self.mapping.request_part(leader)
-        if len(laggards) > 1:
-            self.write("leader_request_isr_shrink_by_several", leader, (self.mapping.members(laggards),), request_part)
-        else:
+        if leaving == {follower} and replica.followers[follower].log_end_offset != replica.log.end_offset:
             self.write("leader_request_isr_shrink", leader, (self.mapping.index[follower],), request_part)
+        else:
+            self.write("leader_request_any_smaller_isr", leader, (self.mapping.members(leaving),), request_part)
 
     def expand_isr(self, leader: int, follower: int) -> None:
         self.write(
@@ -358,7 +370,10 @@ class PartitionStates(PartitionObserver, Journal):
 
     def alter_partition(self, leader: int) -> None:
         parts = self.mapping.request_part(leader), *self.mapping.controller_parts()
-        self.write_decision("controller_alter_partition", leader, (), *parts)
+        _request, response = self.partition.requests[leader] or (None, None)
+        is_refused = response is Error.INELIGIBLE_REPLICA
+        action = "controller_refuse_isr_change" if is_refused else "controller_alter_partition"
+        self.write_decision(action, leader, (), *parts)
 
     def take_refusal(self, leader: int) -> None:
         self.write("leader_give_up_isr_change", leader, (), self.mapping.request_part(leader))
@@ -371,20 +386,49 @@ class PartitionStates(PartitionObserver, Journal):
         self.write("controller_elect_uncleanly", leader, (), *self.mapping.controller_parts())
 
     def fence(self, number: int, successor: int | None) -> None:
-        arguments = (NONE if successor is None else self.mapping.index[successor],)
-        self.write("controller_fence", number, arguments, *self.mapping.controller_parts())
+        parts = self.mapping.controller_parts()
+        old = self.partition.states[self.written_epoch]
+        new = self.partition.state
+        keeps_leader = number in old.isr - new.isr and new.leader == old.leader
+        if keeps_leader and new.leader_epoch != old.leader_epoch:
+            self.write("controller_fence_in_new_epoch", number, (), *parts)
+        else:
+            arguments = (NONE if successor is None else self.mapping.index[successor],)
+            self.write("controller_fence", number, arguments, *parts)
 
     def unfence(self, number: int) -> None:
         self.write("controller_unfence", number, (), *self.mapping.controller_parts())
 
+    def request_registration(self, number: int) -> None:
+        is_unclean = int(self.partition.registrations[number])
+        self.write("broker_request_registration", number, (is_unclean,), self.mapping.registration_part(number))
+
     def restart(self, number: int) -> None:
-        self.write("broker_restart", number, (), *self.mapping.started_parts(number))
+        if number in self.partition.registrations:
+            self.register_and_resume(number)
+        else:
+            self.write("broker_restart", number, (), *self.mapping.started_parts(number))
         self.remove_records(number)
 
     def restart_uncleanly(self, number: int) -> None:
-        parts = self.mapping.started_parts(number)
-        self.write_decision("broker_restart_uncleanly", number, (len(self.mapping.batch_ends[number]),), *parts)
+        if number in self.partition.registrations:
+            self.register_and_resume(number)
+        else:
+            parts = self.mapping.started_parts(number)
+            self.write_decision("broker_restart_uncleanly", number, (len(self.mapping.batch_ends[number]),), *parts)
         self.remove_records(number)
+
+    def register_and_resume(self, number: int) -> None:
+        """Append the controller's step and the broker's, for a broker that has restarted in an earlier step."""
+        mapping = self.mapping
+        session = mapping.session(number, self.replicas[number].broker_epoch)
+        session_part = mapping.heads[number] + BROKER_EPOCH_AT, 1, session
+        accepted_part = mapping.registration_part(number, state.ACCEPTED)
+        self.write_decision(
+            "controller_register_broker", number, (), session_part, accepted_part, *mapping.controller_parts()
+        )
+        parts = *mapping.started_parts(number), mapping.registration_part(number, state.NOTHING)
+        self.write("broker_resume", number, (len(mapping.batch_ends[number]),), *parts)
 
     def add_replica(self, number: int) -> None:
         """The spec goes on with one more replica, which has been unassigned from the start, and has read nothing."""

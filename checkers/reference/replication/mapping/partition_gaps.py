@@ -24,11 +24,11 @@ from logproof.checkers.reference.replication.mapping.whole_log import WholeLog
 from logproof.model.cluster.messages import (
     AnyFetchResponse,
     DivergingResponse,
-    FetchRequest,
     FetchResponse,
     OutOfRangeResponse,
     ParkedFetch,
 )
+from logproof.model.protocol import NO_EPOCH
 from logproof.specs.language import NONE
 from logproof.specs.replication.whole_replication import state
 
@@ -102,12 +102,27 @@ def is_epoch_in_gap(mapping: PartitionMapping, leader: int, follower: int) -> bo
     return ends_in_own_gap or mapping.whole[leader].epoch_ends_in_gap(fields[FETCH_EPOCH_AT])
 
 
-def forget_lost_records(mapping: PartitionMapping, leader: int, request: FetchRequest) -> GapStep | None:
-    """The step before a leader counts a fetch without an epoch. None if the follower has removed no lost record."""
+def forget_lost_records(
+    mapping: PartitionMapping, leader: int, response: ParkedFetch | AnyFetchResponse
+) -> GapStep | None:
+    """The step before a leader serves a fetch without an epoch. None if the follower has removed no lost record.
+
+    An empty log that ends beyond the leader's may do so only by a part of a batch, which the spec can't see.
+    """
+    request = response.request
     follower = request.follower
     fields = mapping.fetch_fields[follower]
     leader_log = mapping.whole[leader]
-    offset = leader_log.batches_before(request.offset)
+    if request.last_epoch != NO_EPOCH or isinstance(response, DivergingResponse):
+        return None
+    end_offset = request.offset
+    if isinstance(response, OutOfRangeResponse):
+        if request.offset <= leader_log.log.end_offset or leader_log.lacks(
+            fields[FETCH_OFFSET_AT], fields[FETCH_EPOCH_AT]
+        ):
+            return None
+        end_offset = leader_log.log.start_offset
+    offset = leader_log.batches_before(end_offset)
     epoch = leader_log.epoch_before(offset)
     if (offset, epoch) == (fields[FETCH_OFFSET_AT], fields[FETCH_EPOCH_AT]):
         return None
@@ -117,7 +132,7 @@ def forget_lost_records(mapping: PartitionMapping, leader: int, request: FetchRe
     replica = mapping.replicas[follower]
     whole = mapping.whole[follower]
     if replica.state.leader_epoch == request.leader_epoch and len(whole.ends) == former_offset:
-        whole.start_over(leader_log.prefix(request.offset), request.offset)
+        whole.start_over(leader_log.prefix(end_offset), request.offset)
         entries_part = mapping.logs[follower], len(whole.entries), *whole.entries
         parts += entries_part, *mapping.cut_parts(follower), mapping.end_part(follower)
     return GapStep("follower_forget_lost_records", (mapping.index[follower], offset), parts)

@@ -10,7 +10,7 @@ The numbers that are added to a column follow the order of the fields in `specs.
     fetches[b]  0 stage, 1 leader_epoch, 2 broker_epoch, 3 offset, 4 epoch, 5 end_offset, 6 entry_count,
                 and from 7 on, two for each entry
     logs[b]     two for each batch: its id and its leader epoch
-    gaps[b]     0 log_start_offset, 1 intact_offset
+    gaps[b]     0 log_start_offset, 1 intact_offset, 2 is_ahead_of_metadata
 
 The two sides differ in three ways:
 
@@ -58,6 +58,8 @@ UNHEARD: Final = FollowerState()
 HIGH_WATERMARK_AT: Final = 1
 BROKER_EPOCH_AT: Final = 2
 FOLLOWERS_AT: Final = 5
+IS_AHEAD_AT: Final = 2
+"""Counted from `gaps[b]`."""
 
 FETCH_COLUMNS: Final = len(NO_FETCH)
 """The fields of a fetch before its entries."""
@@ -164,6 +166,7 @@ class PartitionMapping:
         self.gaps = {broker: place["replicas", replica, "log_start_offset"] for broker, replica in self.index.items()}
         self.fetches = {broker: place["fetches", replica, "stage"] for broker, replica in self.index.items()}
         self.requests = {broker: place["requests", replica, "stage"] for broker, replica in self.index.items()}
+        self.registrations = {broker: place["registrations", index, "stage"] for broker, index in self.index.items()}
         self.metadata = place["metadata", 0, "leader"]
         self.controller = place["controller", "partition_epoch"]
         self.next_record = place["next_record_id",]
@@ -265,6 +268,16 @@ class PartitionMapping:
             self.session(new_member, request.new_member_epoch),
         )
 
+    def ahead_part(self, number: int) -> Part:
+        """Whether a replica knows a state that its broker has not read in the metadata log."""
+        return self.gaps[number] + IS_AHEAD_AT, 1, int(self.replicas[number].is_ahead_of_metadata)
+
+    def registration_part(self, number: int, stage: int = state.REQUEST) -> Part:
+        """The registration for which a broker waits, at a stage."""
+        is_unclean = self.partition.registrations.get(number)
+        fields = (state.NOTHING, 0) if is_unclean is None or stage == state.NOTHING else (stage, int(is_unclean))
+        return self.registrations[number], len(fields), *fields
+
     def metadata_part(self, epoch: int) -> Part:
         """A record of the metadata log."""
         partition_state = self.partition.states[epoch]
@@ -349,6 +362,7 @@ class PartitionMapping:
             self.broker_part(number),
             *self.fetch_parts(number),
             self.request_part(number),
+            self.ahead_part(number),
             self.blank_metadata_part(),
         )
 
@@ -380,6 +394,7 @@ class PartitionMapping:
             fetch_fields = NO_FETCH if fetch is None else self.fetch_fields[number]
             parts += self.request_part(number), (self.fetches[number], FETCH_COLUMNS, *fetch_fields)
             parts.append((self.fetches[number] + FETCH_COLUMNS, len(fetched), *fetched))
+            parts += self.ahead_part(number), self.registration_part(number)
         for column, count, *values in parts:
             row[column : column + count] = values
         return row

@@ -34,6 +34,9 @@ def bounds_of(settings: Settings, replicas: int, min_insync_replicas: int, room:
         "max_reassignments": FAULTS,
         "acks_1": 1,
         "gaps": 1,
+        "isr_responses": 1,
+        "slow_restarts": 1,
+        "rare_choices": 1,
         "fetch_size": settings.fetch_size,
         "parked_fetches": int(settings.replica_fetch_wait_max_ms is not None),
     }
@@ -55,4 +58,6 @@ def oracle_with(**bounds: int) -> Oracle:
 def room_max(replicas: int) -> int:
     """The most room that the spec can have for a partition."""
     # All replicas share `MAX_VALUES`. Each needs two for a batch, and some more for its followers and other fields.
-    return min(ROOM_MAX, MAX_VALUES // (2 * replicas) - 2 * replicas - 3)
+    for_batches = MAX_VALUES // (2 * replicas) - 2 * replicas - 3
+    for_metadata = MAX_VALUES // len(state.Partition.fields) - 1
+    return min(ROOM_MAX, for_batches, for_metadata)

@@ -37,6 +37,10 @@ class WholeLog:
         """The leader epoch of the last batch among the first so many, or NONE for no batch."""
         return self.entries[2 * batches - 1] if batches else NONE
 
+    def lacks(self, batches: int, last_epoch: int) -> bool:
+        """Whether the log does not begin with so many batches, of which the last has a given leader epoch."""
+        return batches > len(self.ends) or self.epoch_before(batches) != last_epoch
+
     @property
     def gap_end(self) -> int:
         """From this offset on, the replica holds exactly these batches."""

@@ -66,7 +66,7 @@ def response_spares(s: State, r: int, offset: int, record: int) -> bool:
     if fetch.stage == DIVERGING:
         return s.replicas[r].entries[offset].epoch <= fetch.epoch and offset < fetch.end_offset
     if fetch.stage in (OUT_OF_RANGE, DIVERGING_IN_GAP):
-        return offset < fetch.end_offset and holds(s.epoch_logs[fetch.leader_epoch], offset, record)
+        return holds(s.prefixes[r], offset, record)
     return True
 
 

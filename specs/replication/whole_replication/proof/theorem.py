@@ -30,9 +30,9 @@ from logproof.specs.replication.whole_replication import (
 )
 from logproof.specs.replication.whole_replication import spec as whole_protocol
 from logproof.specs.replication.whole_replication.follower import follower_take_response
-from logproof.specs.replication.whole_replication.gaps import may_drop_records
 from logproof.specs.replication.whole_replication.proof import (
     acknowledged_records,
+    cuts_in_gaps,
     history_variables,
     removals_and_restarts,
 )
@@ -129,8 +129,8 @@ def note_resumption(before: State, s: State, replica: int, _kept: int) -> None:
 
 
 def note_dropped_records(before: State, s: State, replica: int, *_: int) -> None:
-    """A replica on which nobody relies has truncated its log. It is no heir any more."""
-    if may_drop_records(before, replica, s.replicas[replica].log_end_offset):
+    """A replica that lacks a committed record has truncated its log. It is no heir any more."""
+    if cuts_in_gaps.may_cut_anywhere(before, replica):
         s.elected[replica] = NONE
 
 
@@ -162,9 +162,9 @@ def prefixes_are_of_the_epoch_log(s: State) -> bool:
 
 
 def prefixes_lack_only_acknowledged_records(s: State) -> bool:
-    """The gap that a follower gets from its leader has only acknowledged records."""
+    """The gap that a follower gets from its leader has only records that were acknowledged in that epoch, or before."""
     return all(
-        holds(s.prefixes[r], offset, s.acknowledged[offset])
+        holds(s.prefixes[r], offset, s.acknowledged[offset]) and s.acknowledged_in[offset] <= fetch.leader_epoch
         for r, fetch in enumerate(s.fetches)
         if fetch.stage == RESPONSE_WITH_GAP
         for offset in range(s.prefixes[r].intact_offset)
@@ -172,12 +172,12 @@ def prefixes_lack_only_acknowledged_records(s: State) -> bool:
 
 
 def exposed_records_are_of_known_epochs(s: State) -> bool:
-    """What a replica or a response has below its high watermark was acknowledged in its epoch, or before."""
+    """What a replica or a response has as committed was acknowledged in its epoch, or before."""
     return all(
         s.acknowledged_in[offset] <= epoch_of(s, r)
         for r, log in enumerate(s.replicas)
         for offset in range(LOG_SIZE)
-        if offset < log.high_watermark
+        if offset < gaps.committed_end(log)
     ) and all(
         s.acknowledged_in[offset] <= fetch.leader_epoch
         for fetch in s.fetches
@@ -192,7 +192,7 @@ def responses_spare_exposed_records(s: State) -> bool:
         acknowledged_records.keeps(s, r, offset, s.acknowledged[offset])
         for r, log in enumerate(s.replicas)
         for offset in range(LOG_SIZE)
-        if offset < log.high_watermark
+        if offset < gaps.committed_end(log)
     )
 
 
@@ -236,6 +236,9 @@ CONJUNCTS = (
     diverging_responses_cut_the_log,
     diverging_followers_truncate,
     *removals_and_restarts.OF_ANY_ELECTIONS,
+    cuts_in_gaps.counted_followers_keep_their_logs,
+    cuts_in_gaps.free_followers_are_not_counted,
+    while_clean(cuts_in_gaps.free_followers_are_no_heirs),
     *map(while_clean, acknowledged_records.OF_CLEAN_ELECTIONS),
     *map(while_clean, removals_and_restarts.OF_CLEAN_ELECTIONS),
     while_clean(enough_can_be_elected),
@@ -247,6 +250,10 @@ CONJUNCTS = (
 CONSEQUENCES = (
     *acknowledged_records.LEMMAS_OF_ANY_ELECTIONS,
     properties.follower_prefix,
+    cuts_in_gaps.epochs_show_common_records,
+    cuts_in_gaps.losses_concern_committed_records,
+    cuts_in_gaps.counted_followers_see_no_loss,
+    while_clean(cuts_in_gaps.no_follower_sees_a_loss),
     *map(while_clean, acknowledged_records.LEMMAS_OF_CLEAN_ELECTIONS),
     while_clean(conditional_properties.leader_completeness),
     conditional_properties.isr_has_what_leaders_expose,
@@ -277,6 +284,8 @@ UPDATES: dict[Callable[..., bool], Callable[..., None]] = {
     reassignment.broker_restart_uncleanly_and_complete: note_restart_and_election,
     reassignment.broker_delete_replica: note_deleted_replica,
     controller.controller_register_broker: history_variables.note_elr,
+    controller.controller_fence_in_new_epoch: note_election,
+    reassignment.controller_register_broker_and_complete: note_election,
     broker.broker_resume: note_resumption,
     gaps.follower_truncate_in_gap: note_dropped_records,
 }

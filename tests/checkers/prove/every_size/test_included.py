@@ -39,7 +39,8 @@ def test_each_protocol_is_proved_for_every_size_by_default():
 def test_the_stored_hypotheses_name_parts_of_the_theorem(name):
     theorem = PROOFS[name].theorem(FIXED)
     known = {function.__name__ for function in (*theorem.state_predicates, *theorem.step_predicates)}
-    known |= {conjunct.__name__ + AFTER_STEP for conjunct in theorem.conjuncts}
+    known |= {conjunct.__name__ + AFTER_STEP for conjunct in (*theorem.conjuncts, *theorem.given)}
+    known |= {function.__name__ for function in (*theorem.given, *theorem.given_steps)}
     for key, names in json.loads(PROOFS[name].file.read_text()).items():
         assert key.partition(":")[0] in theorem.sections
         assert set(names) <= known

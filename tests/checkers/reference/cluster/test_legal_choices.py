@@ -6,6 +6,7 @@ from contextlib import contextmanager
 import pytest
 
 from logproof.checkers.reference.fuzzers import FUZZERS
+from logproof.checkers.reference.scenes.catalogue import SCENES
 from logproof.checkers.search.seeds import run_seeds
 from tests.mutation.mutants import install, restore, source_of
 
@@ -59,7 +60,28 @@ def actions_taken(fuzzer, seeds):
 
 def test_a_leader_may_remove_all_laggards_at_once():
     with changed_model("cluster/replica.py", ONE_LAGGARD, ALL_LAGGARDS):
-        assert "leader_request_isr_shrink_by_several" in actions_taken("replication", range(6))
+        assert "leader_request_any_smaller_isr" in actions_taken("replication", range(6))
+
+
+def test_a_controller_may_begin_a_leader_epoch_when_it_fences_a_follower():
+    new_epoch = "leader != state.leader or loses_replicas"
+    fences_follower = "bool(leader is not None and (state.isr - self.isr) & self.inactive)"
+    with changed_model("cluster/partition_change.py", new_epoch, f"{new_epoch} or {fences_follower}"):
+        assert "controller_fence_in_new_epoch" in actions_taken("replication", range(6))
+
+
+@pytest.mark.parametrize(
+    ("scene", "file", "old", "new"),
+    [
+        ("isr-response", "partition.py", "replica.is_ahead_of_metadata = False", "replica.adopt(state)"),
+        ("quick-restart", "cluster.py", "self.brokers[broker].stop()\n        cause", "cause"),
+    ],
+    ids=["forgotten-expansion", "unregistered-leader"],
+)
+def test_the_spec_refuses_the_rule_of_a_finding(scene, file, old, new):
+    with changed_model(f"cluster/{file}", old, new):
+        violation = SCENES[scene].play((), is_judged=True).outcome.violation
+    assert violation.guarantee in ("REP-1", "REP-3", "REP-4", "REP-5", "REP-6", "LOG-3")
 
 
 def test_a_follower_may_keep_its_own_higher_high_watermark():
