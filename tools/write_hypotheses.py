@@ -2,7 +2,7 @@
 
 Run it after a change of a spec or of its invariant. It searches only for the hypotheses that no longer suffice, and
 prints the obligations that stay open. It does the same for the traces of the negative controls. It also stores
-which attempt of the solver has proved each hard query, for these proofs and for those of the assignors.
+the unsat core of each query, for these proofs and for those of the assignors.
 """
 
 from __future__ import annotations
@@ -20,9 +20,9 @@ def main(names: list[str]) -> int:
         if isinstance(proof.run, ProtocolProof):
             unproved = [*proof.run.update_hypotheses(), *proof.run.update_traces()]
             if not unproved:
-                proof.run.update_attempts()
+                proof.run.update_cores()
         elif proof.name in assignors.PLANS:
-            unproved = [*assignors.update_attempts(proof.name)]
+            unproved = [*assignors.update_cores(proof.name)]
         else:
             continue
         print(f"{proof.name}: {len(unproved)} open", *unproved, sep="\n", flush=True)

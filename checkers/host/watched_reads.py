@@ -165,6 +165,14 @@ class Reads:
         finally:
             self._thread.is_paused = not was_watching
 
+    @contextmanager
+    def replaced_by(self, name: str) -> Iterator[None]:
+        """The reads within this context compute the input with a name, and only that counts."""
+        with self.paused():
+            if self.is_started:
+                self._add(name)
+            yield
+
     def include_children(self) -> None:
         """Let the processes that this one starts from now on report their reads to it."""
         if self._journal_of_children is None:

@@ -36,6 +36,7 @@ from logproof.checkers.prove.induction.bounded import SafetyProperties
 from logproof.checkers.prove.induction.counterexample import Disagreement
 from logproof.checkers.prove.induction.induction import INITIAL, RANGES, SAFETY
 from logproof.checkers.prove.locality import require_locality
+from logproof.checkers.prove.logic.hints import Hints
 from logproof.checkers.prove.logic.solving import QUICK, THOROUGH, USUAL, Effort, Solver
 from logproof.checkers.prove.mining.clauses import Clauses
 from logproof.checkers.prove.mining.houdini import Houdini
@@ -131,6 +132,7 @@ class Strategy(NamedTuple):
 
     effort: Effort
     hypotheses: Hypotheses
+    hints: Hints | None = None
 
 
 def prove_spec(
@@ -144,6 +146,7 @@ def prove_spec(
 
     The bounds in `fixed` keep the values of the instance. A higher `solver_effort` lets Z3 work longer on each query.
     The hypotheses that a search finds for an obligation are added to `hypotheses_file`, and are tried first next time.
+    Beside it, NAME.cores.json gets the `Hints` of a proof that holds.
     """
     require_locality(instance.spec)
     stored = {} if hypotheses_file is None else read_hypotheses(hypotheses_file)
@@ -163,8 +166,14 @@ def prove_spec(
     result = SpecProof(Holds(), theorem.instance, names, {name: instance.bounds[name] for name in fixed})
     if not names:
         return replace(result, verdict=Unknown("the spec has no invariant and no step property"))
-    strategy = Strategy(effort_of(solver_effort), dict(stored))
+    cores_file = None if hypotheses_file is None else hypotheses_file.with_name(f"{hypotheses_file.stem}.cores.json")
+    cores = {} if cores_file is None else read_hypotheses(cores_file)
+    hints = None if cores_file is None else Hints(cores, learns=True)
+    strategy = Strategy(effort_of(solver_effort), dict(stored), hints)
     result = attempt(theorem, result, strategy)
+    if cores_file is not None and hints is not None and isinstance(result.verdict, Holds):
+        with suppress(UserError):  # the folder may be read-only, and the cores only save time
+            write_table(cores_file, hints.used())
     if hypotheses_file is not None and (strategy.hypotheses != stored or not hypotheses_file.exists()):
         write_table(hypotheses_file, strategy.hypotheses)
     if isinstance(result.verdict, Holds):
@@ -384,6 +393,10 @@ def first_failure(theorem: Theorem, strategy: Strategy) -> tuple[int, Outcome | 
     unproved = None
     for obligation in obligations:
         stored = strategy.hypotheses.get(obligation.key)
+        if strategy.hints is not None and follows_with_hints(
+            obligation, stored, replace(patient, hints=strategy.hints)
+        ):
+            continue
         if stored is not None and patient.follows_at_last(obligation, stored):
             continue
         if not prover.follows(obligation, tuple(obligation.hypotheses), QUICK):
@@ -395,6 +408,13 @@ def first_failure(theorem: Theorem, strategy: Strategy) -> tuple[int, Outcome | 
             else:
                 strategy.hypotheses[obligation.key] = outcome.hypotheses or (obligation.name,)
     return len(obligations), unproved
+
+
+def follows_with_hints(obligation: Obligation, stored: Sequence[str] | None, prover: Prover) -> bool:
+    """The first try of `first_failure`. If it fails, that goes on as if there were no hints."""
+    if stored is None:
+        return prover.follows(obligation, tuple(obligation.hypotheses), QUICK)
+    return prover.follows_at_last(obligation, stored)
 
 
 def larger_bounds(theorem: Theorem) -> dict[str, int]:

@@ -6,6 +6,7 @@
     link:PATH        the target of a symbolic link
     working folder   the folder from which logproof is run, if the check has asked for it
     module:NAME      a module that an import did not find
+    setter:...       which code in the package of a file may set a name; see `setters`
     checkout         where logproof is. It comes with each absolute path, which may have been derived from that place
     unknown:WHAT     something that nobody can look at again, such as the output of a program. It has no version
 
@@ -24,6 +25,7 @@ from typing import Final
 
 from logproof.checkers.host.cache_key import digest_of
 from logproof.checkers.host.cache_key.code import PACKAGE, folders
+from logproof.checkers.host.cache_key.setters import setter_of
 
 CHECKOUT: Final = "checkout"
 WORKING_FOLDER: Final = "working folder"
@@ -57,6 +59,10 @@ def local(path: str) -> Path:
     return Path(places().get(placeholder, placeholder) + separator + rest)
 
 
+def setter_input(name: str, filename: str, *, is_code: bool) -> str:
+    return f"setter:{name}:{'code' if is_code else 'data'}:{portable(filename)}"
+
+
 def input_version(name: str) -> str:
     """A digest of what a name stands for now. It is empty if that can't be known."""
     kind, _, subject = name.partition(":")
@@ -70,7 +76,10 @@ def input_version(name: str) -> str:
 
 
 def version_on_disk(kind: str, subject: str) -> str:
-    with suppress(OSError, ValueError, ImportError):
+    with suppress(OSError, ValueError, ImportError, SyntaxError):
+        if kind == "setter":
+            name, sort, filename = subject.split(":", 2)
+            return digest_of([repr(setter_of(name, str(local(filename)), is_code=sort == "code"))])
         if kind == WORKING_FOLDER:
             return digest_of([str(Path.cwd())])
         if kind == "link":

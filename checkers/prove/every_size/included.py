@@ -31,7 +31,7 @@ HYPOTHESES: Final = Path(__file__).parent.with_name("proofs") / "hypotheses"
 """A file for each proof has the conjuncts that its obligations need. They are only hints: Z3 checks each again."""
 CONTROLS: Final = HYPOTHESES.with_name("controls")
 """A file for each proof has the traces of its controls. They are hints too: each is replayed, or searched again."""
-ATTEMPTS: Final = HYPOTHESES.with_name("attempts")
+CORES: Final = HYPOTHESES.with_name("cores")
 """A file for each proof has the `Hints` of its solver. A deep run does without them."""
 EFFORT: Final = (*THOROUGH, 2_000_000, 4_000_000)
 """Stored hypotheses are known to suffice, so an unlucky seed of Z3 gets two more rounds."""
@@ -83,8 +83,8 @@ class ProtocolProof:
         return HYPOTHESES / f"{self.name}.json"
 
     @property
-    def attempts_file(self) -> Path:
-        return ATTEMPTS / self.file.name
+    def cores_file(self) -> Path:
+        return CORES / self.file.name
 
     def as_proof(self, statement: str, assumptions: tuple[str, ...] = (), supports: tuple[str, ...] = ()) -> Proof:
         """The entry for the catalogue. `assumptions` must explain each fixed bound that is a choice and not a size.
@@ -130,7 +130,7 @@ class ProtocolProof:
                 obligations.system, theorem.state_predicates, theorem.step_predicates, COMPARED_STATES, seed
             )
         stored = read_table(self.file)
-        prover = replace(self._prover(theorem, seed), hints=None if deep else Hints(read_table(self.attempts_file)))
+        prover = replace(self._prover(theorem, seed), hints=None if deep else Hints(read_table(self.cores_file)))
         every = list(obligations.all())
         outcomes = [prover.check(obligation, stored.get(obligation.key)) for obligation in share.of(every)]
         usual_variants = [] if self.clauses else list(self.breaks)[:1]
@@ -177,8 +177,9 @@ class ProtocolProof:
                 yield NegativeControl(control.variant, has_failed, detail, clauses, control.violates)
 
     def _is_proved(self, variant: str, section: str, goal: str) -> bool:
-        broken = (one for one in Obligations(self._theorem_of(variant)).of_section(section) if one.name == goal)
         hypotheses = read_table(self.file).get(f"{section}: {goal}", ())
+        theorem = self._theorem_of(variant).reduced_to((goal, *hypotheses))
+        broken = (one for one in Obligations(theorem).of_section(section) if one.name == goal)
         return all(
             Prover().follows_pointwise(one, hypotheses) or Prover().follows(one, hypotheses, GLANCE) for one in broken
         )
@@ -214,22 +215,15 @@ class ProtocolProof:
         write_table(self.file, {outcome.obligation.key: outcome.hypotheses for outcome in outcomes})
         return [outcome for outcome in outcomes if outcome.hypotheses is None]
 
-    def update_attempts(self) -> None:
-        """Prove all obligations from their stored hypotheses, and store which attempts have succeeded."""
+    def update_cores(self) -> None:
+        """Prove all obligations from their stored hypotheses, and store the clauses that each query has needed."""
         theorem = self.theorem(FIXED)
         stored = read_table(self.file)
-        new_hints: dict[str, int] = {}
-        prover = replace(self._prover(theorem), new_hints=new_hints)
+        hints = Hints(read_table(self.cores_file), learns=True)
+        prover = replace(self._prover(theorem), hints=hints)
         for obligation in Obligations(theorem).all():
             prover.check(obligation, stored.get(obligation.key))
-        write_attempts(self.attempts_file, new_hints)
-
-
-def write_attempts(file: Path, new_hints: Mapping[str, int]) -> None:
-    if new_hints:
-        write_table(file, dict(sorted(new_hints.items())))
-    else:
-        file.unlink(missing_ok=True)
+        write_table(self.cores_file, hints.used())
 
 
 def read_table(file: Path) -> dict[str, Any]:

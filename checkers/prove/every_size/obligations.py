@@ -56,6 +56,23 @@ class Theorem:
                 if names.count(name) > 1:
                     raise SpecError(f"{self.instance.spec.name}: {name!r} names two parts of the proof: rename one")
 
+    def reduced_to(self, names: Collection[str]) -> Theorem:
+        """The theorem with only some predicates, so that one obligation with its hypotheses is translated quickly."""
+        if NO_REPETITIONS in names:  # any predicate may be the reason for that obligation
+            return self
+        wanted = {name.removesuffix(AFTER_STEP) for name in names}
+
+        def among(functions: Iterable[Function]) -> tuple[Function, ...]:
+            return tuple(function for function in functions if function.__name__ in wanted)
+
+        return replace(
+            self,
+            conjuncts=among(self.conjuncts),
+            consequences=among(self.consequences),
+            step_properties=among(self.step_properties),
+            step_lemmas=among(self.step_lemmas),
+        )
+
     @property
     def state_predicates(self) -> tuple[Function, ...]:
         return (*self.conjuncts, *self.consequences)

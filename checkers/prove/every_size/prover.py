@@ -46,12 +46,10 @@ class Prover:
     seed: int = 0
     effort: Effort = THOROUGH
     hints: Hints | None = None
-    new_hints: dict[str, int] | None = None
-    """Both are those of `Solver`."""
 
     @property
     def solver(self) -> Solver:
-        return Solver(self.seed, self.hints, self.new_hints)
+        return Solver(self.seed, self.hints)
 
     def follows(self, obligation: Obligation, names: Sequence[str], effort: Effort) -> bool:
         """Whether the goal follows from some hypotheses and from its own conjunct."""

@@ -25,10 +25,16 @@ SHARED_CHARACTERS_MIN: Final = 60
 
 def script_of(formulas: Sequence[Term], counting: Counting, *, has_wide_patterns: bool = False) -> str:
     """Declarations, and an assertion for each formula and each axiom."""
+    return Script(clauses_with_axioms(formulas, counting), has_wide_patterns=has_wide_patterns).text()
+
+
+def clauses_with_axioms(formulas: Sequence[Term], counting: Counting) -> list[Term]:
+    return clauses_of_all((*formulas, *axioms_for(formulas, counting)))
+
+
+def clauses_of_all(formulas: Sequence[Term]) -> list[Term]:
     assert not any(formula.free for formula in formulas)
-    axioms = axioms_for(formulas, counting)
-    clauses = [clause for formula in (*formulas, *axioms) for clause in cached_clauses_of(formula)]
-    return Script(list(dict.fromkeys(clauses)), has_wide_patterns=has_wide_patterns).text()
+    return list(dict.fromkeys(chain.from_iterable(map(cached_clauses_of, formulas))))
 
 
 class Script:
@@ -47,6 +53,12 @@ class Script:
     def text(self) -> str:
         for formula in self._formulas:
             self._lines.append(f"(assert {self._term(formula)})")
+        return "\n".join(self._lines)
+
+    def text_with_switches(self, switches: Sequence[str]) -> str:
+        """Each formula is asserted only if a constant is true, so that Z3 can say which it has needed."""
+        for switch, formula in zip(switches, self._formulas, strict=True):
+            self._lines.append(f"(declare-const {switch} Bool) (assert (=> {switch} {self._term(formula)}))")
         return "\n".join(self._lines)
 
     def _sort(self, sort: Sort) -> str:

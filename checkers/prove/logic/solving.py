@@ -1,7 +1,7 @@
 """Asks Z3 whether a goal follows from some hypotheses.
 
 Each attempt has a context of its own and is limited by `rlimit`, which counts Z3's work. So its result depends neither
-on earlier queries nor on the load of the machine. With `Hints`, one more attempt comes first, which can only save time.
+on earlier queries nor on the load of the machine. With `Hints`, smaller queries come first, which can only save time.
 Z3's own handler of Ctrl-C is off, because it would end only one query.
 """
 
@@ -10,7 +10,7 @@ from __future__ import annotations
 import hashlib
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
-from functools import cache, partial
+from functools import cache, lru_cache, partial
 from itertools import product
 from typing import Final, NamedTuple
 
@@ -18,8 +18,9 @@ import z3
 
 from logproof.checkers.prove.logic import terms
 from logproof.checkers.prove.logic.axioms import Counting
-from logproof.checkers.prove.logic.hints import NO_ATTEMPT, Hints, key_of
-from logproof.checkers.prove.logic.smt_lib import script_of
+from logproof.checkers.prove.logic.digests import name_of_clause, name_of_query
+from logproof.checkers.prove.logic.hints import UNPROVED, Hint, Hints, Options
+from logproof.checkers.prove.logic.smt_lib import Script, clauses_of_all, clauses_with_axioms
 from logproof.checkers.prove.logic.subsets import with_counted_sets
 from logproof.checkers.prove.logic.terms import Symbol, Term
 
@@ -31,11 +32,9 @@ USUAL: Final[Effort] = (40_000, 250_000)
 THOROUGH: Final[Effort] = (40_000, 250_000, 800_000, 800_000, 2_000_000)
 AT_ONCE_RLIMIT: Final = 100_000
 SPLITS_MAX: Final = 3
+NO_ATTEMPT: Final = -1
 SIMPLEX: Final = 2
 """The number of Z3's older solver for arithmetic, which is faster for linear terms."""
-
-
-Options = tuple[tuple[str, object], ...]
 
 
 class Strategy(NamedTuple):
@@ -67,8 +66,6 @@ class Solver:
 
     seed: int = 0
     hints: Hints | None = None
-    new_hints: dict[str, int] | None = None
-    """If this is given, the solver writes into it the hints for the queries that it is asked."""
 
     def without_hints(self) -> Solver:
         return Solver(self.seed)
@@ -96,7 +93,7 @@ class Solver:
     def _has_no_model(self, formulas: Sequence[Term], effort: Effort) -> bool:
         if terms.and_(*formulas) is terms.FALSE:
             return True
-        levels = list(Counting) if any(map(is_counting, terms.subterms_of_query(formulas))) else [Counting.EXACT]
+        levels = list(Counting) if any(map(has_counting, formulas)) else [Counting.EXACT]
         attempts = [
             Attempt(rlimit, self.seed + 100 * turn, strategy, counting)
             for (turn, rlimit), strategy, counting in product(enumerate(effort), STRATEGIES, levels)
@@ -104,23 +101,94 @@ class Solver:
         return bool(attempts) and self._is_unsat(formulas, attempts)
 
     def _is_unsat(self, formulas: Sequence[Term], attempts: Sequence[Attempt]) -> bool:
-        cached_script = cache(partial(script_of, formulas))
+        query = Query(formulas, attempts)
+        if self.hints is None:
+            return first_success(attempts, query.script) != NO_ATTEMPT
+        return query.is_refuted_with(self.hints)
 
-        def script(attempt: Attempt) -> str:
-            return cached_script(attempt.counting, has_wide_patterns=attempt.strategy.has_wide_patterns)
 
-        key = key_of(script(attempts[0]), tuple(attempt.rlimit for attempt in attempts), self.seed)
-        if self.hints is not None:
-            hint = self.hints.positions.get(key)
-            if hint == NO_ATTEMPT:
-                return False
-            attempt, context = (attempts[0], self.hints.context) if hint is None else (attempts[hint], None)
-            if check(script(attempt), attempt, context) == z3.unsat:
+class Query:
+    """Formulas that should have no model, and the attempts to show that."""
+
+    def __init__(self, formulas: Sequence[Term], attempts: Sequence[Attempt]) -> None:
+        self.formulas = formulas
+        self.attempts = attempts
+        self._clauses = cache(partial(clauses_with_axioms, formulas))
+        self._scripts: dict[tuple[Counting, bool], str] = {}
+
+    def script(self, attempt: Attempt) -> str:
+        form = attempt.counting, attempt.strategy.has_wide_patterns
+        if form not in self._scripts:
+            self._scripts[form] = script_for(self._clauses(attempt.counting), attempt).text()
+        return self._scripts[form]
+
+    def is_refuted_with(self, hints: Hints) -> bool:
+        """Try the cores that fit, and then the whole query."""
+        name = name_of_query(self.formulas, (len(self.attempts), self.attempts[-1].rlimit))
+        if hints.is_unproved(name):
+            hints.keep(UNPROVED, name)
+            return False
+        goal = name_of_clause(self.formulas[-1])
+        for hint in hints.for_goal(goal):
+            if self._is_refuted_by(hint, hints):
+                hints.keep(goal, hint)
                 return True
-        position = first_success(attempts, script)
-        if self.new_hints is not None and position != 0:
-            self.new_hints[key] = position
+        first = self.attempts[0]
+        is_easy = check(self.script(first), first, hints.context) == z3.unsat
+        position = 0 if is_easy else first_success(self.attempts, self.script)
+        if hints.learns and position == NO_ATTEMPT:
+            hints.keep(UNPROVED, name)
+        elif hints.learns:
+            hints.keep(goal, self._learn(position, hints))
         return position != NO_ATTEMPT
+
+    def _is_refuted_by(self, hint: Hint, hints: Hints) -> bool:
+        """Whether the query has all clauses of a core, and Z3 refutes them. Many cores need no axiom."""
+        attempt = self.attempts[min(hint.position, len(self.attempts) - 1)]
+        clauses = clauses_in(hint.core, clauses_of_all(self.formulas))
+        if clauses is None:
+            clauses = clauses_in(hint.core, self._clauses(attempt.counting))
+        if clauses is None:
+            return False
+        script = script_for(clauses, attempt).text()
+        if attempt.rlimit == self.attempts[0].rlimit and hints.refutes_at_once(script, attempt.strategy.options):
+            return True
+        return check(script, attempt) == z3.unsat
+
+    def _learn(self, position: int, hints: Hints) -> Hint:
+        """The hint for an attempt that succeeds. A core may be harder alone; then the hint has all clauses."""
+        attempt = self.attempts[position]
+        clauses = self._clauses(attempt.counting)
+        core = frozenset(map(name_of_clause, needed_clauses(clauses, attempt, hints.context)))
+        fitting = (Hint(start, core) for start in dict.fromkeys((self._first_like(attempt), position)))
+        whole = Hint(position, frozenset(map(name_of_clause, clauses)))
+        return next((hint for hint in fitting if self._is_refuted_by(hint, hints)), whole)
+
+    def _first_like(self, attempt: Attempt) -> int:
+        """The position of the cheapest attempt that has the same axioms."""
+        return next(position for position, one in enumerate(self.attempts) if one.counting == attempt.counting)
+
+
+def script_for(clauses: Sequence[Term], attempt: Attempt) -> Script:
+    return Script(clauses, has_wide_patterns=attempt.strategy.has_wide_patterns)
+
+
+def clauses_in(core: frozenset[str], clauses: Sequence[Term]) -> list[Term] | None:
+    """The clauses that a core names, or None if one of them is missing."""
+    found = [clause for clause in clauses if name_of_clause(clause) in core]
+    return found if len(set(map(name_of_clause, found))) == len(core) else None
+
+
+def needed_clauses(clauses: Sequence[Term], attempt: Attempt, context: z3.Context) -> Sequence[Term]:
+    """The clauses of Z3's unsat core, or all if it finds none."""
+    switches = [f"p{number}" for number in range(len(clauses))]
+    solver = z3.SimpleSolver(ctx=context)
+    solver.set(rlimit=2 * attempt.rlimit, random_seed=attempt.seed, ctrl_c=False, **dict(attempt.strategy.options))
+    solver.from_string(script_for(clauses, attempt).text_with_switches(switches))
+    if solver.check(*(z3.Bool(switch, context) for switch in switches)) != z3.unsat:
+        return clauses
+    needed = {switch.decl().name() for switch in solver.unsat_core()}
+    return [clause for switch, clause in zip(switches, clauses, strict=True) if switch in needed]
 
 
 def first_success(attempts: Sequence[Attempt], script: Callable[[Attempt], str]) -> int:
@@ -156,9 +224,14 @@ def is_counting(term: Term) -> bool:
     return term.operator in ("count", "total")
 
 
+@lru_cache(maxsize=terms.CACHED_FORMULAS_MAX)
+def has_counting(formula: Term) -> bool:
+    return any(map(is_counting, terms.subterms_of_query([formula])))
+
+
 def cases_by_counts(formulas: Sequence[Term], splits: int) -> Iterator[Sequence[Term]]:
     """Split a query by the conditions that choose between counts. Each count that drops out saves many axioms."""
-    parts = terms.subterms_of_query(formulas)
+    parts = terms.subterms_of_query(formulas) if any(map(has_counting, formulas)) else ()
     choices = (term for term in parts if term.operator == "if" and not term.arguments[0].free)
     choice = next((term for term in choices if any(map(is_counting, term.arguments[1:]))), None)
     if choice is None or splits == 0:

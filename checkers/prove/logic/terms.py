@@ -85,6 +85,8 @@ class Term:
     """The value of a literal, the symbol that is applied, or what tells a variable from others."""
     free: frozenset[Term] = field(repr=False)
     symbols: frozenset[Symbol] = field(repr=False)
+    digest: int | None = field(default=None, repr=False)
+    """See `digests`, which computes it when it is first needed."""
 
     def __bool__(self) -> bool:
         raise TypeError("a term has no truth value in Python")
@@ -142,7 +144,7 @@ class _Table:
     Most terms live briefly. Removing their entries in bulk is faster than the callbacks of a WeakValueDictionary.
     """
 
-    SIZE_MIN: Final = 100_000
+    SIZE_MIN: Final = 500_000
 
     def __init__(self) -> None:
         self.references: dict[object, ref[Term]] = {}

@@ -12,6 +12,7 @@ import dataclasses
 import dis
 import hashlib
 import inspect
+import linecache
 import sys
 import textwrap
 from collections.abc import Collection, Iterator
@@ -195,9 +196,19 @@ def is_standard_code(value: object) -> bool:
     return isinstance(value, type) and is_standard(value.__module__)
 
 
+def source_of(definition: CodeType | type) -> str:
+    """For code, `inspect.getsource` looks at the files of all modules, on which a cached result would then depend."""
+    if isinstance(definition, type):
+        return inspect.getsource(definition)
+    lines = linecache.getlines(definition.co_filename)[definition.co_firstlineno - 1 :]
+    if not lines:
+        raise OSError(f"{definition.co_filename} has no line {definition.co_firstlineno}")
+    return "".join(inspect.getblock(lines))
+
+
 def essential_source(definition: CodeType | type) -> str:
     try:
-        tree = ast.parse(textwrap.dedent(inspect.getsource(definition)))
+        tree = ast.parse(textwrap.dedent(source_of(definition)))
     except (OSError, TypeError, SyntaxError) as error:
         raise Unsupported(f"the source of {definition} can't be read") from error
     for node in ast.walk(tree):

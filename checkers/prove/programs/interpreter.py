@@ -7,7 +7,7 @@ import dataclasses
 import inspect
 from collections import defaultdict
 from collections.abc import Callable, Mapping, Sequence
-from functools import partial
+from functools import lru_cache, partial
 from operator import attrgetter
 from pathlib import PurePath
 from types import BuiltinFunctionType, FunctionType
@@ -156,11 +156,16 @@ class Interpreter:
         return self.program.inputs.field(self.run, term_of(owner), name)
 
 
+@lru_cache(maxsize=1024)
+def signature_of(function: Callable[..., object]) -> inspect.Signature:
+    return inspect.signature(function, follow_wrapped=False)
+
+
 def bind_arguments(
     function: Callable[..., object], arguments: Sequence[Value], keywords: Mapping[str, Value]
 ) -> inspect.BoundArguments:
     try:
-        return inspect.signature(function, follow_wrapped=False).bind(*arguments, **keywords)
+        return signature_of(function).bind(*arguments, **keywords)
     except TypeError as error:
         raise Unsupported(f"these arguments are not supported: {error}") from error
 

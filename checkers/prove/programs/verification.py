@@ -7,7 +7,8 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
 from logproof.checkers.prove.logic import terms
-from logproof.checkers.prove.logic.solving import GLANCE, Effort, Solver
+from logproof.checkers.prove.logic.digests import name_of_query
+from logproof.checkers.prove.logic.solving import GLANCE, QUICK, Effort, Solver
 from logproof.checkers.prove.logic.terms import Sort, Term
 from logproof.checkers.prove.programs.containers import Run, Value
 from logproof.checkers.prove.programs.contents import Function
@@ -99,24 +100,52 @@ def conditions_of(program: Program, contract: Contract, earlier: Conditions | No
             of_loop.are_new = False
 
 
+def first_broken_goal(program: Program, contract: Contract, proved: Conditions, ending: str) -> str | None:
+    """For a changed program, the name of a goal with an ending that Z3 does not prove. No further path is run then.
+
+    `proved` are the conditions of the unchanged program, whose goals are skipped. A loop may turn out to change more
+    than is known so far. That only takes facts away, so a goal that fails without knowing it fails all the more.
+    """
+    unchanged = {name for goals in proved.goals for name in names_of_queries(goals, ending).values()}
+    changes = defaultdict(Changes, {key: Changes(dict(of_loop.slots)) for key, of_loop in proved.changes.items()})
+    for run, _ in paths_of(program, contract, changes):
+        for goals in reversed(run.goals):
+            new = (name for name, query in names_of_queries(goals, ending).items() if query not in unchanged)
+            for name in new:
+                if not Solver().follows(goals.facts(), goals.formulas[name], QUICK):
+                    return name
+    return conditions_of(program, contract, proved).first_unproved(ending, QUICK)
+
+
+def names_of_queries(goals: Goals, ending: str) -> dict[str, str]:
+    """A digest of each goal whose name has an ending, together with its facts."""
+    wanted = {name: goal for name, goal in goals.formulas.items() if name.endswith(ending)}
+    return {name: name_of_query((*goals.facts(), goal), name) for name, goal in wanted.items()}
+
+
 def run_paths(program: Program, contract: Contract, changes: defaultdict[LoopKey, Changes]) -> Conditions:
-    goals: list[Goals] = []
-    endings = []
-    paths = 0
+    paths = list(paths_of(program, contract, changes))
+    goals = [goals for run, _ in paths for goals in run.goals]
+    return Conditions(goals, [run for run, has_returned in paths if has_returned], len(paths), changes)
+
+
+def paths_of(
+    program: Program, contract: Contract, changes: defaultdict[LoopKey, Changes]
+) -> Iterator[tuple[Run, bool]]:
+    """The run of each path, and whether it has returned."""
     runs: list[Sequence[bool]] = [()]
     while runs:
         run = Run(Decisions(runs.pop(), runs), contract.facts, contract.is_tallied, contract.ordered_sorts)
         run.must_ignore_order = contract.ignores_order
-        paths += 1
+        has_returned = False
         try:
             arguments = contract.arguments(run)
             relation = None if contract.relation_to is None else contract.relation_to(arguments)
             returned = Interpreter(program, run, changes).call(contract.function, *arguments)
             run.prove({**contract.postconditions(returned), **({} if relation is None else relation(returned))})
-            endings.append(run)
+            has_returned = True
         except Unsupported as error:
             run.prove({f"{run.line}: {UNREACHABLE}: {error}": terms.FALSE})
         except PathEnds:
             pass
-        goals += run.goals
-    return Conditions(goals, endings, paths, changes)
+        yield run, has_returned

@@ -14,7 +14,7 @@ from logproof.checkers.assignors.promises import RULES, Rebalance, revoked_first
 from logproof.checkers.assignors.proofs.any_group.subjects import SUBJECTS, Subject
 from logproof.checkers.prove.changed_code import with_replacements
 from logproof.checkers.prove.logic.solving import QUICK
-from logproof.checkers.prove.programs.verification import UNREACHABLE, Conditions, conditions_of
+from logproof.checkers.prove.programs.verification import UNREACHABLE, Conditions, conditions_of, first_broken_goal
 from logproof.checkers.prove.proof import NegativeControl
 from logproof.checkers.search.report import report_failure
 from logproof.checkers.search.seeds import Totals, failing_runs
@@ -59,8 +59,11 @@ def run_control(control: Control, proved: Conditions | None = None) -> NegativeC
     """The proof must fail for what the bug does, and a small group of each clause must confirm that in plain Python."""
     program, contract, name = SUBJECTS[control.subject]
     replacements = {control.original: control.instead}
-    conditions = conditions_of(program._replace(replacements=replacements), contract, proved)
-    unproved = conditions.first_unproved(control.false_goal, QUICK)
+    changed = program._replace(replacements=replacements)
+    if proved is None:
+        unproved = conditions_of(changed, contract).first_unproved(control.false_goal, QUICK)
+    else:
+        unproved = first_broken_goal(changed, contract, proved, control.false_goal)
     broken = with_replacements(ASSIGNORS[name], replacements)
     has_failed = unproved is not None and all(small_violation(name, broken, clause) for clause in control.clauses)
     return NegativeControl(control.instead.__name__, has_failed, unproved or "", control.clauses)

@@ -24,7 +24,8 @@ from logproof.checkers.assignors.proofs.any_group.controls import (
 )
 from logproof.checkers.assignors.proofs.any_group.subjects import LEMMAS, SUBJECTS, Subject
 from logproof.checkers.host.clock import now
-from logproof.checkers.prove.every_size.included import ATTEMPTS, read_table, write_attempts
+from logproof.checkers.prove.every_size.hypotheses_file import write_table
+from logproof.checkers.prove.every_size.included import CORES, read_table
 from logproof.checkers.prove.logic.hints import Hints
 from logproof.checkers.prove.logic.solving import THOROUGH, Solver
 from logproof.checkers.prove.programs.containers import FIXED_ORDER
@@ -81,7 +82,7 @@ def conditions_by_subject(plan: Plan) -> dict[str, Conditions]:
 
 
 def prove_assignors(
-    plan: Plan, *, deep: bool, seed: int = 0, share: Share = WHOLE, attempts_file: Path | None = None
+    plan: Plan, *, deep: bool, seed: int = 0, share: Share = WHOLE, cores_file: Path | None = None
 ) -> ProofResult:
     started = now()
     if edits := "\n".join(summaries.edits_of(plan.all_trusted)):
@@ -93,7 +94,7 @@ def prove_assignors(
     proofs = conditions_by_subject(plan)
     obligations = sum(len(goals.formulas) for conditions in proofs.values() for goals in conditions.goals_of(share))
     paths = sum(conditions.paths for conditions in proofs.values())
-    solver = Solver(seed, None if deep or attempts_file is None else Hints(read_table(attempts_file)))
+    solver = Solver(seed, None if deep or cores_file is None else Hints(read_table(cores_file)))
     for name, conditions in proofs.items():
         for goal in islice(conditions.unproved(solver, THOROUGH, share), 1):
             violation = first_violation(list(subjects.values()), plan.clauses)
@@ -121,13 +122,14 @@ def is_unreadable(goal: str) -> bool:
     return UNREACHABLE in goal and MISFIT not in goal
 
 
-def update_attempts(name: str) -> list[str]:
-    """Do a proof without hints, and store which attempts have succeeded. Returns the goals that are not proved."""
-    new_hints: dict[str, int] = {}
-    solver = Solver(new_hints=new_hints)
+def update_cores(name: str) -> list[str]:
+    """Do a proof, and store the clauses that each query has needed. Returns the goals that are not proved."""
+    file = CORES / f"{name}.json"
+    hints = Hints(read_table(file), learns=True)
+    solver = Solver(hints=hints)
     proofs = conditions_by_subject(PLANS[name]).values()
     unproved = [goal for conditions in proofs for goal in conditions.unproved(solver, THOROUGH)]
-    write_attempts(ATTEMPTS / f"{name}.json", new_hints)
+    write_table(file, hints.used())
     return unproved
 
 
@@ -138,7 +140,7 @@ def proof_of(name: str, statement: str, assumptions: Sequence[str], *, is_slow: 
         tuple(dict.fromkeys(map(guarantee_id, plan.clauses))),
         statement,
         ANY_SIZE,
-        partial(prove_assignors, plan, attempts_file=ATTEMPTS / f"{name}.json"),
+        partial(prove_assignors, plan, cores_file=CORES / f"{name}.json"),
         assumptions=tuple(assumptions),
         clauses=plan.clauses,
         trusted=tuple(one.name for one in plan.all_trusted),

@@ -12,6 +12,7 @@ from logproof.checkers.prove.every_size.clause_controls import BrokenTheorem, Co
 from logproof.checkers.prove.every_size.included import ProtocolProof
 from logproof.checkers.prove.every_size.obligations import AFTER_STEP, Obligations
 from logproof.checkers.prove.every_size.prover import Prover
+from logproof.checkers.prove.logic.digests import name_of_query
 from logproof.checkers.prove.proof import carry_out
 from logproof.checkers.prove.translation.comparison import compare_on_walks
 from logproof.specs.catalogue.guarantees import CLAUSES, GUARANTEES, guarantee_id
@@ -33,6 +34,22 @@ def test_each_protocol_is_proved_for_every_size_by_default():
         "log_order",
     }
     assert protocols | {"idempotent_producer", "transactions", "controller_quorum"} <= names & PROOFS.keys()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", ["group_offsets", "idempotent_producer"])
+def test_the_smaller_query_of_a_control_is_that_of_the_whole_theorem(name):
+    def query(obligation, names):
+        return name_of_query([*obligation.assumptions((*names, obligation.name)), obligation.goal], "")
+
+    theorem = PROOFS[name].theorem(FIXED)
+    stored = included.read_table(PROOFS[name].file)
+    sample = [one for one in Obligations(theorem).all() if one.key in stored][::5]
+    assert len(sample) > 3
+    for whole in sample:
+        names = stored[whole.key]
+        of_section = Obligations(theorem.reduced_to((whole.name, *names))).of_section(whole.section)
+        assert [query(one, names) for one in of_section if one.name == whole.name] == [query(whole, names)]
 
 
 @pytest.mark.parametrize("name", PROOFS)

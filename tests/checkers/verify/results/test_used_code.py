@@ -64,6 +64,22 @@ def test_data_of_another_engine_counts_once_a_check_reads_it(tmp_path):
 
 
 @pytest.mark.slow
+def test_a_proof_that_a_name_is_constant_is_repeated_only_if_an_edit_sets_that_name(tmp_path):
+    (tmp_path / "outside").mkdir()
+    for name in ("__init__", "limits", "other"):
+        (tmp_path / f"outside/{name}.py").write_text("LIMIT = 1")
+    statement = (
+        "from logproof.checkers.prove.programs.variables import why_no_constant\n"
+        "    why_no_constant('LIMIT', 'outside/limits.py', is_code=False)"
+    )
+    assert run(tmp_path, statement) == ["holds", "False"]
+    (tmp_path / "outside/other.py").write_text("LIMIT = 2")
+    assert run(tmp_path, statement) == ["holds", "True"]
+    (tmp_path / "outside/other.py").write_text("def raise_it():\n    limits.LIMIT = 3")
+    assert run(tmp_path, statement) == ["holds", "False"]
+
+
+@pytest.mark.slow
 def test_what_is_only_loaded_in_advance_does_not_count(tmp_path):
     files = run(tmp_path, "pass", preloaded="logproof.checkers.verify.preloaded")
     assert (files[0], "model/cluster/broker.py" in files) == ("holds", False)
