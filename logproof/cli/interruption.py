@@ -32,7 +32,7 @@ _REPORTS: list[Callable[[], str]] = []
 
 def on_interrupt(report: Callable[[], str]) -> None:
     """Set the function whose result is printed if Ctrl-C ends the command. It replaces the previous one."""
-    _REPORTS.append(report)
+    _REPORTS[:] = [report]  # an earlier one would keep all states of its search in memory
 
 
 @contextmanager

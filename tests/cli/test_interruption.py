@@ -7,6 +7,7 @@ import os
 import signal
 import subprocess
 import sys
+import weakref
 from collections.abc import Iterator
 from pathlib import Path
 from typing import IO
@@ -14,6 +15,7 @@ from typing import IO
 import pytest
 
 from logproof.checkers.host.cache_folder import cache_folder
+from logproof.cli import interruption
 
 ROOT = Path(__file__).parents[2]
 PATIENCE = 30.0
@@ -161,3 +163,12 @@ print(Worker(None).run(int))
 """
     done = subprocess.run([sys.executable, "-c", program], cwd=tmp_path, capture_output=True, text=True, check=False)  # noqa: S603
     assert (done.stdout, done.stderr) == ("0\n", "")
+
+
+def test_a_later_command_frees_the_states_of_an_earlier_search(monkeypatch):
+    monkeypatch.setattr(interruption, "_REPORTS", [])
+    searches = weakref.WeakSet()
+    for _ in range(2):
+        interruption.on_interrupt(report := lambda: "so many states")
+        searches.add(report)
+    assert len(searches) == 1

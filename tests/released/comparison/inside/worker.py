@@ -4,6 +4,7 @@ The modules of this folder run in every compared release, so they import only na
 dict with a `name`, and with a `command`, a `table` for a class in step, or a `bound`.
 """
 
+import gc
 import io
 import json
 import os
@@ -17,6 +18,7 @@ import walks
 
 import logproof
 from logproof.checkers.host.files.json_input import read_json
+from logproof.cli import interruption
 from logproof.cli.main import main
 
 VERDICTS = {0: "holds", 1: "violated", 2: "unknown"}
@@ -33,6 +35,9 @@ def run(command):
             code = main(command)
         except SystemExit as end:
             code = end.code
+    if command[0] == "explore":
+        interruption._REPORTS.clear()  # releases up to 0.9 keep the states of each search there
+        gc.collect()
     return code, output.getvalue(), errors.getvalue()
 
 
