@@ -320,11 +320,11 @@ def test_stored_hypotheses_spare_the_next_proof_its_search(tmp_path, monkeypatch
     file = tmp_path / "hypotheses.json"
     searched = count_searches(monkeypatch)
     logproof.assert_proved(WITH_PAST, solver_effort=2, hypotheses_file=file)
-    assert len(json.loads(file.with_name(f"{file.stem}.cores.json").read_text())) > 3
     assert json.loads(file.read_text()).keys() == set(searched) != set()
     searched.clear()
     logproof.assert_proved(WITH_PAST, hypotheses_file=file)
     assert searched == []
+    assert len(json.loads((tmp_path / "hypotheses.cores.json").read_text())) > 3
 
 
 @pytest.mark.slow
