@@ -9,7 +9,7 @@ with start_cluster("orders") as cluster:
 
 from __future__ import annotations
 
-from logproof.checkers.reference.scenes.own_scenario import under_all_faults
+from logproof.checkers.reference.scenes.own_scenario import under_all_faults, under_all_orders
 from logproof.checkers.results.violation import Property, Violation
 from logproof.checkers.simulator.actions import (
     Action,
@@ -64,6 +64,7 @@ from logproof.checkers.simulator.workload import (
 )
 from logproof.model.protocol import Error, Topic
 from logproof.model.quorum.node import Settings as QuorumSettings
+from logproof.reports.saved_test_run import save_run
 from logproof.systems.faults.hold_message import HoldMessage
 from logproof.systems.faults.on_step import OnStep
 
@@ -75,5 +76,5 @@ __all__ = [
     "Network", "OnRequest", "OnStep", "Pause", "Property", "QuorumSettings", "Reassign", "Resign", "RestartInTurn",
     "Role", "Scenario", "ScriptedCluster", "Send", "ShutDown", "Simulation", "SplitNetwork", "Stall", "Stop",
     "TakeOver", "TakeSnapshot", "Topic", "Violation", "When", "Write", "WriteMetadata", "cluster_with", "explain",
-    "start_cluster", "under_all_faults",
+    "save_run", "start_cluster", "under_all_faults", "under_all_orders",
 ]  # fmt: skip

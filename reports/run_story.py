@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from logproof.checkers.simulator.story import Line, Story
+from logproof.checkers.simulator.story import Line, Narrative
 from logproof.checkers.simulator.story.text import changes_of
 from logproof.reports.pages.space_time import INITIALLY, Row, SpaceTime, place_of
 
 
-def story_as_json(story: Story) -> list[dict[str, object]]:
+def story_as_json(story: Narrative) -> list[dict[str, object]]:
     """The lines of a story."""
     return [
         {"event": line.number, "at": line.at, "node": line.node, "sender": line.sender, "text": line.text}
@@ -28,7 +28,7 @@ def describe_state(line: Line, node: int) -> str:
     return "; ".join(parts)
 
 
-def lay_out_story(story: Story) -> SpaceTime:
+def lay_out_story(story: Narrative) -> SpaceTime:
     """A line for each node, and a row for each line of the story.
 
     A node that changes gets a disc, and one that only sends or receives gets a ring.
@@ -40,7 +40,7 @@ def lay_out_story(story: Story) -> SpaceTime:
     return SpaceTime(tuple(story.nodes.values()), (initial, *rows), loop=None)
 
 
-def _row_of(story: Story, line: Line, places: Mapping[int, int]) -> Row:
+def _row_of(story: Narrative, line: Line, places: Mapping[int, int]) -> Row:
     """The row for a line of a story. `places` says where each node is drawn."""
     discs = {places[node] for node, _ in line.changes}
     ends = [places[node] for node in (line.sender, line.node) if node is not None]

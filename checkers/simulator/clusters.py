@@ -7,6 +7,7 @@ from dataclasses import replace
 from typing import Final, Literal
 
 from logproof.checkers.simulator.bugs import PARTS, PROFILES, SystemSwitches, bugs_of, version_for
+from logproof.checkers.simulator.field_types import check_fields
 from logproof.model.client.fetcher import ConsumerSettings
 from logproof.model.client.settings import ProducerSettings
 from logproof.model.cluster.settings import DiskSettings, Settings
@@ -74,7 +75,7 @@ def cluster_with(  # noqa: PLR0913 - each is one feature
     The protocol "classic" is "eager", as with the default assignors of Apache Kafka. With `disks`, logs are files
     on simulated disks.
     """
-    if bug is not None and bug not in PARTS:
+    if bug is not None and (not isinstance(bug, str) or bug not in PARTS):
         raise ValueError(f"bug={bug!r}: there is no such bug; `logproof bugs` lists them")
     require("acks", acks, ("all", 1, 0))
     require("protocol", protocol, (*ASSIGNORS, "classic"))
@@ -87,7 +88,7 @@ def cluster_with(  # noqa: PLR0913 - each is one feature
     bugs = bugs_of(bug)
     usual = usual_topic(brokers)
     configs = tuple(replace(usual, name=topic) if isinstance(topic, str) else topic for topic in topics or ("orders",))
-    names = tuple(topic.name for topic in configs)
+    names = names_of(configs)
     group = replace(group_with("eager" if protocol == "classic" else protocol, names), switches=bugs.group)
     cluster = replace(
         quick_cluster(brokers, configs, bugs),
@@ -103,6 +104,23 @@ def cluster_with(  # noqa: PLR0913 - each is one feature
     if bug is not None and (needed := missing_argument(bug, system)):
         raise MissingPart(f"bug={bug!r}: this cluster lacks the part that has the bug; add {needed}")
     return system
+
+
+def names_of(topics: Sequence[Topic]) -> tuple[str, ...]:
+    """Raises ValueError for a topic that is none, that has a wrong field, or whose name is taken."""
+    names = list[str]()
+    for topic in topics:
+        if not isinstance(topic, Topic):
+            raise ValueError(f"the topic {topic!r}: must be a name or a Topic(...)")
+        check_fields(topic)
+        if not topic.name or topic.name in names:
+            raise ValueError(f"the topic {topic.name!r}: each topic needs a name of its own")
+        if min(topic.partitions, topic.min_insync_replicas, len(topic.replicas) or topic.replication_factor) < 1:
+            raise ValueError(
+                f"the topic {topic.name!r}: partitions, replicas and min_insync_replicas must be at least 1"
+            )
+        names.append(topic.name)
+    return tuple(names)
 
 
 def quick_cluster(brokers: int, topics: tuple[Topic, ...], bugs: SystemSwitches) -> Settings:
@@ -146,7 +164,7 @@ def missing_argument(bug: str, system: System) -> str:
 
 def require(name: str, value: object, allowed: Sequence[object]) -> None:
     """Raise ValueError unless an argument has one of some values."""
-    if value not in allowed:
+    if value not in allowed or isinstance(value, float):
         alternatives = f"one of {', '.join(map(repr, allowed))}"
         if len(allowed) > LISTED_MAX:
             alternatives = f"{allowed[0]} to {allowed[-1]}"

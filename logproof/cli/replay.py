@@ -57,6 +57,10 @@ def run(arguments: Namespace) -> int:  # noqa: PLR0911, C901 - one for each kind
         from logproof.cli.replay_servers import replay_servers  # noqa: PLC0415 - specs replay without it
 
         return replay_servers(node, arguments)
+    if fields.get("format") == "logproof-scripted-run":
+        from logproof.cli.replay_scripted_run import replay_scripted_run  # noqa: PLC0415 - specs replay without it
+
+        return replay_scripted_run(node, arguments)
     if arguments.kafka is not None and not str(fields.get("fuzzer")).startswith("kafka-"):
         raise UserError(f"--kafka: {arguments.file} is no run of `logproof verify --kafka`")
     if kind == "assignor":

@@ -18,6 +18,7 @@ import pytest
 
 from logproof import old_names
 from logproof.testing import notes, plain_imports
+from logproof.testing.scenario_hooks import ScenarioHooks
 
 if TYPE_CHECKING:
     from logproof.testing.crashing_disk import CrashingDisk
@@ -52,10 +53,13 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     add("--interleave-replay", metavar="FILE", help="first repeat the run that a failed test has saved")
     add("--processes-seeds", type=int, metavar="N", help="how many seeds each test with the fixture `processes` gets")
     add("--processes-seed", type=int, metavar="N", help="only this seed, or the first of --processes-seeds")
+    add = parser.getgroup("logproof-scenarios", "tests with start_cluster").addoption
+    add("--save-runs", type=Path, metavar="DIRECTORY", help="save and draw the run of each test, also if it passes")
 
 
 def pytest_configure(config: pytest.Config) -> None:
     config.pluginmanager.register(InterleaveHooks())
+    config.pluginmanager.register(ScenarioHooks())
     config.addinivalue_line("markers", "interleave(seeds, delay): runs an async test under many seeds, in virtual time")
     config.addinivalue_line("markers", "kafka_cluster(settings, users, tls): configures the fixture kafka_cluster")
     config.addinivalue_line("markers", "processes(seeds): runs a test with the fixture processes once for each seed")

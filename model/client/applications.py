@@ -10,7 +10,7 @@ Source: KafkaProducer, KafkaConsumer and KafkaAdminClient of Apache Kafka.
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from functools import partial
 from typing import Final, NamedTuple
@@ -96,6 +96,8 @@ class Polled(NamedTuple):
     """How many items `Applications.seen` had at that time."""
     records: tuple[ConsumedRecord, ...]
     partition: PartitionId = 0
+    seeks: int = 0
+    """How often the application had chosen a position before."""
 
 
 @dataclass(slots=True)
@@ -239,6 +241,11 @@ class Consumer(NetworkClient):
         """The earliest time for the next FindCoordinator."""
         self.busy_end = 0
         """Until when the application is busy with the records of its last poll, if it needs longer than usual."""
+        self.is_polled_by_hand = False
+        """Whether only `poll_by_hand` returns records. A member goes on polling, with all its partitions paused."""
+        self.seeks = 0
+        self.requested_at: dict[PartitionId, tuple[int, int]] = {}
+        """Without a group: for the records that wait in each partition, `sent_at` of the request that brought them."""
         if group is not None:
             self.start(group, group.ids)
 
@@ -286,9 +293,79 @@ class Consumer(NetworkClient):
                 if query.partition in self.fetcher.positions:
                     self.shared.on_check(self.fetcher.positions[query.partition])
         if self.member is None:
-            since_ms, seen_before = sent_at
-            for partition, records in self.fetcher.take_records(count=NEVER):  # no limit
-                self.shared.seen.append(Polled(now, self.number, since_ms, seen_before, records, partition))
+            for partition, position in self.fetcher.positions.items():
+                if position.fetched is None:
+                    self.requested_at.pop(partition, None)
+                else:
+                    self.requested_at.setdefault(partition, sent_at)
+            if not self.is_polled_by_hand:
+                self.hand_over(now)
+
+    def hand_over(self, now: int) -> None:
+        """Give an application without a group all records that have been fetched."""
+        for partition, records in self.fetcher.take_records(count=NEVER):  # no limit
+            since_ms, seen_before = self.requested_at[partition]
+            self.shared.seen.append(Polled(now, self.number, since_ms, seen_before, records, partition, self.seeks))
+        self.requested_at.clear()
+
+    # -- an application that a test drives
+
+    def reads(self, partition: PartitionId) -> bool:
+        """Whether the consumer has a position in a partition, and is not about to give that up."""
+        member = self.member
+        is_given_up = member is not None and (member.is_closed or member.revoking >> partition & 1)
+        return partition in self.fetcher.positions and not is_given_up
+
+    @property
+    def has_fetched(self) -> bool:
+        """Whether a poll would move a position."""
+        return any(one.fetched is not None and self.reads(one.partition) for one in self.fetcher.positions.values())
+
+    def choose_polling(self, now: int, *, is_by_hand: bool) -> bool:
+        """Let only `poll_by_hand` return records, or end that."""
+        self.is_polled_by_hand = is_by_hand
+        return is_by_hand or self.member is not None or self.poll_by_hand(None, now)
+
+    def poll_by_hand(self, count_max: int | None, now: int) -> bool:
+        """Let the application take the records that have been fetched."""
+        member = self.member
+        if member is None:
+            self.hand_over(now)
+        elif member.is_closed or self.metadata.last is None:
+            return False
+        else:
+            member.observer.poll(member, member.poll(now, count_max))
+        return self.run(now)
+
+    def seek(self, partition: PartitionId, offset: int, now: int) -> bool:
+        """Let the application choose its position in a partition that it reads."""
+        if not self.reads(partition):
+            return False
+        self.seeks += 1
+        self.requested_at.pop(partition, None)
+        if self.member is None:
+            self.fetcher.seek(partition, offset)
+        else:
+            self.member.seek(partition, offset)
+        return self.run(now)
+
+    def commit(self, offsets: Sequence[tuple[PartitionId, int]], now: int) -> bool:
+        """Let the application of a member commit some offsets, or else its positions.
+
+        To commit another offset than its position, it seeks there, commits, and seeks back.
+        """
+        known = {number: one.offset for number, one in self.fetcher.positions.items() if one.is_known}
+        chosen = dict(offsets) or {partition: offset for partition, offset in known.items() if self.reads(partition)}
+        if self.member is None or not chosen or not all(map(self.reads, chosen)):
+            return False
+        moved = [partition for partition, offset in chosen.items() if offset != known.get(partition)]
+        for partition in moved:
+            self.seek(partition, chosen[partition], now)
+        self.member.commit_by_hand(sorted(chosen))
+        self.run(now)
+        for partition in moved:
+            self.seek(partition, known.get(partition, chosen[partition]), now)
+        return True
 
     # -- as a member of a group
 
@@ -360,7 +437,7 @@ class Consumer(NetworkClient):
         delay_ms = left_ms if left_ms > 0 else member.settings.processing_ms
         self.effects.append(Timer(self.number, delay_ms, events.Poll(self.number)))
         if left_ms <= 0 and self.metadata.last is not None:
-            member.observer.poll(member, member.poll(now))
+            member.observer.poll(member, member.poll(now, 0 if self.is_polled_by_hand else None))
         return self.run(now)
 
     def keep_busy(self, duration_ms: int, now: int) -> bool:

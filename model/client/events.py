@@ -63,6 +63,31 @@ class Poll(ClientEvent, frozen=True):
     """The application of a group member polls."""
 
 
+class ChoosePolling(ClientEvent, frozen=True):
+    """From now on, an application gets records only with `PollByHand`, or again with each poll."""
+
+    is_by_hand: bool
+
+
+class PollByHand(ClientEvent, frozen=True):
+    """An application takes the records that were fetched. A member takes up to so many of each partition."""
+
+    count_max: Count | None = None
+
+
+class Seek(ClientEvent, frozen=True):
+    """An application chooses its position in a partition."""
+
+    partition: Number
+    offset: Number
+
+
+class Commit(ClientEvent, frozen=True):
+    """The application of a member commits these partitions and offsets. Without any, it commits its positions."""
+
+    offsets: tuple[tuple[Number, Number], ...] = ()
+
+
 class KeepBusy(ClientEvent, frozen=True):
     """An application needs this long for the records of its last poll."""
 

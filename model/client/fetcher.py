@@ -132,6 +132,9 @@ class PositionObserver:
     def assign(self, position: Position, offset: int, epoch: int) -> None:
         """The consumer begins to read a partition, at an offset or at `NO_OFFSET`."""
 
+    def seek(self, position: Position) -> None:
+        """The application has chosen an offset. The position is a new one, which knows no leader yet."""
+
     def hear_of_leader(self, position: Position, leader: Leader) -> None:
         """The consumer has learned of a leader, which it may have known."""
 
@@ -359,6 +362,14 @@ class Fetcher:
             position.reset()
         position.observer = self.observer
         self.observer.assign(position, offset, epoch)
+        position.update_leader(self.metadata.leaders.get(partition, NO_HINT))
+
+    def seek(self, partition: PartitionId, offset: int) -> None:
+        """Go on at an offset that the application has chosen. What was fetched or requested before is dropped."""
+        position = Position(partition, self.settings, offset)
+        self.positions[partition] = position
+        position.observer = self.observer
+        self.observer.seek(position)
         position.update_leader(self.metadata.leaders.get(partition, NO_HINT))
 
     def take_records(self, count: int, paused: PartitionSet = 0) -> list[Records]:

@@ -8,12 +8,12 @@ returns only records whose commit is acknowledged, and the others are lost with 
 Every method is one event. What the consumer sends is in `requests` afterwards. The caller removes it.
 
 Source: KafkaConsumer, SubscriptionState and ConsumerCoordinator.maybeAutoCommitOffsetsAsync of Apache Kafka.
-Left out: commits by the application.
 """
 
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
+from collections.abc import Sequence
 from typing import Final, NamedTuple
 
 from logproof.model.client.fetcher import ConsumedRecord, Fetcher, Records
@@ -60,6 +60,12 @@ class MemberObserver:
 
     def poll(self, consumer: GroupMember, records: list[Records]) -> None:
         """An application has received records, and has processed those of its last poll."""
+
+    def process(self, consumer: GroupMember) -> None:
+        """An application has processed the records of its last poll, and is about to seek or to commit."""
+
+    def seek(self, consumer: GroupMember, partition: int, offset: int) -> None:
+        """An application is about to choose its position in a partition."""
 
     def take(self, consumer: GroupMember, partitions: PartitionSet) -> None:
         """A consumer owns more partitions."""
@@ -148,13 +154,14 @@ class GroupMember(ABC):
 
     # -- the application
 
-    def poll(self, now: int) -> list[Records]:
-        """Return new records. The application has processed those of the last poll."""
+    def poll(self, now: int, count_max: int | None = None) -> list[Records]:
+        """Return new records. The application has processed those of the last poll.
+
+        `count_max` takes the place of max.poll.records. With 0, all partitions are paused.
+        """
         self.now = now
         self.polled_ms = now
-        self.processed.update(
-            (partition, position.reached) for partition, position in self.positions.items() if position.is_known
-        )
+        self.note_processed()
         self.reconcile()
         if now >= self.commit_ms and not self.revoking and not self.is_awaiting(OffsetCommitRequest):
             self.commit_ms = now + self.settings.auto_commit_interval_ms
@@ -164,8 +171,31 @@ class GroupMember(ABC):
             self.commit(self.owned if self.settings.commits_old_positions else self.owned & ~already_committed)
         self.fetch_offsets()
         paused = 0 if self.settings.switches.processing_while_revoking else self.revoking
-        received = self.fetcher.take_records(self.settings.max_poll_records, paused)
+        count = self.settings.max_poll_records if count_max is None else count_max
+        received = self.fetcher.take_records(count, paused) if count else []
         return self.release_committed(received) if self.settings.commits_before_processing else received
+
+    def note_processed(self) -> None:
+        self.processed.update(
+            (partition, position.reached) for partition, position in self.positions.items() if position.is_known
+        )
+
+    def seek(self, partition: int, offset: int) -> None:
+        """Go on at an offset that the application has chosen. The next commit has that offset, even if it is lower."""
+        self.note_processed()
+        self.observer.process(self)
+        self.observer.seek(self, partition, offset)
+        self.fetcher.seek(partition, offset)
+        self.processed[partition] = self.positions[partition].reached
+        self.committed.pop(partition, None)
+        self.held.pop(partition, None)
+
+    def commit_by_hand(self, partitions: Sequence[int]) -> None:
+        """Commit the known positions of some partitions. The application has processed all that it has received."""
+        self.note_processed()
+        self.observer.process(self)
+        offsets = tuple(self.processed[partition] for partition in partitions)
+        self.requests.append(OffsetCommitRequest(self.member_id, self.instance, self.generation, offsets))
 
     def release_committed(self, received: list[Records]) -> list[Records]:
         """Hold new records back, and return those that an acknowledged commit covers."""

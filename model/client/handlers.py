@@ -27,6 +27,13 @@ on(
     events.SendMemberHeartbeat,
     lambda client, _, now: isinstance(client, Consumer) and client.send_member_heartbeat(now),
 )
+on(
+    events.ChoosePolling,
+    lambda client, e, now: isinstance(client, Consumer) and client.choose_polling(now, is_by_hand=e.is_by_hand),
+)
+on(events.PollByHand, lambda client, e, now: isinstance(client, Consumer) and client.poll_by_hand(e.count_max, now))
+on(events.Seek, lambda client, e, now: isinstance(client, Consumer) and client.seek(e.partition, e.offset, now))
+on(events.Commit, lambda client, e, now: isinstance(client, Consumer) and client.commit(e.offsets, now))
 on(events.Close, lambda client, e, now: isinstance(client, Consumer) and client.close(e.downtime_ms, now))
 on(events.Reopen, lambda client, _, now: isinstance(client, Consumer) and client.reopen(now))
 on(events.Vanish, lambda client, _, now: isinstance(client, Consumer) and client.vanish(now))

@@ -63,13 +63,14 @@ TOPICS_STAY: Final = Assumption(
 )
 RESET_TO_EARLIEST: Final = Assumption(
     "reset_to_earliest",
-    "A group without a valid offset begins at the start of the log. With auto.offset.reset=latest, it skips records.",
+    "A group without a valid offset begins at the start of the log. With auto.offset.reset=latest, or after a seek "
+    "ahead, it skips records.",
     share_max=0.55,
 )
 RISING_RESETS: Final = Assumption(
     "rising_resets",
     "With auto.offset.reset=latest, no former leader tells a member that the log ends earlier than a member was told "
-    "before. Otherwise the group can commit a lower offset.",
+    "before, and no application seeks. Otherwise the group can commit a lower offset.",
     share_max=0.1,
 )
 INPUTS_OUTLAST_THEIR_READER: Final = Assumption(
@@ -134,7 +135,8 @@ ONLY_MEMBERS_COMMIT: Final = Assumption(
 )
 NO_POSITION_RESET: Final = Assumption(
     "no_position_reset",
-    "No member's position is reset, as it is after retention or a truncation has removed its offset from the log.",
+    "No member's position is reset, as it is by a seek, or after retention or a truncation has removed its offset "
+    "from the log.",
     share_max=0.6,
 )
 CURRENT_COORDINATOR_ANSWERS: Final = Assumption(

@@ -1,36 +1,56 @@
-"""Lets users play a test of their own as a scene: under every short sequence of faults."""
+"""Lets users play a test of their own under all orders of its messages, and under every short sequence of faults."""
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
 from functools import partial, wraps
+from itertools import product
 from typing import Final, ParamSpec
 
 from logproof.checkers.reference.cluster.checks.anomalies import checking_each_history_once
+from logproof.checkers.reference.scenes.orders import Level, Order, Orders
 from logproof.checkers.reference.scenes.scene import Scene
-from logproof.checkers.search.fault_sequences import ALL, Enumeration, describe_bounds, enumerate_faults
+from logproof.checkers.results.quantity import quantity
+from logproof.checkers.search.fault_sequences import ALL, Bound, Enumeration, add_bounds, enumerate_faults
 from logproof.checkers.simulator.clusters import require
 from logproof.checkers.simulator.scripted.cluster import RunDoesNotHold, ScriptedCluster
+from logproof.checkers.simulator.scripted.late_messages import LateMessages
+from logproof.checkers.simulator.scripted.surroundings import ON_RESULT, ON_START, setting
 from logproof.checkers.simulator.shrinking.explanation import explain
 
 P = ParamSpec("P")
+Decorator = Callable[[Callable[P, object]], Callable[P, None]]
+EndCheck = Callable[[ScriptedCluster], object]
+DELAYS_MAX: Final = 3
 FAULTS_MAX: Final = 3
+DELAY_MS: Final = 25
+"""A little longer than the time between two polls of a member."""
 
 
-def under_all_faults(
-    faults: int = 1, *, at_the_end: Callable[[ScriptedCluster], object] | None = None, runs_max: int | None = None
-) -> Callable[[Callable[P, object]], Callable[P, None]]:
-    """Decorate a test that calls `start_cluster` once. It then also runs under each sequence of up to so many faults.
+def under_all_orders(
+    delays: int = 1,
+    *,
+    faults: int = 0,
+    delay_ms: int = DELAY_MS,
+    at_the_end: EndCheck | None = None,
+    runs_max: int | None = None,
+) -> Decorator[P]:
+    """Decorate a test that calls `start_cluster` once. It then runs under all orders and all faults up to these bounds.
 
-    The test's own assertions count only in the run without faults. Each run is healed, and then the specs judge it, and
-    so do the assertions of `at_the_end`, which gets the cluster. `runs_max` limits the runs for each number of faults.
-    A test that passes prints the bound that it has completed. Raises ValueError for a wrong argument.
+    In an order, up to `delays` messages are each overtaken by those that reach its receiver within `delay_ms`. The
+    test's own assertions count in each order. With `faults`, each order also runs under each sequence of up to so many
+    faults, in which only the specs judge. The assertions of `at_the_end`, which gets the healed cluster, always count.
+    `runs_max` limits the runs for each number of delays and of faults. A test that passes prints the bound that it has
+    completed, and a failure has the fewest delays and faults. Raises ValueError for a wrong argument.
     """
-    if callable(faults):
-        raise ValueError("under_all_faults needs its parentheses: @under_all_faults()")
-    require("faults", faults, range(1, FAULTS_MAX + 1))
-    if runs_max is not None and (type(runs_max) is not int or runs_max < 1):
-        raise ValueError(f"runs_max={runs_max!r}: must be a whole number from 1 on")
+    if callable(delays):
+        raise ValueError("under_all_orders needs its parentheses: @under_all_orders()")
+    require("delays", delays, range(DELAYS_MAX + 1))
+    require("faults", faults, range(int(not delays), FAULTS_MAX + 1))
+    for name, number in {"delay_ms": delay_ms, "runs_max": 1 if runs_max is None else runs_max}.items():
+        if type(number) is not int or number < 1:
+            raise ValueError(f"{name}={number!r}: must be a whole number from 1 on")
     if at_the_end is not None and not callable(at_the_end):
         raise ValueError(f"at_the_end={at_the_end!r}: must be a function that takes the cluster")
 
@@ -38,31 +58,107 @@ def under_all_faults(
         @wraps(test)
         def search(*arguments: P.args, **keywords: P.kwargs) -> None:
             __tracebackhide__ = True
-            script = partial(test, *arguments, **keywords)
-            script()
-            scene = Scene(test.__name__, script, apis=None, guarantees=frozenset(), wait_ms=None, at_the_end=at_the_end)
+            orders = Orders(partial(test, *arguments, **keywords), delay_ms, at_the_end)
             with checking_each_history_once():
-                enumeration = enumerate_faults(scene.play, [runs_max or ALL] * faults)
-            if problem := describe_problem(scene, enumeration):
-                raise RunDoesNotHold(problem)
-            print(f"holds under {describe_bounds(enumeration.bounds)}")
+                bounds = Search(test.__name__, orders, runs_max or ALL).run(delays, faults)
+            result = f"holds under {', and '.join(bounds)}"
+            print(result)
+            ON_RESULT.get()(result)
 
         return search
 
     return decorate
 
 
-def describe_problem(scene: Scene, enumeration: Enumeration) -> str:
-    """Why a search is no pass, or nothing. Shorter sequences were tried first, so a failure has the fewest faults."""
-    totals = enumeration.totals
-    if totals.failure is None:
-        if not any(bound.tried for bound in enumeration.bounds):
-            return "unknown: no fault was possible, since the test causes no message after `start_cluster`"
-        return "" if totals.verdict == "holds" else f"unknown: {'; '.join(map(str, totals.scope.gaps))}"
+def under_all_faults(
+    faults: int = 1, *, at_the_end: EndCheck | None = None, runs_max: int | None = None
+) -> Decorator[P]:
+    """The same as `under_all_orders` without delays: a test runs as it is, and under each sequence of faults."""
+    if callable(faults):
+        raise ValueError("under_all_faults needs its parentheses: @under_all_faults()")
+    return under_all_orders(0, faults=faults, at_the_end=at_the_end, runs_max=runs_max)
+
+
+@dataclass(frozen=True, slots=True)
+class Search:
+    """All runs of one test."""
+
+    name: str
+    orders: Orders
+    runs_max: int
+
+    def run(self, delays_max: int, faults_max: int) -> list[str]:
+        """Returns what was completed, in words. Raises the error of the first run that fails."""
+        __tracebackhide__ = True
+        levels = [self.orders.first_level()]
+        completed = []
+        for delays, faults in sorted(product(range(delays_max + 1), range(faults_max + 1)), key=cost_of)[1:]:
+            if faults:
+                completed.append(self._try_faults(levels[delays], faults))
+                continue
+            levels.append(self.orders.next_level(levels[-1], self.runs_max))
+            if not levels[1].orders:
+                raise RunDoesNotHold("unknown: the test causes no message after `start_cluster` that could be delayed")
+            completed.append(str(levels[-1]))
+        return completed
+
+    def _try_faults(self, level: Level, faults: int) -> str:
+        """Try the sequences of one length in each order of a level. The shorter ones have been judged before."""
+        __tracebackhide__ = True
+        bounds = list[list[Bound]]()
+        runs_left = self.runs_max
+        shorter = [self.runs_max] * (faults - 1)
+        for order in level.orders:
+            if runs_left:
+                enumeration = self._enumerate(order, [*shorter, runs_left], shorter)
+                bounds.append(enumeration.bounds[-1:])
+                runs_left -= enumeration.bounds[-1].tried
+        (total,) = add_bounds(bounds)
+        if not level.delays and faults == 1 and not total.tried:
+            raise RunDoesNotHold(
+                "unknown: no fault was possible, since the test causes no message after `start_cluster`"
+            )
+        are_all_known = total.are_all_known and level.is_complete and len(bounds) == len(level.orders)
+        where = f" in the orders with {quantity(level.delays, 'delay')}" if level.delays else ""
+        return f"{total._replace(are_all_known=are_all_known)}{where}"
+
+    def _enumerate(self, order: Order, budgets: Sequence[int], judged_before: Sequence[int]) -> Enumeration:
+        __tracebackhide__ = True
+        started = list[LateMessages]()
+
+        def script() -> None:
+            started.clear()
+            self.orders.run(order, started)
+
+        steps = script if order else self.orders.script
+        scene = Scene(self.name, steps, None, frozenset(), wait_ms=None, at_the_end=self.orders.at_the_end)
+        with setting(ON_START, None):
+            enumeration = enumerate_faults(scene.play, budgets, judged_before)
+            totals = enumeration.totals
+            if totals.failure is not None:
+                raise RunDoesNotHold(describe_failure(scene, enumeration, started))
+        if enumeration.bounds[-1].tried and totals.verdict != "holds":
+            raise RunDoesNotHold(f"unknown: {'; '.join(map(str, totals.scope.gaps))}")
+        return enumeration
+
+
+def cost_of(bound: tuple[int, int]) -> tuple[int, int]:
+    """Fewer delays and faults come first. A delay is the milder of the two."""
+    delays, faults = bound
+    return delays + faults, faults
+
+
+def describe_failure(scene: Scene, enumeration: Enumeration, started: Sequence[LateMessages]) -> str:
+    """Repeat the failing run, and save it. Shorter sequences were tried first, so it has the fewest faults."""
+    assert enumeration.totals.failure is not None
     run = scene.begin_run(enumeration.failing_faults)
     run.play(scene.script)
     run.heal()
-    headline = f"the faults: {'; then '.join(map(str, enumeration.failing_faults)) or 'none'}"
-    if run.cluster.violation is not None:
-        return f"{headline}\n{explain(run.cluster)}"
-    return f"{headline}\n`at_the_end` fails: {totals.failure.violation.found}\n{run.cluster.describe_run()}"
+    cluster = run.cluster
+    lines = [f"the faults: {'; then '.join(map(str, enumeration.failing_faults)) or 'none'}"]
+    lines += (f"the delays: {'; and '.join(messages.describe())}" for messages in started)
+    if cluster.violation is not None:
+        lines.append(explain(cluster))
+    else:
+        lines += f"`at_the_end` fails: {enumeration.totals.failure.violation.found}", cluster.describe_run()
+    return "\n".join((*lines, cluster.keep_failed_run(lines[0])))

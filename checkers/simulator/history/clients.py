@@ -26,7 +26,7 @@ Seen = Sent | Delivered | Polled
 NEXT_READER = 1 << 30
 """Added to a consumer's process number once per partition. Its requests overlap, so each partition needs a process."""
 NEXT_PROCESS = 1000
-"""Added to a producer's process number after an unknown outcome, when it goes on as another process."""
+"""Added to a producer's process number after an unknown outcome, and to a consumer's after a seek."""
 
 
 class Operation:
@@ -95,7 +95,7 @@ def client_entries(
         if isinstance(item, Polled):
             if item.partition not in keys:
                 continue
-            process += NEXT_READER * item.partition
+            process += NEXT_READER * item.partition + NEXT_PROCESS * item.seeks
             records: list[Json] = [[record.offset, int(record.value or b"")] for record in item.records]
             request_place = item.seen_before - 0.5  # before the first item that was seen after the request
             yield request_place, item.since_ms, Event("invoke", process, "poll", [["poll"]])

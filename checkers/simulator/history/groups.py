@@ -118,6 +118,16 @@ class GroupHistory(GroupObserver):
                     self.add(Event("invoke", process, "poll", [["poll"]]))
                 polls.append((process, part))
 
+    def process(self, consumer: GroupMember) -> None:
+        """Complete the last poll."""
+        self.poll(consumer, [])
+
+    def seek(self, consumer: GroupMember, partition: int, _offset: int) -> None:
+        """The consumer reads on as another process. Its offset may not exist, so the history does not promise it."""
+        process = self.next_process(consumer.client, partition)
+        self.readers[consumer.client, partition] = process
+        self.add(Event("ok", process, "seek", {self.keys[partition]: None}))
+
     def take(self, consumer: GroupMember, partitions: PartitionSet) -> None:
         """A consumer begins to read partitions."""
         for partition in partitions_of(partitions):

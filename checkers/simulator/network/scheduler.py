@@ -10,7 +10,7 @@ Left out: what was sent before a link is cut still arrives.
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from functools import partial
 from heapq import heapify, heappop, heappush
 from typing import Any, Final
@@ -180,6 +180,12 @@ class Scheduler:
         """Call a function after a delay, or let an event arrive at a node. If that is down, `loss` happens."""
         self._number += 1
         heappush(self._heap, (self.now + delay_ms, self._number, node, ANY_LIFE, action, loss))
+
+    def deliver_first(self, messages: Sequence[tuple[Event, Event | None]], node: int) -> None:
+        """Let some messages, each with the event of its loss, reach a node in their order before all that is due."""
+        first = min(self._heap[0][1] if self._heap else 0, 0) - len(messages)
+        for number, (event, loss) in enumerate(messages, first):
+            heappush(self._heap, (self.now, number, node, ANY_LIFE, event, loss))
 
     def skip(self, duration_ms: int) -> None:
         """Let time pass in which nothing happens. All that is scheduled happens so much later."""

@@ -5,16 +5,27 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar
-from dataclasses import fields, replace
+from dataclasses import replace
 from itertools import count
+from pathlib import Path
+from shlex import quote
 from types import TracebackType
 from typing import Any, Final, Protocol, Self, TypeVar
 
+from logproof.checkers.host.cache_folder import cache_folder
+from logproof.checkers.results.printable import printable
+from logproof.checkers.results.verdict import UserError
 from logproof.checkers.search.story import describe_violation
-from logproof.checkers.simulator.actions import Action, Coordinator
+from logproof.checkers.simulator.actions import Action, Coordinator, nodes_of
 from logproof.checkers.simulator.clusters import cluster_with, require
+from logproof.checkers.simulator.run import Amount
+from logproof.checkers.simulator.saved.scripted_run import ScriptedRun, save_scripted_run
 from logproof.checkers.simulator.scenario import ALL_CHECKS, Checks, Scenario
+from logproof.checkers.simulator.scripted import application_calls
+from logproof.checkers.simulator.scripted.argument_types import checks_types
 from logproof.checkers.simulator.scripted.held_requests import HeldRequest, Wanted, hold_request
+from logproof.checkers.simulator.scripted.settings import with_settings
+from logproof.checkers.simulator.scripted.surroundings import FILE_OF_FAILED_RUN, ON_START
 from logproof.checkers.simulator.scripted.views import GroupView, PartitionView, ReplicaView, Revocation
 from logproof.checkers.simulator.scripted.witness import Witness
 from logproof.checkers.simulator.shrinking.explanation import explain
@@ -22,18 +33,22 @@ from logproof.checkers.simulator.simulation import Simulation
 from logproof.checkers.simulator.story.last_changes import Moment, describe_last_changes
 from logproof.checkers.simulator.workload import Send
 from logproof.model.client import events as client_events
-from logproof.model.client.applications import Delivered, Polled
+from logproof.model.client.applications import Delivered
+from logproof.model.client.fetcher import Records
 from logproof.model.client.group_member import GroupMember
 from logproof.model.client.producer_batch import SendOutcome
 from logproof.model.cluster.partition import Partition
 from logproof.model.deployment import OUTSIDE, System
 from logproof.model.events import Event
 from logproof.model.group.partitions import partitions_of, set_of
+from logproof.model.group.settings import Protocol as GroupProtocol
 from logproof.model.outside_events import OutsideRequest
 from logproof.model.protocol import (
+    JOINS,
     NO_GENERATION,
     NO_MEMBER,
     NO_OFFSET,
+    Error,
     OffsetFetchRequest,
     OffsetFetchResponse,
     RequestId,
@@ -46,6 +61,8 @@ WAIT_MS: Final = 5_000
 """How long a step of a test waits at least, in simulated time. That is ten times the usual timeouts of a cluster."""
 TIMEOUTS_OF_A_WAIT: Final = 4
 RETRY_MS: Final = 10
+POLL_MS: Final = 100
+FAILURE_CHARACTERS_MAX: Final = 200
 
 
 class RunDoesNotHold(AssertionError):
@@ -59,7 +76,10 @@ def wait_ms_for(system: System) -> int:
         group.session_timeout_ms + group.heartbeat_interval_ms + group.group_initial_rebalance_delay_ms
         for group in cluster.all_groups
     )
-    longest_ms = max(cluster.broker_session_timeout_ms, cluster.replica_lag_time_max_ms, *of_groups)
+    of_commits = (group.auto_commit_interval_ms for group in cluster.groups if group.enable_auto_commit)
+    of_producers = (producer.linger_ms + producer.request_timeout_ms for producer in system.producers)
+    of_brokers = cluster.broker_session_timeout_ms, cluster.replica_lag_time_max_ms
+    longest_ms = max(*of_brokers, *of_groups, *of_producers, *of_commits)
     return max(WAIT_MS, TIMEOUTS_OF_A_WAIT * longest_ms)
 
 
@@ -74,6 +94,7 @@ class ScriptedCluster(Simulation):
         self._correlation_ids = count()
         self._late_members = list[int]()
         self._calls = list[Moment]()
+        self._failure: str | None = None
         self.wait_ms = wait_ms_for(system)
         """How long a step waits unless it says otherwise."""
         self.is_directed = False
@@ -87,17 +108,36 @@ class ScriptedCluster(Simulation):
     def __exit__(self, kind: object, error: BaseException | None, traceback: TracebackType | None) -> None:
         """End the faults, and demand that the run holds. An error of the test gets notes that tell the run."""
         __tracebackhide__ = True
-        if self.is_directed:
-            return
+        if not self.is_directed:
+            self.finish(error)
+
+    def finish(self, error: BaseException | None) -> None:
+        """What the end of the `with` does. `error` is what the test has raised."""
+        __tracebackhide__ = True
         if error is None:
             self.heal()
             if self.verdict != "holds":
-                raise RunDoesNotHold(explain(self))
+                explanation = explain(self)
+                raise RunDoesNotHold(f"{explanation}\n{self.keep_failed_run(explanation)}")
         elif isinstance(error, Exception) and self.error_of_check is None:
             if self.violation is not None:
                 error.add_note("\n".join(describe_violation(self.violation)))
             if isinstance(error, AssertionError | TimeoutError):
                 error.add_note(self.describe_run())
+                error.add_note(self.keep_failed_run(str(error) or type(error).__name__))
+
+    def keep_failed_run(self, failure: str) -> str:
+        """Save the run, in pytest's cache or else in that of logproof. Returns the line that says how to look at it."""
+        self._failure = printable(failure.partition("\n")[0])[:FAILURE_CHARACTERS_MAX]
+        find_file = FILE_OF_FAILED_RUN.get()
+        try:
+            path = cache_folder() / "failed-run.json" if find_file is None else find_file()
+            path.parent.mkdir(parents=True, exist_ok=True)
+            save_scripted_run(self.scripted_run, path)
+        except (OSError, UserError) as error:
+            return f"the run could not be saved: {error}"
+        shown = path.relative_to(Path.cwd()) if path.is_relative_to(Path.cwd()) else path
+        return f"to replay and draw the run: logproof replay {quote(str(shown))} --html run.html"
 
     def _has_no_records(self) -> bool:
         """A test of a group may need no records. It has assertions of its own."""
@@ -105,6 +145,7 @@ class ScriptedCluster(Simulation):
 
     # -- what a test does
 
+    @checks_types
     def run_until(self, condition: Callable[[], object], within_ms: int | None = None) -> None:
         __tracebackhide__ = True
         super().run_until(condition, self.wait_ms if within_ms is None else within_ms)
@@ -119,6 +160,7 @@ class ScriptedCluster(Simulation):
         finally:
             self.takes_faults = took_faults
 
+    @checks_types
     def apply(self, action: Action) -> bool:
         """Let a fault begin now, or let an operator act. Raises ValueError if that is not possible."""
         call = Moment(len(self.events), self.now, f"the test: {action.name}")
@@ -129,15 +171,20 @@ class ScriptedCluster(Simulation):
 
     def end_faults(self) -> None:
         if self.state.lasting:
-            self._calls.append(Moment(len(self.events), self.now, "the faults end"))
+            self.note("the faults end")
         super().end_faults()
 
+    def note(self, text: str) -> None:
+        """Add a line to the story of the run, which `describe_run` and the pictures show."""
+        self._calls.append(Moment(len(self.events), self.now, printable(str(text))))
+
+    @checks_types
     def send(
         self,
-        records: int = 1,
+        records: Amount = 1,
         topic: str | None = None,
         *,
-        key: int | None = None,
+        key: Amount | None = None,
         producer: int | None = None,
         wait: bool = True,
     ) -> None:
@@ -147,23 +194,53 @@ class ScriptedCluster(Simulation):
         if wait:
             self.run_until(lambda: not any(one.pending for one in self.deployment.senders if one not in busy))
 
+    @checks_types
     def start_member(self, member: int) -> None:
         """Start the process of one of the `late_members`. Raises ValueError for another node."""
         if member not in self._late_members:
             raise ValueError(f"node {member} is no late member that has yet to start; those are {self._late_members}")
         self._late_members.remove(member)
+        self.note(f"the test: start_member({member})")
         self.scheduler.resume(member)
 
     def heal(
         self, missing: tuple[int, ...] = (), *, loses_members: bool = False, events_max: int | None = None
     ) -> None:
-        """The late members start now, if they have not yet. If the test has closed all members, they come back."""
+        """The late members start now, if they have not yet. If the test has closed all members, they come back.
+
+        All applications poll by themselves again.
+        """
         for member in tuple(self._late_members):
             self.start_member(member)
         if all(member.is_closing for member in self._members().values()):
             self.scheduler.perform_all(map(client_events.Reopen, self.members))
+        self.end_faults()
+        application_calls.hand_back(self)
         super().heal(missing, loses_members=loses_members, events_max=events_max)
 
+    @checks_types
+    def poll(self, consumer: int, within_ms: int = POLL_MS) -> list[tuple[int, int]]:
+        """With `by_hand=True`: the offset and the message of each new record, or none if the time is up first."""
+        self.note(f"the test: poll({consumer})")
+        return offsets_and_messages(application_calls.poll(self, consumer, within_ms))
+
+    @checks_types
+    def seek(self, consumer: int, partition: str, offset: int) -> None:
+        """Let a consumer go on at an offset of a partition such as "orders-0". Raises ValueError unless it reads it."""
+        self.note(f"the test: seek({consumer}, {partition}, {offset})")
+        application_calls.seek(self, consumer, partition, offset)
+
+    @checks_types
+    def commit(self, member: int, offsets: Mapping[str, int] | None = None, *, wait: bool = True) -> Error | None:
+        """Let a member commit its positions, or offsets such as {"orders-0": 3}. With `wait`, returns the error code.
+
+        That is Error.NONE after a success. Raises ValueError if the member does not own what it is to commit.
+        """
+        self.note(f"the test: commit({member}{f', {dict(offsets)}' if offsets else ''})")
+        request_id = application_calls.send_commit(self, member, offsets)
+        return application_calls.wait_for_outcome(self, request_id) if wait else None
+
+    @checks_types
     def delete_records(self, before_offset: int, topic: str | None = None, index: int = 0) -> None:
         """Let the operator ask the leader to delete the first records. Raises ValueError without a leader."""
         partition = self._find_partition(topic, index)
@@ -172,6 +249,7 @@ class ScriptedCluster(Simulation):
         operator = self.deployment.operator
         self.perform(client_events.DeleteRecords(operator, partition.id, before_offset, partition.state.leader))
 
+    @checks_types
     def hold(
         self,
         api: str,
@@ -186,7 +264,10 @@ class ScriptedCluster(Simulation):
         With `response`, take out the next response to such a request. Raises ValueError and TimeoutError.
         """
         wanted = Wanted(api, sender, receiver, is_response=response)
-        return hold_request(self, wanted, self.wait_ms if within_ms is None else within_ms)
+        for node in (sender, receiver):
+            if node is not None and node != self.deployment.operator:
+                nodes_of(self.state, node)  # raises ValueError for a number that no node has
+        return hold_request(self, wanted, self.wait_ms if within_ms is None else within_ms, self.note)
 
     def fetch_offsets(self) -> dict[str, int]:
         """Ask the coordinator for the group's committed offsets, as an admin client does, until it answers."""
@@ -209,6 +290,7 @@ class ScriptedCluster(Simulation):
         """Let time pass until the members that run are in the group's generation, and have divided all partitions."""
         self.run_until(self._is_stable)
 
+    @checks_types
     def watch(self, value: Callable[[], T]) -> list[T]:
         """A list that begins with a value, and gets the new value after each event that changes it."""
         values = [value()]
@@ -228,6 +310,11 @@ class ScriptedCluster(Simulation):
     def describe_run(self) -> str:
         """The test's actions, the last events that have changed a partition or a group, and the state now."""
         return describe_last_changes(self, self._calls)
+
+    @property
+    def scripted_run(self) -> ScriptedRun:
+        """All that has happened so far, as `save_run` stores it."""
+        return ScriptedRun(self.plan, tuple(self._calls), self._failure)
 
     @property
     def producers(self) -> list[int]:
@@ -250,10 +337,12 @@ class ScriptedCluster(Simulation):
         partition = Coordinator(GROUP).partition(self.state)
         return None if partition is None else partition.state.leader
 
+    @checks_types
     def partition(self, topic: str | None = None, index: int = 0) -> PartitionView:
         """The leader, its epoch, the ISR and the ELR, as the controller knows them."""
         return PartitionView.of(self._find_partition(topic, index).state)
 
+    @checks_types
     def replica(self, broker: int, topic: str | None = None, index: int = 0) -> ReplicaView:
         """A broker's log and its role."""
         replicas = self._find_partition(topic, index).replicas
@@ -268,6 +357,7 @@ class ScriptedCluster(Simulation):
         is_loaded = coordinator is not None and coordinator.is_active and GROUP in coordinator.groups
         return GroupView.of(coordinator.groups[GROUP]) if coordinator is not None and is_loaded else None
 
+    @checks_types
     def owned_by(self, member: int) -> list[str]:
         """The partitions that a member believes to own, such as ["orders-0"]."""
         members = self._members()
@@ -291,12 +381,18 @@ class ScriptedCluster(Simulation):
             for offset, message in enumerate(delivery.tickets, delivery.base_offset)
         }
 
-    def polled_by(self, consumer: int) -> list[tuple[int, int]]:
-        """The offset and the message of each record that a consumer without a group has got."""
-        if consumer not in self.consumers:
-            raise ValueError(f"node {consumer} is no consumer without a group; those are {self.consumers}")
-        polls = (item for item in self.deployment.seen if isinstance(item, Polled) and item.client == consumer)
-        return [(record.offset, int(record.value)) for poll in polls for record in poll.records if record.value]
+    @checks_types
+    def polled_by(self, consumer: int, partition: str | None = None) -> list[tuple[int, int]]:
+        """The offset and the message of each record that a consumer or a member has got, of one partition or of all."""
+        polls = application_calls.records_polled_by(self, application_calls.find_consumer(self.state, consumer))
+        wanted = None if partition is None else application_calls.find_partition(self.state, partition)
+        return offsets_and_messages([poll for poll in polls if wanted in (None, poll.partition)])
+
+    @checks_types
+    def positions(self, consumer: int) -> dict[str, int]:
+        """The offset of the next record in each partition in which a consumer or a member knows that."""
+        positions = application_calls.find_consumer(self.state, consumer).fetcher.positions
+        return {self.state.ledger.keys[number]: one.offset for number, one in positions.items() if one.is_known}
 
     def _find_partition(self, topic: str | None, index: int) -> Partition:
         name = self.state.find_topic(topic).name
@@ -320,16 +416,29 @@ class ScriptedCluster(Simulation):
 
     def _is_stable(self) -> bool:
         group = self.group()
-        members = [
-            one for node, one in self._members().items() if self.scheduler.is_running(node) and not one.is_closed
-        ]
-        if group is None or sorted(member.member_id for member in members) != group.member_ids:
+        if group is None:
+            return False
+        running = (one for node, one in self._members().items() if self.scheduler.is_running(node))
+        members = [member for member in running if not member.is_closed and not is_shut_out(member, group)]
+        if sorted(member.member_id for member in members) != group.member_ids:
             return False
         if any(member.generation != group.generation or member.revoking or member.is_closing for member in members):
             return False
         ledger = self.state.ledger
         reading = sorted(partition for member in members for partition in member.positions)
         return not members or reading == sorted(ledger.keys.keys() - ledger.deleted)
+
+
+def is_shut_out(member: GroupMember, group: GroupView) -> bool:
+    """Whether the coordinator refuses a consumer: the group is full, or a member of KIP-848 has its instance id."""
+    if member.member_id in group.member_ids:
+        return False
+    has_rival = member.settings.protocol is GroupProtocol.CONSUMER and member.instance in group.instance_ids
+    return (has_rival and member.generation == JOINS) or len(group.member_ids) >= member.settings.group_max_size
+
+
+def offsets_and_messages(polls: Sequence[Records]) -> list[tuple[int, int]]:
+    return [(record.offset, int(record.value)) for poll in polls for record in poll.records if record.value]
 
 
 class Director(Protocol):
@@ -350,11 +459,14 @@ DIRECTOR: Final = ContextVar[Director | None]("director", default=None)
 """The search that runs the current test, if any."""
 
 
+@checks_types
 def start_cluster(  # noqa: PLR0913 - each is one feature
     *topics: Topic | str,
     seed: int = 0,
     instance_ids: Sequence[int] = (),
     late_members: int = 0,
+    by_hand: bool = False,
+    topic_settings: Mapping[str, object] | None = None,
     broker_settings: Mapping[str, object] | None = None,
     producer_settings: Mapping[str, object] | None = None,
     consumer_settings: Mapping[str, object] | None = None,
@@ -365,45 +477,36 @@ def start_cluster(  # noqa: PLR0913 - each is one feature
 
     Use it in a `with` statement, whose end heals the run and raises AssertionError unless it holds. The specs follow
     each step. The topics and the further options are those of `cluster_with`. With `instance_ids`, the members are
-    static. The last `late_members` of the members wait for `start_member`. The settings replace those of
-    `cluster_with`, as in `group_settings={"session_timeout_ms": 1000}`.
+    static. The last `late_members` of the members wait for `start_member`. With `by_hand`, consumers and members
+    get records only through `poll`. The settings replace those of `cluster_with`, and may have Kafka's names, as in
+    `consumer_settings={"session.timeout.ms": 1000}`.
     """
     director = DIRECTOR.get()
     if director is not None:
         options.setdefault("bug", director.bug)
-    system = cluster_with(*topics, **options)
-    groups = tuple(with_settings(group, "group_settings", group_settings) for group in system.cluster.groups)
-    if group_settings and not groups:
-        raise ValueError("group_settings needs a group; add members=1")
-    consumers = tuple(with_settings(one, "consumer_settings", consumer_settings) for one in system.consumers)
-    system = replace(
-        with_instance_ids(replace(system, consumers=consumers), instance_ids),
-        cluster=replace(with_settings(system.cluster, "broker_settings", broker_settings), groups=groups),
-        producers=tuple(with_settings(one, "producer_settings", producer_settings) for one in system.producers),
-    )
+    settings = {"broker": broker_settings, "topic": topic_settings, "producer": producer_settings}
+    settings |= {"consumer": consumer_settings, "group": group_settings}
+    system = with_instance_ids(with_settings(cluster_with(*topics, **options), settings), instance_ids)
     cluster = ScriptedCluster(system, seed) if director is None else director.create(system, seed)
     cluster._hold_back_members(late_members)
+    for consumer in cluster.deployment.consumers if by_hand else ():
+        cluster.perform(client_events.ChoosePolling(consumer.number, is_by_hand=True))
     cluster.run_until(cluster._has_leaders)
     if len(cluster.members) > late_members:
         cluster.wait_for_rebalance()
     if director is not None:
         director.begin()
+    if (on_start := ON_START.get()) is not None:
+        on_start(cluster)
     return cluster
-
-
-def with_settings(settings: Any, argument: str, changes: Mapping[str, object] | None) -> Any:
-    """A copy of some settings. Raises ValueError for a name that they don't have."""
-    names = [field.name for field in fields(settings)]
-    for name in changes or ():
-        if name not in names:
-            raise ValueError(f"{argument}: there is no setting {name!r}; choose from {', '.join(names)}")
-    return replace(settings, **(changes or {}))
 
 
 def with_instance_ids(system: System, instance_ids: Sequence[int]) -> System:
     """A system whose members are static. Raises ValueError unless there is an id for each, or none."""
     if not instance_ids:
         return system
+    if not all(isinstance(one, int) and one >= 0 for one in instance_ids):
+        raise ValueError(f"instance_ids={instance_ids!r}: each id must be a whole number, and not negative")
     readers = [consumer for consumer in system.consumers if consumer.group_id is None]
     members = [consumer for consumer in system.consumers if consumer.group_id is not None]
     if len(instance_ids) != len(members):

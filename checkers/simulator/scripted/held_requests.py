@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any, Final
 
 from logproof.checkers.simulator.run import Run
+from logproof.checkers.simulator.scripted.argument_types import checks_types
 from logproof.checkers.simulator.scripted.packets import ALL_APIS, FETCH, LOOKUPS, METADATA_RECORDS, Packet, packet_of
 from logproof.checkers.simulator.scripted.witness import Witness
 from logproof.checkers.simulator.simulation import Simulation
@@ -26,13 +28,18 @@ class HeldRequest:
     request: Any
     """The request, with the fields that the model gives it. None if a response is held."""
 
-    def __init__(self, simulation: Simulation, arrival: Event, packet: Packet) -> None:
+    def __init__(self, simulation: Simulation, arrival: Event, packet: Packet, note: Callable[[str], None]) -> None:
+        self._note = note
         self._simulation = simulation
         self._arrival = arrival
         self._packet = packet
         self._response = packet.content if packet.is_response else None
         self._has_arrived = False
         self.request = None if packet.is_response else packet.content
+        run = simulation.state
+        kind = "response" if packet.is_response else "request"
+        self._name = f"the {packet.api} {kind}" + (f" of {run.name_of(packet.sender)}" if packet.sender >= 0 else "")
+        note(f"the test holds {self._name}")
 
     @property
     def response(self) -> Any:
@@ -41,6 +48,7 @@ class HeldRequest:
             self._response = self._find_response()
         return self._response
 
+    @checks_types
     def deliver(self, within_ms: int = RESPONSE_WAIT_MS) -> Any:
         """Let it arrive, and wait for the response. Returns that, or None if there is none in time.
 
@@ -48,6 +56,7 @@ class HeldRequest:
         """
         simulation = self._simulation
         is_possible = not self._has_arrived and simulation.scheduler.is_running(self._packet.receiver)
+        self._note(f"the test delivers {self._name}")
         if not (is_possible and self._is_under_way() and self._arrive()):
             raise ValueError(
                 f"{self._packet.content} can't arrive: it has arrived before, its receiver is down or has restarted, "
@@ -125,7 +134,7 @@ class Wanted:
         return f"{sender} {self.api} request{receiver}"
 
 
-def hold_request(simulation: Simulation, wanted: Wanted, within_ms: int) -> HeldRequest:
+def hold_request(simulation: Simulation, wanted: Wanted, within_ms: int, note: Callable[[str], None]) -> HeldRequest:
     """Let time pass until a message is about to arrive, and take it out. Raises TimeoutError."""
     run = simulation.state
     held: list[HeldRequest] = []
@@ -134,7 +143,7 @@ def hold_request(simulation: Simulation, wanted: Wanted, within_ms: int) -> Held
         packet = None if held else packet_of(run, arrival)
         if packet is None or not wanted.matches(run, packet):
             return True
-        held.append(HeldRequest(simulation, arrival, packet))
+        held.append(HeldRequest(simulation, arrival, packet, note))
         return False
 
     interceptors = simulation.scheduler.interceptors

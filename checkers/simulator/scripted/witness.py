@@ -1,14 +1,17 @@
-"""Notes what a test may ask for later: the responses of brokers, and the partitions that members give up."""
+"""Notes what a test may ask for later: the responses of brokers, and what members poll and give up."""
 
 from __future__ import annotations
+
+from collections import defaultdict
 
 from logproof.checkers.simulator.check import Check
 from logproof.checkers.simulator.run import Run
 from logproof.checkers.simulator.scripted.views import Revocation
+from logproof.model.client.fetcher import Records
 from logproof.model.client.group_member import GroupMember
 from logproof.model.cluster.observer import GroupObserver
 from logproof.model.group.partitions import PartitionSet, partitions_of
-from logproof.model.protocol import RequestId, Response
+from logproof.model.protocol import Error, OffsetCommitRequest, Request, RequestId, Response
 
 
 class Witness(Check):
@@ -19,6 +22,10 @@ class Witness(Check):
         self.responses: dict[RequestId, Response] = {}
         """Also those for which nobody waits any more."""
         self.revocations: list[Revocation] = []
+        self.polls = defaultdict[int, list[Records]](list)
+        """What the application of each member has got."""
+        self.commit_errors: dict[RequestId, Error] = {}
+        """The responses to commits that have reached their members."""
 
     def send_response(self, _broker: int, request_id: RequestId, response: Response) -> None:
         self.responses[request_id] = response
@@ -28,10 +35,17 @@ class Witness(Check):
 
 
 class GroupWitness(GroupObserver):
-    """Notes the revocations of a group."""
+    """Notes the polls, commits and revocations of a group."""
 
     def __init__(self, witness: Witness) -> None:
         self.witness = witness
+
+    def poll(self, consumer: GroupMember, records: list[Records]) -> None:
+        self.witness.polls[consumer.client] += records
+
+    def receive(self, consumer: GroupMember, number: int, request: Request, response: Response | None) -> None:
+        if isinstance(request, OffsetCommitRequest) and response is not None:
+            self.witness.commit_errors[RequestId(consumer.client, number)] = response.error
 
     def revoke(self, consumer: GroupMember, partitions: PartitionSet) -> None:
         names = self.witness.run.ledger.keys

@@ -41,16 +41,14 @@ class Line:
 
 
 @dataclass(frozen=True, slots=True)
-class Story:
-    """A failure for people. `nodes` has the name of each node that takes part."""
+class Narrative:
+    """A run for people. `nodes` has the name of each node that takes part."""
 
-    violation: Violation
     system: str
     nodes: dict[int, str]
     lines: tuple[Line, ...]
     calls: tuple[str, ...] = ()
     """The functions of the model that have handled the last events, as lines of text."""
-    first_view: View | None = None
 
     def headline_of(self, line: Line) -> str:
         """Who does what."""
@@ -61,6 +59,14 @@ class Story:
     def steps(self) -> int:
         """How many steps its plan has."""
         return sum(line.number is not None for line in self.lines)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Story(Narrative):
+    """A failure for people."""
+
+    violation: Violation
+    first_view: View | None = None
 
 
 class Narrator:
@@ -160,4 +166,4 @@ def build_story(failure: Failure) -> Story:
     nodes = {node: run.name_of(node) for node in narrator.involved_nodes()}
     system = ", ".join(describe_system(failure.plan.system))
     calls = tuple(trace_last_events(failure))
-    return Story(failure.explain(), system, nodes, tuple(narrator.lines), calls=calls, first_view=first_view)
+    return Story(system, nodes, tuple(narrator.lines), calls, violation=failure.explain(), first_view=first_view)

@@ -9,10 +9,10 @@ from textwrap import wrap
 from logproof.checkers.results.printable import printable
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.search.story import WIDTH
-from logproof.checkers.simulator.story import Line, Story
+from logproof.checkers.simulator.story import Line, Narrative
 
 
-def changes_of(story: Story, line: Line) -> Iterator[tuple[str, str]]:
+def changes_of(story: Narrative, line: Line) -> Iterator[tuple[str, str]]:
     """What has changed. Brokers that have changed in the same way are named together."""
     nodes_by_change: dict[str, list[int]] = {}
     for node, text in line.changes:
@@ -25,7 +25,7 @@ def changes_of(story: Story, line: Line) -> Iterator[tuple[str, str]]:
             yield f"{noun} {', '.join(named)}", text
 
 
-def story_lines(story: Story, last: int | None = None) -> Iterator[str]:
+def story_lines(story: Narrative, last: int | None = None) -> Iterator[str]:
     """The steps, or only this many of the last ones, each with what follows from it and what it changes."""
     yield from wrap(printable(f"{quantity(story.steps, 'event')} of {story.system}:"), WIDTH, subsequent_indent="  ")
     if any(later.at < earlier.at for earlier, later in pairwise(story.lines)):

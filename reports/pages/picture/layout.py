@@ -145,7 +145,7 @@ class Picture:
     rows_left_out: int
 
 
-def lay_out_frames(frames: Sequence[Frame], summary: str, legend: Sequence[LegendItem]) -> Picture:
+def lay_out_frames(frames: Sequence[Frame], summary: str, legend: Sequence[LegendItem], rows_max: int) -> Picture:
     """A step that changes no box gets no row of its own, unless it is the last and has something to say."""
     rows: list[PictureRow] = []
     lines: list[tuple[str, str]] = []
@@ -165,7 +165,7 @@ def lay_out_frames(frames: Sequence[Frame], summary: str, legend: Sequence[Legen
         rows.append(PictureRow(tuple(lines[-SENTENCES_MAX:]), frame.action, boxes, is_wrong))
         lines = []
         before = lasting
-    shown = rows[-ROWS_MAX:]
+    shown = rows[-rows_max:]
     columns = max((cell.column + 1 for row in shown for box in row.boxes for cell in box.cells), default=0)
     has_notes = any(box.notes for row in shown for box in row.boxes)
     width = max(NOTES_WIDTH_MIN if has_notes else BOX_WIDTH_MIN, 2 * PADDING + columns * CELL_WIDTH)

@@ -7,7 +7,7 @@ import pytest
 
 from logproof import simulator as s
 from logproof.checkers.simulator.bugs import PARTS, bugs_of, version_for
-from logproof.checkers.simulator.story import Line, Story
+from logproof.checkers.simulator.story import Line, Narrative
 from logproof.checkers.simulator.story.text import story_lines
 
 SENDS = (s.Send(when=s.Every(10)),)
@@ -117,5 +117,5 @@ def test_controllers_alone_have_no_topics(action):
 def test_a_story_says_why_its_times_go_back():
     line = Line(1, 50, "resigns", 100, None)
     for at, is_said in ((60, False), (40, True)):
-        story = Story(None, "3 controllers", {100: "controller 100"}, (line, replace(line, number=2, at=at)))
+        story = Narrative("3 controllers", {100: "controller 100"}, (line, replace(line, number=2, at=at)))
         assert ("by the clock of its node" in "".join(story_lines(story))) == is_said

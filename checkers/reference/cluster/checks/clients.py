@@ -48,7 +48,7 @@ from logproof.checkers.simulator.history.recorder import Recorder
 from logproof.checkers.simulator.run import Run
 from logproof.checkers.simulator.workload import describe_key
 from logproof.model.client.applications import Consumer, Delivered, Polled, Sent
-from logproof.model.client.fetcher import ConsumedRecord, Position
+from logproof.model.client.fetcher import ConsumedRecord, Position, PositionObserver
 from logproof.model.client.producer_batch import SendOutcome
 from logproof.model.cluster.partition import ALL, Partition
 from logproof.model.group.settings import Settings as GroupSettings
@@ -87,6 +87,17 @@ class Resets(Check):
                     self.run.ledger.resets[query.partition].append((request_id.client, result.offset))
 
 
+class Seeks(PositionObserver):
+    """Notes in the ledger up to where an application has skipped records on purpose."""
+
+    def __init__(self, run: Run, client: int) -> None:
+        self.run = run
+        self.client = client
+
+    def seek(self, position: Position) -> None:
+        self.run.ledger.resets[position.partition].append((self.client, position.offset))
+
+
 class Clients(Check):
     """The producers, and the consumers without a group."""
 
@@ -95,6 +106,9 @@ class Clients(Check):
     @classmethod
     def applies_to(cls, run: Run) -> bool:
         return run.has_cluster and bool(run.system.producers)
+
+    def observe_positions(self, client: int) -> PositionObserver:
+        return Seeks(self.run, client)
 
     @property
     def readers(self) -> list[Consumer]:
@@ -117,7 +131,7 @@ class Clients(Check):
         read_topics = {
             name
             for reader in self.readers
-            if reader.settings.auto_offset_reset == "earliest"
+            if reader.settings.auto_offset_reset == "earliest" and not reader.seeks
             for name in reader.settings.topics
         }
         is_read = self.is_drained and all(topic.name in read_topics for topic in ledger.topics.values())

@@ -17,6 +17,7 @@ from logproof.model.log.validation import split_batches
 from logproof.model.protocol import (
     EARLIEST,
     LATEST,
+    NO_EPOCH,
     NO_OFFSET,
     EpochQuery,
     Error,
@@ -138,6 +139,10 @@ class ConsumerStates(PositionObserver, Journal):
         if offset == NO_OFFSET and policy == "earliest":
             offset = 0
         self.write("assign", position, self.in_spec(offset), epoch, policy != "none")
+
+    def seek(self, position: Position) -> None:
+        """After a seek, the consumer begins anew, without an epoch."""
+        self.assign(position, position.offset, NO_EPOCH)
 
     def hear_of_leader(self, position: Position, leader: Leader) -> None:
         """The consumer has learned of a leader, which may be older than the one that it knows."""

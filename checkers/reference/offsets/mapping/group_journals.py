@@ -107,7 +107,10 @@ class GroupJournals(GroupObserver):
                 self[partition].take(consumer.client)
 
     def hand_over(self, consumer: GroupMember, partitions: PartitionSet) -> None:
-        self.give_up(consumer, partitions, "member_hand_over")
+        """Without automatic commits, a member makes no last commit, so its handover promises nothing."""
+        self.give_up(
+            consumer, partitions, "member_hand_over" if consumer.settings.enable_auto_commit else "member_drop"
+        )
 
     def lose(self, consumer: GroupMember, partitions: PartitionSet) -> None:
         self.give_up(consumer, partitions, "member_drop")
@@ -127,6 +130,9 @@ class GroupJournals(GroupObserver):
                 self[partition].poll(consumer.client, position, offsets.pop(partition, ()))
             for partition, returned in offsets.items():  # the member has no position in these
                 self[partition].process(consumer.client, returned)
+
+    def process(self, consumer: GroupMember) -> None:
+        self.poll(consumer, [])
 
     def send(self, consumer: GroupMember, number: int, request: Request) -> None:
         client = consumer.client
@@ -149,6 +155,9 @@ class MemberPositions(PositionObserver):
 
     def assign(self, position: Position, offset: int, epoch: int) -> None:
         self.group[position.partition].begin(self.client, offset, epoch)
+
+    def seek(self, position: Position) -> None:
+        self.group[position.partition].seek(self.client, position.offset)
 
     def take_result(self, position: Position, _query: Query, result: Fetched | FoundOffset) -> None:
         """Only the response to ListOffsets or to OffsetForLeaderEpoch may move a position."""

@@ -226,6 +226,12 @@ class OffsetStates(GrowingJournal):
         if self.shifted(offset) != reader.received or reader.reset_offset is not None:
             reader.reset_offset = self.shifted(offset)
 
+    def seek(self, client: int, offset: int) -> None:
+        """The application chooses its position. For the spec, that is a reset."""
+        start = self.shifted(offset)
+        self.readers[client] = Reader(received=start, processed=start)
+        self.write("member_reset_position", self.member_of(client), start)
+
     def poll(self, client: int, position: Position, returned: Sequence[int]) -> None:
         """A poll has ended. It has returned the records of the partition that have some offsets.
 

@@ -127,6 +127,12 @@ class GroupRules(GroupObserver):
                 turn = last.turn if last.client == consumer.client else last.turn + 1
                 self.ownerships[partition] = Ownership(consumer.generation, consumer.client, turn)
 
+    def seek(self, consumer: GroupMember, partition: int, offset: int) -> None:
+        """After a seek ahead, the group may skip records. After any seek, it may commit a lower offset."""
+        self.broken.add(assumptions.RISING_RESETS)
+        if offset > consumer.positions[partition].offset:
+            self.broken.add(assumptions.RESET_TO_EARLIEST)
+
     def turn_of(self, partition: int) -> int:
         """How often a partition has gone to another client."""
         return self.ownerships[partition].turn

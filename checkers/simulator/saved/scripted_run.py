@@ -1,0 +1,75 @@
+"""Saves the run of a test on `start_cluster`, whether it has passed or failed, and reads it again.
+
+The file has the settings and all events, as that of a failing random run has, and the calls of the test. It has no
+verdict: the assertions are in the test, and a replay lets the specs judge the events anew.
+"""
+
+from __future__ import annotations
+
+from dataclasses import asdict
+from pathlib import Path
+from typing import Final, NamedTuple
+
+from logproof.checkers.host.files.atomic_write import write_atomically
+from logproof.checkers.host.files.json_input import Node
+from logproof.checkers.simulator.plan import Plan, Replay
+from logproof.checkers.simulator.saved.events import IMPOSSIBLE, read_step, step_as_json
+from logproof.checkers.simulator.saved.file import CLUSTER_VERSION, lay_out
+from logproof.checkers.simulator.saved.settings import read_system
+from logproof.checkers.simulator.scenario import Scenario
+from logproof.checkers.simulator.simulation import Simulation
+from logproof.checkers.simulator.story.last_changes import Moment
+
+FORMAT: Final = "logproof-scripted-run"
+VERSION: Final = 1
+FIELDS: Final = "format", "version", "cluster_version", "failure", "settings", "calls", "events"
+CALL_FIELDS: Final = "events_before", "at", "text"
+
+
+class ScriptedRun(NamedTuple):
+    """All that has happened in the cluster of a test."""
+
+    plan: Plan
+    calls: tuple[Moment, ...]
+    failure: str | None = None
+    """The first line of the error that has ended the test, if one has."""
+
+
+def save_scripted_run(run: ScriptedRun, path: Path) -> None:
+    """Write the file completely or not at all. Raises UserError if it can't be written."""
+    content = {
+        "format": FORMAT,
+        "version": VERSION,
+        "cluster_version": CLUSTER_VERSION,
+        "failure": run.failure,
+        "settings": asdict(run.plan.system),
+        "calls": [dict(zip(CALL_FIELDS, call, strict=False)) for call in run.calls],
+        "events": list(map(step_as_json, run.plan.steps)),
+    }
+    write_atomically(path, f"{lay_out(content)}\n".encode())
+
+
+def read_scripted_run(node: Node) -> ScriptedRun:
+    """Raises UserError, which names the first wrong place, such as an event that is not possible."""
+    version = node.mapping().get("version")
+    if version is not None and version.integer() > VERSION:
+        version.refuse(f"a newer logproof has written this file; this one reads versions up to {VERSION}")
+    fields = node.fields(FIELDS, ())
+    fields["version"].require(VERSION)
+    fields["cluster_version"].require(CLUSTER_VERSION)
+    system = read_system(fields["settings"])
+    places = fields["events"].items()
+    steps = tuple(map(read_step, places))
+    replay = Replay(Simulation(Scenario(system, checks=())).state)
+    for place, step in zip(places, steps, strict=True):
+        if not replay.take(step):
+            place.refuse(IMPOSSIBLE)
+    failure = None if fields["failure"].value is None else fields["failure"].text()
+    if failure is None and replay.run.scheduler.error is not None:  # only a failed run can end in an exception
+        places[-1].refuse(IMPOSSIBLE)
+    return ScriptedRun(Plan(system, steps), tuple(map(read_call, fields["calls"].items())), failure)
+
+
+def read_call(node: Node) -> Moment:
+    fields = node.fields(CALL_FIELDS, ())
+    return Moment(fields["events_before"].integer(), fields["at"].integer(), fields["text"].text())

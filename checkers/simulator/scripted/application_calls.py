@@ -1,0 +1,156 @@
+"""The polls, seeks and commits that a test makes in the place of a consumer's application."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from contextlib import suppress
+from functools import partial
+
+from logproof.checkers.simulator.run import Run
+from logproof.checkers.simulator.scripted.witness import Witness
+from logproof.checkers.simulator.simulation import Simulation
+from logproof.model.client import events
+from logproof.model.client.applications import Consumer, Polled
+from logproof.model.client.fetcher import FetchState, Records
+from logproof.model.events import Event
+from logproof.model.protocol import Error, OffsetCommitRequest, RequestId
+
+
+def find_consumer(run: Run, node: int) -> Consumer:
+    """A consumer with or without a group. Raises ValueError for any other node."""
+    consumers = {consumer.number: consumer for consumer in run.deployment.consumers}
+    if node not in consumers:
+        raise ValueError(f"node {node} is no consumer; those are {list(consumers)}")
+    return consumers[node]
+
+
+def find_running_consumer(run: Run, node: int) -> Consumer:
+    consumer = find_consumer(run, node)
+    if not run.scheduler.is_running(node) or (consumer.member is not None and consumer.member.is_closed):
+        raise ValueError(f"consumer {node} does not run at {run.now:,} ms")
+    return consumer
+
+
+def find_partition(run: Run, name: str) -> int:
+    """The number of the latest partition with a name such as "orders-0". Raises ValueError if there is none."""
+    numbers = {key: number for number, key in run.ledger.keys.items()}
+    if name not in numbers:
+        raise ValueError(f"there is no partition {name!r}; this system has {', '.join(numbers)}")
+    return numbers[name]
+
+
+def records_polled_by(simulation: Simulation, consumer: Consumer) -> list[Records]:
+    if consumer.member is not None:
+        return simulation.check(Witness).polls[consumer.number]
+    polls = (item for item in simulation.deployment.seen if isinstance(item, Polled) and item.client == consumer.number)
+    return [Records(poll.partition, poll.records) for poll in polls]
+
+
+def poll(simulation: Simulation, node: int, within_ms: int) -> list[Records]:
+    """The records up to the high watermarks, or max.poll.records of them. Without any, it waits until the time is up.
+
+    A single poll of Kafka's consumer returns what one fetch has happened to bring, which no test could predict.
+    """
+    consumer = find_running_consumer(simulation.state, node)
+    if not consumer.is_polled_by_hand:
+        raise ValueError(f"the application of consumer {node} takes all records by itself; add by_hand=True")
+    end_ms = simulation.now + within_ms
+    earlier = len(records_polled_by(simulation, consumer))
+    count_max = None if consumer.member is None else consumer.member.settings.max_poll_records
+    count = 0
+    while True:
+        with suppress(TimeoutError):
+            simulation.run_until(lambda: consumer.has_fetched, max(end_ms - simulation.now, 0))
+        if simulation.scheduler.is_running(node):
+            simulation.perform(events.PollByHand(node, None if count_max is None else count_max - count))
+        polls = records_polled_by(simulation, consumer)[earlier:]
+        count = sum(len(one.records) for one in polls)
+        is_full = count_max is not None and count >= count_max
+        if is_full or (count and has_caught_up(simulation, consumer)) or simulation.now >= end_ms:
+            return polls
+        simulation.run_for(1)
+
+
+def has_caught_up(simulation: Simulation, consumer: Consumer) -> bool:
+    partitions = simulation.cluster.partitions
+    positions = consumer.fetcher.positions.items()
+    return all(
+        number not in partitions or one.offset >= partitions[number].committed_offset for number, one in positions
+    )
+
+
+def seek(simulation: Simulation, node: int, name: str, offset: int) -> None:
+    run = simulation.state
+    consumer = find_running_consumer(run, node)
+    partition = wait_for_partition(simulation, consumer, name, offset)
+    simulation.perform(events.Seek(node, partition, offset))
+
+
+def wait_for_partition(simulation: Simulation, consumer: Consumer, name: str, offset: object) -> int:
+    """The number of a partition in which a consumer is to take an offset. Raises ValueError unless it reads that.
+
+    A consumer that has just started, or has just got the partition, first learns where it would begin by itself.
+    """
+    if not isinstance(offset, int) or offset < 0:
+        raise ValueError(f"offset {offset!r} of {name}: must be a whole number, and not negative")
+    partition = find_partition(simulation.state, name)
+
+    def is_awaited() -> bool:
+        member = consumer.member
+        return partition not in consumer.fetcher.positions and (member is None or bool(member.owned >> partition & 1))
+
+    simulation.run_until(lambda: not is_awaited())
+    if not consumer.reads(partition) or not simulation.scheduler.is_running(consumer.number):
+        raise ValueError(f"consumer {consumer.number} does not read {name} at {simulation.now:,} ms")
+    return partition
+
+
+def send_commit(simulation: Simulation, node: int, offsets: Mapping[str, int] | None) -> RequestId:
+    """Raises ValueError if the member has nothing to commit, since it owns no partition."""
+    consumer = find_running_consumer(simulation.state, node)
+    if consumer.member is None:
+        raise ValueError(f"consumer {node} has no group, so it can't commit; use one of `members`")
+    chosen = tuple((wait_for_partition(simulation, consumer, *item), item[1]) for item in (offsets or {}).items())
+    if not simulation.perform(events.Commit(node, chosen)):
+        raise ValueError(f"consumer {node} has no position to commit at {simulation.now:,} ms")
+    awaited = consumer.member.awaited
+    return RequestId(node, max(number for number in awaited if isinstance(awaited[number], OffsetCommitRequest)))
+
+
+def wait_for_outcome(simulation: Simulation, commit: RequestId) -> Error:
+    """The error that the member gets. It is NETWORK_EXCEPTION if the member gives the request up."""
+    consumer = find_consumer(simulation.state, commit.client)
+    _, number = commit
+    simulation.run_until(lambda: consumer.member is None or number not in consumer.member.awaited)
+    return simulation.check(Witness).commit_errors.get(commit, Error.NETWORK_EXCEPTION)
+
+
+def hand_back(simulation: Simulation) -> None:
+    """Let the applications work by themselves again, so that healing can demand that they read everything."""
+    consumers = simulation.deployment.consumers
+    for consumer in consumers:
+        if consumer.is_polled_by_hand:
+            simulation.perform(events.ChoosePolling(consumer.number, is_by_hand=False))
+    if all(consumer.settings.auto_offset_reset != "none" for consumer in consumers):
+        return
+    scheduler = simulation.scheduler
+    check_step = scheduler.check_step
+
+    def notice_stops(event: Event) -> None:
+        if check_step is not None:
+            check_step(event)
+        if isinstance(event, events.ReceiveResponse):
+            scheduler.after(1, partial(rewind_stopped, simulation))
+
+    scheduler.check_step = notice_stops
+    rewind_stopped(simulation)
+
+
+def rewind_stopped(simulation: Simulation) -> None:
+    """With auto.offset.reset=none, a consumer without a valid position throws. Its application seeks to the start."""
+    cluster = simulation.cluster
+    for consumer in simulation.deployment.consumers:
+        for number, position in tuple(consumer.fetcher.positions.items()):
+            if position.state is FetchState.STOPPED and number in cluster.metadata.partitions:
+                start = max(replica.log.start_offset for replica in cluster.partitions[number].replicas.values())
+                simulation.perform(events.Seek(consumer.number, number, start))

@@ -1,0 +1,60 @@
+"""Refuses an argument of the wrong type where a test passes it, and not somewhere in the run."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from functools import cache, wraps
+from inspect import Parameter, signature
+from numbers import Integral
+from types import UnionType
+from typing import Any, Final, ParamSpec, TypeVar, Union, get_args, get_origin, get_type_hints
+
+from logproof.checkers.simulator.field_types import describe, fits
+
+P = ParamSpec("P")
+T = TypeVar("T")
+CONTAINERS: Final[Mapping[Any, str]] = {Mapping: "a dict", Sequence: "a list", Callable: "a function"}
+
+
+def checks_types(function: Callable[P, T]) -> Callable[P, T]:
+    """Decorate a function, which then raises ValueError unless each argument has the type that it declares.
+
+    Of a dict, a list or a function, only that much is checked. Any value counts as a truth value.
+    """
+
+    @wraps(function)
+    def checked(*arguments: P.args, **keywords: P.kwargs) -> T:
+        __tracebackhide__ = True
+        names, rest, hints = parameters_of(function)
+        further = ((rest, value) for value in arguments[len(names) :])
+        for name, value in (*zip(names, arguments, strict=False), *further, *keywords.items()):
+            if name in hints and not has_type(value, hints[name]):
+                raise ValueError(f"{function.__name__}: {name}={value!r}: must be {describe_type(hints[name])}")
+        return function(*arguments, **keywords)
+
+    return checked
+
+
+@cache
+def parameters_of(function: Callable[..., object]) -> tuple[list[str], str, dict[str, Any]]:
+    """The names of the positional parameters, the name of the one with a star, and the types."""
+    parameters = signature(function).parameters.values()
+    names = [one.name for one in parameters if one.kind is Parameter.POSITIONAL_OR_KEYWORD]
+    rest = next((one.name for one in parameters if one.kind is Parameter.VAR_POSITIONAL), "")
+    return names, rest, get_type_hints(function)
+
+
+def has_type(value: object, hint: Any) -> bool:
+    origin = get_origin(hint)
+    if origin in (Union, UnionType):
+        return any(has_type(value, part) for part in get_args(hint))
+    if origin in CONTAINERS:
+        return isinstance(value, origin) and not isinstance(value, str)
+    return isinstance(value, Integral) if hint is int else hint is bool or fits(value, hint)
+
+
+def describe_type(hint: Any) -> str:
+    origin = get_origin(hint)
+    if origin in (Union, UnionType):
+        return " or ".join(map(describe_type, get_args(hint)))
+    return CONTAINERS.get(origin) or describe(hint)

@@ -1,0 +1,196 @@
+"""The settings that a test gives to `start_cluster`, under Kafka's names or under those of the model.
+
+A name is Kafka's, such as "session.timeout.ms", or has underscores in place of the dots. A value may be a text, as in a
+file of properties. The model keeps some settings of consumers and brokers with the group, so these are moved there.
+
+Source: ConsumerConfig, ProducerConfig, TopicConfig and GroupCoordinatorConfig of Apache Kafka.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import defaultdict
+from collections.abc import Mapping
+from dataclasses import replace
+from difflib import get_close_matches
+from typing import Any, Final, NamedTuple
+
+from logproof.checkers.simulator.field_types import describe, fits, hints_of
+from logproof.model.client.fetcher import ConsumerSettings
+from logproof.model.client.settings import ProducerSettings
+from logproof.model.cluster.settings import Settings as BrokerSettings
+from logproof.model.deployment import System
+from logproof.model.group.settings import Settings as GroupSettings
+from logproof.model.protocol import ACKS_ALL, Topic
+
+KINDS: Final[Mapping[str, type]] = {
+    "broker": BrokerSettings,
+    "topic": Topic,
+    "producer": ProducerSettings,
+    "consumer": ConsumerSettings,
+    "group": GroupSettings,
+}
+MS_PER_MINUTE: Final = 60_000
+OF_CONSUMERS_IN_THE_GROUP: Final = (
+    "session_timeout_ms", "heartbeat_interval_ms", "max_poll_interval_ms", "max_poll_records", "enable_auto_commit",
+    "auto_commit_interval_ms",
+)  # fmt: skip
+OF_THE_COORDINATOR: Final = {
+    "group_initial_rebalance_delay_ms": "group_initial_rebalance_delay_ms",
+    "group_max_size": "group_max_size",
+    "group_consumer_max_size": "group_max_size",
+    "group_consumer_session_timeout_ms": "session_timeout_ms",
+    "group_consumer_heartbeat_interval_ms": "heartbeat_interval_ms",
+    "offsets_retention_minutes": "offsets_retention_ms",
+    "offsets_retention_check_interval_ms": "offsets_retention_check_interval_ms",
+}
+MOVED: Final[Mapping[str, Mapping[str, tuple[str, str]]]] = {
+    "broker": {name: ("group", field) for name, field in OF_THE_COORDINATOR.items()}
+    | {
+        "log_retention_check_interval_ms": ("broker", "log_cleanup_interval_ms"),
+        "log_retention_ms": ("topic", "retention_ms"),
+        "min_insync_replicas": ("topic", "min_insync_replicas"),
+        "unclean_leader_election_enable": ("topic", "unclean_leader_election_enable"),
+    },
+    "topic": {"cleanup_policy": ("topic", "is_compacted")},
+    "producer": {"max_in_flight_requests_per_connection": ("producer", "max_in_flight_requests")},
+    "consumer": {name: ("group", name) for name in OF_CONSUMERS_IN_THE_GROUP},
+    "group": {name: ("group", field) for name, field in OF_THE_COORDINATOR.items()}
+    | {"auto_offset_reset": ("consumer", "auto_offset_reset")},
+}
+"""For the argument of each part: the names that are no field of that part, each with its part and its field."""
+WORDS: Final[Mapping[str, Mapping[object, object]]] = {
+    "acks": {"all": ACKS_ALL, ACKS_ALL: ACKS_ALL, 0: 0, 1: 1},
+    "cleanup_policy": {"delete": False, "compact": True},
+}
+POSITIVE: Final = frozenset({
+    "heartbeat_interval_ms", "session_timeout_ms", "processing_ms", "max_poll_interval_ms", "max_poll_records",
+    "request_timeout_ms", "metadata_max_age_ms", "broker_heartbeat_interval_ms", "broker_session_timeout_ms",
+    "replica_lag_time_max_ms", "log_cleanup_interval_ms", "offsets_retention_check_interval_ms", "fetch_size",
+    "load_batches", "max_in_flight_requests", "group_max_size", "partitions", "replication_factor",
+    "min_insync_replicas",
+})  # fmt: skip
+"""With 0, a timer would end again and again within one moment, or nothing could ever happen."""
+
+
+class Order(NamedTuple):
+    """Two times of a part, of which the first must be shorter. If a test sets only one, the other one follows it."""
+
+    part: str
+    shorter: str
+    longer: str
+    ratio: int
+
+
+ORDERS: Final = (
+    Order("group", "heartbeat_interval_ms", "session_timeout_ms", 9),
+    Order("group", "processing_ms", "max_poll_interval_ms", 10),
+    Order("broker", "broker_heartbeat_interval_ms", "broker_session_timeout_ms", 4),
+    Order("broker", "replica_fetch_wait_max_ms", "replica_lag_time_max_ms", 4),
+)
+
+
+def with_settings(system: System, arguments: Mapping[str, Mapping[str, object] | None]) -> System:
+    """A system with the settings of each part, such as "producer". Raises ValueError for a wrong name or value."""
+    changes = defaultdict[str, dict[str, Any]](dict)
+    for argument, settings in arguments.items():
+        for name, value in (settings or {}).items():
+            place = f"{argument}_settings: {name}={value!r}"
+            part, field = find_field(argument, name)
+            if part == "group" and not system.cluster.groups:
+                raise ValueError(f"{argument}_settings needs a group for {name}; add members=1")
+            changes[part][field] = checked(place, KINDS[part], field, from_kafka(place, name, value))
+    cluster = system.cluster
+    topics = tuple(changed(one, "topic", changes) if is_of_users(one) else one for one in cluster.topics)
+    groups = tuple(changed(group, "group", changes) for group in cluster.groups)
+    return replace(
+        system,
+        cluster=replace(changed(replace(cluster, topics=topics), "broker", changes), groups=groups),
+        producers=tuple(changed(one, "producer", changes) for one in system.producers),
+        consumers=tuple(changed(one, "consumer", changes) for one in system.consumers),
+    )
+
+
+def is_of_users(topic: Topic) -> bool:
+    return not topic.name.startswith("__")
+
+
+def find_field(argument: str, name: object) -> tuple[str, str]:
+    """The part that has a setting, and the name of its field there."""
+    known = {field: (argument, field) for field, _ in hints_of(KINDS[argument])} | dict(MOVED[argument])
+    spelled = str(name).replace(".", "_")
+    if spelled in known:
+        return known[spelled]
+    elsewhere = [part for part, kind in KINDS.items() if spelled in (*dict(hints_of(kind)), *MOVED[part])]
+    hints = [f"it belongs in {part}_settings" for part in elsewhere]
+    hints += (f"did you mean {close}?" for close in get_close_matches(spelled, known, n=1, cutoff=0.8))
+    hint = f" ({hints[0]})" if hints else ""
+    raise ValueError(f"{argument}_settings: there is no setting {name!r}{hint}; choose from {', '.join(known)}")
+
+
+def from_kafka(place: str, name: str, value: object) -> object:
+    """A value as the model has it. Kafka also takes numbers and truth values as texts."""
+    spelled = name.replace(".", "_")
+    if isinstance(value, str) and spelled not in ("name", "group_id"):
+        value = int(value) if re.fullmatch(r"-?[0-9]+", value) else {"true": True, "false": False}.get(value, value)
+    if spelled in WORDS:
+        if not isinstance(value, int | str) or value not in WORDS[spelled]:
+            raise ValueError(f"{place}: must be one of {', '.join(map(str, WORDS[spelled]))}")
+        return WORDS[spelled][value]
+    if spelled == "offsets_retention_minutes" and isinstance(value, int):
+        return value * MS_PER_MINUTE
+    return None if spelled in ("retention_ms", "log_retention_ms") and value == -1 else value
+
+
+def checked(place: str, kind: type, field: str, value: object) -> object:
+    """A list counts as a tuple, and 0 and 1 as truth values. Raises ValueError for any other type."""
+    hint = dict(hints_of(kind))[field]
+    if isinstance(value, list):
+        value = tuple(value)
+    if hint is bool and value in (0, 1):
+        return bool(value)
+    if not fits(value, hint) or isinstance(value, bool):
+        raise ValueError(f"{place}: must be {'True or False' if hint is bool else describe(hint)}")
+    least = int(field in POSITIVE)
+    if isinstance(value, int) and value < least and field not in ("acks", "seed"):
+        raise ValueError(f"{place}: must be at least {least}")
+    return value
+
+
+def changed(settings: Any, part: str, changes: Mapping[str, Mapping[str, Any]]) -> Any:
+    """A copy of the settings of one part, with the given values and those that follow from them."""
+    given = changes.get(part, {})
+    if not given:
+        return settings
+    values = {field: getattr(settings, field) for field, _ in hints_of(type(settings))} | dict(given)
+    for order in ORDERS:
+        if order.part == part:
+            keep_order(order, values, given)
+    if part == "producer":
+        follow_producer_defaults(values, given)
+    try:
+        return type(settings)(**values)
+    except ValueError as error:
+        raise ValueError(f"{part}_settings: {error}") from None
+
+
+def keep_order(order: Order, values: dict[str, Any], given: Mapping[str, object]) -> None:
+    """Kafka's heartbeat of 5 s does not fit into the short session of `cluster_with`, so that session becomes 45 s."""
+    _, shorter, longer, ratio = order
+    if values[shorter] is None or values[shorter] < values[longer]:
+        return
+    if longer not in given:
+        values[longer] = values[shorter] * ratio
+    elif shorter not in given and values[longer] >= ratio:
+        values[shorter] = values[longer] // ratio
+    else:
+        raise ValueError(f"{order.part}_settings: {longer}={values[longer]} must be above {shorter}={values[shorter]}")
+
+
+def follow_producer_defaults(values: dict[str, Any], given: Mapping[str, object]) -> None:
+    """As in Kafka, idempotence and the timeout of a delivery yield to other settings, unless they are set as well."""
+    if "enable_idempotence" not in given and values["acks"] != ACKS_ALL:
+        values["enable_idempotence"] = False
+    if "delivery_timeout_ms" not in given:
+        least_ms = values["linger_ms"] + values["request_timeout_ms"]
+        values["delivery_timeout_ms"] = max(values["delivery_timeout_ms"], least_ms)

@@ -1,0 +1,58 @@
+"""`logproof replay` of the run of a test on `start_cluster`: repeats its events, tells them, and draws them."""
+
+from __future__ import annotations
+
+from argparse import Namespace
+from collections.abc import Iterator
+from shlex import quote
+
+from logproof.checkers.host.files.atomic_write import write_atomically
+from logproof.checkers.host.files.json_input import Node
+from logproof.checkers.results.printable import printable
+from logproof.checkers.results.verdict import UserError
+from logproof.checkers.search.story import describe_violation
+from logproof.checkers.simulator.saved.scripted_run import read_scripted_run
+from logproof.checkers.simulator.story.text import story_lines
+from logproof.checkers.simulator.story.whole_run import WholeRun, tell_whole_run
+from logproof.cli.report import Report, emit
+from logproof.cli.simulate.run_report import SHOWN_MAX
+from logproof.reports.pages.scripted_run_page import scripted_run_page, scripted_run_svg
+from logproof.reports.run_story import story_as_json
+
+
+def replay_scripted_run(node: Node, arguments: Namespace) -> int:
+    """Returns 1 if the events violate a guarantee, and otherwise 0. The assertions of the test are not in the file."""
+    for option in ("itf", "evidence", "pdb", "save"):
+        if getattr(arguments, option):
+            raise UserError(f"--{option}: {arguments.file} is the run of a test, which takes only --html and --svg")
+    saved = read_scripted_run(node)
+    run = tell_whole_run(saved.plan, saved.calls)
+    violation = run.violation
+    report = Report(
+        verdict=None if violation is None else "violated",
+        lines=lambda: describe(run, saved.failure, None if arguments.verbose else SHOWN_MAX),
+        json=lambda: {
+            "verdict": None if violation is None else "violated",
+            "violation": None if violation is None else violation.as_json(),
+            "failure": saved.failure,
+            "story": story_as_json(run.narrative),
+        },
+        page=lambda: scripted_run_page(run, saved.failure, f"logproof replay {quote(str(arguments.file))}"),
+    )
+    code = emit(report, arguments)
+    if arguments.svg is not None:
+        write_atomically(arguments.svg, scripted_run_svg(run, saved.failure).encode())
+    return code
+
+
+def describe(run: WholeRun, failure: str | None, shown_max: int | None) -> Iterator[str]:
+    if failure is not None:
+        yield printable(f"the test has failed: {failure}")
+    if run.violation is None:
+        yield "the specs refuse none of the saved events; a replay repeats no assertion of the test"
+    else:
+        yield from describe_violation(run.violation)
+    yield ""
+    yield from story_lines(run.narrative, shown_max)
+    yield "the state in the end:"
+    yield from (printable(f"  {fact}") for fact in run.last_state)

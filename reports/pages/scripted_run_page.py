@@ -1,0 +1,78 @@
+"""The page of a test's run: a picture of its group and of each partition, and then all that has changed."""
+
+from __future__ import annotations
+
+from logproof.checkers.results.violation import Place
+from logproof.checkers.simulator.story.whole_run import WholeRun
+from logproof.reports.pages.page import render_page
+from logproof.reports.pages.picture import PICTURE_SCRIPT, PICTURE_STYLES, picture_of
+from logproof.reports.pages.picture.blame import Blame
+from logproof.reports.pages.picture.layout import Picture
+from logproof.reports.pages.picture.svg import picture_as_svg
+from logproof.reports.pages.space_time import SCRIPT, STYLES, data_of
+from logproof.reports.pages.space_time_svg import as_svg
+from logproof.reports.run_story import lay_out_story
+
+ROWS_MAX = 400
+"""A test's run is not shrunk, so its pictures have more rows than those of a counterexample."""
+
+
+def title_of(run: WholeRun, failure: str | None) -> str:
+    if run.violation is not None:
+        return f"The run of a test violates {run.violation.guarantee} ({run.violation.property})"
+    return "The run of a test" if failure is None else f"The run of a test that has failed: {failure}"
+
+
+def scripted_run_page(run: WholeRun, failure: str | None, command: str) -> str:
+    """Render the page. `command` shows the run again."""
+    diagram = lay_out_story(run.narrative)
+    return render_page(
+        "scripted_run.html",
+        title_of(run, failure),
+        styles=(*STYLES, *PICTURE_STYLES),
+        scripts=[SCRIPT, PICTURE_SCRIPT],
+        data=data_of(diagram),
+        system=run.narrative.system,
+        violation=run.violation,
+        drawn=pictures_of(run),
+        last_state=run.last_state,
+        diagram=diagram,
+        command=command,
+    )
+
+
+def scripted_run_svg(run: WholeRun, failure: str | None) -> str:
+    """The first picture of the page as a file, or else its diagram."""
+    picture = next(iter(pictures_of(run).values()), None)
+    title = title_of(run, failure)
+    return as_svg(lay_out_story(run.narrative), title) if picture is None else picture_as_svg(picture, title)
+
+
+def pictures_of(run: WholeRun) -> dict[str, Picture]:
+    """By the name of the group or the partition. That of a violation comes first."""
+    places = dict.fromkeys(place for views in run.views for place in views)
+    blames = {place: blame_at(run, place) for place in places}
+    narrative = run.narrative
+    pictures = {}
+    for place in sorted(places, key=lambda place: blames[place] is None):
+        pairs = list(zip(narrative.lines, run.views, strict=True))
+        steps = [
+            (str(line.number), f"{line.at} ms: {narrative.headline_of(line)}", views.get(place))
+            for line, views in pairs
+        ]
+        calls = {str(line.number): line.text for line in narrative.lines if line.node is None}
+        if picture := picture_of(steps, blames[place], calls, ROWS_MAX):
+            pictures[str(place)] = picture
+    return pictures
+
+
+def blame_at(run: WholeRun, place: Place) -> Blame | None:
+    violation = run.violation
+    if violation is None:
+        return None
+    where = violation.place
+    if place != (Place(where.topic, where.partition) if where.group is None else Place(group=where.group)):
+        return None
+    clause = violation.clause or violation.guarantee
+    caption = f"The run breaks {clause}. Expected: {violation.expected}. Found: {violation.found}."
+    return Blame(clause, caption, is_last_step=False)

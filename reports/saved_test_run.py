@@ -1,0 +1,34 @@
+"""Saves and draws the run of a test on `start_cluster`."""
+
+from __future__ import annotations
+
+from os import PathLike
+from pathlib import Path
+from shlex import quote
+
+from logproof.checkers.host.files.atomic_write import write_atomically
+from logproof.checkers.simulator.saved.scripted_run import save_scripted_run
+from logproof.checkers.simulator.scripted.cluster import ScriptedCluster
+from logproof.checkers.simulator.story.whole_run import tell_whole_run
+
+
+def save_run(cluster: ScriptedCluster, path: str | PathLike[str]) -> Path:
+    """Save a run so far as PATH.json for `logproof replay`, and draw it as PATH.html. Returns the path of that page.
+
+    `path` may have one of these two endings. Its directory is created. Raises ValueError for a wrong argument.
+    """
+    from logproof.reports.pages.scripted_run_page import scripted_run_page  # noqa: PLC0415 - few need pages
+
+    if not isinstance(cluster, ScriptedCluster):
+        raise ValueError(f"save_run: cluster={cluster!r}: must be what start_cluster returns")
+    if not isinstance(path, str | PathLike) or not Path(path).name:
+        raise ValueError(f"save_run: path={path!r}: must be the name of a file")
+    stem = Path(path).with_suffix("") if Path(path).suffix in (".json", ".html") else Path(path)
+    file = stem.with_name(f"{stem.name}.json")
+    page = stem.with_name(f"{stem.name}.html")
+    stem.parent.mkdir(parents=True, exist_ok=True)
+    run = cluster.scripted_run
+    save_scripted_run(run, file)
+    told = tell_whole_run(run.plan, run.calls)
+    write_atomically(page, scripted_run_page(told, run.failure, f"logproof replay {quote(str(file))}").encode())
+    return page
