@@ -276,6 +276,8 @@ class Deployment:
         """Lose the requests of a client to a broker and their responses. If there are any, the client hears of it."""
         lost = [(number, exchange) for number, exchange in client.exchanges.items() if exchange.broker == broker]
         for number, exchange in lost:
+            if exchange.is_detained and not exchange.has_arrived:
+                continue
             exchange.has_arrived = True  # so that it can't arrive any more
             exchange.response = None
             if exchange.done is None:

@@ -267,6 +267,7 @@ def test_an_editor_finds_every_module_that_the_tree_imports(tmp_path: Path) -> N
         "logproof/testing/kafka_worker",
         "logproof/testing/own_assignor",
         "logproof/testing/own_implementation",
+        "logproof/testing/own_scenarios",
         "tests/cli/field_inputs",
         "/files/",
     )

@@ -21,8 +21,8 @@ from logproof.checkers.simulator.network.links import both_ways, draw_order
 from logproof.checkers.simulator.network.scheduler import LATENCY_MS_MAX
 from logproof.checkers.simulator.run import Role, Run
 from logproof.model.client.events import CreateTopic, DeleteTopic, GrowTopic, Vanish
-from logproof.model.deployment import OUTSIDE
-from logproof.model.protocol import DeleteTopicsRequest, Error, RequestId, TopicsResponse
+from logproof.model.outside_events import OutsideRequest
+from logproof.model.protocol import DeleteTopicsRequest, Error, TopicsResponse
 from logproof.model.quorum import events
 from logproof.model.quorum.node import Node
 from logproof.specs.catalogue.assumptions import MAJORITY_STAYS, VOTERS_KEEP_DISKS
@@ -155,8 +155,7 @@ class ClusterHealing:
         broker = 0
         expected = TopicsResponse(Error.NONE, (Error.UNKNOWN_TOPIC_OR_PARTITION,))
         for _ in range(CONTROLLER_REQUEST_ATTEMPTS):
-            request_id = RequestId(OUTSIDE, len(run.events))
-            run.cluster.handle(broker, request_id, request, run.now + run.scheduler.clocks.get(broker, 0))
+            run.scheduler.perform(OutsideRequest.of(broker, len(run.events), request))
             if not self.advance(EVENTS_MAX, lambda: bool(responses)):
                 return None
             if responses and responses.pop().response == expected:

@@ -25,6 +25,8 @@ ASSIGNOR = EXAMPLE.with_name("own_assignor")
 ASSIGNOR_FILES = ("assignor.py", "test_assignor.py")
 IMPLEMENTATION = EXAMPLE.with_name("own_implementation")
 IMPLEMENTATION_FILES = ("mini_kafka.py", "test_mini_kafka.py")
+SCENARIOS = EXAMPLE.with_name("own_scenarios")
+SCENARIO_FILES = ("test_scenarios.py",)
 FOLDER = Path("tests/logproof_example")
 WORKFLOW = Path(".github/workflows/logproof.yml")
 PLACEHOLDER = "./path/to/logproof"
@@ -75,6 +77,8 @@ def add(parser: ArgumentParser) -> None:
     kinds = parser.add_mutually_exclusive_group()
     kinds.add_argument("--assignor", action="store_true", help="write a partition assignor and its test instead")
     kinds.add_argument("--app", action="store_true", help="write tests for an application that uses Kafka instead")
+    text = "write scenarios on the reference cluster, also under all orders and all faults, instead"
+    kinds.add_argument("--scenarios", action="store_true", help=text)
     text = "write a replicated log with a group coordinator, and its tests with the included specs, instead"
     kinds.add_argument("--implementation", action="store_true", help=text)
 
@@ -90,11 +94,14 @@ def run(arguments: Namespace) -> int:
         files = {folder / name: (ASSIGNOR / name).read_text(encoding="utf-8") for name in ASSIGNOR_FILES}
     if arguments.implementation:
         files = {folder / name: (IMPLEMENTATION / name).read_text(encoding="utf-8") for name in IMPLEMENTATION_FILES}
+    if arguments.scenarios:
+        files = {folder / name: (SCENARIOS / name).read_text(encoding="utf-8") for name in SCENARIO_FILES}
     test_packages = "kio confluent-kafka" if arguments.app else "hypothesis"
     files[WORKFLOW] = Template(WORKFLOW_TEXT).safe_substitute(
         needs=test_packages, packages=join([source, *own_dependencies()]), folder=quote(folder.as_posix())
     )
-    if WORKFLOW.is_file() and (arguments.app or arguments.assignor or arguments.implementation):  # of an earlier `init`
+    is_further_kind = arguments.app or arguments.assignor or arguments.implementation or arguments.scenarios
+    if WORKFLOW.is_file() and is_further_kind:  # of an earlier `init`
         del files[WORKFLOW]
         remark = f"{WORKFLOW.as_posix()} exists, and was kept. It must install {test_packages}, and run these tests."
     existing = [path.as_posix() for path in files if path.exists()]
@@ -122,6 +129,10 @@ def next_steps(arguments: Namespace, test_packages: str) -> str:
         finds = "finds a partition without an owner. With SHARES_THE_REST = True in assignor.py"
     if arguments.implementation:
         finds = "finds two bugs under faults. With TRUNCATES_BY_EPOCH and FLUSHES_COMMITS = True in mini_kafka.py"
+    if arguments.scenarios:
+        finds = (
+            'refutes two beliefs about acks=1, by one delay and by one fault. With ACKS = "all" in test_scenarios.py'
+        )
     command = f"pytest {quote(arguments.folder.as_posix())}"
     return f"\n{command}\n\n{finds}, all tests pass. Then put your own code in its place."
 

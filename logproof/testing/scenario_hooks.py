@@ -42,8 +42,9 @@ class ScenarioHooks:
 
     def pytest_terminal_summary(self, terminalreporter: Any) -> None:
         for report in terminalreporter.stats.get("passed", ()):
-            for title, text in report.sections:
-                for line in text.splitlines() if SECTION in title else ():
+            texts = [text for title, text in report.sections if SECTION in title]
+            for text in texts:
+                for line in text.splitlines():
                     terminalreporter.write_line(f"logproof: {report.nodeid}: {line}")
 
 

@@ -98,11 +98,12 @@ def run_under_faults(
 ) -> None:
     """A producer sends all the time, while up to so many drawn faults strike. Each message takes up to 5 ms."""
     ticks = max(duration_ms // SEND_INTERVAL_MS, 1)
-    strikes = data.draw(st.lists(st.integers(0, ticks - 1), min_size=1, max_size=faults_max), "the ticks of the faults")
+    tick_lists = st.lists(st.integers(0, ticks - 1), min_size=1, max_size=faults_max)
+    strikes = data.draw(tick_lists, label=f"the times of the faults, in steps of {SEND_INTERVAL_MS} ms")
     cluster.apply(Network(latency_ms=LATENCY_MS))
     for tick in range(ticks):
         for _ in range(strikes.count(tick)):
-            fault = data.draw(possible_faults(cluster), f"at {cluster.now} ms")
+            fault = data.draw(possible_faults(cluster), label=f"at {cluster.now} ms")
             event(type(fault).__name__)
             cluster.apply(fault)
         if any(not one.pending and cluster.scheduler.is_running(one.number) for one in cluster.deployment.senders):

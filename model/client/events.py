@@ -45,6 +45,12 @@ class GiveUp(ClientEvent, frozen=True):
     correlation_id: Number
 
 
+class DetainRequest(ClientEvent, frozen=True):
+    """A request waits in the network, as in a proxy. So it can still arrive after its broker has restarted."""
+
+    correlation_id: Number
+
+
 class Disconnect(ClientEvent, frozen=True):
     """The client hears that its connection to a broker is broken."""
 

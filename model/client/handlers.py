@@ -18,6 +18,7 @@ on = CLIENT_HANDLERS.on
 on(events.Wake, lambda client, _, now: client.wake(now))
 on(events.ReceiveResponse, lambda client, e, now: client.receive_response(e.correlation_id, now))
 on(events.GiveUp, lambda client, e, now: client.give_up(e.correlation_id, now))
+on(events.DetainRequest, lambda client, e, _: client.detain(e.correlation_id))
 on(events.Disconnect, lambda client, e, now: client.disconnect(e.broker, now))
 
 on(events.Send, lambda client, e, now: isinstance(client, Sender) and client.send(e.count, e.topic, e.key, now))

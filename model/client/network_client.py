@@ -43,6 +43,8 @@ class Exchange(Struct):
     connection: int | None = None
     has_arrived: bool = False
     response: Response | None = None
+    is_detained: bool = False
+    """Whether the request outlasts a restart of its broker."""
 
 
 class NetworkClient:
@@ -119,6 +121,14 @@ class NetworkClient:
         self.exchanges[number].done = None
         if self.exchanges[number].has_arrived:
             del self.exchanges[number]
+
+    def detain(self, correlation_id: int) -> bool:
+        """Let a request that has not arrived outlast a restart of its broker."""
+        exchange = self.exchanges.get(correlation_id)
+        if exchange is None or exchange.has_arrived:
+            return False
+        exchange.is_detained = True
+        return True
 
     def receive_response(self, correlation_id: int, now: int) -> bool:
         """Take a response."""

@@ -90,7 +90,8 @@ def blame_of(instance: Instance, violated: Violated) -> Blame:
     trace = violated.trace
     promise = promise_of(instance, violated.broken)
     clause = clause_in(promise)
-    broken = promise if clause else f"{violated.broken}{f': {promise}' if promise else '.'}"
+    named = f"{violated.broken}: {promise}" if promise else f"{violated.broken}."
+    broken = promise if clause else named
     if trace.loop is not None:
         course = "stays as it is" if trace.loop == trace.depth else f"repeats the steps from {trace.loop + 1} on"
         return Blame(clause, f"The run {course} for ever, which breaks {broken}", is_last_step=False)

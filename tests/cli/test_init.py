@@ -73,6 +73,18 @@ def test_the_workflow_installs_logproof_from_where_it_came(
 
 
 @pytest.mark.deep
+@pytest.mark.parametrize(("acks", "outcome"), [("1", "2 failed, 3 passed"), ('"all"', "5 passed")])
+def test_the_examples_of_scenarios_refute_acks_1(acks, outcome, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    assert logproof("init", "--scenarios", "example")[0] == 0
+    file = tmp_path / "example" / "test_scenarios.py"
+    file.write_text(file.read_text(encoding="utf-8").replace("ACKS = 1", f"ACKS = {acks}"), encoding="utf-8")
+    command = [sys.executable, "-m", "pytest", "-q", "example"]
+    printed = subprocess.run(command, capture_output=True, text=True, check=False).stdout  # noqa: S603
+    assert printed.splitlines()[-1].startswith(outcome)
+
+
+@pytest.mark.deep
 def test_the_example_of_an_application_finds_its_bug(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     assert logproof("init", "--app", "example")[0] == 0

@@ -12,9 +12,10 @@ from hypothesis.stateful import rule
 from logproof import check_history
 from logproof.model.cluster import events
 from logproof.simulator import ElectLeader, Isolate, Kill, Leader, Pause, Role, Topic, explain, start_cluster
+from logproof.testing.strategies import run_under_faults
 from tests.guarantees.cases import checks_of
 from tests.guarantees.components import drive_components
-from tests.guarantees.drawn_faults import broker_faults, for_any, run_under
+from tests.guarantees.drawn_faults import with_drawn_faults
 from tests.guarantees.machines import ClusterMachine, brokers, cases_of
 from tests.guarantees.scenarios import scenario
 
@@ -122,12 +123,14 @@ def test_the_log_start_never_passes_the_high_watermark():
         assert cluster.replica(0).log_start_offset == cluster.replica(0).high_watermark == 1
 
 
-@for_any(broker_faults, about="LOG-2", fails_with="retry_acknowledged_at_log_end")
-def test_whatever_faults_hypothesis_draws_sends_and_polls_are_linearizable(faults):
-    simulation = run_under(faults, "orders", consumers=2)
+@with_drawn_faults(about="LOG-2", fails_with="retry_acknowledged_at_log_end")
+def test_whatever_faults_hypothesis_draws_sends_and_polls_are_linearizable(data):
+    cluster = start_cluster("orders", consumers=2)
+    run_under_faults(cluster, data)
+    cluster.heal()
 
-    assert check_history(simulation.history, model="log").linearizability.verdict == "holds"
-    assert simulation.violation is None, explain(simulation)
+    assert check_history(cluster.history, model="log").linearizability.verdict == "holds"
+    assert cluster.violation is None, explain(cluster)
 
 
 class Log(ClusterMachine):

@@ -34,9 +34,10 @@ from logproof.simulator import (
     explain,
     start_cluster,
 )
+from logproof.testing.strategies import run_under_faults
 from tests.guarantees.cases import checks_of
 from tests.guarantees.components import drive_components
-from tests.guarantees.drawn_faults import for_any, group_faults, run_under
+from tests.guarantees.drawn_faults import with_drawn_faults
 from tests.guarantees.machines import BROKERS, ClusterMachine, cases_of, choice, pick
 from tests.guarantees.scenarios import scenario
 
@@ -188,12 +189,14 @@ def test_an_offset_is_deleted_with_its_topic():
         assert cluster.fetch_offsets() == {}
 
 
-@for_any(group_faults, about="OFF-1", fails_with="former_coordinator_stays")
-def test_whatever_faults_hypothesis_draws_commits_and_fetches_are_linearizable(faults):
-    simulation = run_under(faults, "orders", members=2, protocol="eager")
+@with_drawn_faults(about="OFF-1", fails_with="former_coordinator_stays")
+def test_whatever_faults_hypothesis_draws_commits_and_fetches_are_linearizable(data):
+    cluster = start_cluster("orders", members=2, protocol="eager")
+    run_under_faults(cluster, data)
+    cluster.heal()
 
-    assert check_history(simulation.group_history(), model="offsets").linearizability.verdict == "holds"
-    assert simulation.violation is None, explain(simulation)
+    assert check_history(cluster.group_history(), model="offsets").linearizability.verdict == "holds"
+    assert cluster.violation is None, explain(cluster)
 
 
 class Offsets(ClusterMachine):

@@ -24,9 +24,10 @@ from logproof.simulator import (
     explain,
     start_cluster,
 )
+from logproof.testing.strategies import run_under_faults
 from tests.guarantees.cases import checks_of
 from tests.guarantees.components import drive_components
-from tests.guarantees.drawn_faults import for_any, group_faults, run_under
+from tests.guarantees.drawn_faults import with_drawn_faults
 from tests.guarantees.machines import cases_of, choice
 from tests.guarantees.scenarios import scenario
 from tests.guarantees.test_offsets import Offsets
@@ -132,12 +133,14 @@ def test_a_new_coordinator_has_all_that_was_acknowledged():
         assert cluster.group() == group
 
 
-@for_any(group_faults, about="GRP-1", fails_with="assigned_at_once")
-def test_whatever_faults_hypothesis_draws_no_partition_has_two_owners(faults):
-    simulation = run_under(faults, Topic("orders", partitions=2), members=2, protocol="cooperative")
+@with_drawn_faults(about="GRP-1", fails_with="assigned_at_once")
+def test_whatever_faults_hypothesis_draws_no_partition_has_two_owners(data):
+    cluster = start_cluster(Topic("orders", partitions=2), members=2, protocol="cooperative")
+    run_under_faults(cluster, data)
+    cluster.heal()
 
-    assert "two_owners" not in check_history(simulation.group_history()).anomalies
-    assert simulation.violation is None, explain(simulation)
+    assert "two_owners" not in check_history(cluster.group_history()).anomalies
+    assert cluster.violation is None, explain(cluster)
 
 
 class Rebalancing(Offsets):

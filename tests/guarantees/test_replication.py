@@ -13,9 +13,10 @@ from hypothesis.stateful import rule
 from logproof.checkers.simulator.options import Size
 from logproof.model.cluster import events
 from logproof.simulator import ElectLeader, Error, Isolate, Kill, Leader, Pause, Role, Topic, explain, start_cluster
+from logproof.testing.strategies import run_under_faults
 from tests.guarantees.cases import checks_of
 from tests.guarantees.components import drive_components
-from tests.guarantees.drawn_faults import broker_faults, for_any, run_under
+from tests.guarantees.drawn_faults import with_drawn_faults
 from tests.guarantees.machines import BROKERS, ClusterMachine, brokers, cases_of
 from tests.guarantees.scenarios import scenario
 
@@ -168,14 +169,16 @@ def test_each_leader_epoch_has_one_leader():
         assert not cluster.replica(0).leads
 
 
-@for_any(broker_faults, about="REP-1", fails_with="high_watermark_is_furthest")
-def test_whatever_faults_hypothesis_draws_no_acknowledged_record_is_lost(faults):
-    simulation = run_under(faults, "orders")
+@with_drawn_faults(about="REP-1", fails_with="high_watermark_is_furthest")
+def test_whatever_faults_hypothesis_draws_no_acknowledged_record_is_lost(data):
+    cluster = start_cluster("orders")
+    run_under_faults(cluster, data)
+    cluster.heal()
 
-    messages = simulation.messages
+    messages = cluster.messages
     assert messages.acknowledged
     assert set(messages.acknowledged) <= set(messages.stored)
-    assert simulation.violation is None, explain(simulation)
+    assert cluster.violation is None, explain(cluster)
 
 
 class Replication(ClusterMachine):

@@ -9,7 +9,7 @@ from logproof.checkers.reference.bugs import all_bugs, further_runs
 from logproof.checkers.simulator.scripted import cluster as scripted
 from logproof.simulator import cluster_with
 from logproof.specs.catalogue.guarantees import CORE_GUARANTEES, GUARANTEES, guarantee_id
-from tests.guarantees import drawn_faults, test_log, test_offsets, test_rebalancing, test_replication
+from tests.guarantees import test_log, test_offsets, test_rebalancing, test_replication
 
 TESTS = [test for area in (test_log, test_replication, test_offsets, test_rebalancing) for test in vars(area).values()]
 SCENARIOS = [test.scenario for test in TESTS if callable(test) and "scenario" in getattr(test, "__dict__", ())]
@@ -36,7 +36,7 @@ def test_a_scenario_fails_with_its_bug(scenario, monkeypatch):
 @pytest.mark.slow
 @pytest.mark.parametrize("test", PROPERTIES, ids=lambda test: test.__name__)
 def test_hypothesis_finds_the_bug_of_each_property(test, monkeypatch):
-    monkeypatch.setattr(drawn_faults, "cluster_with", partial(cluster_with, bug=test.fails_with))
+    monkeypatch.setattr(scripted, "cluster_with", partial(cluster_with, bug=test.fails_with))
     patient = settings(test._hypothesis_internal_use_settings, max_examples=100, phases=[Phase.generate], database=None)
     monkeypatch.setattr(test, "_hypothesis_internal_use_settings", patient)
     with pytest.raises(AssertionError) as failure:

@@ -73,7 +73,7 @@ def under_all_orders(
 def under_all_faults(
     faults: int = 1, *, at_the_end: EndCheck | None = None, runs_max: int | None = None
 ) -> Decorator[P]:
-    """The same as `under_all_orders` without delays: a test runs as it is, and under each sequence of faults."""
+    """Run a test as it is, and under each sequence of up to so many faults: `under_all_orders` without delays."""
     if callable(faults):
         raise ValueError("under_all_faults needs its parentheses: @under_all_faults()")
     return under_all_orders(0, faults=faults, at_the_end=at_the_end, runs_max=runs_max)

@@ -70,6 +70,8 @@ class Scheduler:
         """The links that lose every message."""
         self.interceptors: dict[type[Event], list[Callable[[Any], bool]]] = {}
         """Each sees the scheduled events of a kind before they happen, and returns False to take one out."""
+        self.loss_of_intercepted: Event | None = None
+        """The event by which a node would notice the loss of the last message that an interceptor has taken out."""
         self.divert: Callable[[Event, int, Event | None], bool] | None = None
         """Sees each message that reaches a running node, with the event of its loss. It returns True to take it out."""
         self.check_step: Callable[[Event], None] | None = None
@@ -100,7 +102,7 @@ class Scheduler:
                 if self.error is not None:  # a trigger has armed itself again, and would fire for ever
                     heap.clear()
             elif type(event) in interceptors and not all(admit(event) for admit in interceptors[type(event)]):
-                continue
+                self.loss_of_intercepted = loss
             elif away and node in away:
                 self._hold_back(item, away[node], loss)
             elif self.divert is not None and life == ANY_LIFE and self.divert(event, node, loss):

@@ -94,6 +94,7 @@ class ScriptedCluster(Simulation):
         self._correlation_ids = count()
         self._late_members = list[int]()
         self._calls = list[Moment]()
+        self._held = list[HeldRequest]()
         self._failure: str | None = None
         self.wait_ms = wait_ms_for(system)
         """How long a step waits unless it says otherwise."""
@@ -208,13 +209,15 @@ class ScriptedCluster(Simulation):
     ) -> None:
         """The late members start now, if they have not yet. If the test has closed all members, they come back.
 
-        All applications poll by themselves again.
+        All applications poll by themselves again, and a message that is still held counts as lost.
         """
         for member in tuple(self._late_members):
             self.start_member(member)
         if all(member.is_closing for member in self._members().values()):
             self.scheduler.perform_all(map(client_events.Reopen, self.members))
         self.end_faults()
+        for held in self._held:
+            held.let_time_out()
         application_calls.hand_back(self)
         super().heal(missing, loses_members=loses_members, events_max=events_max)
 
@@ -267,7 +270,8 @@ class ScriptedCluster(Simulation):
         for node in (sender, receiver):
             if node is not None and node != self.deployment.operator:
                 nodes_of(self.state, node)  # raises ValueError for a number that no node has
-        return hold_request(self, wanted, self.wait_ms if within_ms is None else within_ms, self.note)
+        self._held.append(hold_request(self, wanted, self.wait_ms if within_ms is None else within_ms, self.note))
+        return self._held[-1]
 
     def fetch_offsets(self) -> dict[str, int]:
         """Ask the coordinator for the group's committed offsets, as an admin client does, until it answers."""
@@ -489,8 +493,9 @@ def start_cluster(  # noqa: PLR0913 - each is one feature
     system = with_instance_ids(with_settings(cluster_with(*topics, **options), settings), instance_ids)
     cluster = ScriptedCluster(system, seed) if director is None else director.create(system, seed)
     cluster._hold_back_members(late_members)
-    for consumer in cluster.deployment.consumers if by_hand else ():
-        cluster.perform(client_events.ChoosePolling(consumer.number, is_by_hand=True))
+    if by_hand:
+        for consumer in cluster.deployment.consumers:
+            cluster.perform(client_events.ChoosePolling(consumer.number, is_by_hand=True))
     cluster.run_until(cluster._has_leaders)
     if len(cluster.members) > late_members:
         cluster.wait_for_rebalance()

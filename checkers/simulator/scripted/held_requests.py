@@ -12,7 +12,7 @@ from logproof.checkers.simulator.scripted.argument_types import checks_types
 from logproof.checkers.simulator.scripted.packets import ALL_APIS, FETCH, LOOKUPS, METADATA_RECORDS, Packet, packet_of
 from logproof.checkers.simulator.scripted.witness import Witness
 from logproof.checkers.simulator.simulation import Simulation
-from logproof.model.client.events import HandleRequest
+from logproof.model.client.events import DetainRequest, HandleRequest
 from logproof.model.cluster.events import AlterPartition, Forward, ServeFetch
 from logproof.model.cluster.messages import AnyFetchResponse
 from logproof.model.events import CLIENT, Event
@@ -35,6 +35,7 @@ class HeldRequest:
         self._packet = packet
         self._response = packet.content if packet.is_response else None
         self._has_arrived = False
+        self._loss: Event | None = None
         self.request = None if packet.is_response else packet.content
         run = simulation.state
         kind = "response" if packet.is_response else "request"
@@ -48,6 +49,20 @@ class HeldRequest:
             self._response = self._find_response()
         return self._response
 
+    def detain(self) -> None:
+        """Call this right after the message was taken out. A client's request then outlasts a restart of its broker."""
+        self._loss = self._simulation.scheduler.loss_of_intercepted
+        if isinstance(self._arrival, HandleRequest):
+            self._simulation.perform(DetainRequest(self._arrival.client, self._arrival.correlation_id))
+
+    def let_time_out(self) -> None:
+        """Let a server notice that it has waited in vain. Only clients have timers for that."""
+        is_between_servers = max(self._packet.sender, self._packet.receiver) < CLIENT
+        is_awaited = self._packet.api == METADATA_RECORDS or self._is_under_way()
+        if is_between_servers and is_awaited and not self._has_arrived:
+            self._simulation.scheduler.lose(self._loss)
+            self._loss = None
+
     @checks_types
     def deliver(self, within_ms: int = RESPONSE_WAIT_MS) -> Any:
         """Let it arrive, and wait for the response. Returns that, or None if there is none in time.
@@ -59,7 +74,7 @@ class HeldRequest:
         self._note(f"the test delivers {self._name}")
         if not (is_possible and self._is_under_way() and self._arrive()):
             raise ValueError(
-                f"{self._packet.content} can't arrive: it has arrived before, its receiver is down or has restarted, "
+                f"{self._name} can't arrive: it has arrived before, its receiver is down or paused, "
                 "or its sender has replaced it or has given up a request about membership"
             )
         self._has_arrived = True
@@ -158,4 +173,5 @@ def hold_request(simulation: Simulation, wanted: Wanted, within_ms: int, note: C
             interceptors[kind].remove(admit)
             if not interceptors[kind]:
                 del interceptors[kind]
+    held[0].detain()
     return held[0]

@@ -101,7 +101,7 @@ def with_settings(system: System, arguments: Mapping[str, Mapping[str, object] |
                 raise ValueError(f"{argument}_settings needs a group for {name}; add members=1")
             changes[part][field] = checked(place, KINDS[part], field, from_kafka(place, name, value))
     cluster = system.cluster
-    topics = tuple(changed(one, "topic", changes) if is_of_users(one) else one for one in cluster.topics)
+    topics = tuple(changed(one, "topic", changes) if is_of_users(one, cluster) else one for one in cluster.topics)
     groups = tuple(changed(group, "group", changes) for group in cluster.groups)
     return replace(
         system,
@@ -111,8 +111,9 @@ def with_settings(system: System, arguments: Mapping[str, Mapping[str, object] |
     )
 
 
-def is_of_users(topic: Topic) -> bool:
-    return not topic.name.startswith("__")
+def is_of_users(topic: Topic, cluster: BrokerSettings) -> bool:
+    is_output = cluster.transactions is not None and topic == cluster.transactions.output_topic
+    return not is_output and not topic.name.startswith("__")
 
 
 def find_field(argument: str, name: object) -> tuple[str, str]:

@@ -87,6 +87,7 @@ WORDINGS: Final[Mapping[type[Event], Wording]] = {
         (OutsideRequest, "broker", "from an outside client: {message}"),
         (OutsideAppend, "broker", "appends to {partition}: {message}"),
         (client_events.Wake, "client", "a timer ends, and it sends what is due"),
+        (client_events.DetainRequest, "client", "one of its requests waits in the network"),
         (client_events.Disconnect, "client", "its connection to broker {broker} breaks"),
         (client_events.Send, "client", "the application sends {count} to topic {topic}{key}"),
         (client_events.Poll, "client", "the application polls"),

@@ -90,11 +90,11 @@ def checked_replica(replica: ReplicaLog) -> ReplicaLog:
     return ReplicaLog(
         name(replica.name, "replica", "the name of a replica"),
         records,
-        number(replica.end_offset, "end_offset"),
-        number(replica.high_watermark, "high_watermark"),
-        optional_number(replica.leader_epoch, "leader_epoch"),
-        bool(replica.leads),
-        number(replica.start_offset, "start_offset"),
+        end_offset=number(replica.end_offset, "end_offset"),
+        high_watermark=number(replica.high_watermark, "high_watermark"),
+        leader_epoch=optional_number(replica.leader_epoch, "leader_epoch"),
+        leads=bool(replica.leads),
+        start_offset=number(replica.start_offset, "start_offset"),
     )
 
 

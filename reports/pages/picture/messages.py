@@ -15,6 +15,7 @@ VERBS: Mapping[Outcome, str] = {
     "acknowledged": "acknowledges",
     "lost": "loses",
 }
+STYLES: Mapping[Outcome | None, NoteStyle] = {None: "message", "refused": "refused"}
 
 
 class WrongCommit(NamedTuple):
@@ -28,7 +29,7 @@ class WrongCommit(NamedTuple):
 def note_of(message: Message, *, is_wrong: bool) -> Note:
     arrow = "←" if message.is_response else "→"
     outcome = "" if message.outcome is None or message.is_response else f": {message.outcome}"
-    style: NoteStyle = "message" if message.outcome is None else "refused" if message.outcome == "refused" else "done"
+    style = STYLES.get(message.outcome, "done")
     return Note(f"{arrow} {name_of(message)}{outcome}", "wrong" if is_wrong else style)
 
 

@@ -9,16 +9,35 @@ from logproof.checkers.host.files.json_input import read_json
 from logproof.checkers.simulator.saved.scripted_run import read_scripted_run, save_scripted_run
 from logproof.checkers.simulator.scripted.packets import ALL_APIS
 from logproof.simulator import (
+    AbortTransaction,
+    ActiveController,
+    AlterTopic,
+    CleanLog,
     CloseConsumer,
     Coordinator,
+    CreateTopic,
+    DeleteOffsets,
+    DeleteTopic,
+    DeliverLate,
     ElectLeader,
+    FailDisk,
+    GrowTopic,
     Isolate,
+    JumpClock,
     Kill,
     Leader,
+    MoveReplicas,
+    Network,
     Pause,
+    Reassign,
+    Resign,
+    RestartInTurn,
     ShutDown,
+    SplitNetwork,
     Stall,
     Stop,
+    TakeOver,
+    TakeSnapshot,
     Topic,
     explain,
     start_cluster,
@@ -72,7 +91,7 @@ SETTINGS = {
 """The first value of each is Apache Kafka's default."""
 REFUSALS = (
     "is not possible", "does not run", "does not read", "has no position", "has no group", "add by_hand",
-    "has no leader", "can't arrive", "no late member",
+    "has no leader", "there is no partition", "can't arrive", "no late member",
     "must be above", "it must be at least", "an idempotent producer needs",
 )  # fmt: skip
 """What a test may hear that does not look before it acts."""
@@ -107,21 +126,50 @@ def draw_arguments(chance):
     return (topic, *chance.choice(((), (), ("audit",)))), arguments
 
 
+def draw_rare_action(chance, cluster, broker):
+    actions = [
+        Kill(broker, 100, loses=chance.choice(("unflushed", "disk"))),
+        JumpClock(broker, chance.choice((-300, 300))),
+        FailDisk(broker),
+        Network(latency_ms=8, slow=0.02, lost=0.02, repeated=0.02),
+        SplitNetwork(duration_ms=300),
+        Pause(ActiveController(), 300),
+        Reassign(Leader("orders")),
+        MoveReplicas(Leader("orders")),
+        RestartInTurn(),
+        CleanLog("orders"),
+        GrowTopic("orders"),
+        DeleteTopic("orders"),
+        CreateTopic("orders"),
+        AlterTopic("orders"),
+        DeliverLate(),
+        AbortTransaction(),
+        TakeOver(),
+        Resign(ActiveController()),
+        TakeSnapshot(ActiveController()),
+    ]
+    return chance.choice([*actions, DeleteOffsets("g")] if cluster.members else actions)
+
+
 def draw_call(chance, cluster, held):
     broker = chance.randrange(len(cluster.cluster.brokers))
     duration = chance.choice((None, 30, 500))
     partition = chance.choice(list(cluster.state.ledger.keys.values()))
-    api = chance.choice((chance.choice(ALL_APIS), "Fetch", "Produce", "OffsetCommit", "BrokerHeartbeat"))
+    api = chance.choice(
+        (chance.choice(ALL_APIS), "Fetch", "Produce", "OffsetCommit", "BrokerHeartbeat", "MetadataRecords")
+    )
+    sender = chance.choice((None, None, broker))
     calls = [
         *[lambda: cluster.send(chance.randint(1, 3), key=chance.choice((None, 0, 1)), wait=chance.random() < 0.7)] * 4,
         *[lambda: cluster.run_for(chance.choice((1, 30, 400)))] * 3,
         lambda: cluster.apply(chance.choice((Kill, Stop, Pause, Isolate))(broker, duration)),
         lambda: cluster.apply(chance.choice((ElectLeader(Leader("orders")), ShutDown(broker)))),
-        lambda: held.append(cluster.hold(api, within_ms=120, response=chance.random() < 0.3)),
+        *[lambda: held.append(cluster.hold(api, sender, 120, response=chance.random() < 0.3))] * 2,
         lambda: held and held.pop().deliver(),
         lambda: cluster.delete_records(chance.randrange(3)) if cluster.state.find_topic(None).retention_ms else None,
         lambda: (cluster.partition(), cluster.messages, cluster.acknowledged_offsets, cluster.revocations),
         cluster.end_faults,
+        *[lambda: cluster.apply(draw_rare_action(chance, cluster, broker))] * 2,
     ]
     for consumer in chance.sample(
         cluster.consumers + cluster.members, k=int(bool(cluster.consumers + cluster.members))

@@ -151,6 +151,38 @@ def test_the_fetch_of_a_follower_can_be_held():
         assert len(fetch.deliver().batches) == 1
 
 
+@pytest.mark.parametrize(("api", "sender"), [("Produce", 200), ("OffsetCommit", 202), ("Fetch", 1)])
+def test_a_held_request_outlasts_a_restart_of_its_broker(api, sender):
+    with start_cluster("orders", members=1) as cluster:
+        cluster.send(wait=False)
+        held = cluster.hold(api, sender, receiver=0)
+        if api == "Fetch":
+            cluster.apply(Pause(sender))  # so that it sends no other one
+        cluster.apply(Kill(0, duration_ms=10))
+        cluster.run_for(400)
+        if api == "Fetch":
+            assert held.deliver(within_ms=0) is None  # broker 0 leads no more
+        else:
+            assert "NOT_" in repr(held.deliver())
+
+
+def test_a_held_request_outlasts_a_restart_of_its_controller():
+    with start_cluster("orders", controllers=3) as cluster:
+        heartbeat = cluster.hold("BrokerHeartbeat", sender=1)
+        cluster.apply(Kill(ActiveController(), duration_ms=10))
+        cluster.run_for(400)
+        heartbeat.deliver()
+
+
+@pytest.mark.parametrize("response", [False, True])
+def test_a_fetch_that_is_never_delivered_counts_as_lost_in_the_end(response):
+    with start_cluster("orders") as cluster:
+        cluster.hold("Fetch", sender=1, response=response)
+        cluster.send()
+        assert cluster.partition().isr == {0, 2}
+    assert cluster.partition().isr == {0, 1, 2}
+
+
 def test_a_response_can_be_held():
     with start_cluster("orders") as cluster:
         cluster.send(wait=False)
