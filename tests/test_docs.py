@@ -109,9 +109,13 @@ def test_the_index_names_every_page():
 
 
 def test_the_example_of_the_simulator_passes_and_needs_its_acks(tmp_path):
-    scripted, example = re.findall(
+    scripted, by_hand, drawn, example = re.findall(
         r"```python\n(.*?)```", (DOCS / "guides/simulator.md").read_text(encoding="utf-8"), re.DOTALL
     )
+    for name, text in {"by_hand": by_hand, "drawn": drawn}.items():
+        (tmp_path / f"{name}.py").write_text(text, encoding="utf-8")
+        (test,) = (value for key, value in runpy.run_path(str(tmp_path / f"{name}.py")).items() if key[:5] == "test_")
+        test()
     path, name = tmp_path / "example.py", "test_no_acknowledged_record_is_lost"
     path.write_text(scripted, encoding="utf-8")
     runpy.run_path(str(path))["test_an_outdated_member_cannot_commit"]()
