@@ -40,6 +40,8 @@ STORIES: Mapping[str, Story] = {
     "persist-queue-unfinished-item": persist_queue_unfinished_item.STORY,
     "pysyncobj-false-success": pysyncobj_false_success.STORY,
 }
+ONLY_SIMULATED = frozenset({"unregistered-leader"})
+"""The findings that need a loss of power, which no signal to a real process can cause."""
 
 
 def simulation_of(finding: BugReport) -> Reproduction:
@@ -57,4 +59,6 @@ def reproduction_of(finding: BugReport) -> Reproduction:
         from logproof.reproductions.other_brokers import ScriptReproduction  # noqa: PLC0415 - needs the extra `wire`
 
         return ScriptReproduction(finding)
+    if finding.name in ONLY_SIMULATED:
+        return simulation_of(finding)
     return STORIES.get(finding.name) or REPRODUCTIONS[finding.name]

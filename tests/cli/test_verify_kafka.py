@@ -64,7 +64,6 @@ def test_each_rule_of_the_controller_has_its_finding():
         "G13",
         "P08",
         "outdated-completion",
-        "unregistered-leader",
         "undisclosed-1",
         "lost-verification",
         *MINOR_FAULTS,

@@ -17,7 +17,7 @@ from logproof.reproductions.apache_kafka.groups import abandoned_partition
 from logproof.reproductions.apache_kafka.groups.forgotten_owner import record_owners
 from logproof.reproductions.apache_kafka.reproduction import KafkaReproduction
 from logproof.reproductions.apache_kafka.stage import Stage
-from logproof.reproductions.catalogue import STORIES
+from logproof.reproductions.catalogue import ONLY_SIMULATED, STORIES
 from logproof.reproductions.rounds import NoVerdict, Request, history_path, reproduce
 from logproof.specs.catalogue.findings import FINDINGS
 from logproof.systems.brokers.kafka_cluster import KafkaCluster
@@ -29,7 +29,7 @@ VERSION = "4.4.0"
 
 
 def test_every_finding_can_be_reproduced() -> None:
-    assert {finding.name for finding in FINDINGS if not finding.scripts} == {*REPRODUCTIONS, *STORIES}
+    assert {finding.name for finding in FINDINGS if not finding.scripts} == {*REPRODUCTIONS, *STORIES, *ONLY_SIMULATED}
 
 
 def test_the_remedies_of_all_findings_that_lose_records_were_tried_and_can_be_played():

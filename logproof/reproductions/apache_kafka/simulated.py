@@ -17,6 +17,7 @@ from logproof.checkers.host.files.atomic_write import write_atomically
 from logproof.reproductions.rounds import Case, NoVerdict, Round, RoundResult
 from logproof.systems.apache_kafka.classes.build import find_build
 from logproof.systems.apache_kafka.clients.history import history_of
+from logproof.systems.apache_kafka.servers.former_coordinators import OFFSETS
 from logproof.systems.apache_kafka.servers.judge import events_of, whole_logs
 from logproof.systems.apache_kafka.servers.part import play_and_judge
 from logproof.systems.apache_kafka.servers.runner import Servers
@@ -37,6 +38,8 @@ TRANSACTIONAL: Final = Program("p0", "scripted transactions")
 SEND: Final = Step("tell", "p0", f"send {PARTITION}")
 MOMENT: Final = Step("sleep", ms=200)
 """Time enough for a few messages, and less than a follower's backoff."""
+TIMING_OF_POWER_LOSS: Final = 0
+"""The timing also decides how much a loss of power cuts off. With this one, a group's member stays in the log."""
 
 
 def await_output(host: str, text: str) -> Step:
@@ -179,6 +182,27 @@ def uncommitted_decision(case: Case) -> Script:
     )
 
 
+def unregistered_leader(case: Case) -> Script:
+    """In the control, n1 is only killed, and loses nothing. With the remedy, it starts after its session has ended."""
+    offsets = partial(Step, subject=OFFSETS, ms=WAIT_MS)
+    steps = [await_output("p1", "gets"), Step("sleep", ms=3000)]
+    steps += Step("reassign", subject=OFFSETS, brokers=(1, 2, 3)), Step("await operator", ms=WAIT_MS)
+    steps += offsets("await isr", brokers=(1, 2, 3)), Step("elect", subject=OFFSETS)
+    steps += offsets("await leader", brokers=(1,)), Step("sleep", ms=3000)
+    steps.append(Step("kill" if case == "control" else "cut power", "n1"))
+    if case != "remedy":
+        steps += MOMENT, Step("heal", "n1")
+    steps += offsets("await leader", brokers=(2, 3)), Step("heal", "n1"), Step("sleep", ms=10_000)
+    return Script(
+        brokers=4,
+        settings={"broker.session.timeout.ms": 9000},
+        topics={"a": ((2, 3), (3, 4), (4, 2)), "b": ((2, 3),), "out": ((2, 3),)},
+        timing=TIMING_OF_POWER_LOSS,
+        programs=(Program("p0", "producer"), Program("p1", "consumer", {"group.protocol": "consumer"})),
+        steps=tuple(steps),
+    )
+
+
 SCRIPTS: Final = {
     "returning-leader": returning_leader,
     "removed-replica": removed_replica,
@@ -187,7 +211,10 @@ SCRIPTS: Final = {
     "delayed-marker": delayed_marker,
     "deleted-divergence": deleted_divergence,
     "uncommitted-decision": uncommitted_decision,
+    "unregistered-leader": unregistered_leader,
 }
+STORY_PARTITIONS: Final = {"unregistered-leader": OFFSETS}
+"""The partition whose events are told, if it is not `PARTITION`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -208,7 +235,8 @@ class SimulatedReproduction:
     def play(self, servers: Servers, current: Round) -> RoundResult:
         record = play_and_judge(servers, SCRIPTS[self.name](current.case))
         values = {event.words[0] for event in record.events if event.kind == "sends"}
-        for event in relevant_events(record, [PARTITION], values):
+        partition = STORY_PARTITIONS.get(self.name, PARTITION)
+        for event in relevant_events(record, [partition], values if partition == PARTITION else set()):
             current.report(line_of(event))
         if missed := [event.words[0] for event in record.events if event.kind == "missed:"]:
             raise NoVerdict(f"this step was not possible: {missed[0]}")

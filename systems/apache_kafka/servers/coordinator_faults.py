@@ -1,4 +1,4 @@
-"""The causes of three faults of Kafka's coordinators. docs/guides/kafka-servers.md describes the faults."""
+"""The causes of three faults of Kafka's coordinators. Their findings and docs/guides/kafka-servers.md say more."""
 
 from __future__ import annotations
 

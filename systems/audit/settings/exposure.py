@@ -130,6 +130,7 @@ CONDITIONS: Final[Mapping[str, tuple[Callable[[Usage], bool], tuple[str, ...]]]]
         Usage.is_replicated,
         ("returning-leader", "deaf-broker", "second-reassignment", "deleted-divergence", "forgotten-expansion"),
     ),
+    "brokers that restart within their session": (Usage.is_replicated, ("unregistered-leader",)),
     "searches by timestamp": (lambda usage: bool(usage.cluster.topics), ("unsearched-segments",)),
     "topics that are created again": (lambda usage: bool(usage.cluster.topics), ("late-epoch-checkpoint",)),
     "eligible leader replicas": (

@@ -61,7 +61,8 @@ def test_a_finding_is_seen_but_not_in_its_control_or_with_its_remedy(servers, tm
     history = tmp_path / "history.jsonl"
     result = simulated.SimulatedReproduction(name).play(servers, Round(case, tmp_path, history, print))
     assert (result.was_seen, result.is_clean) == (case == "bug", case != "bug")
-    assert check_history(history).verdict == ("violated" if case == "bug" else "holds")
+    is_seen_by_clients = case == "bug" and name not in simulated.STORY_PARTITIONS
+    assert check_history(history).verdict == ("violated" if is_seen_by_clients else "holds")
 
 
 def test_acks_1_loses_records_and_its_shrunk_script_replays(servers, tmp_path):
