@@ -2,26 +2,25 @@
 
 from __future__ import annotations
 
-from os import PathLike
 from pathlib import Path
 from shlex import quote
 
 from logproof.checkers.host.files.atomic_write import write_atomically
 from logproof.checkers.simulator.saved.scripted_run import save_scripted_run
+from logproof.checkers.simulator.scripted.argument_types import checks_types
 from logproof.checkers.simulator.scripted.cluster import ScriptedCluster
 from logproof.checkers.simulator.story.whole_run import tell_whole_run
 
 
-def save_run(cluster: ScriptedCluster, path: str | PathLike[str]) -> Path:
+@checks_types
+def save_run(cluster: ScriptedCluster, path: str | Path) -> Path:
     """Save a run so far as PATH.json for `logproof replay`, and draw it as PATH.html. Returns the path of that page.
 
     `path` may have one of these two endings. Its directory is created. Raises ValueError for a wrong argument.
     """
     from logproof.reports.pages.scripted_run_page import scripted_run_page  # noqa: PLC0415 - few need pages
 
-    if not isinstance(cluster, ScriptedCluster):
-        raise ValueError(f"save_run: cluster={cluster!r}: must be what start_cluster returns")
-    if not isinstance(path, str | PathLike) or not Path(path).name:
+    if not Path(path).name:
         raise ValueError(f"save_run: path={path!r}: must be the name of a file")
     stem = Path(path).with_suffix("") if Path(path).suffix in (".json", ".html") else Path(path)
     file = stem.with_name(f"{stem.name}.json")

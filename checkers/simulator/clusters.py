@@ -75,7 +75,7 @@ def cluster_with(  # noqa: PLR0913 - each is one feature
     The protocol "classic" is "eager", as with the default assignors of Apache Kafka. With `disks`, logs are files
     on simulated disks.
     """
-    if bug is not None and (not isinstance(bug, str) or bug not in PARTS):
+    if bug is not None and str(bug) not in PARTS:
         raise ValueError(f"bug={bug!r}: there is no such bug; `logproof bugs` lists them")
     require("acks", acks, ("all", 1, 0))
     require("protocol", protocol, (*ASSIGNORS, "classic"))

@@ -49,16 +49,17 @@ def scripted_run_svg(run: WholeRun, failure: str | None) -> str:
 
 
 def pictures_of(run: WholeRun) -> dict[str, Picture]:
-    """By the name of the group or the partition. That of a violation comes first."""
+    """By the name of the group or the partition, from when the cluster has started. That of a violation comes first."""
     places = dict.fromkeys(place for views in run.views for place in views)
     blames = {place: blame_at(run, place) for place in places}
     narrative = run.narrative
+    pairs = list(zip(narrative.lines, run.views, strict=True))
+    start = next((index for index, line in enumerate(narrative.lines) if line.node is None), 0)
     pictures = {}
     for place in sorted(places, key=lambda place: blames[place] is None):
-        pairs = list(zip(narrative.lines, run.views, strict=True))
         steps = [
             (str(line.number), f"{line.at} ms: {narrative.headline_of(line)}", views.get(place))
-            for line, views in pairs
+            for line, views in pairs[start:]
         ]
         calls = {str(line.number): line.text for line in narrative.lines if line.node is None}
         if picture := picture_of(steps, blames[place], calls, ROWS_MAX):

@@ -127,7 +127,7 @@ HARMS: Final[Mapping[str, str]] = {
     "acknowledged_is_final": "A member of a share group gets a record whose acknowledgement was already confirmed.",
     "eager_members_revoke_all": "A member goes on reading a partition while the leader gives it to another one.",
     # Offsets
-    "outdated_commits_are_refused": "A former member overwrites the offset of the present owner.",
+    "outdated_commits_are_refused": "A former member can overwrite the offset of the present owner.",
     "acknowledged_commits_are_kept": "A commit was acknowledged and is lost, so records are processed again.",
     "new_topics_have_no_offsets": "A new topic begins at the offset of a deleted topic, and its group skips records.",
     "deleted_topics_have_no_offsets": "A new topic of the same name would begin at an old offset, and skip records.",

@@ -22,7 +22,7 @@ from logproof.checkers.simulator.run import Amount
 from logproof.checkers.simulator.saved.scripted_run import ScriptedRun, save_scripted_run
 from logproof.checkers.simulator.scenario import ALL_CHECKS, Checks, Scenario
 from logproof.checkers.simulator.scripted import application_calls
-from logproof.checkers.simulator.scripted.argument_types import checks_types
+from logproof.checkers.simulator.scripted.argument_types import checks_types, has_type
 from logproof.checkers.simulator.scripted.held_requests import HeldRequest, Wanted, hold_request
 from logproof.checkers.simulator.scripted.settings import with_settings
 from logproof.checkers.simulator.scripted.surroundings import FILE_OF_FAILED_RUN, ON_START
@@ -499,6 +499,7 @@ def start_cluster(  # noqa: PLR0913 - each is one feature
     cluster.run_until(cluster._has_leaders)
     if len(cluster.members) > late_members:
         cluster.wait_for_rebalance()
+    cluster.note("the cluster has started")
     if director is not None:
         director.begin()
     if (on_start := ON_START.get()) is not None:
@@ -510,7 +511,7 @@ def with_instance_ids(system: System, instance_ids: Sequence[int]) -> System:
     """A system whose members are static. Raises ValueError unless there is an id for each, or none."""
     if not instance_ids:
         return system
-    if not all(isinstance(one, int) and one >= 0 for one in instance_ids):
+    if not all(has_type(one, int) and one >= 0 for one in instance_ids):
         raise ValueError(f"instance_ids={instance_ids!r}: each id must be a whole number, and not negative")
     readers = [consumer for consumer in system.consumers if consumer.group_id is None]
     members = [consumer for consumer in system.consumers if consumer.group_id is not None]

@@ -163,7 +163,7 @@ def changed(settings: Any, part: str, changes: Mapping[str, Mapping[str, Any]]) 
     given = changes.get(part, {})
     if not given:
         return settings
-    values = {field: getattr(settings, field) for field, _ in hints_of(type(settings))} | dict(given)
+    values = {field: getattr(settings, field) for field, _ in hints_of(KINDS[part])} | dict(given)
     for order in ORDERS:
         if order.part == part:
             keep_order(order, values, given)

@@ -123,6 +123,8 @@ def draw_arguments(chance):
         drawn = {name: values[0] if share == 1 else chance.choice(values) for name, values in settings.items()}
         if members or argument != "group_settings":
             arguments[argument] = {name: value for name, value in drawn.items() if chance.random() < share}
+    if members:  # with Kafka's ten minutes, healing spends its whole budget after a topic was deleted
+        arguments["group_settings"]["offsets.retention.check.interval.ms"] = 500
     return (topic, *chance.choice(((), (), ("audit",)))), arguments
 
 
