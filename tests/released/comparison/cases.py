@@ -97,6 +97,8 @@ def history_cases(release, options, seed, folder):
     length = [] if name.startswith("recipe") else ["--operations=200"]
     command = ["record", "cluster", *options, *length, f"--seed={seed}", f"--out={file}"]
     code, _, error = release.ask("run", command=command)
+    if code != 0 and "is for `logproof simulate" in error:  # such a recipe records no history
+        return []
     assert code == 0, error
     return [
         {"name": f"history/{name}/{seed}/{option}", "command": ["check", str(file), option]}

@@ -44,7 +44,8 @@ class Release:
             variables["LOGPROOF_CACHE"] = str(cache)
         command = [sys.executable, str(Path(__file__).with_name("inside") / "worker.py")]
         pipe = subprocess.PIPE
-        self.process = subprocess.Popen(command, stdin=pipe, stdout=pipe, env=variables, text=True)  # noqa: S603
+        # The processes that a release starts import from their working folder first.
+        self.process = subprocess.Popen(command, stdin=pipe, stdout=pipe, env=variables, cwd=checkout, text=True)  # noqa: S603
         imported = Path(self.ask("location"))
         assert imported.is_relative_to(checkout.resolve()), f"{version} has imported {imported}"
 
