@@ -111,6 +111,8 @@ def of_assignors(name: str, summary: str, seeds: Seeds, run: Run, control: str) 
     return Entry(name, summary, seeds, run, ASSIGNOR_GUARANTEES, ASSIGNOR_BUGS, control)
 
 
+OF_REPLICATION = "LOG-1 LOG-2 LOG-3 LOG-7 REP-1 REP-2 REP-3 REP-4 REP-5 REP-6 REP-7"
+"""What the main spec of replication examines in each run that it follows."""
 # fmt: off
 TABLE: Final = (
     of_profile("replication", "one partition without clients, under random faults",
@@ -151,15 +153,15 @@ TABLE: Final = (
                Seeds(0, 4, 8, 80), send_share_requests, control="leader_epoch_not_persisted"),
     of_cluster("refused-writes", "coordinators whose logs refuse writes",
                Seeds(0, 8, 12, 120), refuse_writes, control="append_below_min_isr"),
-    of_component("brokers", "the roles, timers and waits of brokers",
+    of_component("brokers", "the steps, timers and waits of brokers",
                  Seeds(100, 100, 200, 2000), BrokersDriver, control="former_leader_keeps_leading",
-                 examines="LOG-4 LOG-5 LOG-7 REP-1 REP-2 REP-4 REP-5 REP-8 REP-9 GRP-4 GRP-5 TXN-1"),
+                 examines=f"{OF_REPLICATION} LOG-4 LOG-5 REP-8 REP-9 GRP-4 GRP-5 TXN-1"),
     of_component("clients", "the timers and awaited requests of clients",
                  Seeds(12, 40, 80, 800), ClientsDriver, control="wake_forgotten",
                  examines="LOG-4 LOG-7 REP-1 REP-5 REP-8 GRP-4 GRP-5 GRP-6 OFF-4 TXN-1 TXN-6 CLI-2"),
     of_component("replicas", "replicas that fetch, compact and restart",
                  Seeds(6, 24, 40, 400), ReplicasDriver, control="divergence_never_checked",
-                 examines="LOG-4 LOG-6 LOG-7 REP-4 TXN-1 TXN-2 TXN-3"),
+                 examines=f"{OF_REPLICATION} LOG-4 LOG-6 TXN-1 TXN-2 TXN-3"),
     of_component("quorum", "the roles, timers and notices of a quorum",
                  Seeds(4, 40, 60, 600), QuorumDriver, control="no_pre_vote",
                  examines="QUO-1 QUO-2 QUO-3 QUO-4 QUO-5 QUO-6"),

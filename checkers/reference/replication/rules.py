@@ -35,7 +35,7 @@ RESPONSES_FOLLOW_COMMITS = Property(
     "REP-1", "responses_follow_commits", "acks=all confirms only what is committed", "service"
 )
 WRITES_ARE_ACKNOWLEDGED_WHEN_DUE = Property(
-    "REP-1", "responses_leave_when_due", "a request gets one response, when it is due and no sooner"
+    "REP-1", "responses_leave_when_due", "a write is acknowledged only by its leader, and acks=all only once committed"
 )
 
 # REP-2: The high watermark is safe
@@ -56,7 +56,7 @@ FETCHES_END_AT_THE_HIGH_WATERMARK = Property(
 FETCHES_FOLLOW_THEIR_REPLICA = Property(
     "REP-2",
     "fetches_follow_their_replica",
-    "a fetch gets what its broker has, or the right refusal",
+    "a fetch gets the next committed batches of its broker, or an error",
     supports="REP-2.safe",
 )
 FETCHES_TELL_THE_RANGE = Property(
@@ -79,9 +79,6 @@ ISR_HAS_WHAT_LEADERS_EXPOSE = Property(
 
 # REP-4: Truncation leaves a prefix of the leader's log
 
-FOLLOWERS_DROP_WHAT_DIVERGES = Property(
-    "REP-4", "followers_drop_what_diverges", "a follower continues only a log that its leader has had"
-)
 FOLLOWERS_HAVE_A_PREFIX = Property(
     "REP-4",
     "followers_have_a_prefix",
@@ -143,7 +140,7 @@ BROKERS_REPORT_THEIR_METADATA = Property(
 ROLES_FOLLOW_THE_METADATA = Property(
     "REP-5",
     "roles_follow_the_metadata",
-    "a broker has just the replicas and roles that it has read of",
+    "a broker has just the replicas that it has read of",
     supports="REP-5.leader",
 )
 SESSIONS_LAST = Property(
@@ -255,9 +252,6 @@ HEALTHY_CLUSTERS_SERVE = Property(
 NODES_RAISE_NO_EXCEPTION = Property(
     "REP-8", "nodes_raise_no_exception", "a node handles each event without an exception", supports="REP-8.writes"
 )
-REASSIGNMENTS_END_AT_ONCE = Property(
-    "REP-8", "reassignments_end_at_once", "a reassignment completes as soon as it may", supports="REP-8.isr"
-)
 REASSIGNMENTS_REACH_THEIR_TARGET = Property(
     "REP-8",
     "reassignments_reach_their_target",
@@ -287,7 +281,7 @@ REQUESTS_ARE_ANSWERED = Property(
 RESPONSES_LEAVE_WHEN_DUE = Property(
     "REP-8",
     "responses_leave_when_due",
-    "a request gets one response, when it is due and no sooner",
+    "a request gets one response, within its timeout",
     supports="REP-8.writes",
 )
 SCHEDULE_IS_FOLLOWED = Property(

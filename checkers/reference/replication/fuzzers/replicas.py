@@ -2,7 +2,7 @@
 
 Runs of a cluster seldom restart a replica just after it has compacted the first half of a transaction. These runs do
 little else: they have no clients, no network and no timers. After each step, what a replica knows of producers and
-what it shows to readers must follow from the batches that it has got.
+what it shows to readers must follow from the batches that it has got. The main spec judges the replication itself.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from functools import lru_cache
 from itertools import pairwise, takewhile
 from typing import Final, NamedTuple
 
-from logproof.checkers.reference.aging import age_cluster, draw_first_sequence
+from logproof.checkers.reference.aging import draw_first_sequence
 from logproof.checkers.reference.harness import Harness
 from logproof.checkers.reference.log.checks.records.producers import SEQUENCES, Producers
 from logproof.checkers.reference.log.rules import (
@@ -21,7 +21,8 @@ from logproof.checkers.reference.log.rules import (
     REPLICAS_REMOVE_WHAT_IS_DUE,
 )
 from logproof.checkers.reference.offsets.mapping.consumer_states import visible_records
-from logproof.checkers.reference.replication.rules import FOLLOWERS_DROP_WHAT_DIVERGES, LEADER_EPOCHS_FOLLOW_THE_BATCHES
+from logproof.checkers.reference.replication.fuzzers.followed_partitions import FollowedPartitions
+from logproof.checkers.reference.replication.rules import LEADER_EPOCHS_FOLLOW_THE_BATCHES
 from logproof.checkers.reference.transactions.rules import (
     CLEANERS_KEEP_LAST_BATCHES,
     REPLICAS_KNOW_PRODUCER_EPOCHS,
@@ -33,7 +34,6 @@ from logproof.checkers.results.time_bounds import longest_ms
 from logproof.checkers.simulator.bugs import bugs_of
 from logproof.checkers.simulator.faults.disks import KILLED, storage_of
 from logproof.model.cluster import events
-from logproof.model.cluster.cluster import Cluster
 from logproof.model.cluster.log import Log
 from logproof.model.cluster.messages import FetchResponse, OutOfRangeResponse
 from logproof.model.cluster.producer_state import MemoryProducers
@@ -132,9 +132,9 @@ class ReplicasDriver:
         self.scale = harness.scale
         self.settings = draw_settings(harness)
         self.topic = self.settings.topics[0]
-        self.cluster = Cluster(self.settings, storage=storage_of(self.settings.disk))
+        self.specs = FollowedPartitions(self.settings, storage_of(self.settings.disk), harness.scale)
+        self.cluster = self.specs.cluster
         self.partition = self.cluster.partitions[PARTITION]
-        age_cluster(self.cluster, harness.scale)
         self.now = harness.scale.first_ms(approach=300)
         self.producer_ids = harness.scale.producer_ids(harness.scale.count("producers", 4, above=64))
         """The first producer has no transactions."""
@@ -161,6 +161,7 @@ class ReplicasDriver:
             step()
             if self.choices.happens("a divergence that is deleted", once_in=40):
                 self.overwrite_and_delete()
+        self.specs.check(is_last=True)
 
     @property
     def leader(self) -> Replica:
@@ -205,6 +206,7 @@ class ReplicasDriver:
                 if broker.metadata_offset < len(self.cluster.log):
                     self.cluster.read_metadata(broker.number, len(self.cluster.log), self.now)
         self.cluster.effects.clear()
+        self.specs.check()
 
     # -- steps
 
@@ -290,10 +292,6 @@ class ReplicasDriver:
             self.received[number].clear()
         self.received[number] = batches_before(log.end_offset, self.received[number])
         if isinstance(response, FetchResponse):
-            is_of_leader = all(batch in self.history for batch in self.received[number][-1:])
-            FOLLOWERS_DROP_WHAT_DIVERGES.require(
-                is_of_leader, f"broker {number} goes on after a batch that its leader has never had"
-            )
             offsets = {batch.header.base_offset for batch in response.batches}
             self.received[number] += (batch for batch in self.history if batch.header.base_offset in offsets)
             new_start = min(response.log_start_offset, follower.high_watermark)
@@ -337,7 +335,7 @@ class ReplicasDriver:
         self.announce(
             f"the records before offset {self.leader.high_watermark} are deleted, and broker {old.number} returns"
         )
-        self.leader.delete_before(self.leader.high_watermark)
+        self.partition.delete_records(self.leader.number, self.leader.high_watermark)
         self.perform(events.Unfence(old.number))
 
     def restart(self) -> None:

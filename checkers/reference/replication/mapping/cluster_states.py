@@ -54,12 +54,15 @@ from logproof.model.cluster.messages import (
 )
 from logproof.model.cluster.partition import Partition
 from logproof.model.cluster.partition_observer import PartitionObserver
+from logproof.model.cluster.settings import Settings
 from logproof.model.log.records.encoded_batch import EncodedBatch
 from logproof.model.metadata import Metadata
 from logproof.model.protocol import Error
 from logproof.specs.language import NONE
 from logproof.specs.replication.whole_replication import state
 
+FIRST_ELECTION: Final = 1
+"""The partition epoch of a partition's first election, which is always clean."""
 FULL: Final = "a partition has more batches or epochs than the spec"
 OTHER_MIN_ISR: Final = "the min.insync.replicas of a partition has changed"
 RESUMED: Final = "the journal of a partition begins in the middle of its life"
@@ -79,12 +82,20 @@ class PartitionStates(PartitionObserver, Journal):
     """Writes the journal of a partition: each change, and the columns of the spec's state that it touches."""
 
     def __init__(
-        self, partition: Partition, metadata: Metadata, events: Sized | None = None, offset: int | None = None
+        self,
+        partition: Partition,
+        metadata: Metadata,
+        events: Sized | None = None,
+        offset: int | None = None,
+        *,
+        settings: Settings | None = None,
     ) -> None:
         """Observe a partition that has just been created, or from its `settled_offset`. `metadata` is committed.
 
         With the `events` of a run, the journal ends when min.insync.replicas changes: a saved trace has one value.
+        The bounds of the spec follow from `settings`, which may allow more than those of the partition.
         """
+        self.settings = settings or partition.settings
         self.brokers = list(partition.replicas)
         self.assigned = frozenset(partition.state.replicas)
         """The partition's replicas as of the last step."""
@@ -95,7 +106,7 @@ class PartitionStates(PartitionObserver, Journal):
         is_disputed = any(replica.state.min_isr != self.min_isr for replica in partition.replicas.values())
         self.min_isr_changes = [(0, self.min_isr)] if is_disputed else []
         """From which position on steps are taken with which min.insync.replicas. Empty while all nodes know one."""
-        oracle = oracle_for(partition.settings, len(self.brokers), self.min_isr)
+        oracle = oracle_for(self.settings, len(self.brokers), self.min_isr)
         Journal.__init__(self, oracle, () if events is None else events)
         self.waived = FOR_ONE_MIN_ISR if is_disputed else ()
         self.has_had_unclean_election = False
@@ -114,7 +125,10 @@ class PartitionStates(PartitionObserver, Journal):
     def resume(self, offset: int) -> None:
         """Begin with the partition as it is. If its last journal has stopped, an election may have been unclean."""
         earlier = self.partition.observer
-        self.has_had_unclean_election = not isinstance(earlier, PartitionStates) or earlier.has_had_unclean_election
+        if isinstance(earlier, PartitionStates):
+            self.has_had_unclean_election = earlier.has_had_unclean_election
+        else:
+            self.has_had_unclean_election = self.partition.state.partition_epoch > FIRST_ELECTION
         self.outside_proof = RESUMED
         resume(self.mapping, offset)
         row = self.mapping.read_anew(self.initial)
@@ -131,7 +145,7 @@ class PartitionStates(PartitionObserver, Journal):
         if mapping.room >= (room := room_max(len(mapping.index))):
             self.stop(FULL)
         else:
-            self.widen(oracle_for(self.partition.settings, len(mapping.index), self.min_isr, room))
+            self.widen(oracle_for(self.settings, len(mapping.index), self.min_isr, room))
             self.use_oracle()
 
     def create(self) -> None:
@@ -187,7 +201,7 @@ class PartitionStates(PartitionObserver, Journal):
             if position > start:
                 yield oracle, start, position
             start = max(start, position)
-            oracle = oracle_for(self.partition.settings, len(self.mapping.index), min_isr, self.mapping.room)
+            oracle = oracle_for(self.settings, len(self.mapping.index), min_isr, self.mapping.room)
         yield oracle, start, end
 
     # -- the changes; see PartitionObserver
@@ -254,17 +268,27 @@ class PartitionStates(PartitionObserver, Journal):
         assert isinstance(response, ParkedFetch | AnyFetchResponse)
         if self.has_had_unclean_election and (step := forget_lost_records(self.mapping, leader, response)):
             self.write(step.action, leader, step.arguments, *step.parts)
-        self.respond(leader, follower, "leader_handle_fetch")
+        if self.is_answered_without_waiting(leader, response):
+            self.respond(leader, follower, "leader_handle_fetch", ParkedFetch(response.request, leader, deadline_ms=0))
+            self.complete_parked_fetch(leader, follower)
+        else:
+            self.respond(leader, follower, "leader_handle_fetch", response)
+
+    def is_answered_without_waiting(self, leader: int, response: ParkedFetch | AnyFetchResponse) -> bool:
+        """Whether a leader has responded at once to a fetch that the spec holds back. That takes the spec two steps."""
+        if self.settings.replica_fetch_wait_max_ms is None or not isinstance(response, FetchResponse):
+            return False
+        return response.request.offset == self.replicas[leader].log.end_offset
 
     def complete_parked_fetch(self, leader: int, follower: int) -> None:
-        self.respond(leader, follower, "leader_answer_parked_fetch")
+        response = self.partition.fetches[follower]
+        assert isinstance(response, AnyFetchResponse)
+        self.respond(leader, follower, "leader_answer_parked_fetch", response)
 
-    def respond(self, leader: int, follower: int, action: str) -> None:
+    def respond(self, leader: int, follower: int, action: str, response: ParkedFetch | AnyFetchResponse) -> None:
         """Append the step of a leader that has responded to a fetch. `action` is for a full response without a gap."""
         mapping = self.mapping
-        response = self.partition.fetches[follower]
         ends = mapping.batch_ends[leader]
-        assert isinstance(response, ParkedFetch | AnyFetchResponse)
         echoed = mapping.fetch_fields[follower][ECHOED_FIELDS]
         entries = list[int]()
         arguments: tuple[int, ...] = ()
@@ -435,11 +459,10 @@ class PartitionStates(PartitionObserver, Journal):
         mapping = self.mapping
         index = len(mapping.index)
         replica = self.replicas[number]
-        settings = self.partition.settings
         if mapping.room > room_max(index + 1):
             self.stop(FULL)
             return
-        self.widen(oracle_for(settings, index + 1, self.min_isr, mapping.room))
+        self.widen(oracle_for(self.settings, index + 1, self.min_isr, mapping.room))
         self.brokers.append(number)
         mapping.add_replica(number)
         self.use_oracle()

@@ -1,4 +1,4 @@
-"""Brokers and one controller get requests of clients and operators, and many faults. No spec follows the run."""
+"""Brokers and one controller get requests of clients and operators, and many faults. The spec follows each step."""
 
 from __future__ import annotations
 
@@ -6,13 +6,13 @@ from dataclasses import replace
 from itertools import count, permutations
 from typing import Final, NamedTuple
 
-from logproof.checkers.reference.aging import age_cluster
 from logproof.checkers.reference.harness import Harness
 from logproof.checkers.reference.replication.fuzzers.brokers.agenda import Agenda
 from logproof.checkers.reference.replication.fuzzers.brokers.duties import Duties, check_files
 from logproof.checkers.reference.replication.fuzzers.brokers.lookups import check_lookup
 from logproof.checkers.reference.replication.fuzzers.brokers.pending_requests import PendingRequest
 from logproof.checkers.reference.replication.fuzzers.brokers.reactions import Reactions
+from logproof.checkers.reference.replication.fuzzers.followed_partitions import FollowedPartitions
 from logproof.checkers.reference.replication.rules import FAILED_DISKS_STOP_THEIR_BROKERS, RESPONSES_LEAVE_WHEN_DUE
 from logproof.checkers.reference.transactions.rules import PRODUCER_IDS_ARE_UNIQUE
 from logproof.checkers.results.batch_bytes import without_batch_bytes
@@ -20,7 +20,6 @@ from logproof.checkers.simulator.bugs import bugs_of
 from logproof.checkers.simulator.faults.disks import KILLED, storage_of
 from logproof.model import protocol
 from logproof.model.cluster import events
-from logproof.model.cluster.cluster import Cluster
 from logproof.model.cluster.settings import DiskSettings, Settings
 from logproof.model.events import CLIENT, Event
 from logproof.model.group.settings import Settings as GroupSettings
@@ -83,9 +82,11 @@ class BrokersDriver:
             load_batches=domains.number(2, "batches of a load", high=64),
             repair_ms=25,
             switches=bugs_of(harness.bug).cluster,
+            takes_isr_from_response=choices.flag("leaders take their ISR from responses"),
+            restarts_before_fencing=choices.flag("brokers restart before they are fenced"),
         )
-        self.cluster = Cluster(self.settings, storage=storage_of(self.settings.disk))
-        age_cluster(self.cluster, harness.scale)
+        self.specs = FollowedPartitions(self.settings, storage_of(self.settings.disk), harness.scale)
+        self.cluster = self.specs.cluster
         self.first_ms = harness.scale.first_ms(approach=200)
         self.agenda = Agenda(choices, self.first_ms)
         self.duties = Duties(self.cluster, self.agenda)
@@ -109,6 +110,7 @@ class BrokersDriver:
                 self.duties.check_broker(broker)
                 if broker.number in self.sound_disks:
                     check_files(broker)
+        self.specs.check(is_last=True)
 
     def perform(self, event: Event) -> None:
         self.announce(event)
@@ -125,6 +127,7 @@ class BrokersDriver:
         self.take_effects()
 
     def take_effects(self) -> None:
+        self.specs.check()
         for effect in self.cluster.effects:
             self.agenda.add(effect)
         self.cluster.effects.clear()
@@ -304,6 +307,6 @@ class BrokersDriver:
         fault = self.choices.pick_by_weight(weights, "fault")
         if isinstance(fault, events.FailDisk):
             self.sound_disks.discard(broker)
-        elif isinstance(fault, events.Restart):
+        elif isinstance(fault, events.Restart) and not self.settings.restarts_before_fencing:
             self.perform(events.Fence(broker))
         self.perform(fault)

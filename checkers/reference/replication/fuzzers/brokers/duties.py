@@ -1,4 +1,4 @@
-"""What must be true of a broker between two events: it has its roles, and a timer or a message for all that waits.
+"""What must be true of a broker between two events: it has its replicas, and a timer or a message for all that waits.
 
 In a whole run, the next fault or a timeout mends most of what a broker neglects.
 """
@@ -15,9 +15,10 @@ from logproof.checkers.reference.replication.rules import (
 )
 from logproof.checkers.results.conventions import SLACK
 from logproof.checkers.results.time_bounds import GRACE_MS, longest_ms
+from logproof.checkers.simulator.faults.disks import KILLED
 from logproof.model.cluster import events
 from logproof.model.cluster.broker import Broker
-from logproof.model.cluster.cluster import Cluster
+from logproof.model.cluster.cluster import SMALLEST_LOSS, Cluster
 from logproof.model.cluster.messages import FetchRequest, ParkedFetch
 from logproof.model.cluster.partition import Partition
 from logproof.model.cluster.replica import Replica
@@ -41,11 +42,11 @@ class Duties:
 
     def check_broker(self, broker: Broker) -> None:
         number = broker.number
-        self.check_roles(broker)
+        self.check_moved_replicas(broker)
         if number in self.cluster.metadata.shutting_down:
             self.require_soon(events.EndShutdown(number), within_ms=longest_ms(self.settings.broker_session_timeout_ms))
         if broker.has_stopped:
-            self.require_soon(events.Repair(number), within_ms=SLACK * self.settings.repair_ms)
+            self.check_stopped_broker(broker)
             return
         silence_ms_max = max(self.settings.broker_heartbeat_interval_ms, self.settings.broker_session_timeout_ms)
         self.require_soon(events.SendHeartbeat(number), within_ms=silence_ms_max)
@@ -68,23 +69,17 @@ class Duties:
                 self.check_follower(self.cluster.partitions[replica.partition], number)
         self.check_coordinators(broker)
 
-    def check_roles(self, broker: Broker) -> None:
-        for partition in self.cluster.partitions.values():
-            replica = partition.replicas.get(broker.number)
-            if replica is None:
-                continue
-            is_served = partition.id in broker.replicas and not broker.has_stopped
-            leader = replica.state.leader if is_served else None
-            must_lead = leader == broker.number
-            must_follow = leader not in (None, broker.number)
-            roles = must_lead, must_follow
-            ROLES_FOLLOW_THE_METADATA.require_equal(
-                "whether a replica leads and follows", (replica.leads, replica.follows), roles
-            )
-            if partition.id not in broker.replicas and not partition.is_deleted:
-                ROLES_FOLLOW_THE_METADATA.require_equal(
-                    "the end of a replica that was moved away", replica.log.end_offset, 0
-                )
+    def check_stopped_broker(self, broker: Broker) -> None:
+        """It is going to be repaired, or repeats its registration."""
+        registrations = (events.Register(broker.number, broker.epoch, loss) for loss in (None, KILLED, SMALLEST_LOSS))
+        self.require_soon(events.Repair(broker.number), *registrations, within_ms=SLACK * self.settings.repair_ms)
+
+    def check_moved_replicas(self, broker: Broker) -> None:
+        """The spec lets a broker delete such a log at any time, so it can't say that the broker does."""
+        for partition in self.cluster.context.partitions_of(broker.number):
+            if partition.id not in broker.replicas:
+                end_offset = partition.replicas[broker.number].log.end_offset
+                ROLES_FOLLOW_THE_METADATA.require_equal("the end of a replica that was moved away", end_offset, 0)
 
     def check_leader(self, partition: Partition, leader: Replica) -> None:
         ids = partition.id, leader.number

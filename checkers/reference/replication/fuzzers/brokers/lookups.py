@@ -7,45 +7,48 @@ from __future__ import annotations
 
 from logproof.checkers.reference.log.rules import OFFSETS_ARE_FOUND_BY_TIME
 from logproof.checkers.reference.rebalancing.rules import COORDINATORS_ARE_FOUND
-from logproof.checkers.reference.replication.fuzzers.brokers.pending_requests import access_error
+from logproof.checkers.reference.replication.fuzzers.brokers.pending_requests import serving_replica
 from logproof.checkers.reference.replication.rules import (
     BROKERS_REPORT_THEIR_METADATA,
     LEADER_EPOCHS_FOLLOW_THE_BATCHES,
 )
+from logproof.checkers.results.conventions import note_convention
 from logproof.model import protocol
 from logproof.model.cluster.broker import Broker
 from logproof.model.cluster.replica import Replica
 from logproof.model.log.records.batch import records
-from logproof.model.protocol import OFFSETS_TOPIC, Error
+from logproof.model.protocol import OFFSETS_TOPIC
 
 
-def offset_result(leader: Replica, timestamp: int) -> tuple[Error, int]:
-    """The error and the offset that a leader must give in its response to ListOffsets."""
+def offset_at(leader: Replica, timestamp: int) -> int | None:
+    """The offset that ListOffsets asks for. None while a new leader must refuse, since its answer could go back."""
     log = leader.log
     if timestamp == protocol.EARLIEST:
-        return Error.NONE, log.start_offset
+        return log.start_offset
     if leader.high_watermark < leader.epoch_start_offset:
-        return Error.OFFSET_NOT_AVAILABLE, protocol.NO_OFFSET
+        return None
     if timestamp == protocol.LATEST:
-        return Error.NONE, leader.high_watermark
+        return leader.high_watermark
     readable = range(log.start_offset, leader.high_watermark)
     stored = (record for batch in log.batches if batch.header.last_offset in readable for record in records(batch.data))
     offsets = (record.offset for record in stored if record.offset in readable and record.timestamp >= timestamp)
-    return Error.NONE, min(offsets, default=protocol.NO_OFFSET)
+    return min(offsets, default=protocol.NO_OFFSET)
 
 
 def check_offset(broker: Broker, query: protocol.OffsetQuery, result: protocol.FoundOffset) -> None:
-    if error := access_error(broker, query.partition):
-        OFFSETS_ARE_FOUND_BY_TIME.require_equal("the error", result.error, error)
-    else:
-        expected = offset_result(broker.replicas[query.partition], query.timestamp)
-        OFFSETS_ARE_FOUND_BY_TIME.require_equal("the error and the offset", (result.error, result.offset), expected)
+    leader = serving_replica(broker, query.partition)
+    offset = None if leader is None else offset_at(leader, query.timestamp)
+    note_convention("whether a lookup of an offset is refused", bool(result.error), offset is None)
+    if not result.error:
+        OFFSETS_ARE_FOUND_BY_TIME.require_equal("the offset, or None for an error", result.offset, offset)
 
 
 def check_end_of_epoch(broker: Broker, query: protocol.EpochQuery, result: protocol.FoundOffset) -> None:
     """The offset lies between the batches up to the epoch and those of later epochs."""
     rule = LEADER_EPOCHS_FOLLOW_THE_BATCHES
-    rule.require_equal("the error", result.error, access_error(broker, query.partition, query.current_leader_epoch))
+    may_serve = serving_replica(broker, query.partition, query.current_leader_epoch) is not None
+    note_convention("whether a lookup of an epoch is served", not result.error, may_serve)
+    rule.require(may_serve or bool(result.error), "a broker serves a lookup that it must refuse")
     if result.error or result.offset == protocol.NO_OFFSET:
         return
     log = broker.replicas[query.partition].log

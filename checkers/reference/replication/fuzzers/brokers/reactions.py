@@ -1,12 +1,11 @@
 """What the controller and the leaders must do in the events that keep sessions and the ISR up to date.
 
-Source: KIP-631 (sessions and controlled shutdown), KIP-455 (reassignments), KIP-497 (changes of the ISR).
+Source: KIP-631 (sessions and controlled shutdown), KIP-497 (changes of the ISR).
 """
 
 from __future__ import annotations
 
 from logproof.checkers.reference.replication.rules import (
-    REASSIGNMENTS_END_AT_ONCE,
     SESSIONS_FOLLOW_HEARTBEATS,
     THE_ISR_FOLLOWS_THE_FETCHES,
     UNCLEAN_ELECTIONS_ARE_DUE,
@@ -16,7 +15,6 @@ from logproof.checkers.results.time_bounds import Timeout, longest_ms
 from logproof.model.cluster import events
 from logproof.model.cluster.cluster import Cluster
 from logproof.model.cluster.messages import FetchResponse, ParkedFetch
-from logproof.model.cluster.partition_change import is_complete
 from logproof.model.events import Event
 from logproof.model.metadata import Metadata
 
@@ -42,8 +40,6 @@ class Reactions:
             self.check_sessions(before, now)
         elif isinstance(event, events.EndShutdown):
             self.check_shutdown(event.broker, before)
-        elif isinstance(event, events.AlterPartition) and self.cluster.metadata != before:
-            self.check_reassignment(event.partition)
         elif isinstance(event, events.CheckIsr) and event.partition in self.cluster.partitions:
             self.check_shrinking(event, now)
         elif isinstance(event, events.ServeFetch) and event.partition in self.cluster.partitions:
@@ -63,11 +59,6 @@ class Reactions:
         for number, state in metadata.partitions.items():
             if state.topic.unclean_leader_election_enable and set(state.replicas) - metadata.fenced:
                 UNCLEAN_ELECTIONS_ARE_DUE.require(state.leader is not None, f"partition {number} has no leader")
-
-    def check_reassignment(self, partition: int) -> None:
-        state = self.cluster.metadata.partitions[partition]
-        is_due = (state.adding or state.removing) and is_complete(state.assignment, state.isr)
-        REASSIGNMENTS_END_AT_ONCE.require(not is_due, f"the reassignment of partition {partition} could be complete")
 
     def check_shutdown(self, number: int, before: Metadata) -> None:
         unfenced = [broker for broker in self.cluster.brokers if broker.number not in before.fenced]

@@ -1,0 +1,59 @@
+"""Lets the main spec of replication judge a cluster that a fuzzer drives by itself, without a simulation.
+
+The mapping is that of whole runs, so a fuzzer need not know what a replica or the controller will do.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+from typing import Final
+
+from logproof.checkers.environment.scale import Scale
+from logproof.checkers.oracle.spec_checker import SpecChecker
+from logproof.checkers.reference.aging import age_cluster
+from logproof.checkers.reference.harness import follow_spec
+from logproof.checkers.reference.quorum.mapping.quorum_oracle import FETCH_SIZE
+from logproof.checkers.reference.replication.mapping.cluster_states import PartitionStates
+from logproof.checkers.results.violation import Place
+from logproof.model.cluster.cluster import Cluster
+from logproof.model.cluster.observer import Observer
+from logproof.model.cluster.partition import Partition
+from logproof.model.cluster.settings import Settings
+from logproof.model.cluster.storage import Storage
+
+FETCH_SIZES: Final = FETCH_SIZE, 1000
+"""Each size takes a spec that must be compiled. A spec also allows the responses of any smaller size."""
+
+
+class FollowedPartitions(Observer):
+    """A cluster of any age, with an instance of the spec for each of its partitions."""
+
+    def __init__(self, settings: Settings, storage: Callable[[], Storage], scale: Scale) -> None:
+        fetch_size = next(size for size in FETCH_SIZES if size >= settings.fetch_size)
+        # A spec whose leaders hold fetches back also allows a response at once.
+        self.spec_settings = replace(settings, fetch_size=fetch_size, replica_fetch_wait_max_ms=1)
+        self.checkers: list[SpecChecker] = []
+        self.is_running = False
+        self.cluster = Cluster(settings, self, storage)
+        offset = age_cluster(self.cluster, scale)
+        self.is_running = True
+        is_aged = offset > 0 or bool(self.cluster.log)
+        for partition in self.cluster.partitions.values():
+            self.follow(partition, offset if is_aged else None)
+
+    def create_partition(self, partition: Partition) -> None:
+        if self.is_running:
+            self.follow(partition, offset=None)
+
+    def follow(self, partition: Partition, offset: int | None) -> None:
+        states = PartitionStates(partition, self.cluster.metadata, offset=offset, settings=self.spec_settings)
+        checker = SpecChecker("cluster", states, place=Place(partition.state.topic.name, partition.state.index))
+        checker.ids = {"replica": states.brokers}
+        self.checkers.append(checker)
+
+    def check(self, *, is_last: bool = False) -> None:
+        """Let the spec judge the steps since the last call. Raises PropertyViolated."""
+        for checker in self.checkers:
+            if is_last or checker.checked < len(checker.states.journal):
+                follow_spec(checker, is_last=is_last)
