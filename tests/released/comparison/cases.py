@@ -84,7 +84,7 @@ def recording_options(release, folder):
     options = []
     for flag in "--recipe", "--bug":
         _, _, error = release.ask("run", command=["record", "cluster", f"{flag}=?", f"--out={folder / 'none.jsonl'}"])
-        names = re.findall(r"[\w-]+", error.partition("choose from")[2])
+        names = re.findall(r"[\w-]+", error.partition("choose from")[2].partition(";")[0])
         assert names, error
         options += (f"{flag}={name}" for name in names)
     return options
@@ -96,10 +96,10 @@ def history_cases(release, options, seed, folder):
     file = folder / f"{name}-{seed}.jsonl"
     length = [] if name.startswith("recipe") else ["--operations=200"]
     command = ["record", "cluster", *options, *length, f"--seed={seed}", f"--out={file}"]
-    code, _, error = release.ask("run", command=command)
-    if code != 0 and "is for `logproof simulate" in error:  # such a recipe records no history
+    _, output, error = release.ask("run", command=command)
+    if "is for `logproof simulate" in error:  # such a recipe records no history
         return []
-    assert code == 0, error
+    assert file.exists(), f"{command}: {output}{error}"  # the exit code says whether the run has failed
     return [
         {"name": f"history/{name}/{seed}/{option}", "command": ["check", str(file), option]}
         for option in ("--no-partial", "--partial", "--ends-early")
