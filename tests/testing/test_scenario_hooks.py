@@ -71,6 +71,17 @@ def test_an_accepted_commit_is_drawn_with_the_offset_that_it_overwrites(tmp_path
     assert logproof("replay", tmp_path / "zombie.json", "--svg", tmp_path / "zombie.svg")[0] == 1
 
 
+def test_a_tests_own_words_are_saved_and_stay_text(tmp_path):
+    cluster = start_cluster("orders")
+    cluster.note("<script>\u00a0\U0001f469\u200d\x1b")
+    cluster.send()
+    page = save_run(cluster, tmp_path / "run")
+    assert "&lt;script&gt;" in page.read_text(encoding="utf-8")
+    code, lines = logproof("replay", tmp_path / "run.json")
+    assert code == 0
+    assert "\x1b" not in "".join(lines)
+
+
 @pytest.mark.parametrize(
     ("change", "message"),
     [

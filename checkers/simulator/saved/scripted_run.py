@@ -64,7 +64,7 @@ def read_scripted_run(node: Node) -> ScriptedRun:
     for place, step in zip(places, steps, strict=True):
         if not replay.take(step):
             place.refuse(IMPOSSIBLE)
-    failure = None if fields["failure"].value is None else fields["failure"].text()
+    failure = None if fields["failure"].value is None else read_words(fields["failure"])
     if failure is None and replay.run.scheduler.error is not None:  # only a failed run can end in an exception
         places[-1].refuse(IMPOSSIBLE)
     return ScriptedRun(Plan(system, steps), tuple(map(read_call, fields["calls"].items())), failure)
@@ -72,4 +72,11 @@ def read_scripted_run(node: Node) -> ScriptedRun:
 
 def read_call(node: Node) -> Moment:
     fields = node.fields(CALL_FIELDS, ())
-    return Moment(fields["events_before"].integer(), fields["at"].integer(), fields["text"].text())
+    return Moment(fields["events_before"].integer(), fields["at"].integer(), read_words(fields["text"]))
+
+
+def read_words(node: Node) -> str:
+    """A test's own words may have any characters. Each output escapes those that it must."""
+    if not isinstance(node.value, str):
+        node.refuse("must be a string")
+    return node.value
