@@ -153,7 +153,7 @@ class Query:
         script = script_for(clauses, attempt).text()
         if attempt.rlimit == self.attempts[0].rlimit and hints.refutes_at_once(script, attempt.strategy.options):
             return True
-        return check(script, attempt) == z3.unsat
+        return bool(check(script, attempt) == z3.unsat)
 
     def _learn(self, position: int, hints: Hints) -> Hint:
         """The hint for an attempt that succeeds. A core may be harder alone; then the hint has all clauses."""
