@@ -22,6 +22,7 @@ from logproof.checkers.simulator.run import Amount
 from logproof.checkers.simulator.saved.scripted_run import ScriptedRun, save_scripted_run
 from logproof.checkers.simulator.scenario import ALL_CHECKS, Checks, Scenario
 from logproof.checkers.simulator.scripted import application_calls
+from logproof.checkers.simulator.scripted.advice import advice_on_unknown
 from logproof.checkers.simulator.scripted.argument_types import checks_types, has_type
 from logproof.checkers.simulator.scripted.held_requests import HeldRequest, Wanted, hold_request
 from logproof.checkers.simulator.scripted.settings import with_settings
@@ -102,6 +103,8 @@ class ScriptedCluster(Simulation):
         """Whether a search adds faults to the test. That search heals and judges the run, and not the `with`."""
         self.takes_faults = True
         """Whether such a search may begin a fault now."""
+        self.healed_ms: int | None = None
+        """When the healing has begun."""
 
     def __enter__(self) -> Self:
         return self
@@ -118,7 +121,7 @@ class ScriptedCluster(Simulation):
         if error is None:
             self.heal()
             if self.verdict != "holds":
-                explanation = explain(self)
+                explanation = "\n".join((explain(self), *advice_on_unknown(self)))
                 raise RunDoesNotHold(f"{explanation}\n{self.keep_failed_run(explanation)}")
         elif isinstance(error, Exception) and self.error_of_check is None:
             if self.violation is not None:
@@ -211,6 +214,8 @@ class ScriptedCluster(Simulation):
 
         All applications poll by themselves again, and a message that is still held counts as lost.
         """
+        if self.healed_ms is None:
+            self.healed_ms = self.now
         for member in tuple(self._late_members):
             self.start_member(member)
         if all(member.is_closing for member in self._members().values()):

@@ -58,7 +58,10 @@ class Late:
 
 
 class LateMessages:
-    """Watches the messages of a run from now on, until it is healed."""
+    """Watches the messages of a run from now on, until one window after its healing has begun.
+
+    A test may end with a step that it does not wait for. The messages of that step arrive only during the healing.
+    """
 
     def __init__(self, cluster: ScriptedCluster, delays: Sequence[Delay], window_ms: int) -> None:
         self.cluster = cluster
@@ -86,11 +89,11 @@ class LateMessages:
 
     def _divert(self, event: Event, node: int, loss: Event | None) -> bool:
         """Returns whether the message is taken out of the network."""
-        run = self.cluster.state
-        packet = None if run.is_healed and not self._released else packet_of(run, event)
+        is_watching = self._is_open() or self._released or self._held()
+        packet = packet_of(self.cluster.state, event) if is_watching else None
         if event in self._released:
             self._released.remove(event)
-        elif packet is not None and not run.is_healed and self._hold(packet, event, loss):
+        elif packet is not None and self._hold(packet, event, loss):
             return True
         if self._divert_further is not None and self._divert_further(event, node, loss):
             return True
@@ -98,14 +101,20 @@ class LateMessages:
             self._overtake(packet)
         return False
 
+    def _is_open(self) -> bool:
+        """Whether a delay may begin now."""
+        healed_ms = self.cluster.healed_ms
+        return healed_ms is None or self.cluster.now < healed_ms + self.window_ms
+
     def _hold(self, packet: Packet, event: Event, loss: Event | None) -> bool:
         cluster = self.cluster
         link = packet.api, packet.partition, packet.sender, packet.receiver
         is_news = link not in self._last_contents or self._last_contents[link] != packet.content
         self._last_contents[link] = packet.content
         ahead = next((late for late in self._held() if connection_of(late.packet) == connection_of(packet)), None)
-        delay = self.delays.get(len(self.points))
-        self.points.append(Point(cluster.now, packet.receiver, is_news, ahead is None and cluster.takes_faults))
+        delay = self.delays.get(len(self.points)) if self._is_open() else None
+        is_free = ahead is None and cluster.takes_faults and self._is_open()
+        self.points.append(Point(cluster.now, packet.receiver, is_news, is_free))
         if ahead is not None:
             ahead.waiting.append((event, loss))
         elif delay is not None:

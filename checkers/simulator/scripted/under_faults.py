@@ -21,6 +21,8 @@ UNMET_EXPECTATIONS: Final = AssertionError, TimeoutError, ValueError
 """How a test ends if something is not as it expects, does not happen, or is not possible."""
 LATE_MESSAGES_MS: Final = 5
 """The time in which the messages that were held until the end arrive and take effect."""
+LAST_SENDS_MS: Final = 25
+"""How long faults may still begin after a test that ends before its sends have an outcome."""
 EVENTS_AT_ONCE: Final = 20
 
 
@@ -71,7 +73,19 @@ class RunUnderFaults:
             DIRECTOR.reset(token)
         if not hasattr(self, "points"):
             raise RuntimeError("a test under all faults must call start_cluster")
+        if self.unmet is None and self.apis is None:
+            self._await_last_sends()
         self.points.close()
+
+    def _await_last_sends(self) -> None:
+        """Otherwise the messages of a last `send(wait=False)` would meet no fault."""
+        cluster = self.cluster
+        end_ms = cluster.now + LAST_SENDS_MS
+        while cluster.now < end_ms and any(sender.pending for sender in cluster.deployment.senders):
+            before_ms = cluster.now
+            cluster.run_for(1)
+            if cluster.now == before_ms:
+                return  # a violation or an error has ended the run
 
     def heal(self) -> None:
         """End the faults, let the late messages arrive, and let the cluster converge."""

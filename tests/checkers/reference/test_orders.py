@@ -79,6 +79,19 @@ def test_the_check_of_the_end_counts_in_each_order():
         under_all_orders(at_the_end=lambda cluster: cluster.messages.stored == [0, 1])(send_at_once)(2, [])
 
 
+def test_the_messages_of_last_steps_that_do_not_wait_are_delayed_too():
+    @under_all_orders()
+    def end_without_waiting():
+        with start_cluster("orders", brokers=1, producers=2, consumers=0) as cluster:
+            cluster.run_for(10)
+            for producer in cluster.producers:
+                cluster.send(producer=producer, wait=False)
+        assert cluster.messages.stored == [0, 1]
+
+    with pytest.raises(AssertionError, match="arrives after the Produce request of producer 201"):
+        end_without_waiting()
+
+
 def test_a_test_without_a_message_is_no_pass():
     def do_nothing():
         with start_cluster("orders", consumers=0):

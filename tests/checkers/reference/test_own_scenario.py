@@ -70,3 +70,14 @@ def test_a_test_without_a_possible_fault_is_no_pass():
 def test_a_wrong_argument_is_refused(arguments, message):
     with pytest.raises(ValueError, match=message):
         under_all_faults(**arguments)
+
+
+def test_a_last_send_that_does_not_wait_meets_faults_too():
+    @under_all_faults(at_the_end=lambda cluster: cluster.messages.lost == [])
+    def end_without_waiting():
+        with start_cluster("orders", acks=1, consumers=0) as cluster:
+            cluster.run_for(10)
+            cluster.send(wait=False)
+
+    with pytest.raises(AssertionError, match="`at_the_end` fails"):
+        end_without_waiting()
