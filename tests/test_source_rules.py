@@ -45,6 +45,7 @@ RUN_SPECS = {
     "checkers/compiler/translation/source.py",
     "checkers/compiler/translation/overflow.py",
     "checkers/counterexample/conditions.py",
+    "checkers/explore/omissions.py",
     "checkers/explore/property_parts/parts.py",
     "checkers/verify/edits/rewriting.py",
     "checkers/prove/mining/atoms.py",

@@ -19,6 +19,7 @@ from logproof.checkers.verify import (
     larger_bounds,
     mathematics,
     model_checking,
+    needed_guards,
     partitioning,
     proofs,
     scenes,
@@ -71,6 +72,7 @@ def engine_checks() -> Iterator[GuaranteeCheck]:
     yield from clients.checks()
     yield from mathematics.checks()
     yield from larger_bounds.checks()
+    yield from needed_guards.checks()
 
 
 def of_engine(engine: ModuleType, *imported_by_name: str) -> Iterator[GuaranteeCheck]:

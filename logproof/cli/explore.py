@@ -72,6 +72,7 @@ def add(parser: ArgumentParser) -> None:
     add_executor(parser, "states")
     add_flag(parser, "--coverage", "name the lines of the spec that never run")
     add_flag(parser, "--unneeded-parts", "name the conditions of properties that no bug's counterexample needs")
+    add_flag(parser, "--unneeded-guards", "name the guards and effects of actions without which the spec still holds")
     add_output(parser, "--html", "write a counterexample as an HTML page, to be read step by step")
     add_output(parser, "--graph", "write the state graph, as .graphml or .dot")
 
@@ -108,6 +109,8 @@ def run(arguments: Namespace) -> int:
         from logproof.checkers.explore.property_parts import by_bugs  # noqa: PLC0415 - a quick start
 
         result = replace(result, notes=(*result.notes, *by_bugs.describe_unneeded_parts(instance, options)))
+    if arguments.unneeded_guards:
+        result = replace(result, notes=(*result.notes, *unneeded_guards(instance, options, result.verdict)))
     for option, declared in {"liveness": instance.spec.liveness, "refine": instance.spec.refines}.items():
         if getattr(arguments, option) and not declared:
             result = replace(result, notes=(*result.notes, f"--{option} checks nothing: the spec declares none"))
@@ -120,6 +123,17 @@ def run(arguments: Namespace) -> int:
         on_interrupt(lambda: "")  # the result has been printed already
         export.export_graph(instance, arguments.graph, options)
     return code
+
+
+def unneeded_guards(instance: Instance, options: SearchOptions, verdict: Verdict) -> list[str]:
+    """Search again without each guard and each effect, for the same safety properties."""
+    from logproof.checkers.explore.explore import explore  # noqa: PLC0415 - a quick start
+    from logproof.checkers.explore.omissions import describe_unneeded  # noqa: PLC0415
+
+    if verdict.verdict != "holds":
+        return ["--unneeded-guards checks nothing, since the spec does not hold"]
+    quiet = replace(options, progress=None, on_start=None, checkpoint=None, spill=None)
+    return list(describe_unneeded(instance, lambda one: explore(one, quiet).verdict.verdict == "holds", "the search"))
 
 
 def search_options(arguments: Namespace, instance: Instance) -> SearchOptions:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from typing import Any
 
 from logproof.checkers.prove.every_size.clause_controls import Control
 from logproof.checkers.prove.every_size.included import ProtocolProof
@@ -13,7 +14,7 @@ from logproof.specs.replication.whole_replication import with_clients
 from logproof.specs.replication.whole_replication.proof import refinement
 
 OWN_BUGS = {bug.name for bug in with_clients.SPEC.ablations}
-CONSTANTS_OF_THE_LOG = (
+CONSTANTS_OF_THE_LOG: tuple[Any, ...] = (
     partition_log.KEYS,
     partition_log.PRODUCERS,
     partition_log.CONSUMERS,

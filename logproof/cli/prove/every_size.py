@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 from logproof.checkers.counterexample.file_format import from_violation, save
 from logproof.checkers.host.clock import now
 from logproof.checkers.host.load_spec import describe_ablations
-from logproof.checkers.prove.induction.bounded import select_properties
+from logproof.checkers.prove.induction.bounded import SafetyProperties, select_properties
 from logproof.checkers.results.verdict import UserError, Violated
 from logproof.cli.explore import INTERRUPTED, draw_violation, json_head
 from logproof.cli.interruption import on_interrupt
@@ -20,6 +20,7 @@ from logproof.reports.spec_proof import proof_lines, unproved_kinds
 
 if TYPE_CHECKING:
     from logproof.checkers.prove.spec_proof import SpecProof
+    from logproof.specs.language.instance import Instance
 
 
 def run(arguments: Namespace) -> int:
@@ -35,13 +36,14 @@ def run(arguments: Namespace) -> int:
     instance = instance_of(arguments)
     properties = select_properties(instance.spec, arguments.property)
     started = now()
+    notes: list[str] = []
 
     def report_of(proof: SpecProof) -> Report:
         seconds = now() - started
         return Report(
             verdict=proof.verdict.verdict,
-            lines=lambda: text_lines(arguments, proof),
-            json=lambda: as_json(arguments, proof) | {"seconds": round(seconds, 6)},
+            lines=lambda: [*text_lines(arguments, proof), *notes],
+            json=lambda: as_json(arguments, proof) | {"notes": notes, "seconds": round(seconds, 6)},
         )
 
     on_interrupt(lambda: render(report_of(SpecProof(INTERRUPTED, instance, properties.names)), arguments))
@@ -52,9 +54,24 @@ def run(arguments: Namespace) -> int:
         solver_effort=arguments.solver_effort or 1,
         hypotheses_file=arguments.hypotheses,
     )
+    if arguments.unneeded_guards:
+        notes += unneeded_guards(arguments, proof, properties)
     if isinstance(proof.verdict, Violated) and arguments.save is not None:
         save(from_violation(proof.instance, proof.verdict, arguments.subject), arguments.save)
     return emit(report_of(proof), arguments)
+
+
+def unneeded_guards(arguments: Namespace, proof: SpecProof, properties: SafetyProperties) -> list[str]:
+    """Prove the same properties again without each guard and each effect."""
+    from logproof.checkers.explore.omissions import describe_unneeded  # noqa: PLC0415 - for a quick start
+    from logproof.checkers.prove.spec_proof import prove_spec  # noqa: PLC0415
+
+    def is_proved(instance: Instance) -> bool:
+        return prove_spec(instance, properties, proof.fixed, arguments.solver_effort or 1).verdict.verdict == "holds"
+
+    if proof.verdict.verdict != "holds":
+        return ["--unneeded-guards checks nothing, since the spec is not proved"]
+    return list(describe_unneeded(proof.instance, is_proved, "the proof"))
 
 
 def text_lines(arguments: Namespace, proof: SpecProof) -> list[str]:

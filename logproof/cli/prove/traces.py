@@ -38,13 +38,26 @@ def add(parser: ArgumentParser) -> None:
     group.add_argument("--solver-effort", type=int, choices=range(1, 11), metavar="N", help=text)
     text = "keep the invariants that each hard obligation needs in this file, which makes the next proof faster"
     group.add_argument("--hypotheses", type=Path, metavar="FILE", help=text)
+    text = "name the guards and effects of actions without which the proof for every size still holds"
+    group.add_argument("--unneeded-guards", action="store_true", help=text)
     add_spec_options(group)
 
 
 def spec_options_in(arguments: Namespace) -> list[str]:
     """The options that were given and that apply only to a spec."""
     given = vars(arguments) | {"variant": arguments.variant != FIXED}
-    names = ("bug", "variant", "ablate", "set", "property", "save", "verbose", "solver_effort", "hypotheses")
+    names: tuple[str, ...] = (
+        "bug",
+        "variant",
+        "ablate",
+        "set",
+        "property",
+        "save",
+        "verbose",
+        "solver_effort",
+        "hypotheses",
+    )
+    names += ("unneeded_guards",)
     return [f"--{name.replace('_', '-')}" for name in names if given[name]]
 
 
@@ -57,6 +70,8 @@ def run(arguments: Namespace) -> int:
     if arguments.solver_effort or arguments.hypotheses:
         option = "--solver-effort" if arguments.solver_effort else "--hypotheses"
         raise UserError(f"{option} can't be used with --max-steps")
+    if arguments.unneeded_guards:
+        raise UserError("--unneeded-guards can't be used with --max-steps")
     arguments.subject = arguments.names[0]
     instance = instance_of(arguments)
     properties = select_properties(instance.spec, arguments.property)

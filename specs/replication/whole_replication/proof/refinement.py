@@ -12,15 +12,16 @@ Left out: unclean elections, as in `with_clients`. There is one consumer, which 
 
 from __future__ import annotations
 
+from collections.abc import Callable
+
 from logproof.specs.language import NONE
 from logproof.specs.log import partition_log
 from logproof.specs.replication.whole_replication.proof import theorem
 from logproof.specs.replication.whole_replication.state import LOG_SIZE, NOTHING, REPLICAS, are_elections_clean
 from logproof.specs.replication.whole_replication.with_clients import State, log_of_the_clients
 
-PROVED = {
-    predicate.__name__: predicate for predicate in (*theorem.CONJUNCTS, *theorem.STEP_LEMMAS, *theorem.STEP_PROPERTIES)
-}
+PREDICATES: tuple[Callable[..., bool], ...] = (*theorem.CONJUNCTS, *theorem.STEP_LEMMAS, *theorem.STEP_PROPERTIES)
+PROVED = {predicate.__name__: predicate for predicate in PREDICATES}
 GIVEN = (
     PROVED["brokers_read_the_past"],
     PROVED["leaders_have_epochs"],

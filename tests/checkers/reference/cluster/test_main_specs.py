@@ -19,6 +19,7 @@ from logproof.checkers.simulator.reproduce import Search
 from logproof.checkers.simulator.saved.file import known_run
 from logproof.checkers.simulator.scenario import SPECS
 from logproof.checkers.simulator.simulation import Simulation
+from logproof.specs.replication.whole_replication.conditional_properties import no_acknowledged_record_lost
 
 CORE_GUARANTEES = {
     *(f"LOG-{number}" for number in (1, 2, 3, 7)),
@@ -116,6 +117,7 @@ from logproof.checkers.simulator.options import RunOptions
 from logproof.checkers.simulator.profiles import draw_scenario
 from logproof.checkers.simulator.scenario import SPECS
 from logproof.checkers.simulator.simulation import Simulation
+from logproof.specs.replication.whole_replication.conditional_properties import no_acknowledged_record_lost
 
 for seed in range(20):
     simulation = Simulation(replace(draw_scenario(seed, RunOptions("groups")), checks=SPECS), seed)
@@ -124,3 +126,17 @@ for seed in range(20):
         print(simulation.spec_checker_of(simulation.violations[0]).oracle.instance.spec.name)
         break
 """
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", [11, 31])
+def test_the_theorem_forbids_a_loss_in_a_run_with_many_crashes_that_it_counts(seed):
+    simulation = Simulation(draw_scenario(seed, RunOptions("groups"), SPECS), seed)
+    simulation.run()
+    checkers = (one for one in simulation.spec_checkers if one.spec_run().spec == "whole_replication")
+    states = {one: one.oracle.state(one.trace_check.expected.columns) for one in checkers}
+    checker, state = max(states.items(), key=lambda pair: pair[1].lossy_restarts)
+    assert state.lossy_restarts >= checker.oracle.instance.bounds["min_insync_replicas"]
+    for replica in state.replicas:
+        replica.log_end_offset = 0
+    assert checker.spec_run().is_excused or not checker.oracle.instance.predicate(no_acknowledged_record_lost)(state)
