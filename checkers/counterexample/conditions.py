@@ -156,7 +156,7 @@ def show_number(parameters: Mapping[str, Shape], refusal: Refusal, node: ast.AST
 def is_definition_of(code: CodeType, node: ast.AST) -> bool:
     if not isinstance(node, ast.FunctionDef) or node.name != code.co_name:
         return False
-    return min(part.lineno for part in (node, *node.decorator_list)) == code.co_firstlineno
+    return min([node.lineno, *(decorator.lineno for decorator in node.decorator_list)]) == code.co_firstlineno
 
 
 def refusing_conditions(action: Callable[[], object], show: ShowValue) -> list[Condition]:

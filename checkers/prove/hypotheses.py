@@ -41,6 +41,8 @@ def unfounded_hypotheses(proof: Proof, included: Mapping[str, Proof]) -> Iterato
     for clause in proof.clauses:
         conditions = conditions_of(clause, proof)
         for function, basis in marked_conditions(theorem, clause):
+            if function in (*theorem.state_predicates, *theorem.given):
+                continue  # this theorem has the condition as an invariant
             yield from unfounded_parts(function, basis, clause, conditions, included)
         explained = {bound for condition in conditions for bound in condition.fixed}
         for bound in limiting_bounds(proof, theorem):

@@ -68,6 +68,7 @@ LOG_BUGS: Final = tuple(field.name for field in fields(LogSwitches))
 
 
 CLUSTER_GUARANTEES: Final = frozenset({
+    "END-1",
     "LOG-1", "LOG-2", "LOG-3", "LOG-6", "LOG-7", "LOG-9", "PART-1", "PART-4", "REP-1", "REP-2", "REP-3", "REP-4",
     "REP-5", "REP-6", "REP-7", "REP-8", "REP-9", "QUO-1", "QUO-2", "QUO-3", "QUO-4", "QUO-5", "QUO-6", "GRP-1", "GRP-2",
     "GRP-3", "GRP-4", "GRP-5", "GRP-6", "OFF-1", "OFF-2", "OFF-3", "OFF-4", "OFF-5", "TXN-1", "TXN-2", "TXN-3", "TXN-4",

@@ -5,17 +5,18 @@ The saved run of a bug goes on to the harm, and is replayed without the specs. S
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from itertools import islice
 from typing import Final
 
-from logproof.checkers.reference.bugs import REPAIRS_MAX
+from logproof.checkers.host.files.json_input import read_json
+from logproof.checkers.reference.bugs import REPAIRS_MAX, all_bugs, further_runs
 from logproof.checkers.results.verdict import UserError
 from logproof.checkers.results.violation import Violation
 from logproof.checkers.simulator.plan import Plan
 from logproof.checkers.simulator.reproduce import repeat
-from logproof.checkers.simulator.saved.file import known_run
+from logproof.checkers.simulator.saved.file import read_run
 from logproof.checkers.simulator.shrinking.repair import CRASHES, repairs, without_bug
 
 SPEC_CONTROLS: Final[Mapping[str, tuple[str, ...]]] = {
@@ -27,17 +28,25 @@ SPEC_CONTROLS: Final[Mapping[str, tuple[str, ...]]] = {
     "consumer": ("preferred_replica_kept", "position_not_validated"),
     "partition_log": ("newest_batch_goes_first", "retry_acknowledged_at_log_end"),
     "group_offsets": ("processed_before_acknowledgement", "offsets_of_lagging_high_watermark"),
+    "end_to_end": ("position_at_end_of_batch",),
     "share_partition": ("memory_kept_on_reelection", "start_offset_in_memory"),
 }
 """For each spec, bugs in whose saved runs it refuses a step. One is enough; the others may survive a legal change."""
 
+FURTHER_SPEC_CONTROLS: Final = (
+    ("end_to_end", "commit_of_prefetched_records"),
+    ("end_to_end", "processed_before_acknowledgement"),
+)
+"""Each is the control of another clause of a spec. A part of the spec refuses the same step, and is reported first."""
 
-def find_refusal(spec: str) -> tuple[str, Violation] | None:
-    """A bug, and a step that the spec refuses in its saved run, but not in the same events without the bug."""
-    for bug in SPEC_CONTROLS[spec]:
+
+def find_refusal(spec: str, bugs: Sequence[str] = ()) -> tuple[str, Violation] | None:
+    """A bug, and a step that the spec refuses in one of its saved runs, but not in the same events without the bug."""
+    runs = (run for bug in bugs or SPEC_CONTROLS[spec] for run in (*all_bugs(), *further_runs()) if run.name == bug)
+    for run in runs:
+        bug = run.name
         with suppress(UserError):
-            saved = known_run(bug)
-            assert saved is not None
+            saved = read_run(read_json(run.path))
             for plan in islice(repairs(saved.read_plan(requires_all_steps=False)), REPAIRS_MAX):
                 violation = refusal_in(plan, spec)
                 if violation and not refusal_in(Plan(without_bug(plan.system, bug), plan.steps), spec):

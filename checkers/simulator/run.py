@@ -9,6 +9,7 @@ from enum import Enum
 from functools import cached_property
 
 from logproof.checkers.environment.choices import Choices
+from logproof.checkers.reference.log.mapping.log_states import LogStates
 from logproof.checkers.reference.rebalancing.mapping.follower import GroupFollower
 from logproof.checkers.results.scope import NotExamined
 from logproof.checkers.results.violation import Violation
@@ -61,6 +62,8 @@ class Run:
         self.rare_states = RareStates()
         self.group_followers: dict[str, GroupFollower] = {}
         """What lets the main spec of each group follow it. The check of offsets adds its steps to these journals."""
+        self.log_journals: dict[int, LogStates] = {}
+        """The journal of each partition's log, from which the spec `end_to_end` gets its records."""
         self.notes = Recorder()
         """When faults began and ended, as a history has it."""
         self.violations: dict[str, Violation] = {}

@@ -29,7 +29,7 @@ def is_in_quick_core(check: GuaranteeCheck) -> bool:
         fuzzer = check.name.removeprefix("fuzz-").rpartition("-")[0]
         return fuzzer in CORE_FUZZERS or not FUZZERS[fuzzer].is_whole_system
     if check.name.startswith("control-of-"):
-        return check.name.removeprefix("control-of-") in MAIN_SPECS
+        return check.name.removeprefix("control-of-").partition("-")[0] in MAIN_SPECS
     return not any(map(is_of_smaller_spec, check.evidence))
 
 

@@ -16,7 +16,7 @@ from logproof.checkers.reference.cluster.fuzzers import fault_table
 from logproof.checkers.reference.cluster.fuzzers.aimed_faults import seed_aimed_at
 from logproof.checkers.reference.driven_code import driven_files, guarantees_resting_on
 from logproof.checkers.reference.fuzzers import CLUSTER_GUARANTEES, FUZZERS, is_of_cluster
-from logproof.checkers.reference.spec_controls import SPEC_CONTROLS, find_refusal
+from logproof.checkers.reference.spec_controls import FURTHER_SPEC_CONTROLS, SPEC_CONTROLS, find_refusal
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.verdict import UserError
 from logproof.checkers.results.violation import Property
@@ -66,13 +66,15 @@ def checks() -> Iterator[GuaranteeCheck]:
             evidence=(evidence,),
             run=partial(catch_bug, bug),
         )
-    for spec, bugs in SPEC_CONTROLS.items():
+    controls = {f"control-of-{spec}": (spec, bugs) for spec, bugs in SPEC_CONTROLS.items()}
+    controls |= {f"control-of-{spec}-{bug}": (spec, (bug,)) for spec, bug in FURTHER_SPEC_CONTROLS}
+    for name, (spec, bugs) in controls.items():
         yield GuaranteeCheck(
-            name=f"control-of-{spec}",
+            name=name,
             group="bugs",
             command=f"logproof replay {bugs[0]}",
             evidence=(),
-            run=partial(catch_wrong_step, spec),
+            run=partial(catch_wrong_step, spec, bugs),
             may_examine=guarantees_of(FOLLOWED_SPECS[spec]),
         )
 
@@ -222,11 +224,11 @@ def catch_bug(bug: SavedBugRun) -> CheckOutcome:
     )
 
 
-def catch_wrong_step(spec: str) -> CheckOutcome:
+def catch_wrong_step(spec: str, bugs: Sequence[str] = ()) -> CheckOutcome:
     """Let a spec follow the saved run of a bug. If it refuses no step, the runs that it follows give no verdict."""
-    refusal = find_refusal(spec)
+    refusal = find_refusal(spec, bugs)
     if refusal is None:
-        bugs = SPEC_CONTROLS[spec]
+        bugs = bugs or SPEC_CONTROLS[spec]
         problem = f"the spec {spec} refuses no step in the runs of {', '.join(bugs)}, so its check may be broken"
         return CheckOutcome("unknown", "", problem, caught=bugs[0])
     bug, violation = refusal

@@ -64,6 +64,13 @@ MAIN_SPEC_BOUNDS: Final[tuple[tuple[str, Effort, Mapping[str, int]], ...]] = (
     ("consumer_group_offsets", "deep", TWO_COMMITS),
     ("consumer_group_offsets", "deep", {"max_disturbances": 1} | NO_DELAYS),
     ("consumer_group_offsets", "deep", {"max_disturbances": 1, "instances": 1, "max_epoch": 3} | NO_DELAYS),
+    ("consumer_group_offsets", "quick", {"reading": 0, "unreplicated": 1}),
+    ("consumer_group_offsets", "deep", GROUP_ALONE | {"unreplicated": 1} | NO_DELAYS),
+    ("end_to_end", "quick", {"members": 1, "max_offset": 2}),
+    ("end_to_end", "default", {"members": 1, "max_faults": 1}),
+    ("end_to_end", "deep", {"max_commits": 2, "max_writes": 2}),
+    ("classic_end_to_end", "deep", {"members": 2}),
+    ("consumer_end_to_end", "deep", {"members": 2}),
 )
 """A main spec is too large for bounds that show everything at once. So each of these makes one dimension large."""
 ONE_MEMBER: Final = {"members": 1}

@@ -24,6 +24,7 @@ from logproof.checkers.prove.locality import require_locality
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.verdict import Holds, Unknown, UserError, Verdict, Violated, worst_verdict
 from logproof.checkers.verify.check import CheckOutcome, Evidence, GuaranteeCheck
+from logproof.checkers.verify.liveness_bounds import LIVENESS_BOUNDS
 from logproof.specs.catalogue import all_specs, find_spec
 from logproof.specs.catalogue.guarantees import AREAS, CLAUSES, GUARANTEES, ID_PATTERN
 from logproof.specs.language import Expect, Spec, SpecError
@@ -69,7 +70,7 @@ def checks() -> Iterator[GuaranteeCheck]:
             replayed = replace(check, group="gallery", family=None, run=partial(replay_variant, expected))
             yield check if expected is searched else replayed
         if spec.liveness:
-            yield liveness_check(spec, evidence)
+            yield from liveness_checks(spec, evidence)
 
 
 def cost_of_search(compiled: str, expected: ExpectedViolation) -> tuple[bool, bool, int]:
@@ -140,6 +141,19 @@ def options_for(expected: ExpectedViolation) -> str:
     is_liveness = breaks in {promise.name for promise in find_spec(expected.spec).liveness}
     bounds = "".join(f" --set {name}={value}" for name, value in expected.expect.bounds.items())
     return f"{bounds} {'--liveness' if is_liveness else '--property'} {quote(breaks)}"
+
+
+def liveness_checks(spec: Spec, evidence: tuple[Evidence, ...]) -> Iterator[GuaranteeCheck]:
+    """One check at the default bounds, or for a main spec, one at each of its smaller bounds."""
+    check = liveness_check(spec, evidence)
+    if spec.name not in LIVENESS_BOUNDS:
+        yield check
+    for number, (effort, bounds) in enumerate(LIVENESS_BOUNDS.get(spec.name, ())):
+        values = [f"{bound}={value}" for bound, value in bounds.items()]
+        name = "-".join((check.name, *values)) if number else check.name
+        command = " ".join((check.command, *(f"--set {value}" for value in values)))
+        run = partial(explore_liveness, spec.name, **bounds)
+        yield replace(check, name=name, group=name, command=command, run=run, effort=effort)
 
 
 def liveness_check(spec: Spec, evidence: tuple[Evidence, ...]) -> GuaranteeCheck:
@@ -262,9 +276,9 @@ def difference(expected: ExpectedViolation, verdict: Verdict) -> str | None:
     return f"{wanted}, but breaks {verdict.broken} after {verdict.trace.depth}"
 
 
-def explore_liveness(spec: str) -> CheckOutcome:
+def explore_liveness(spec: str, **bounds: int) -> CheckOutcome:
     """Search, and check every liveness property on the graph."""
-    result = check_liveness(at(find_spec(spec)), None, SearchOptions(workers=1))
+    result = check_liveness(at(find_spec(spec), **bounds), None, SearchOptions(workers=1))
     verdict = worst_verdict((result.exploration.verdict, *result.verdicts.values()))
     states = result.exploration.distinct_states
     summary = f"holds in a graph of {quantity(states, 'state')}"

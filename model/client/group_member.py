@@ -17,6 +17,7 @@ from collections.abc import Sequence
 from typing import Final, NamedTuple
 
 from logproof.model.client.fetcher import ConsumedRecord, Fetcher, Records
+from logproof.model.events import NEVER
 from logproof.model.group.partitions import PartitionSet, partitions_of, set_of
 from logproof.model.group.settings import Settings
 from logproof.model.protocol import (
@@ -173,6 +174,8 @@ class GroupMember(ABC):
         paused = 0 if self.settings.switches.processing_while_revoking else self.revoking
         count = self.settings.max_poll_records if count_max is None else count_max
         received = self.fetcher.take_records(count, paused) if count else []
+        if self.settings.switches.position_at_end_of_batch:
+            self.fetcher.take_records(count, paused)
         return self.release_committed(received) if self.settings.commits_before_processing else received
 
     def note_processed(self) -> None:
@@ -329,6 +332,8 @@ class GroupMember(ABC):
         self.needs_coordinator = True
         if isinstance(request, OffsetCommitRequest):
             self.note_commit(request, Error.NOT_COORDINATOR)
+            if self.settings.switches.commits_stop_after_failure:
+                self.commit_ms = NEVER
         elif not isinstance(request, OffsetFetchRequest):
             self.repeat(request)
 

@@ -46,6 +46,10 @@ class Switches:
     """A consumer that commits first hands over its records as soon as it has sent their commit."""
     processing_while_revoking: bool = False
     """A consumer goes on reading partitions whose last offsets it is committing (KAFKA-14196)."""
+    position_at_end_of_batch: bool = False
+    """A poll returns at most max.poll.records of a partition, but the member goes on behind further fetched records."""
+    commits_stop_after_failure: bool = False
+    """A member whose commit has got no response in time no longer commits at its interval."""
     refusal_means_no_offset: bool = False
     """A member that asks for offsets at an old epoch takes the refusal for "no offset" (platformatic/kafka 267)."""
     # the classic protocol

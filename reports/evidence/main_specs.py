@@ -5,13 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from logproof.checkers.results.quantity import quantity
-from logproof.checkers.verify.model_checking import evidence_of
 from logproof.checkers.verify.results.clause_specs import specs_of
 from logproof.checkers.verify.results.coverage import Coverage
 from logproof.checkers.verify.results.main_spec_runs import MainSpecRuns, count_main_spec_runs
 from logproof.checkers.verify.results.runner import Result
-from logproof.specs.log import partition_log
-from logproof.specs.replication.whole_replication import with_clients
+from logproof.specs.catalogue.followed import ONLY_GUARDS
 
 
 def describe_main_specs(coverage: Coverage, results: Sequence[Result]) -> Iterator[str]:
@@ -23,17 +21,12 @@ def describe_main_specs(coverage: Coverage, results: Sequence[Result]) -> Iterat
     for name, counts in count_main_spec_runs(results).items():
         if name in followed and counts.runs:
             yield f"within the proof of {name}: {describe_share(counts)}"
-    if guards := [clause.id for clause in clauses if clause.id in clauses_that_are_only_guards()]:
-        yield (
-            f"only a guard: {partition_log.SPEC.name} demands {' and '.join(guards)} of each step, and has no "
-            "protocol. So its proof repeats that guard, and only runs and smaller specs show that a protocol keeps it."
-        )
-
-
-def clauses_that_are_only_guards() -> set[str]:
-    """The clauses of the main spec of the log that its refinement by replication does not name."""
-    refined = {piece.clause for piece in evidence_of(with_clients.SPEC)}
-    return {piece.clause for piece in evidence_of(partition_log.SPEC)} - refined
+    for spec, guarded in ONLY_GUARDS.items():
+        if guards := [clause.id for clause in clauses if clause.id in guarded]:
+            yield (
+                f"only a guard: {spec} demands {' and '.join(guards)} of each step. So its proof repeats that guard, "
+                "and only runs and smaller specs show that a protocol keeps it."
+            )
 
 
 def describe_share(counts: MainSpecRuns) -> str:

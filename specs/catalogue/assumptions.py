@@ -151,6 +151,22 @@ COMMITS_KEEP_THEIR_ORDER: Final = Assumption(
     "offset goes back.",
     share_max=0.1,
 )
+ACKS_ALL: Final = Assumption(
+    "acks_all",
+    "The producer of the record has acks=all. Otherwise the record may be acknowledged, and never be committed.",
+    share_max=0.05,
+)
+RECORD_STAYS: Final = Assumption(
+    "record_stays",
+    "Compaction may not remove the record, and it is in no transaction. A run is excused if it has no such record.",
+    share_max=0.3,
+)
+NO_RESET_CONCERNS_THE_RECORD: Final = Assumption(
+    "no_reset_concerns_the_record",
+    "No position is reset past the record, as by auto.offset.reset=latest or after retention, and none of a member "
+    "that commits first goes back. A run is excused if one goes back, or if resets pass all of its records.",
+    share_max=0.3,
+)
 
 ASSUMPTIONS: Final[Mapping[str, Assumption]] = {
     assumption.name: assumption
@@ -177,5 +193,8 @@ ASSUMPTIONS: Final[Mapping[str, Assumption]] = {
         NO_POSITION_RESET,
         CURRENT_COORDINATOR_ANSWERS,
         COMMITS_KEEP_THEIR_ORDER,
+        ACKS_ALL,
+        RECORD_STAYS,
+        NO_RESET_CONCERNS_THE_RECORD,
     )
 }

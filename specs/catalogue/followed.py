@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Final
 
+from logproof.specs.end_to_end import spec as end_to_end
 from logproof.specs.language import Spec
 from logproof.specs.log import partition_log
 from logproof.specs.offsets import consumer
@@ -28,6 +29,7 @@ FOLLOWED_SPECS: Final[Mapping[str, Spec]] = {
         consumer.SPEC,
         partition_log.SPEC,
         group_offsets.SPEC,
+        end_to_end.SPEC,
     )
 }
 MAIN_SPECS: Final = tuple(
@@ -38,6 +40,13 @@ MAIN_SPECS: Final = tuple(
         group_offsets.SPEC,
         classic_group_offsets.SPEC,
         consumer_group_offsets.SPEC,
+        end_to_end.SPEC,
     )
 )
 """The specs that are explored, proved and followed, and whose properties are evaluated after each step of a run."""
+ONLY_GUARDS: Final[Mapping[str, tuple[str, ...]]] = {
+    "partition_log": ("LOG-2.sent", "OFF-4.skip", "OFF-4.repeat"),
+    "whole_replication": ("REP-5.leader", "REP-5.isr"),
+    "group_offsets": ("OFF-3", "OFF-5"),
+}
+"""The clauses whose theorems only repeat a guard of their main spec. Replication proves the other ones of the log."""

@@ -24,6 +24,7 @@ KINDS: Mapping[Kind, str] = {
     "M": "a mathematical model held against simulation or measurement",
 }
 AREAS: Mapping[str, str] = {
+    "END": "from the producer to the application",
     "LOG": "the distributed log",
     "PART": "partitioning",
     "ASSIGN": "assignment of partitions to consumers",
@@ -35,17 +36,18 @@ AREAS: Mapping[str, str] = {
     "CLI": "client algorithms",
     "THEORY": "the mathematics",
 }
-AREAS_IN_ORDER = tuple(dict.fromkeys(("LOG", "REP", "OFF", "GRP", *AREAS)))
-"""As verdicts list them: the four main areas are first."""
+AREAS_IN_ORDER = tuple(dict.fromkeys(("END", "LOG", "REP", "OFF", "GRP", *AREAS)))
+"""As verdicts list them: the theorem that connects the four main areas is first, and then come these areas."""
 CORE = "core"
 CORE_GUARANTEES = frozenset({
+    "END-1",
     "LOG-1", "LOG-2", "LOG-3", "LOG-7",
-    "REP-1", "REP-2", "REP-3", "REP-4", "REP-5", "REP-6", "REP-7",
+    "REP-1", "REP-2", "REP-3", "REP-4", "REP-5", "REP-6", "REP-7", "REP-8",
     "OFF-1", "OFF-2", "OFF-3", "OFF-4", "OFF-5",
-    "GRP-1", "GRP-2", "GRP-3", "GRP-4",
+    "GRP-1", "GRP-2", "GRP-3", "GRP-4", "GRP-5",
     "ASSIGN-1", "ASSIGN-2", "ASSIGN-3",
 })  # fmt: skip
-"""What the selection `core` names: log ordering, replication, offset commits, rebalancing and assignment."""
+"""What the selection `core` names: the theorem, log ordering, replication, offsets, rebalancing and assignment."""
 AREA_WORDS: Mapping[str, str] = {
     "ordering": "LOG",
     "partitioning": "PART",
@@ -107,6 +109,25 @@ def _guarantee(title: str, *clauses: Clause, needs: str, source: str) -> Guarant
 
 
 _TABLE = (
+    _guarantee(
+        "Acknowledged records are processed in order",
+        Clause(
+            "END-1.processed",
+            "If members commit after processing, an acknowledged record is processed before its group's committed "
+            "offset passes it.",
+            kinds="EPS",
+        ),
+        Clause(
+            "END-1.order",
+            "Within one ownership, records are processed in the order of the log, and none is skipped.",
+            kinds="EPS",
+        ),
+        Clause(
+            "END-1.once", "If members commit before processing, no record of the log is processed twice.", kinds="EPS"
+        ),
+        needs="EPS",
+        source="Apache Kafka documentation, Guarantees and Message Delivery Semantics",
+    ),
     _guarantee(
         "Committed records never change",
         Clause(
@@ -536,7 +557,8 @@ _TABLE = (
             "GRP-5.owned",
             "Once its members stop changing, a group becomes stable, and each subscribed partition has an owner.",
         ),
-        Clause("GRP-5.reads", "A stable group goes on to process every record.", kinds="SH"),
+        Clause("GRP-5.reads", "A stable group goes on to process every record.", kinds="ESH"),
+        Clause("GRP-5.commits", "Once the faults have ended, commits keep up with processing.", kinds="ES"),
         needs="ES",
         source="KIP-62, KIP-429, KIP-848",
     ),

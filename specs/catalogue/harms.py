@@ -9,7 +9,13 @@ LOST_BY_LEADER: Final = "A record was acknowledged, but a leader does not have i
 TWO_OWNERS: Final = "Two members of one group consume the same partition at once, so they process its records twice."
 
 HARMS: Final[Mapping[str, str]] = {
+    # From the producer to the application
+    "acknowledged_records_are_processed":
+        "A record was acknowledged, and the group's offset has passed it, but nobody has processed it.",
+    "records_are_processed_in_order": "A member skips a record of its partition, or goes back.",
+    "records_are_processed_at_most_once": "A record is processed twice, although members commit before they process.",
     # The log and its replication
+    "partition_gets_a_leader": "The partition never gets a leader again, although a replica that could lead is back.",
     "acknowledged_is_written": LOST_BY_LEADER,
     "leader_is_complete": LOST_BY_LEADER,
     "leaders_have_all_committed_records":
@@ -126,8 +132,13 @@ HARMS: Final[Mapping[str, str]] = {
         "A coordinator does not notice what is committed, so its responses wait.",
     "acknowledged_is_final": "A member of a share group gets a record whose acknowledgement was already confirmed.",
     "eager_members_revoke_all": "A member goes on reading a partition while the leader gives it to another one.",
+    "group_processes_every_record": "The group never gets to some records of a partition.",
+    "stopped_static_members_stay": "A static member is back within its session, but its partitions have moved.",
+    "consumers_know_what_is_replicated":
+        "A consumer has an assignment that the next coordinator would not know, and could give to another member.",
     # Offsets
     "outdated_commits_are_refused": "A former member can overwrite the offset of the present owner.",
+    "commits_keep_up": "A member processes records and never commits them, so the next owner repeats all of them.",
     "acknowledged_commits_are_kept": "A commit was acknowledged and is lost, so records are processed again.",
     "new_topics_have_no_offsets": "A new topic begins at the offset of a deleted topic, and its group skips records.",
     "deleted_topics_have_no_offsets": "A new topic of the same name would begin at an old offset, and skip records.",

@@ -89,6 +89,7 @@ class Condition:
 
 BOUNDS_WITHOUT_EFFECT: Final[Mapping[str, tuple[str, ...]]] = {
     "consumer_group_offsets": ("renumbered",),  # it only merges the states of a search
+    "consumer_end_to_end": ("renumbered",),
     "replication_settings": ("min_insync_replicas",),  # only the first value: an action changes it to any other
 }
 """The bounds that a proof may fix without a condition."""
@@ -106,8 +107,31 @@ WITH_RACKS: Final = (
 )  # fmt: skip
 OF_RANGE: Final = "ASSIGN-1.simple", "ASSIGN-2.simple", "ASSIGN-4.sorted"
 OF_UNIFORM: Final = "ASSIGN-1.simple", "ASSIGN-2.simple", "ASSIGN-3.uniform"
+END_TO_END: Final = "END-1.processed", "END-1.order", "END-1.once"
+BASES_END_TO_END: Final[Mapping[str, Assumption]] = {
+    "the record's producer has acks=all": assumptions.ACKS_ALL,
+    "elections are clean in both logs": assumptions.CLEAN_ELECTIONS,
+    "in both logs, a replica that can be elected survives": assumptions.REPLICAS_SURVIVE,
+    "compaction may not remove the record, and it is in no transaction": assumptions.RECORD_STAYS,
+    "no reset of a position concerns the record": assumptions.NO_RESET_CONCERNS_THE_RECORD,
+    "only members change the offset": assumptions.ONLY_MEMBERS_COMMIT,
+    "for END-1.once, no replaced coordinator answers": assumptions.CURRENT_COORDINATOR_ANSWERS,
+    "for END-1.once, the commits of a member keep their order": assumptions.COMMITS_KEEP_THEIR_ORDER,
+}
+ASSUMED_END_TO_END: Final = tuple(BASES_END_TO_END)
+"""The one list of the assumptions of END-1, as its proofs print it."""
+REPLICATED_END_TO_END: Final = "both logs behave as partition_log, as replication_refines_log proves"
+IN_TURN_END_TO_END: Final = (
+    "for END-1.once, commits come in turn, as classic_group_offsets and consumer_group_offsets prove"
+)
 
 CONDITIONS: Final[Mapping[str, Condition]] = {
+    **{
+        sentence: Condition(("END-1.once",) if "END-1.once" in sentence else END_TO_END, Basis((assumption,)))
+        for sentence, assumption in BASES_END_TO_END.items()
+    },
+    REPLICATED_END_TO_END: Condition(END_TO_END, Basis(proofs=("replication_refines_log",))),
+    IN_TURN_END_TO_END: Condition(("END-1.once",), Basis(proofs=("classic_group_offsets", "consumer_group_offsets"))),
     # The log and replication.
     "elections are clean": Condition((*OF_THE_LOG, "REP-1", "REP-2.safe"), Basis((assumptions.CLEAN_ELECTIONS,))),
     f"for acknowledged records ({', '.join(OF_ACKNOWLEDGED_RECORDS)}), elections are clean": Condition(

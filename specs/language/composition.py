@@ -93,7 +93,7 @@ class Composition:
                 yield from self.in_whole(part, function)
 
     def defaults(self) -> dict[str, int]:
-        defaults = {}
+        defaults: dict[str, int] = {}
         for part in self.parts:
             defaults |= {name: n for name, n in part.spec.defaults.items() if name not in part.substitute.bounds}
         return {**defaults, **self.own.defaults}

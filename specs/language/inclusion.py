@@ -69,7 +69,7 @@ class Include:
     @property
     def _declared_functions(self) -> tuple[Function, ...]:
         spec = self.spec
-        of_proofs = *spec.auxiliary_invariants, *spec.lemmas, *spec.step_lemmas
+        of_proofs: tuple[Function, ...] = *spec.auxiliary_invariants, *spec.lemmas, *spec.step_lemmas
         return *spec.actions, *spec.invariants, *spec.step_properties, *spec.reachable, *spec.constraints, *of_proofs
 
     @cached_property
@@ -98,7 +98,7 @@ class Include:
         return self._lifted[function]
 
     def _lift(self, function: Function) -> Function:
-        inner = self.substitute(function)
+        inner: Function = self.substitute(function)
         if self.under is None and inner is function:
             return function
         check_paths(function, self.spec.state)

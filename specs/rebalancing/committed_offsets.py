@@ -14,10 +14,22 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from logproof.specs.language import NONE, Array, Bool, Include, Nested, Record, SetOf, bound, contains, together
+from logproof.specs.language import (
+    NONE,
+    Array,
+    Bool,
+    Fairness,
+    Include,
+    Nested,
+    Record,
+    SetOf,
+    bound,
+    contains,
+    together,
+)
 from logproof.specs.offsets.group_offsets import coordinator, members, properties, protocol
 from logproof.specs.offsets.group_offsets import state as offsets
-from logproof.specs.offsets.group_offsets.state import MAX_COMMITS, MEMBER, VERSION
+from logproof.specs.offsets.group_offsets.state import MAX_COMMITS, MAX_OFFSET, MEMBER, VERSION
 
 READING = bound(
     "reading", 1, low=0, high=1, doc="1: the owners of one partition read it and commit; 0 makes a search smaller"
@@ -30,6 +42,7 @@ OFFSETS = Include(
         members.member_drop,  # `drop_position`, when the member no longer owns it
         properties.partition_is_handed_over,
         properties.record_is_processed_twice,
+        *protocol.SPEC.liveness,  # a group may refuse a commit for good
     ),
 )
 """The spec of offsets as a part of a group's spec. Its state is the field `offsets`."""
@@ -125,6 +138,30 @@ def is_being_written(before: State, after: State, commit: int) -> bool:
     return was_in_flight and after.offsets.commits[commit].stage != offsets.SENT
 
 
+def has_processed_all(s: State) -> bool:
+    """Whether the owner of the partition has processed all records. If it commits first, all that it has committed.
+
+    One that has handed the partition over has no position.
+    """
+    o = s.offsets
+    return all(
+        position.stage == offsets.NO_OWNER
+        or (position.stage == offsets.READING and has_reached_the_end(position, o.commits_first))
+        for m, position in enumerate(o.positions)
+        if contains(s.handover.assignee, m)
+    )
+
+
+def has_reached_the_end(position: offsets.Position, commits_first: bool) -> bool:
+    end = position.acknowledged if commits_first else MAX_OFFSET
+    return position.is_reset or (position.received == MAX_OFFSET and position.processed >= end)
+
+
+FAIRNESS = (
+    Fairness((coordinator.coordinator_answer_fetch,), each=("member",)),
+    Fairness((members.member_begin, members.member_receive, members.member_process, log_store_commit), each=True),
+)
+"""Commits are stored, and an owner gets its offset, polls, and processes what it has received."""
 VACUOUS_IF_ZERO: tuple[tuple[Callable[..., bool], int], ...] = (
     (members.member_begin, READING),
     (members.member_begin_at_outdated_answer, READING),

@@ -58,7 +58,8 @@ def extend(node: Node, state: str, messages: str, settings: str) -> Node:
 
 def classic_nodes(actions: Sequence[Action]) -> Nodes:
     settings = "is_cooperative partition"
-    group = "group log state awaiting_join awaiting_sync late_joins last_generation listed_members unassigned"
+    rebalance = "state awaiting_join awaiting_sync late_joins last_generation listed_members unassigned"
+    group = f"group log ended_sessions {rebalance}"
     member_messages = "responses[self] late_requests[self] commit_generations"
     nodes = offsets.declare_nodes(
         actions,
@@ -70,13 +71,13 @@ def classic_nodes(actions: Sequence[Action]) -> Nodes:
 
 
 def consumer_nodes(actions: Sequence[Action]) -> Nodes:
-    group = "members log epoch joined away target unassigned"
-    member_messages = "responses[self] heartbeats[self] commit_epochs"
+    group = "members log replicated is_ahead epoch joined away target unassigned ended_sessions"
+    member_messages = "responses[self] is_held[self] heartbeats[self] commit_epochs"
     nodes = offsets.declare_nodes(
         actions,
         OF_CONSUMER_GROUPS,
         member=extend(offsets.MEMBER, "consumers[self]", member_messages, "partition"),
-        coordinator=extend(offsets.COORDINATOR, group, "responses heartbeats commit_epochs", "partition"),
+        coordinator=extend(offsets.COORDINATOR, group, "responses is_held heartbeats commit_epochs", "partition"),
     )
     return replace(
         nodes,

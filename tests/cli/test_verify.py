@@ -401,7 +401,7 @@ def test_the_job_summary_keeps_text_as_text(monkeypatch, tmp_path):
 def test_core_is_a_selection_like_an_area():
     listed = [entry["id"] for entry in logproof_json("verify", "--list", "CORE", "CAP-1")[1]["guarantees"]]
     assert set(listed) == CORE_GUARANTEES | {"CAP-1"}
-    assert len(listed) == 24
+    assert len(listed) == 27
 
 
 @pytest.mark.slow
@@ -434,9 +434,9 @@ def test_the_report_of_the_core_is_one_short_table_with_the_work_below_it(monkey
     control = replace(CAUGHT, figures={"distinct_states": 6})
     give(monkeypatch, explored, control, simulated, CheckOutcome("holds", "", figures={"obligations": 31}))
     lines = logproof("verify", "core")[1]
-    assert sum("explored" in line for line in lines[:31]) == 1
+    assert sum("explored" in line for line in lines[:36]) == 1
     start = lines.index("explored   1,200 states of 1 spec")
-    assert start <= 35
+    assert start <= 40
     assert lines[start + 1 : start + 5] == [
         "proved     31 obligations in 1 proof, with Z3",
         "simulated  4 runs of the reference cluster, with 7 crashes and 1 network partition",

@@ -56,3 +56,8 @@ class Claim:
         """With an injected bug, the reference violates this very clause."""
         violated_clause, _ = self.run(CHECKS_BY_NAME[f"bug-{bug}"]).violated
         assert violated_clause == self.clause
+
+    def is_refused_with(self, spec, bug):
+        """With an injected bug, a spec refuses a step for this very clause, as one of its parts does for another."""
+        violated_clause, _ = self.run(CHECKS_BY_NAME[f"control-of-{spec}-{bug}"]).violated
+        assert violated_clause == self.clause

@@ -133,6 +133,45 @@ def test_a_new_coordinator_has_all_that_was_acknowledged():
         assert cluster.group() == group
 
 
+@scenario("GRP-5.owned", fails_with="rebalance_forgotten")
+def test_a_group_settles_with_an_owner_for_each_partition():
+    static = {"members": 2, "protocol": "cooperative", "instance_ids": (0, 1)}
+    with start_cluster(Topic("orders", partitions=2), **static) as cluster:
+        first, second = cluster.members
+        cluster.apply(Kill(second))
+        cluster.run_until(lambda: len(cluster.owned_by(first)) == 2)
+        cluster.end_faults()
+        cluster.run_until(lambda: len(cluster.owned_by(first)) == 1)
+        cluster.apply(Kill(first, duration_ms=20))  # it has given a partition up, and has yet to join again
+        cluster.run_for(2000)
+
+        assert sorted(cluster.owned_by(first) + cluster.owned_by(second)) == ["orders-0", "orders-1"]
+
+
+@scenario("GRP-5.reads", fails_with="new_commit_with_each_poll")
+def test_a_stable_group_processes_every_record():
+    with start_cluster("orders", members=2, late_members=1, protocol="eager") as cluster:
+        cluster.send(2)
+        cluster.run_until(lambda: cluster.messages.processed == [0, 1])
+        cluster.start_member(cluster.members[1])  # the owner commits before it joins again
+        cluster.run_for(100)
+        cluster.send(2)
+        cluster.run_for(300)
+
+        assert cluster.messages.processed == [0, 1, 2, 3]
+
+
+@scenario("GRP-5.commits", fails_with="commits_stop_after_failure")
+def test_commits_keep_up_with_processing():
+    with start_cluster("orders", members=1) as cluster:
+        cluster.hold("OffsetCommit")  # the member gives this one up
+        cluster.send(3)
+        cluster.run_for(3000)
+
+        assert cluster.messages.processed == [0, 1, 2]
+        assert cluster.fetch_offsets() == {"orders-0": 3}
+
+
 @with_drawn_faults(about="GRP-1", fails_with="assigned_at_once")
 def test_whatever_faults_hypothesis_draws_no_partition_has_two_owners(data):
     cluster = start_cluster(Topic("orders", partitions=2), members=2, protocol="cooperative")

@@ -169,6 +169,44 @@ def test_each_leader_epoch_has_one_leader():
         assert not cluster.replica(0).leads
 
 
+@scenario("REP-8.leader", fails_with="unfenced_only_at_log_end")
+def test_after_the_faults_a_partition_gets_a_leader():
+    with start_cluster("orders", controllers=3) as cluster:
+        cluster.apply(Pause((0, 1, 2)))
+        cluster.run_until(lambda: cluster.partition().leader is None)
+        cluster.end_faults()
+        cluster.run_for(1000)
+
+        assert cluster.partition().leader is not None
+
+
+@scenario("REP-8.writes", fails_with="failures_not_reported")
+def test_after_the_faults_each_write_has_its_outcome():
+    settings = {"delivery_timeout_ms": 500, "request_timeout_ms": 200, "enable_idempotence": False}
+    with start_cluster("orders", producer_settings=settings) as cluster:
+        (producer,) = cluster.deployment.senders
+        cluster.send()
+        cluster.apply(Isolate(producer.number, duration_ms=1000, from_=Role.BROKERS))
+        cluster.send(wait=False)  # this one times out
+        cluster.run_for(1200)
+        assert producer.pending == 0
+
+        cluster.send()
+        assert cluster.messages.acknowledged == [0, 2]
+
+
+@scenario("REP-8.isr", fails_with="unfenced_only_at_log_end")
+def test_after_the_faults_every_replica_returns_to_the_isr():
+    with start_cluster("orders", controllers=3) as cluster:
+        cluster.apply(Kill(2))
+        cluster.send(3)
+        assert cluster.partition().isr == {0, 1}
+
+        cluster.end_faults()
+        cluster.run_for(1000)
+        assert cluster.partition().isr == {0, 1, 2}
+
+
 @with_drawn_faults(about="REP-1", fails_with="high_watermark_is_furthest")
 def test_whatever_faults_hypothesis_draws_no_acknowledged_record_is_lost(data):
     cluster = start_cluster("orders")

@@ -6,12 +6,14 @@ import pytest
 from hypothesis import Phase, settings
 
 from logproof.checkers.reference.bugs import all_bugs, further_runs
+from logproof.checkers.reference.spec_controls import FURTHER_SPEC_CONTROLS, find_refusal
 from logproof.checkers.simulator.scripted import cluster as scripted
 from logproof.simulator import cluster_with
 from logproof.specs.catalogue.guarantees import CORE_GUARANTEES, GUARANTEES, guarantee_id
-from tests.guarantees import test_log, test_offsets, test_rebalancing, test_replication
+from tests.guarantees import test_end_to_end, test_log, test_offsets, test_rebalancing, test_replication
 
-TESTS = [test for area in (test_log, test_replication, test_offsets, test_rebalancing) for test in vars(area).values()]
+AREAS = test_end_to_end, test_log, test_replication, test_offsets, test_rebalancing
+TESTS = [test for area in AREAS for test in vars(area).values()]
 SCENARIOS = [test.scenario for test in TESTS if callable(test) and "scenario" in getattr(test, "__dict__", ())]
 WITH_BUGS = [pytest.param(one, id=one.clause) for one in SCENARIOS if one.bug]
 PROPERTIES = [test for test in TESTS if "fails_with" in getattr(test, "__dict__", ())]
@@ -30,6 +32,9 @@ def test_a_scenario_fails_with_its_bug(scenario, monkeypatch):
     assert failure.traceback[-1].name == scenario.test.__name__  # one of its own assertions, and not only a spec
     saved_runs = (run for run in (*all_bugs(), *further_runs()) if run.name == scenario.bug)
     violated = " ".join((*getattr(failure.value, "__notes__", ()), *(run.guarantee for run in saved_runs)))
+    if scenario.clause.startswith("END") and ("end_to_end", scenario.bug) in FURTHER_SPEC_CONTROLS:
+        _, refusal = find_refusal("end_to_end", [scenario.bug])  # the saved run names a part of the theorem
+        violated = {refusal.guarantee}
     assert guarantee_id(scenario.clause) in violated  # so the bug is one of this guarantee
 
 

@@ -22,14 +22,21 @@ SEARCHED_BOUNDS: Final[Mapping[str, Mapping[str, int]]] = {
     "whole_replication": {"log_size": 2, "max_records": 2},
     "group_offsets": {"max_offset": 2, "max_time": 2},
     "classic_group_offsets": {"instances": 1},
-    "consumer_group_offsets": {"instances": 1},
+    "consumer_group_offsets": {"instances": 1, "unreplicated": 1},
+    "end_to_end": {"max_offset": 2, "max_records": 2, "max_faults": 1},
 }
 """The specs that have witnesses, each with the least bounds at which they are looked for."""
-INCLUDED: Final = "logproof.specs.offsets."
-"""The specs of groups include the properties of offsets, whose witnesses are those of `group_offsets`."""
+INCLUDED: Final[Mapping[str, tuple[str, ...]]] = {
+    "classic_group_offsets": ("logproof.specs.offsets.",),
+    "consumer_group_offsets": ("logproof.specs.offsets.",),
+    "end_to_end": ("logproof.specs.offsets.", "logproof.specs.log."),
+}
+"""The modules of the included properties, which have their witnesses in their own main spec."""
 ONLY_RENUMBERED: Final = "it matters only with renumbered=1, which merges states of a search and is not proved"
 NOT_FOUND: Final = "the search has found no witness, which needs several fields to fit"
+ONLY_COUNTED: Final = "four assumptions repeat it, so that a run whose members commit last is not counted as excused"
 WITHOUT_WITNESS: Final[Mapping[tuple[str, str], str]] = {
+    ("records_are_processed_at_most_once", "s.offsets.commits_first"): ONLY_COUNTED,
     ("fenced_heartbeats_change_nothing", "state.RENUMBERED == 1"): ONLY_RENUMBERED,
     ("fenced_heartbeats_change_nothing", "0 < new"): ONLY_RENUMBERED,
     ("fenced_heartbeats_change_nothing", "new < old"): ONLY_RENUMBERED,
@@ -48,7 +55,7 @@ def witness_file(spec: Spec) -> Path:
 
 def own_properties(spec: Spec) -> list[Promise]:
     promises = safety_properties_of(spec).values()
-    return [one for one in promises if spec.name == "group_offsets" or not one.__module__.startswith(INCLUDED)]
+    return [one for one in promises if not one.__module__.startswith(INCLUDED.get(spec.name, ()))]
 
 
 def weakened_properties(spec_name: str) -> Iterator[str]:

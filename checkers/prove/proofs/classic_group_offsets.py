@@ -50,6 +50,7 @@ def classic_theorem(variant: str) -> Theorem:
         properties.static_member_keeps_its_partitions,
         main_properties.members_revoke_what_moves,
         main_properties.fenced_requests_change_nothing,
+        main_properties.stopped_static_members_stay,
         main_properties.outdated_commits_are_refused,
         committed_offsets.late_commits_are_refused,
         *OFFSETS.step_properties,
@@ -81,6 +82,7 @@ EVERY_SIZE = ProtocolProof(
         "GRP-1.owner": Control("assigned_at_once", "one_owner", GROUP_ALONE),
         "GRP-1.fenced": Control("unknown_member_joins", "fenced_requests_change_nothing", GROUP_ALONE),
         "GRP-2.eager": Control("partitions_kept_while_joining", "eager_members_revoke_all", GROUP_ALONE),
+        "GRP-3.back": Control("static_member_expelled_early", "stopped_static_members_stay"),
         "GRP-3.unique": Control("instance_joins_twice", "one_member_per_instance", GROUP_ALONE),
         "GRP-4": Control("replacement_not_logged", "members_are_in_the_log", GROUP_ALONE),
         "OFF-1.fenced": Control("unfenced_commit", "outdated_commits_are_refused"),
@@ -105,11 +107,12 @@ PROOFS = (
     replace(
         EVERY_SIZE.as_proof(
             "In a classic group, also across a fail-over, a partition has one owner in a generation, an instance id "
-            "has one member, and each assignment is in the log. Eager members give up all partitions, and cooperative "
+            "has one member, a static member keeps its place until its session ends, "
+            "and each assignment is in the log. Eager members give up all partitions, and cooperative "
             "ones only those that move. Fenced members neither join nor assign. Only the commits of members of the "
             "current generation are written, none after the partition has gone to another member, and so the commits "
             "of different owners come in turn. No step of the group breaks the theorem of `group_offsets`.",
-            supports=("OFF-2",),
+            supports=("END-1", "OFF-2"),
         ),
         is_slow=True,
     ),

@@ -31,6 +31,7 @@ from logproof.specs.rebalancing.consumer_group_offsets import (
     main_properties,
     properties,
     protocol,
+    replicated_invariant,
     static_members,
 )
 from logproof.specs.rebalancing.consumer_group_offsets import spec as consumer_group_offsets
@@ -74,23 +75,25 @@ def ownership_theorem(variant: str) -> Theorem:
         group_log.group_is_in_the_log,
         *commit_invariant.CONJUNCTS,
         main_properties.one_member_per_instance,
+        *replicated_invariant.CONJUNCTS,
         *handover_invariant.CONJUNCTS,
         commits_come_in_turn,
         *OFFSETS.auxiliary_invariants,
         *OFFSETS.invariants,
     )
-    consequences = (*SAFETY, properties.owner_may_commit)
+    consequences = (*SAFETY, properties.owner_may_commit, group_log.consumers_know_what_is_replicated)
     step_properties: tuple[Function, ...] = (
-        properties.fenced_heartbeats_change_nothing,
-        properties.only_what_moves_is_revoked,
+        main_properties.fenced_heartbeats_change_nothing,
+        main_properties.only_what_moves_is_revoked,
         properties.consumers_keep_what_is_theirs,
-        properties.static_member_keeps_its_partitions,
+        main_properties.static_member_keeps_its_partitions,
+        main_properties.stopped_static_members_stay,
         main_properties.outdated_commits_are_refused,
         committed_offsets.late_commits_are_refused,
         *OFFSETS.step_properties,
     )
     bounds = {"instances": 1, "max_disturbances": 1, "max_commits": 2, "max_writes": 2, "max_faults": 1}
-    instance = at(consumer_group_offsets.SPEC, variant, renumbered=0, **bounds)
+    instance = at(consumer_group_offsets.SPEC, variant, renumbered=0, unreplicated=1, **bounds)
     return Theorem(instance, conjuncts, consequences, step_properties, fixed=("renumbered",))
 
 
@@ -136,7 +139,7 @@ EVERY_SIZE = ProtocolProof(
         "GRP-1.fenced": control_of("fenced_heartbeat_counts", "fenced_heartbeats_change_nothing"),
         "GRP-2.moved": control_of("named_partitions_taken_for_all", "consumers_keep_what_is_theirs"),
         "GRP-3.back": control_of("returning_member_is_new", "static_member_keeps_its_partitions"),
-        "GRP-4": Control("revocation_not_logged", "group_is_in_the_log"),
+        "GRP-4": Control("answered_before_replication", "consumers_know_what_is_replicated"),
         "OFF-1.fenced": Control("assignment_epoch_ignored", "late_commits_are_refused", WITH_COMMITS),
     },
     effects={
@@ -155,6 +158,8 @@ EVERY_SIZE = ProtocolProof(
         ),
     },
     deep_controls=(
+        Control("revocation_not_logged", "group_is_in_the_log"),
+        Control("static_member_expelled_early", "stopped_static_members_stay"),
         Control(
             "inherited_partitions_lack_epoch",
             "late_commits_are_refused",
@@ -166,11 +171,12 @@ GUARANTEES = ("GRP-1",)
 PROOFS = (
     EVERY_SIZE.as_proof(
         "In a consumer group of KIP-848, a partition has one owner and one member that may commit it, and fenced "
-        "members change nothing. A new coordinator has the same group. The coordinator accepts the commits of an "
+        "members change nothing. A new coordinator has all that consumers were told, although a fail-over loses the "
+        "records that are not replicated. The coordinator accepts the commits of an "
         "owner, and writes none after the partition has gone to another member, so the commits of different owners "
-        "come in turn. Members give up only what moves, and a static member that is back in time has its partitions "
-        "again. No step of the group breaks the theorem of `group_offsets`.",
-        supports=("OFF-2",),
+        "come in turn. Members give up only what moves, and a static member keeps its partitions until its "
+        "session ends. No step of the group breaks the theorem of `group_offsets`.",
+        supports=("END-1", "OFF-2"),
     ),
     Proof(
         "partition_owners_small",

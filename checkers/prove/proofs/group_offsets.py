@@ -61,6 +61,7 @@ EVERY_SIZE = ProtocolProof(
         ),
     },
     deep_controls=(
+        Control("handover_does_not_wait", "next_owner_goes_on"),
         Control("expiry_while_rebalancing", "offsets_expire_when_due"),
         Control("deleted_topic_keeps_offsets", "deleted_topics_have_no_offsets"),
     ),

@@ -194,6 +194,14 @@ GROUPS_CATCH_UP = Property(
     unless=(REPLICAS_SURVIVE,),
     control="new_commit_with_each_poll",
 )
+COMMITS_KEEP_UP = Property(
+    "GRP-5.commits",
+    "commits_keep_up",
+    "a group commits all that it has processed",
+    "convergence",
+    unless=(REPLICAS_SURVIVE,),
+    control="commits_stop_after_failure",
+)
 CLASSIC_TIMEOUTS_ARE_KEPT = Property(
     "GRP-5",
     "classic_timers_are_exact",

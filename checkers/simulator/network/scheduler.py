@@ -76,6 +76,8 @@ class Scheduler:
         """Sees each message that reaches a running node, with the event of its loss. It returns True to take it out."""
         self.check_step: Callable[[Event], None] | None = None
         """Sees each event when it has been handled."""
+        self.event_ms = 0
+        """The clock reading of the event that is being performed."""
         self.clocks: dict[int, int] = {}
         """For each node whose clock has jumped, how many ms it is ahead."""
         self._heap: list[Item] = []
@@ -129,6 +131,7 @@ class Scheduler:
 
     def perform_at(self, event: Event, now: int) -> bool:
         """Perform an event at a clock reading, if it is possible, and leave its effects to the caller."""
+        self.event_ms = now
         if self.error is not None:
             return False
         try:

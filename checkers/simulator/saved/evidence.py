@@ -22,6 +22,7 @@ from logproof.checkers.host.files.json_input import Node
 from logproof.checkers.oracle.oracle import FAULT, NOT_ALLOWED, safety_properties
 from logproof.checkers.oracle.spec_checker import FOUND, SpecChecker
 from logproof.checkers.reference.cluster.checks.anomalies import find_anomalies
+from logproof.checkers.reference.end_to_end import journal as whole_journal
 from logproof.checkers.reference.log.mapping import log_states
 from logproof.checkers.reference.offsets.mapping import consumer_states, offset_states
 from logproof.checkers.reference.quorum.mapping import quorum_oracle
@@ -35,6 +36,7 @@ from logproof.checkers.simulator.reproduce import Failure, Stage
 from logproof.checkers.simulator.saved.settings import FETCH_SIZE_MAX, REPLICAS_MAX, read
 from logproof.model.cluster.settings import Settings
 from logproof.specs.catalogue.followed import MAIN_SPECS
+from logproof.specs.end_to_end import spec as end_to_end
 from logproof.specs.language import Record, Spec, SpecError
 from logproof.specs.language.changes import ChangesSince, known_renames
 from logproof.specs.language.editions import editions_of
@@ -91,6 +93,7 @@ SUBJECTS: Final[Mapping[str, Subject]] = {
         Subject(consumer_group_offsets.SPEC, consumer_group.HISTORY, CONSUMER_BOUNDS_MAX),
         Subject(partition_log.SPEC, log_states.HISTORY, log_states.UNLIMITED | log_states.LARGE),
         Subject(group_offsets.SPEC, offset_states.HISTORY, offset_states.UNLIMITED | offset_states.LARGE),
+        Subject(end_to_end.SPEC, whole_journal.HISTORY, whole_journal.UNLIMITED | whole_journal.LARGE),
         # Runs that were saved before 0.8 have the specs of groups without offsets.
         Subject(changing_topics.CLASSIC, ("disturbances",), CLASSIC_BOUNDS_MAX),
         Subject(changing_topics.CONSUMER, ("disturbances",), CONSUMER_BOUNDS_MAX),

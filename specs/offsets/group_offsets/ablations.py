@@ -32,6 +32,16 @@ PROCESSING_WHILE_REVOKING = ablation(
     "KAFKA-14196: a member goes on reading a partition whose last offset it is committing.",
     Expect("next_owner_goes_on", 10, {}),
 )
+HANDOVER_DOES_NOT_WAIT = ablation(
+    "handover_does_not_wait",
+    "A member gives a partition up while its last commit is still under way.",
+    Expect("next_owner_goes_on", 8, {}),
+)
+COMMITS_STOP_AFTER_FAILURE = ablation(
+    "commits_stop_after_failure",
+    "A member whose commit has failed never commits again.",
+    Expect("commits_keep_up", 10, ONE_MEMBER | {"max_commits": 2, "max_offset": 2}),
+)
 EXPIRY_WHILE_REBALANCING = ablation(
     "expiry_while_rebalancing",
     "KAFKA-13636: an offset expires although a member has subscribed to its topic.",

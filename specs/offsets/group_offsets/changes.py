@@ -19,6 +19,20 @@ def member_reset_position(s: State, member: int, offset: int) -> bool:
     return True
 
 
+@upholds_as(members.member_hand_over)
+@action(member=MEMBER)
+def member_hand_over(s: State, member: int) -> bool:
+    """A member gives up the partition. A commit that is still under way counts as failed."""
+    s.offsets.positions[member].has_commit_failed = True
+    return members.member_hand_over(s, member)
+
+
+SINCE_0_9 = ChangesSince(
+    "0.9",
+    added_actions=("member_give_up_commit",),
+    changed_actions=((members.member_hand_over, member_hand_over),),
+    added_fields=("offsets.positions.has_commit_failed",),
+)
 ACTIONS_WITH_METADATA = (
     "client_send_commit",
     "coordinator_answer_fetch",

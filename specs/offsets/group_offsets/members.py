@@ -13,6 +13,7 @@ from logproof.specs.language import NONE, Maybe, action
 from logproof.specs.offsets.group_offsets import ablations, state
 from logproof.specs.offsets.group_offsets.state import (
     MAX_COMMITS,
+    MAX_FAULTS,
     MEMBER,
     METADATA,
     OFFSET,
@@ -45,6 +46,7 @@ def move(position: Position, offset: int) -> None:
     position.acknowledged = offset
     position.sent = NONE
     position.is_reset = False
+    position.has_commit_failed = False
 
 
 @upholds("OFF-2.next", "OFF-2.all", "OFF-2.once")
@@ -137,6 +139,8 @@ def member_send_commit(s: State, member: int, offset: int, metadata: int) -> boo
     may_be_ahead = o.commits_first or ablations.COMMIT_OF_PREFETCHED_RECORDS
     if position.stage != state.READING or o.sent >= MAX_COMMITS:
         return False
+    if position.has_commit_failed and ablations.COMMITS_STOP_AFTER_FAILURE:
+        return False
     if offset > (position.received if may_be_ahead else position.processed):
         return False  # OFF-2.all: the commit covers records that are not processed
     if offset < max(position.acknowledged, position.sent):
@@ -150,7 +154,27 @@ def member_send_commit(s: State, member: int, offset: int, metadata: int) -> boo
     request.is_current = True
     o.sent = o.sent + 1
     position.sent = offset
+    position.has_commit_failed = False
     return True
+
+
+def awaits_commit(position: Position) -> bool:
+    """Whether a member's last commit covers further records, and has neither succeeded nor failed yet."""
+    return position.sent > position.acknowledged and not position.has_commit_failed
+
+
+@upholds("OFF-2")
+@action(member=MEMBER, offset=OFFSET)
+def member_give_up_commit(s: State, member: int, offset: int) -> bool:
+    """A member's commit is refused, or gets no response in time. It may be stored all the same.
+
+    That matters only for the last commit, and counts as a fault then.
+    """
+    position = s.offsets.positions[member]
+    if offset != position.sent or not awaits_commit(position):
+        return MAX_FAULTS > 0
+    position.has_commit_failed = True
+    return state.count_fault(s.offsets)
 
 
 @upholds("OFF-2")
@@ -168,13 +192,15 @@ def member_drop(s: State, member: int) -> bool:
 def member_hand_over(s: State, member: int) -> bool:
     """A member gives up the partition in good order: its last commit covers all that it has received.
 
-    Whether that commit succeeds is not up to the member. If it fails, the next owner repeats records.
+    It waits for that commit. Whether it succeeds is not up to the member. If it fails, the next owner repeats records.
     """
     o = s.offsets
     position = o.positions[member]
     if position.sent != NONE and position.received > position.sent and not ablations.PROCESSING_WHILE_REVOKING:
         return False
-    if position.sent != NONE and state.committed_offset(o) == position.sent:
+    if awaits_commit(position) and not ablations.HANDOVER_DOES_NOT_WAIT:
+        return False  # OFF-2.next: the last commit is still under way
+    if awaits_commit(position) or (position.sent != NONE and state.committed_offset(o) == position.sent):
         o.stop = position.received
     return member_drop(s, member)
 

@@ -19,7 +19,9 @@ ANSWER_FIELDS = "stage", "version", "fetched", "metadata", "acknowledged"
 MEMBER = Node(
     "member",
     actions=(),
-    state=tuple(f"offsets.positions[self].{name}" for name in ("received", "processed", "sent", "is_reset")),
+    state=tuple(
+        f"offsets.positions[self].{name}" for name in ("received", "processed", "sent", "is_reset", "has_commit_failed")
+    ),
     messages=(*COMMITS, *(f"offsets.positions[self].{name}" for name in ANSWER_FIELDS)),
     read_only=("offsets.commits_first",),
 )
@@ -38,7 +40,7 @@ HISTORY = of_offsets(
 )
 COUNTERS = of_offsets("sent faults")
 OF_MEMBERS = "member_", "consumer_", "leader_"
-OF_THE_ENVIRONMENT = "client_", "former_coordinator_", "operator_create_topic", "operator_delete_topic"
+OF_THE_ENVIRONMENT = "client_", "former_coordinator_", "operator_create_topic", "operator_delete_topic", "session_"
 """How the names of actions begin. All others are the coordinator's."""
 EXCEPTIONS = {
     "member_begin_at_outdated_answer": "a replaced coordinator's answer is no message, so the member reads the log",

@@ -96,6 +96,8 @@ class Position(Record):
     """The highest of its commits that are acknowledged. Before any, the offset at which it has begun."""
     is_reset = Bool()
     """The member commits first, and its position was reset. It may still hold records that it has received before."""
+    has_commit_failed = Bool()
+    """The member's last commit was refused, or it no longer waits for the response."""
 
 
 class Offsets(Record):

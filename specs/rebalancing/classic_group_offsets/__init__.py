@@ -15,7 +15,9 @@ Read in this order:
     spec                    the main spec, which includes `classic_group` and `specs.offsets.group_offsets`
     joint_steps             which steps of the two happen together
     with_offsets            how ownership gives positions, and how generations fence commits
+    sessions                when a static member that has stopped may be removed
     main_properties         what must hold in the main spec only
+    liveness                what must happen once the faults have ended
 
 `inductive_invariant` and `commit_invariant` are for the proof, `ablations` has the bugs, and `changes` is for earlier
 releases. The handover of a partition is the same in both protocols, and is in `specs.rebalancing.committed_offsets`.

@@ -78,6 +78,12 @@ def coordinator_expire_offset(s: State) -> bool:
     return s.offsets.membership == membership_of(s.group.members) and removal.coordinator_expire_offset(s)
 
 
+SINCE_0_9 = ChangesSince(
+    "0.9",
+    added_actions=("session_end",),
+    changed_actions=((joint_steps.coordinator_expel, coordinator.coordinator_expel),),
+    added_fields=("ended_sessions",),
+)
 SINCE_0_8 = ChangesSince(
     "0.8",
     added_actions=("coordinator_load_offsets", "group_change_members"),
@@ -94,4 +100,7 @@ SINCE_0_8 = ChangesSince(
     added_fields=("handover",),
     vacuous_if_zero=((coordinator_note_members, offsets.MAX_TIME),),
 )
-CHANGES = (combine((group_offsets.SINCE_0_8, protocol.SINCE_0_8, SINCE_0_8)),)
+CHANGES = (
+    combine((group_offsets.SINCE_0_9, SINCE_0_9)),
+    combine((group_offsets.SINCE_0_8, protocol.SINCE_0_8, SINCE_0_8)),
+)

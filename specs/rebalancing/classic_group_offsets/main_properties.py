@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from logproof.specs.language import NONE, contains, is_subset
-from logproof.specs.rebalancing.classic_group_offsets import state
+from logproof.specs.rebalancing.classic_group_offsets import sessions, state
 from logproof.specs.rebalancing.classic_group_offsets.state import MEMBERS
 from logproof.specs.rebalancing.classic_group_offsets.with_offsets import State
 from logproof.specs.rebalancing.committed_offsets import is_being_written
@@ -65,3 +65,21 @@ def members_revoke_what_moves(before: State, after: State) -> bool:
         for m in range(MEMBERS)
         if before.consumers[m].state == state.SYNCING and after.consumers[m].state == state.MEMBER_OF_GROUP
     )
+
+
+def stopped_static_members_stay(before: State, after: State) -> bool:
+    """GRP-3.back: until its session ends, the instance id of a static member that has stopped has a place in the group.
+
+    A fail-over goes back to the last stable group, which may lack a member that has joined since.
+    """
+    if after.group == before.log:
+        return True
+    return all(
+        has_place(after, before.group.instance_ids[m])
+        for m in range(MEMBERS)
+        if contains(before.group.members, m) and sessions.is_expected_back(before, m)
+    )
+
+
+def has_place(s: State, instance_id: int) -> bool:
+    return any(s.group.instance_ids[m] == instance_id for m in range(MEMBERS))

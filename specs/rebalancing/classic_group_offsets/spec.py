@@ -13,8 +13,10 @@ from logproof.specs.rebalancing.classic_group_offsets import (
     coordinator,
     joining,
     joint_steps,
+    liveness,
     main_properties,
     protocol,
+    sessions,
     state,
     with_offsets,
 )
@@ -22,7 +24,7 @@ from logproof.specs.rebalancing.committed_offsets import OFFSETS, READING
 from logproof.specs.rebalancing.nodes import classic_nodes
 from logproof.specs.rebalancing.views import also_offsets, classic_view
 
-GROUP = Include(protocol.SPEC, without=(*protocol.SPEC.reachable, *protocol.SPEC.liveness))
+GROUP = Include(protocol.SPEC, without=protocol.SPEC.reachable)
 COMPOSED = compose(
     GROUP,
     OFFSETS,
@@ -30,21 +32,28 @@ COMPOSED = compose(
     doc="The main spec of classic groups: generations, rebalances, fail-over, and the commits of their members.",
     state=with_offsets.State,
     initial=with_offsets.initial,
-    actions=(*joint_steps.ACTIONS, coordinator.leader_omit, with_offsets.coordinator_accept_commit),
+    actions=(
+        *joint_steps.ACTIONS,
+        coordinator.leader_omit,
+        sessions.session_end,
+        with_offsets.coordinator_accept_commit,
+    ),
     invariants=(main_properties.eager_members_revoke_all, commits_come_in_turn),
     step_properties=(
         main_properties.members_revoke_what_moves,
         main_properties.fenced_requests_change_nothing,
+        main_properties.stopped_static_members_stay,
         main_properties.outdated_commits_are_refused,
         committed_offsets.late_commits_are_refused,
     ),
     vacuous_if_zero=(
+        (sessions.session_end, state.INSTANCES),
         (consumers.consumer_repeat_join, state.MAX_DISTURBANCES),
         (joint_steps.consumer_lose_membership, state.MAX_DISTURBANCES),
         (joint_steps.consumer_leave, state.MAX_DISTURBANCES),
         (consumers.consumer_stall, state.MAX_DISTURBANCES),
         (joining.coordinator_handle_late_join, state.MAX_DISTURBANCES),
-        (coordinator.coordinator_expel, state.MAX_DISTURBANCES),
+        (joint_steps.coordinator_expel, state.MAX_DISTURBANCES),
         (coordinator.coordinator_fail_over, state.MAX_DISTURBANCES),
         (consumers.consumer_repeat_join, state.MEMBERS - 1),
         (joining.coordinator_handle_late_join, state.MEMBERS - 1),
@@ -53,6 +62,10 @@ COMPOSED = compose(
         *committed_offsets.VACUOUS_IF_ZERO,
     ),
     expects={
+        "no_sync_timeout": (
+            Expect("group_settles", 8, {"reading": 0, "max_disturbances": 1, "new_leaders": 0}),
+            Expect("group_processes_every_record", 8, {"reading": 0, "max_disturbances": 1, "new_leaders": 0}),
+        ),
         "partitions_kept_while_joining": (Expect("eager_members_revoke_all", 13, {"reading": 0}),),
         "unknown_member_joins": (Expect("fenced_requests_change_nothing", 7, {"reading": 0, "max_disturbances": 1}),),
     },
@@ -60,4 +73,6 @@ COMPOSED = compose(
     view=also_offsets(classic_view),
     changes=changes.CHANGES,
 )
-SPEC = replace(COMPOSED, nodes=classic_nodes(COMPOSED.actions))
+SPEC = replace(
+    COMPOSED, nodes=classic_nodes(COMPOSED.actions), liveness=liveness.liveness_under(COMPOSED.liveness[0].fairness)
+)

@@ -11,7 +11,7 @@ from logproof.specs.catalogue.action_clauses import upholds
 from logproof.specs.language import NONE, Array, Expect, ablation, action, contains, insert
 from logproof.specs.offsets.group_offsets.state import MAX_COMMITS
 from logproof.specs.rebalancing import committed_offsets
-from logproof.specs.rebalancing.classic_group_offsets import state
+from logproof.specs.rebalancing.classic_group_offsets import sessions, state
 from logproof.specs.rebalancing.classic_group_offsets.state import GENERATION, MEMBER, MEMBERS, PARTITION
 
 UNFENCED_COMMIT = ablation(
@@ -21,14 +21,14 @@ UNFENCED_COMMIT = ablation(
 )
 
 
-class State(state.State, committed_offsets.State):
+class State(sessions.State, committed_offsets.State):
     """The group, and the offsets of one of its partitions."""
 
     partition = PARTITION
     commit_generations = Array(GENERATION, MAX_COMMITS)
 
 
-HISTORY = "disturbances", "offsets", "handover", "partition", "commit_generations"
+HISTORY = "disturbances", "ended_sessions", "offsets", "handover", "partition", "commit_generations"
 """The fields at the end of the state that a journal does not write. The spec keeps them by itself."""
 
 

@@ -16,9 +16,11 @@ Read in this order:
     joint_steps             which steps of the two happen together
     group_log               the coordinator's records, and its fail-over
     with_offsets            how ownership gives positions, and how epochs fence commits
+    sessions                when a static member that has stopped may be removed
     main_properties         what must hold in the main spec only
+    liveness                what must happen once the faults have ended
 
-`inductive_invariant` and `commit_invariant` are for the proof, `epochs` makes searches smaller, `ablations` has the
+The modules that end in `_invariant` are for the proof, `epochs` makes searches smaller, `ablations` has the
 bugs, and `changes` is for earlier releases. The handover of a partition is the same in both protocols, and is in
 `specs.rebalancing.committed_offsets`.
 

@@ -3,13 +3,20 @@
 from __future__ import annotations
 
 from logproof.specs.catalogue.action_clauses import upholds_as
-from logproof.specs.language import action
+from logproof.specs.language import action, together
 from logproof.specs.language.changes import ChangesSince, Restored, combine
 from logproof.specs.offsets.group_offsets import changes as group_offsets
 from logproof.specs.offsets.group_offsets import removal
 from logproof.specs.offsets.group_offsets import state as offsets
 from logproof.specs.rebalancing import committed_offsets
-from logproof.specs.rebalancing.consumer_group_offsets import consumers, coordinator, joint_steps, properties, protocol
+from logproof.specs.rebalancing.consumer_group_offsets import (
+    consumers,
+    coordinator,
+    group_log,
+    joint_steps,
+    properties,
+    protocol,
+)
 from logproof.specs.rebalancing.consumer_group_offsets.state import MEMBER, OWNED
 from logproof.specs.rebalancing.consumer_group_offsets.with_offsets import State
 from logproof.specs.rebalancing.earlier_ownership import follow_ownership, membership_of, owns
@@ -43,6 +50,14 @@ def late_commits_are_refused(before: State, after: State) -> bool:
 
 
 SIMPLE_COMMITS = consumers.consumer_commit, coordinator.coordinator_handle_commit
+coordinator_fence = together(coordinator.coordinator_fence, group_log.write_member, group_log.write_target)
+SINCE_0_9 = ChangesSince(
+    "0.9",
+    added_actions=("session_end", "log_replicate_group"),
+    changed_actions=((joint_steps.coordinator_fence, coordinator_fence),),
+    added_bounds={"unreplicated": 0},
+    added_fields=("ended_sessions", "replicated", "is_ahead", "is_held"),
+)
 SINCE_0_8 = ChangesSince(
     "0.8",
     added_actions=("coordinator_fail_over", "group_change_members"),
@@ -57,4 +72,7 @@ SINCE_0_8 = ChangesSince(
     added_fields=("log", "handover"),
     vacuous_if_zero=((coordinator_note_members, offsets.MAX_TIME),),
 )
-CHANGES = (combine((group_offsets.SINCE_0_8, protocol.SINCE_0_8, SINCE_0_8)),)
+CHANGES = (
+    combine((group_offsets.SINCE_0_9, SINCE_0_9)),
+    combine((group_offsets.SINCE_0_8, protocol.SINCE_0_8, SINCE_0_8)),
+)

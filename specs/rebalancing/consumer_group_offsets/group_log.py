@@ -1,18 +1,33 @@
 """The log of a group of KIP-848, and the fail-over of its coordinator, for `consumer_group_offsets`.
 
-Each step of the coordinator writes the records of just what it changes (see `joint_steps`). Nobody hears of a
-step before its records are committed, so a step whose records are lost has never happened.
+Each step of the coordinator writes the records of just what it changes (see `joint_steps`). With unreplicated=1, the
+followers get these records in a later step. The response to a heartbeat is held back until then, and a fail-over loses
+the records and the response. So a step whose records are lost has never happened, as far as anybody can tell. A run
+uses that: its journal has each step only once it is replicated, and so has unreplicated=0.
 
 Source: GroupCoordinatorRecordHelpers and GroupMetadataManager.replay of Apache Kafka.
 Left out: compaction of the log (see `specs.rebalancing.findings.group_log_replay`); the log and the fail-over with
-renumbered=1.
+renumbered=1; a heartbeat that is handled before the earlier records are replicated.
 """
 
 from __future__ import annotations
 
 from logproof.specs.catalogue.action_clauses import upholds
-from logproof.specs.language import Array, Expect, Maybe, Nested, Record, SetOf, ablation, action
-from logproof.specs.rebalancing.consumer_group_offsets import state
+from logproof.specs.language import (
+    Array,
+    Bool,
+    Expect,
+    Maybe,
+    Nested,
+    Record,
+    SetOf,
+    ablation,
+    action,
+    bound,
+    contains,
+    is_subset,
+)
+from logproof.specs.rebalancing.consumer_group_offsets import sessions, state
 from logproof.specs.rebalancing.consumer_group_offsets.state import (
     EPOCH,
     MEMBER,
@@ -23,6 +38,14 @@ from logproof.specs.rebalancing.consumer_group_offsets.state import (
     RENUMBERED,
 )
 
+UNREPLICATED = bound(
+    "unreplicated", 0, low=0, high=1, doc="1: the followers get the coordinator's records in a later step"
+)
+ANSWERED_BEFORE_REPLICATION = ablation(
+    "answered_before_replication",
+    "The coordinator responds to a heartbeat before the followers have the records of that step.",
+    Expect("consumers_know_what_is_replicated", 7, {"reading": 0, "delays": 0, "unreplicated": 1}),
+)
 REVOCATION_NOT_LOGGED = ablation(
     "revocation_not_logged",
     "The coordinator writes a member's assignment only with a new member epoch, and so forgets what it has to give up.",
@@ -41,10 +64,16 @@ class GroupLog(Record):
     members = Array(state.Member, MEMBER)
 
 
-class State(state.State):
+class State(sessions.State):
     """The group, and its log."""
 
     log = Nested(GroupLog)
+    replicated = Nested(GroupLog)
+    """With unreplicated=1, what the followers have of the log."""
+    is_ahead = Bool()
+    """The coordinator has written records that the followers lack."""
+    is_held = Array(Bool(), MEMBER)
+    """The response to a consumer waits for these records."""
 
 
 def write_target(s: State) -> None:
@@ -53,6 +82,7 @@ def write_target(s: State) -> None:
         s.log.epoch = s.epoch
         s.log.target = s.target
         s.log.unassigned = s.unassigned
+        s.is_ahead = UNREPLICATED == 1
 
 
 def write_member(s: State, member: int) -> None:
@@ -61,6 +91,7 @@ def write_member(s: State, member: int) -> None:
         s.log.joined = s.joined
         s.log.away = s.away
         s.log.members[member] = s.members[member]
+        s.is_ahead = UNREPLICATED == 1
 
 
 def write_old_member(s: State, old: int) -> None:
@@ -72,12 +103,51 @@ def write_assignment(s: State, member: int) -> None:
     is_forgotten = REVOCATION_NOT_LOGGED and s.members[member].epoch == s.log.members[member].epoch
     if s.responses[member].kind == state.ASSIGNED and not is_forgotten:
         write_member(s, member)
+    s.is_held[member] = s.is_ahead
+
+
+def is_log_replicated(s: State) -> bool:
+    return not s.is_ahead
+
+
+def is_response_released(s: State, member: int) -> bool:
+    """The response leaves the coordinator only when its records are replicated."""
+    return not s.is_held[member] or ANSWERED_BEFORE_REPLICATION
+
+
+def is_unknown_to_followers(s: State, member: int) -> bool:
+    """No member that a fail-over would bring back has its member id."""
+    return not (s.is_ahead and contains(s.replicated.joined, member))
+
+
+@upholds("GRP-4")
+@action()
+def log_replicate_group(s: State) -> bool:
+    """The followers have all records of the group, so the high watermark passes them."""
+    if not s.is_ahead:
+        return False
+    s.replicated = s.log
+    s.is_ahead = False
+    for m in range(MEMBERS):
+        s.is_held[m] = False
+    return True
+
+
+def lose_unreplicated_records(s: State) -> None:
+    s.log = s.replicated
+    s.is_ahead = False
+    for m in range(MEMBERS):
+        if s.is_held[m]:
+            state.drop_response(s, m)
+        s.is_held[m] = False
 
 
 @upholds("GRP-4")
 @action()
 def coordinator_fail_over(s: State) -> bool:
-    """Another broker becomes the coordinator, and has the group that is in the log."""
+    """A follower becomes the coordinator, and has the group that is in its log."""
+    if s.is_ahead:
+        lose_unreplicated_records(s)
     if not RENUMBERED:
         s.epoch = s.log.epoch
         s.joined = s.log.joined
@@ -97,4 +167,15 @@ def group_is_in_the_log(s: State) -> bool:
         and s.log.unassigned == s.unassigned
         and all(s.log.target[p] == s.target[p] for p in range(PARTITIONS))
         and all(s.log.members[m] == s.members[m] for m in range(MEMBERS))
+    )
+
+
+def consumers_know_what_is_replicated(s: State) -> bool:
+    """GRP-4: the followers have the epoch and the partitions that a consumer was told, unless it was removed since."""
+    kept = s.replicated
+    return UNREPLICATED == 0 or all(
+        consumer.epoch <= kept.members[m].epoch
+        and is_subset(consumer.assigned, kept.members[m].assigned | kept.members[m].pending_revocation)
+        for m, consumer in enumerate(s.consumers)
+        if contains(kept.joined, m) and RENUMBERED == 0
     )

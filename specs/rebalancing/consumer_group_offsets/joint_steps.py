@@ -13,11 +13,15 @@ from logproof.specs.offsets.group_offsets import members
 from logproof.specs.rebalancing.committed_offsets import drop_position, log_store_commit, note_late_commit
 from logproof.specs.rebalancing.consumer_group_offsets import consumers, coordinator, static_members
 from logproof.specs.rebalancing.consumer_group_offsets.group_log import (
+    is_log_replicated,
+    is_response_released,
+    is_unknown_to_followers,
     write_assignment,
     write_member,
     write_old_member,
     write_target,
 )
+from logproof.specs.rebalancing.consumer_group_offsets.sessions import close_old_session, close_session
 from logproof.specs.rebalancing.consumer_group_offsets.with_offsets import (
     drop_position_unless_owned,
     hand_partition_over,
@@ -28,25 +32,33 @@ from logproof.specs.rebalancing.consumer_group_offsets.with_offsets import (
 )
 
 # A consumer has a position in the partition only while it owns the partition.
-consumer_start = together(has_fresh_id, consumers.consumer_start)
-consumer_handle_response = together(consumers.consumer_handle_response, drop_position_unless_owned)
+consumer_start = together(has_fresh_id, is_unknown_to_followers, consumers.consumer_start)
+consumer_handle_response = together(
+    is_response_released, consumers.consumer_handle_response, drop_position_unless_owned
+)
 consumer_revoke = together(consumers.consumer_revoke, drop_position_unless_owned)
 consumer_take = together(consumers.consumer_take, drop_position_unless_owned, take_position)
 consumer_leave = together(consumers.consumer_leave, drop_position)
 
-# The coordinator writes what it changes.
+# The coordinator writes what it changes. A static member that has stopped stays until its session ends.
 coordinator_add_member = together(coordinator.coordinator_add_member, write_member, write_target)
-coordinator_fence = together(coordinator.coordinator_fence, write_member, write_target)
+coordinator_fence = upholds("GRP-1", "GRP-3.back")(
+    together(close_session, coordinator.coordinator_fence, write_member, write_target)
+)
 coordinator_release_member = together(static_members.coordinator_release_member, write_member)
 coordinator_replace_member = together(
-    static_members.coordinator_replace_member, write_old_member, write_member, write_target
+    static_members.coordinator_replace_member, close_old_session, write_old_member, write_member, write_target
 )
 coordinator_begin_epoch = together(coordinator.coordinator_begin_epoch, write_target)
 coordinator_notice_topics = together(coordinator.coordinator_notice_topics, write_target)
 coordinator_assign = together(coordinator.coordinator_assign, write_target)
 coordinator_omit = together(coordinator.coordinator_omit, write_target)
-coordinator_handle_heartbeat = together(coordinator.coordinator_handle_heartbeat, write_assignment, hand_partition_over)
-coordinator_accept_heartbeat = together(coordinator.coordinator_accept_heartbeat, write_assignment, hand_partition_over)
+coordinator_handle_heartbeat = together(
+    is_log_replicated, coordinator.coordinator_handle_heartbeat, write_assignment, hand_partition_over
+)
+coordinator_accept_heartbeat = together(
+    is_log_replicated, coordinator.coordinator_accept_heartbeat, write_assignment, hand_partition_over
+)
 
 # A commit has an epoch, by which the group fences it.
 member_send_commit = together(members.member_send_commit, note_late_commit, note_commit_epoch)

@@ -15,9 +15,11 @@ from logproof.specs.rebalancing.consumer_group_offsets import (
     changes,
     group_log,
     joint_steps,
+    liveness,
     main_properties,
     properties,
     protocol,
+    sessions,
     state,
     with_offsets,
 )
@@ -30,7 +32,9 @@ GROUP = Include(
         *changes.SIMPLE_COMMITS,  # the commits of `group_offsets` take their place
         properties.late_commits_are_refused,
         *protocol.SPEC.reachable,
-        *protocol.SPEC.liveness,
+        properties.only_what_moves_is_revoked,  # `main_properties` has these three for a log that may lose records
+        properties.fenced_heartbeats_change_nothing,
+        properties.static_member_keeps_its_partitions,
     ),
 )
 COMPOSED = compose(
@@ -42,13 +46,29 @@ COMPOSED = compose(
     initial=with_offsets.initial,
     actions=(
         *joint_steps.ACTIONS,
+        sessions.session_end,
+        group_log.log_replicate_group,
         group_log.coordinator_fail_over,
         with_offsets.coordinator_accept_commit,
         with_offsets.coordinator_refuse_stale_commit,
     ),
-    invariants=(main_properties.one_member_per_instance, group_log.group_is_in_the_log, commits_come_in_turn),
-    step_properties=(main_properties.outdated_commits_are_refused, committed_offsets.late_commits_are_refused),
+    invariants=(
+        main_properties.one_member_per_instance,
+        group_log.group_is_in_the_log,
+        group_log.consumers_know_what_is_replicated,
+        commits_come_in_turn,
+    ),
+    step_properties=(
+        main_properties.only_what_moves_is_revoked,
+        main_properties.fenced_heartbeats_change_nothing,
+        main_properties.static_member_keeps_its_partitions,
+        main_properties.stopped_static_members_stay,
+        main_properties.outdated_commits_are_refused,
+        committed_offsets.late_commits_are_refused,
+    ),
     vacuous_if_zero=(
+        (sessions.session_end, state.INSTANCES),
+        (group_log.log_replicate_group, group_log.UNREPLICATED),
         (joint_steps.consumer_leave, state.MAX_DISTURBANCES),
         (joint_steps.coordinator_begin_epoch, state.MAX_DISTURBANCES),
         (joint_steps.coordinator_fence, state.MAX_DISTURBANCES),
@@ -59,6 +79,10 @@ COMPOSED = compose(
         *committed_offsets.VACUOUS_IF_ZERO,
     ),
     expects={
+        "answer_not_repeated": (
+            Expect("group_settles", 11, {"reading": 0, "delays": 0}),
+            Expect("group_processes_every_record", 11, {"reading": 0, "delays": 0}),
+        ),
         "untaken_partitions_not_named": (Expect("one_owner", 17, {"reading": 0, "delays": 0}),),
         "assignment_epoch_ignored": (Expect("late_commits_are_refused", 26, {"max_disturbances": 1, "delays": 0}),),
     },
@@ -66,4 +90,6 @@ COMPOSED = compose(
     view=also_offsets(consumer_view),
     changes=changes.CHANGES,
 )
-SPEC = replace(COMPOSED, nodes=consumer_nodes(COMPOSED.actions))
+SPEC = replace(
+    COMPOSED, nodes=consumer_nodes(COMPOSED.actions), liveness=liveness.liveness_under(COMPOSED.liveness[0].fairness)
+)

@@ -31,7 +31,18 @@ class State(group_log.State, committed_offsets.State):
     commit_epochs = Array(EPOCH, MAX_COMMITS)
 
 
-HISTORY = "disturbances", "log", "offsets", "handover", "partition", "commit_epochs"
+HISTORY = (
+    "disturbances",
+    "ended_sessions",
+    "log",
+    "replicated",
+    "is_ahead",
+    "is_held",
+    "offsets",
+    "handover",
+    "partition",
+    "commit_epochs",
+)
 """The fields at the end of the state that a journal does not write. The spec keeps them by itself."""
 
 
@@ -41,6 +52,7 @@ def initial(s: State, partition: int) -> None:
     assert not state.RENUMBERED or not READING, "with reading=1, the epochs of commits can't be renumbered"
     s.epoch = FIRST_EPOCH
     group_log.write_target(s)
+    group_log.log_replicate_group(s)
     s.partition = partition
     committed_offsets.choose_delivery(s)
 

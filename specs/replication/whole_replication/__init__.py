@@ -12,6 +12,7 @@ It is explored, proved for every size, and followed by the reference step by ste
     gaps                      retention and compaction, and the fetches that meet their gaps
     properties                what holds always
     conditional_properties    what holds while elections are clean
+    liveness                  what must happen once the faults have ended
 
 `proof` has the inductive invariant. `with_clients` and `proof.refinement` show that the spec refines `partition_log`.
 `ablations` and `variants` have published bugs. A rule of today's Apache Kafka that loses records is an ablation beside

@@ -33,6 +33,7 @@ WITHOUT_HARM = {
     "unknown_member_joins": "the member has missed a generation, so it gives up its old partitions by itself",
     "instance_joins_twice": "the spec alone states that an instance id is one member",
     "previous_epoch_refused": "the spec alone states that a member is not fenced for a lost response",
+    "position_at_end_of_batch": "the spec alone refuses the skip itself, and the saved run ends there",
     "timeout_keeps_epoch": "a processor adds its partitions before it writes, so a broker refuses its late records",
 }
 """The bugs whose runs end at the first difference from a spec, and why no run is known that breaks another check."""

@@ -65,14 +65,23 @@ def test_a_new_coordinator_has_all_that_was_acknowledged(claim):
 @clause("GRP-5.owned")
 def test_a_group_settles_with_an_owner_for_each_partition(claim):
     claim.is_explored("static_restart", "settled_group_has_all_partitions")
+    claim.is_checked_by("classic_group_offsets-liveness")
     claim.is_kept_in("groups", "partitions_have_owners")
     claim.is_broken_by("rebalance_forgotten")
 
 
 @clause("GRP-5.reads")
 def test_a_stable_group_processes_every_record(claim):
+    claim.is_checked_by("consumer_group_offsets-liveness")
     claim.is_kept_in("groups", "groups_catch_up")
     claim.is_broken_by("new_commit_with_each_poll")
+
+
+@clause("GRP-5.commits")
+def test_commits_keep_up_with_processing(claim):
+    claim.is_checked_by("group_offsets-liveness")
+    claim.is_kept_in("groups", "commits_keep_up")
+    claim.is_broken_by("commits_stop_after_failure")
 
 
 @clause("GRP-6.all")

@@ -82,18 +82,21 @@ def test_each_leader_epoch_has_one_leader(claim):
 
 @clause("REP-8.leader")
 def test_after_the_faults_each_partition_gets_a_leader(claim):
+    claim.is_checked_by("whole_replication-liveness")
     claim.is_kept_in("cluster", "partitions_have_leaders")
     claim.is_broken_by("min_isr_change_clears_elr")
 
 
 @clause("REP-8.writes")
 def test_after_the_faults_each_write_gets_its_outcome(claim):
+    claim.is_checked_by("whole_replication-liveness")
     claim.is_kept_in("cluster", "clients_finish")
     claim.is_broken_by("failures_not_reported")
 
 
 @clause("REP-8.isr")
 def test_after_the_faults_every_replica_returns_to_the_isr(claim):
+    claim.is_checked_by("whole_replication-liveness")
     claim.is_kept_in("cluster", "isr_grows_back")
     claim.is_broken_by("deposed_controller_refuses")
 

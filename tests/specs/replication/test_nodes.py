@@ -33,7 +33,7 @@ def test_no_action_uses_more_than_its_node_knows():
 )
 def test_an_earlier_guard_on_gaps_that_reads_another_broker_is_found(name):
     actions = (getattr(release_0_9, name) if one.__name__ == name else one for one in SPEC.actions)
-    (problem,) = find_problems(at(replace(SPEC, actions=tuple(actions))))
+    (problem,) = find_problems(at(replace(SPEC, actions=tuple(actions), liveness=())))
     assert problem.startswith(name)
     assert "of another node" in problem
 
@@ -42,7 +42,7 @@ def test_a_deletion_that_asks_the_controller_is_found():
     actions = (
         release_0_9.broker_delete_replica if one is reassignment.broker_delete_replica else one for one in SPEC.actions
     )
-    (problem,) = find_problems(at(replace(SPEC, actions=tuple(actions))))
+    (problem,) = find_problems(at(replace(SPEC, actions=tuple(actions), liveness=())))
     assert problem.startswith("broker_delete_replica (release_0_9.py")
     assert "its guard reads controller.elr" in problem
 

@@ -22,6 +22,7 @@ from logproof.checkers.reference.clients.partitioning_rules import REASSIGNMENTS
 from logproof.checkers.reference.log.rules import CONSUMERS_REACH_THE_LOG_END
 from logproof.checkers.reference.quorum.rules import A_CONTROLLER_IS_ACTIVE
 from logproof.checkers.reference.rebalancing.rules import (
+    COMMITS_KEEP_UP,
     GROUPS_CATCH_UP,
     GROUPS_HAVE_COORDINATORS,
     PARTITIONS_HAVE_OWNERS,
@@ -206,7 +207,8 @@ def group_pending(run: Run, group: GroupSettings, stalled: Collection[int]) -> V
     name = group.group_id
     offsets_partition = cluster.offsets_partition(name)
     is_log_stalled = offsets_partition is not None and offsets_partition.id in stalled
-    if are_excused((PARTITIONS_HAVE_OWNERS, GROUPS_HAVE_COORDINATORS, GROUPS_CATCH_UP), broken_by(is_log_stalled)):
+    rules = PARTITIONS_HAVE_OWNERS, GROUPS_HAVE_COORDINATORS, GROUPS_CATCH_UP, COMMITS_KEEP_UP
+    if are_excused(rules, broken_by(is_log_stalled)):
         return None
     owners = {
         partition: member for member in members_of(run.deployment, group) for partition in partitions_of(member.owned)
@@ -223,10 +225,10 @@ def group_pending(run: Run, group: GroupSettings, stalled: Collection[int]) -> V
         reached = owners[partition].processed.get(partition)
         if reached is None or GROUPS_CATCH_UP.fails_if(reached.offset != end_of(cluster.partitions[partition])):
             return GROUPS_CATCH_UP.violated("not all are processed", replace(run.ledger.places[partition], group=name))
-        if group.enable_auto_commit and GROUPS_CATCH_UP.fails_if(
+        if group.enable_auto_commit and COMMITS_KEEP_UP.fails_if(
             owners[partition].committed.get(partition, -1) < reached.offset
         ):
-            return GROUPS_CATCH_UP.violated("not all are committed", replace(run.ledger.places[partition], group=name))
+            return COMMITS_KEEP_UP.violated("not all are committed", replace(run.ledger.places[partition], group=name))
     return None
 
 

@@ -170,8 +170,14 @@ class GroupSpecs(Check):
     def begin(self) -> None:
         for name, group in self.groups.items():
             group.begin(self.run.deployment)
+            group.sessions.elapsed_ms = self.elapsed_ms
             self.spec_checkers.append(SpecChecker("group", group.journal, readings_once_in=1, place=Place(group=name)))
             self.spec_checkers[-1].ids = {"partition": self.partitions}
+
+    def elapsed_ms(self, event: int) -> int:
+        """The time from an event to the current one. If a clock was set back, the earliest reading counts."""
+        now = self.run.scheduler.event_ms
+        return now - min((time_ms for _, time_ms in self.run.events[event:]), default=now)
 
     def observe_group(self, group_id: str) -> GroupObserver:
         """The journal of a group."""
@@ -208,7 +214,7 @@ class GroupSpecs(Check):
                 group.journal.commit(batch.header.leader_epoch, batch.header.next_offset)
 
     def receive_request(self, broker: int, request_id: RequestId, request: Request, now: int) -> None:
-        """Show a request to the spec of a group that has no journal any more."""
+        """Note what a request does to sessions, or show it to the spec of a group that has no journal any more."""
         del request_id, now
         if not isinstance(request, GroupRequest):
             return
@@ -216,6 +222,8 @@ class GroupSpecs(Check):
         if group and group.journal.narrowing:
             self.shown = group
             group.show(self.run.cluster, broker, request)
+        elif group and (served := group.group_on(self.run.cluster, broker)):
+            group.sessions.receive_request(served, request)
 
     def finish_request(self, broker: int, request_id: RequestId) -> None:
         """The group's spec has checked the steps of the request, and those of timers before it."""

@@ -53,7 +53,7 @@ class LogSpecs(Check):
 
     def __init__(self, run: Run) -> None:
         super().__init__(run)
-        self.journals: dict[int, LogStates] = {}
+        self.journals = run.log_journals
         run.ledger.on_commit.append(self.note_commit)
 
     def create_partition(self, partition: Partition) -> None:

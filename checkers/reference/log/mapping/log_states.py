@@ -5,7 +5,7 @@ This module only translates. Whatever needs a decision belongs in the spec.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sized
+from collections.abc import Callable, Iterable, Sized
 from functools import cache, partial
 from typing import Final
 
@@ -52,6 +52,15 @@ class LogStates(GrowingJournal):
         self.replicas: dict[int, int] = {}
         self.log_starts: dict[int, tuple[int, int]] = {}
         """For each broker, its broker epoch and the start of its log, as last written."""
+        self.commits_and_acknowledgements: list[tuple[str, tuple[int, ...]]] = []
+        self.listeners: list[Callable[[str, tuple[int, ...]], None]] = []
+        """The journals of the specs that include this log get these steps, too."""
+
+    def write_and_share(self, action: str, *arguments: int) -> None:
+        self.write(action, *arguments)
+        self.commits_and_acknowledgements.append((action, arguments))
+        for listener in self.listeners:
+            listener(action, arguments)
 
     def record_of(self, value: bytes | None) -> int:
         """An application writes the number of a record into its value."""
@@ -71,7 +80,7 @@ class LogStates(GrowingJournal):
             is_optional = is_removable or header.is_transactional
             number = self.record_of(record.value)
             self.offsets[number] = record.offset
-            self.write("log_commit", self.within_log(record.offset), number, key, is_optional)
+            self.write_and_share("log_commit", self.within_log(record.offset), number, key, is_optional)
         self.end_offset = header.next_offset
 
     def acknowledge(self, client: int, delivery: Delivery, *, is_idempotent: bool) -> None:
@@ -84,7 +93,7 @@ class LogStates(GrowingJournal):
         has_offsets = delivery.base_offset != NO_OFFSET
         for told_offset, ticket in enumerate(delivery.tickets, delivery.base_offset):
             offset = told_offset if has_offsets else self.offsets.get(ticket, self.end_offset)
-            self.write("producer_learn_offset", producer, self.within_log(offset), ticket)
+            self.write_and_share("producer_learn_offset", producer, self.within_log(offset), ticket)
 
     def seek(self, client: int, offset: int) -> None:
         self.write("consumer_seek", self.number_in(self.consumers, client, "consumers"), self.within_log(offset))

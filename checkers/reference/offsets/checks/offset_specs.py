@@ -11,6 +11,8 @@ from functools import partial
 from typing import Final, NamedTuple
 
 from logproof.checkers.oracle.spec_checker import SpecChecker
+from logproof.checkers.reference.end_to_end import assumptions as end_to_end
+from logproof.checkers.reference.end_to_end.journal import EndToEndStates
 from logproof.checkers.reference.offsets.mapping.assumptions import note_broken_assumptions
 from logproof.checkers.reference.offsets.mapping.group_journals import GroupJournals, MemberPositions
 from logproof.checkers.reference.offsets.mapping.offset_states import Offset, OffsetStates
@@ -78,7 +80,10 @@ def subscribed_topics(values: Values, settings: Settings) -> frozenset[str] | No
 
 
 class OffsetSpecs(Check):
-    """`specs.offsets.group_offsets` for each partition for which any group has an offset or an owner."""
+    """`specs.offsets.group_offsets` for each partition for which any group has an offset or an owner.
+
+    `specs.end_to_end` includes that spec, and follows the partitions of the groups that have members.
+    """
 
     def __init__(self, run: Run) -> None:
         super().__init__(run)
@@ -99,6 +104,7 @@ class OffsetSpecs(Check):
         self.requests: dict[RequestId, GroupRequest] = {}
         self.handling: RequestId | None = None
         self.is_ended = False
+        self.end_to_end_checkers: list[SpecChecker] = []
         run.ledger.on_commit.append(self.note_commit)
 
     def settings_of(self, group_id: str) -> Settings:
@@ -125,16 +131,30 @@ class OffsetSpecs(Check):
         journal.is_excused = self.is_ended
         if follower := self.run.group_followers.get(group_id):
             follower.include(partition, journal)
+        place = replace(self.run.ledger.places.get(partition, NOWHERE), group=group_id)
+        checker = SpecChecker("offset", journal, place=place)
+        checker.ids = {"member": journal.members}
+        self.spec_checkers.append(checker)
+        self.follow_end_to_end(self.groups[group_id], partition, checker)
         if partition in self.run.ledger.deleted:
             journal.write("operator_delete_topic")
         if group_id in self.members:
             journal.change_members(state.SUBSCRIBED, self.members[group_id].since_ms)  # it has had members
             self.tell_members(journal, partition, self.members[group_id])
-        place = replace(self.run.ledger.places.get(partition, NOWHERE), group=group_id)
-        checker = SpecChecker("offset", journal, place=place)
-        checker.ids = {"member": journal.members}
-        self.spec_checkers.append(checker)
         return journal
+
+    def follow_end_to_end(self, group: GroupJournals, partition: int, of_offset: SpecChecker) -> None:
+        """Let `specs.end_to_end` follow a partition, if the group has members and the spec of the log follows it."""
+        log = self.run.log_journals.get(partition)
+        if log is None or not group.clients:
+            return
+        assert isinstance(of_offset.states, OffsetStates)
+        journal = EndToEndStates(self.run.events, log, of_offset.states)
+        group.record_listeners[partition] = journal.note_records
+        checker = SpecChecker("group", journal, place=of_offset.place)
+        checker.ids = of_offset.ids
+        self.spec_checkers.append(checker)
+        self.end_to_end_checkers.append(checker)
 
     def tell_members(self, journal: OffsetStates, partition: int, members: Members) -> None:
         known = self.run.ledger.partitions.get(partition)
@@ -148,8 +168,9 @@ class OffsetSpecs(Check):
     def finish(self, *, is_drained: bool) -> Iterator[Violation]:
         del is_drained
         for checker in self.spec_checkers:
-            if checker.ids["member"]:  # OFF-2 is about members that commit for themselves
+            if checker.ids["member"] and checker not in self.end_to_end_checkers:  # OFF-2 is about members
                 note_broken_assumptions(checker)
+        end_to_end.note_broken_assumptions(self.end_to_end_checkers)
         yield from ()
 
     # -- topics
@@ -202,6 +223,8 @@ class OffsetSpecs(Check):
                 group[partition].acknowledge(commit)
             elif response.error not in COORDINATOR_ERRORS:
                 group[partition].write("coordinator_refuse_commit", commit)
+        if isinstance(request, OffsetCommitRequest) and response.error:
+            group.give_up_commit(request_id.client, request)
         if isinstance(response, OffsetFetchResponse) and response.offsets:
             coordinator = self.run.cluster.brokers[broker].groups.coordinator_of(request.group_id)
             epoch = -1 if coordinator is None else coordinator.epoch

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Callable, Collection, Iterator, Sequence
 from itertools import repeat
 
 from logproof.checkers.reference.offsets.mapping.offset_states import Offset, OffsetStates
-from logproof.model.client.fetcher import Position, PositionObserver, Query, Records
+from logproof.model.client.fetcher import ConsumedRecord, Position, PositionObserver, Query, Records
 from logproof.model.client.group_member import GroupMember
 from logproof.model.cluster.observer import GroupObserver
 from logproof.model.group.partitions import PartitionSet, partitions_of
@@ -19,6 +19,7 @@ from logproof.model.protocol import (
     OffsetFetchResponse,
     Request,
     RequestId,
+    Response,
 )
 
 Commits = list[tuple[int, int]]
@@ -40,6 +41,8 @@ class GroupJournals(GroupObserver):
         self.begin_journal = begin_journal
         self.clients = clients
         self.journals: dict[int, OffsetStates] = {}
+        self.record_listeners: dict[int, Callable[[int, Sequence[ConsumedRecord]], None]] = {}
+        """For a partition, who wants to know the records that a client's application is about to process."""
         self.predecessors: dict[int, OffsetStates] = {}
         """For a partition of a topic that was created again, the journal of the deleted partition of the same name."""
         self.commits: dict[RequestId, Commits] = {}
@@ -124,12 +127,23 @@ class GroupJournals(GroupObserver):
                 self[partition].give_up(consumer.client, action)
 
     def poll(self, consumer: GroupMember, records: list[Records]) -> None:
-        if consumer.client in self.clients:
-            offsets = {partition: [record.offset for record in returned] for partition, returned in records}
-            for partition, position in consumer.positions.items():
-                self[partition].poll(consumer.client, position, offsets.pop(partition, ()))
-            for partition, returned in offsets.items():  # the member has no position in these
-                self[partition].process(consumer.client, returned)
+        """An application that commits first processes these records in this poll, and any other in the next."""
+        if consumer.client not in self.clients:
+            return
+        if consumer.settings.commits_before_processing:
+            self.tell_records(consumer.client, records)
+        offsets = {partition: [record.offset for record in returned] for partition, returned in records}
+        for partition, position in consumer.positions.items():
+            self[partition].poll(consumer.client, position, offsets.pop(partition, ()))
+        for partition, returned in offsets.items():  # the member has no position in these
+            self[partition].process(consumer.client, returned)
+        if not consumer.settings.commits_before_processing:
+            self.tell_records(consumer.client, records)
+
+    def tell_records(self, client: int, records: list[Records]) -> None:
+        for partition, returned in records:
+            if listener := self.record_listeners.get(partition):
+                listener(client, returned)
 
     def process(self, consumer: GroupMember) -> None:
         self.poll(consumer, [])
@@ -144,6 +158,16 @@ class GroupJournals(GroupObserver):
             self.fetches[client] = number
             for journal in self.journals.values():
                 journal.answers.pop(client, None)
+
+    def receive(self, consumer: GroupMember, _number: int, request: Request, response: Response | None) -> None:
+        """A refusal counts from when it is sent, since the member has acted on it by now."""
+        if isinstance(request, OffsetCommitRequest) and response is None:
+            self.give_up_commit(consumer.client, request)
+
+    def give_up_commit(self, client: int, request: OffsetCommitRequest) -> None:
+        if client in self.clients:
+            for partition, value in offsets_of(request):
+                self[partition].give_up_commit(client, value)
 
 
 class MemberPositions(PositionObserver):

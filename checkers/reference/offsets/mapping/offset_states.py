@@ -60,6 +60,8 @@ class Reader:
     processed: int
     reset_offset: int | None = None
     """Where a reset has moved the position since the last poll."""
+    is_from_seek: bool = False
+    """Whether the application has chosen the position. It has then dropped the records that it held."""
 
 
 @cache
@@ -94,13 +96,14 @@ class OffsetStates(GrowingJournal):
         self.owners = set[int]()
         self.answers: dict[int, Answer] = {}
         self.readers: dict[int, Reader] = {}
-        self.on_step: Callable[[str, tuple[int, ...]], None] | None = None
-        """Gets each step with its arguments, if the spec of the group includes this partition."""
+        self.listeners: list[Callable[[str, tuple[int, ...]], None]] = []
+        """The journals of the specs that include this one get each step with its arguments."""
 
     def write(self, action: str, *arguments: int) -> None:
         super().write(action, *arguments)
-        if self.on_step is not None and not self.is_ended:
-            self.on_step(action, arguments)
+        if not self.is_ended:
+            for listener in self.listeners:
+                listener(action, arguments)
 
     def in_spec(self, value: Offset) -> tuple[int, int]:
         """The arguments `offset` and `metadata`. The second tells all values apart, also beyond the bounds."""
@@ -150,6 +153,11 @@ class OffsetStates(GrowingJournal):
     def acknowledge(self, commit: int) -> None:
         self.earliest_version = max(self.earliest_version, self.commit_versions.get(commit, 0))
         self.write("coordinator_acknowledge", commit)
+
+    def give_up_commit(self, client: int, value: Offset) -> None:
+        """A member's commit is refused, or the member no longer waits for the response."""
+        if client in self.readers:
+            self.write("member_give_up_commit", self.member_of(client), self.shifted(value.offset))
 
     def fail_over(self) -> None:
         self.earliest_version = len(self.versions) - 1
@@ -229,7 +237,7 @@ class OffsetStates(GrowingJournal):
     def seek(self, client: int, offset: int) -> None:
         """The application chooses its position. For the spec, that is a reset."""
         start = self.shifted(offset)
-        self.readers[client] = Reader(received=start, processed=start)
+        self.readers[client] = Reader(received=start, processed=start, is_from_seek=True)
         self.write("member_reset_position", self.member_of(client), start)
 
     def poll(self, client: int, position: Position, returned: Sequence[int]) -> None:

@@ -22,6 +22,7 @@ from logproof.checkers.reference.rebalancing.mapping.consumer_states import Cons
 from logproof.checkers.reference.rebalancing.mapping.coordinator_checker import CoordinatorChecker
 from logproof.checkers.reference.rebalancing.mapping.group_states import GroupStates
 from logproof.checkers.reference.rebalancing.mapping.observer_list import ObserverList
+from logproof.checkers.reference.rebalancing.mapping.sessions import Sessions
 from logproof.checkers.results.excuses import excuses
 from logproof.model.client.applications import Consumer
 from logproof.model.client.group_member import GroupMember
@@ -77,8 +78,9 @@ class GroupFollower(GroupObserver):
         self.settings = settings
         self.events = events
         self.journal = journal_of(settings, events)
+        self.sessions = Sessions(self.journal)
         self.coordinator_checker = CoordinatorChecker()
-        self.observers = ObserverList(self, self.journal)
+        self.observers = ObserverList(self, self.sessions, self.journal)
         self.partition: int | None = None
         """The partition whose offsets the journal includes."""
 
@@ -103,7 +105,7 @@ class GroupFollower(GroupObserver):
     def include(self, partition: int, offsets: OffsetStates) -> None:
         """Let the journal have the steps of a partition's offsets, if that is the partition of its spec."""
         if partition == self.partition:
-            offsets.on_step = partial(self.add_offset_step, offsets)
+            offsets.listeners.append(partial(self.add_offset_step, offsets))
 
     def add_offset_step(self, offsets: OffsetStates, action: str, arguments: tuple[int, ...]) -> None:
         """Repeat a step in the group's journal, where members go by their member ids."""
@@ -129,9 +131,13 @@ class GroupFollower(GroupObserver):
 
     def show(self, cluster: Cluster, broker: int, request: GroupRequest | None) -> None:
         """Show the checker the group before a broker handles a request, or afterwards if `request` is None."""
+        self.coordinator_checker.see(self.group_on(cluster, broker), request)
+
+    def group_on(self, cluster: Cluster, broker: int) -> Group | None:
+        """The group as a broker knows it, if that broker serves it."""
         coordinator = cluster.brokers[broker].groups.coordinator_of(self.settings.group_id)
         hosted = coordinator.groups.get(self.settings.group_id) if coordinator and coordinator.is_active else None
-        self.coordinator_checker.see(None if hosted is None else hosted.group, request)
+        return None if hosted is None else hosted.group
 
     def check_room(self, consumer: GroupMember) -> None:
         """End the journal unless its spec has room for the next member id of a consumer."""

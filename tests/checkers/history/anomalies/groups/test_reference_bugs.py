@@ -25,6 +25,7 @@ MISSES = {
         "second_join_refused",
     ),
     "at most a repeat of records that were not committed": (
+        "commits_stop_after_failure",
         "inherited_partitions_lack_epoch",
         "missed_generation_ignored",
         "processed_before_acknowledgement",

@@ -1,0 +1,182 @@
+"""One partition of one group as a journal of `specs.end_to_end`.
+
+It has the steps of two other journals: the commits and acknowledgements of the partition's log, and all steps of the
+group's offset. It adds which record an application processes at each offset, and it tells a reset that goes forward
+from one that goes back.
+
+This module only translates. Whatever needs a decision belongs in the spec.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Callable, Iterable, Sized
+from dataclasses import dataclass, field, replace
+from functools import cache, partial
+from typing import Final
+
+from logproof.checkers.oracle.growing_journal import GrowingJournal
+from logproof.checkers.oracle.oracle import Oracle
+from logproof.checkers.reference.log.mapping import log_states
+from logproof.checkers.reference.log.mapping.log_states import LogStates
+from logproof.checkers.reference.offsets.mapping import offset_states
+from logproof.checkers.reference.offsets.mapping.offset_states import OffsetStates
+from logproof.model.client.fetcher import ConsumedRecord
+from logproof.specs.end_to_end import properties
+from logproof.specs.end_to_end.spec import SPEC
+from logproof.specs.end_to_end.state import Outcome
+from logproof.specs.language import NONE
+from logproof.specs.language.schema import MAX_VALUES
+
+SMALL: Final = offset_states.SMALL | {"max_offset": log_states.SMALL["log_size"]}
+LARGE: Final = offset_states.LARGE | {"max_offset": MAX_VALUES // len(Outcome.fields)}
+UNLIMITED: Final = offset_states.UNLIMITED | log_states.UNLIMITED
+HISTORY: Final = tuple(SPEC.state.fields)
+FROM_OUTSIDE: Final = "client_send_commit", "transaction_commit"
+
+
+@cache
+def end_to_end_oracle(*, is_large: bool) -> Oracle:
+    """It evaluates only the theorem. The properties of the parts are evaluated in the journals of the parts."""
+    spec = replace(
+        SPEC,
+        invariants=properties.INVARIANTS,
+        step_properties=properties.STEP_PROPERTIES,
+        declared=(*SPEC.bounds, *SPEC.ablations),
+    )
+    return Oracle(spec, UNLIMITED | (LARGE if is_large else SMALL), HISTORY, checks_properties=True)
+
+
+@dataclass(slots=True)
+class Reader:
+    """A member that has a position, as this journal has it so far."""
+
+    received: int
+    processed: int
+    records: dict[int, int] = field(default_factory=dict)
+    """The records that polls have returned, by their offsets."""
+    gaps: deque[range] = field(default_factory=deque)
+    """The offsets that resets have passed. A member that commits first may still hold records from before a gap."""
+    has_gap_since_commit: bool = False
+    is_anywhere: bool = False
+    """It commits first and its position has gone back, so the spec lets it process any record."""
+
+
+class EndToEndStates(GrowingJournal):
+    """Writes the journal."""
+
+    def __init__(self, events: Sized, log: LogStates, offsets: OffsetStates) -> None:
+        super().__init__(end_to_end_oracle(is_large=False), partial(end_to_end_oracle, is_large=True), events)
+        self.log = log
+        self.offsets = offsets
+        self.initial = self.initial.copy()
+        self.initial[self.oracle.places["offsets", "commits_first"]] = offsets.commits_first
+        self.end = 0
+        """The high watermark of the partition."""
+        self.readers: dict[int, Reader] = {}
+        self.is_beyond_the_log = False
+        """Whether another client has committed an offset that the partition does not have, which ends the journal."""
+        self.translations: dict[str, Callable[..., None]] = {
+            "member_process": self.process,
+            "member_reset_position": self.reset,
+            "member_hand_over": self.hand_over,
+        }
+        for step in log.commits_and_acknowledgements:
+            self.add_log_step(*step)
+        log.listeners.append(self.add_log_step)
+        offsets.listeners.append(self.add_offset_step)
+
+    def follow_parts(self) -> None:
+        """Make as much room as the journals of the parts have, and end with the first of them."""
+        for part in self.log, self.offsets:
+            self.stopped = self.stopped or part.stopped
+            self.is_ended |= part.is_ended
+        self.make_room("max_commits", self.offsets.bounds["max_commits"])
+
+    def add_log_step(self, action: str, arguments: tuple[int, ...]) -> None:
+        """The order of one producer's records is no part of the theorem, so this journal has no producers."""
+        self.follow_parts()
+        if action == "log_commit":
+            self.end = arguments[0] + 1
+            self.make_room("max_offset", self.end)
+            self.write(action, *arguments)
+        else:
+            _, offset, record = arguments
+            self.write(action, NONE, min(offset, self.end), record)
+
+    def add_offset_step(self, action: str, arguments: tuple[int, ...]) -> None:
+        self.follow_parts()
+        if action in FROM_OUTSIDE and arguments[0] > self.end:
+            self.is_beyond_the_log = True
+            self.is_ended = True
+        if self.is_ended or self.stopped:
+            return
+        names = [name for name, _ in self.oracle.instance.actions[self.oracle.numbers[action]].parameters]
+        named = dict(zip(names, arguments, strict=False))  # `member_process` has a further parameter here
+        self.make_room("max_offset", named.get("offset", named.get("end", 0)))
+        if action in self.translations:
+            self.translations[action](*arguments)
+            return
+        self.write(action, *arguments)
+        if action.startswith("member_begin"):
+            start = max(named["offset"], 0)
+            self.readers[named["member"]] = Reader(received=start, processed=start)
+        elif reader := self.readers.get(named.get("member", NONE)):
+            reader.received = named.get("end", reader.received)
+            reader.has_gap_since_commit &= action != "member_send_commit"
+
+    def note_records(self, client: int, records: Iterable[ConsumedRecord]) -> None:
+        """A poll has returned some records, which the application goes on to process."""
+        if reader := self.readers.get(self.offsets.members.get(client, NONE)):
+            for record in records:
+                reader.records[self.offsets.shifted(record.offset)] = self.log.record_of(record.value)
+
+    def process(self, member: int, end: int) -> None:
+        """The application is done with all offsets up to `end`: with each record that it has got, and with the rest."""
+        reader = self.readers.setdefault(member, Reader(received=0, processed=0))
+        if self.offsets.commits_first and end - 1 in reader.records:  # it tells of each record alone
+            self.process_record(member, end - 1, reader.records[end - 1])
+            return
+        for offset in [offset for offset in reader.records if offset < end]:
+            self.process_record(member, offset, reader.records.pop(offset))
+        if reader.processed != end:
+            self.pass_to(member, end)
+
+    def process_record(self, member: int, offset: int, record: int) -> None:
+        self.skip_gaps(member, offset)
+        self.readers[member].processed = offset + 1
+        self.write("member_process", member, offset + 1, record)
+
+    def pass_to(self, member: int, end: int) -> None:
+        self.readers[member].processed = end
+        self.write("member_pass", member, end)
+
+    def skip_gaps(self, member: int, end: int) -> None:
+        reader = self.readers[member]
+        while reader.gaps and reader.gaps[0].stop <= end:
+            gap = reader.gaps.popleft()
+            if reader.processed < gap.start:
+                self.pass_to(member, gap.start)
+            reader.processed = gap.stop
+            self.write("member_skip", member, gap.stop)
+
+    def reset(self, member: int, offset: int) -> None:
+        """A seek may go beyond the log, and drops held records, so it never counts as going forward."""
+        reader = self.readers[member]
+        client = list(self.offsets.members)[member]
+        if offset < reader.received or reader.is_anywhere or self.offsets.readers[client].is_from_seek:
+            self.readers[member] = Reader(offset, offset, is_anywhere=self.offsets.commits_first)
+            self.readers[member].records = reader.records if self.offsets.commits_first else {}
+            self.write("member_reset_position", member, offset)
+        elif offset > reader.received:
+            reader.gaps.append(range(reader.received, offset))
+            reader.received = offset
+            reader.has_gap_since_commit = True
+            self.write("member_receive", member, offset)
+            if not self.offsets.commits_first:
+                self.skip_gaps(member, offset)
+
+    def hand_over(self, member: int) -> None:
+        """After a reset, the last commit says nothing about the position, so the handover is not an orderly one."""
+        reader = self.readers.pop(member, None)
+        self.write("member_drop" if reader and reader.has_gap_since_commit else "member_hand_over", member)

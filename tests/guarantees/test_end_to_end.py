@@ -1,0 +1,62 @@
+"""The theorem END-1: if a record was acknowledged, its group processes it, and in order.
+
+pytest tests/guarantees/test_end_to_end.py -v
+pytest tests/guarantees -k END-1
+
+The scenarios run on the reference cluster, as those of test_offsets.py do. docs/learn/end-to-end.md has the argument.
+"""
+
+import pytest
+
+from logproof.simulator import Coordinator, Kill, Leader, Stall, start_cluster
+from tests.guarantees.cases import checks_of
+from tests.guarantees.scenarios import scenario
+
+
+@scenario("END-1.processed", fails_with="commit_of_prefetched_records")
+def test_an_acknowledged_record_is_processed_before_the_offset_passes_it():
+    with start_cluster("orders", members=2) as cluster:
+        (owner,) = (member for member in cluster.members if cluster.owned_by(member))
+        cluster.apply(Stall(owner, duration_ms=200))
+        cluster.send(3)
+        assert cluster.messages.acknowledged == [0, 1, 2]
+
+        cluster.hold("OffsetCommit", sender=owner).deliver()  # the next poll commits, and returns the records
+        cluster.apply(Kill(owner))
+        cluster.apply(Kill(Leader("orders"), duration_ms=500))  # it is the coordinator, too
+        cluster.run_for(3000)
+
+        assert cluster.fetch_offsets() == {"orders-0": 3}
+        assert cluster.messages.processed == [0, 1, 2]
+
+
+@scenario("END-1.order", fails_with="position_at_end_of_batch")
+def test_an_owner_processes_the_records_in_the_order_of_the_log():
+    settings = {"producer_settings": {"batch_size": 1000}, "group_settings": {"max_poll_records": 2}}
+    with start_cluster("orders", members=1, **settings) as cluster:
+        cluster.send(5)  # one batch, which takes three polls
+        cluster.apply(Kill(Leader("orders"), duration_ms=500))
+        cluster.send(3)
+        cluster.run_for(1000)
+
+        assert cluster.messages.processed == cluster.messages.stored == list(range(8))
+
+
+@scenario("END-1.once", fails_with="processed_before_acknowledgement")
+def test_no_record_is_processed_twice_across_a_handover_and_a_fail_over():
+    with start_cluster("orders", members=2, group_settings={"commits_before_processing": True}) as cluster:
+        (owner,) = (member for member in cluster.members if cluster.owned_by(member))
+        cluster.hold("OffsetCommit", sender=owner)
+        cluster.send(3)
+        cluster.run_for(100)
+        cluster.apply(Kill(owner))
+        cluster.apply(Kill(Coordinator("g"), duration_ms=500))
+        cluster.run_for(3000)
+
+        assert cluster.messages.processed == [0, 1, 2]
+
+
+@pytest.mark.parametrize("check", checks_of("END"))
+def test_evidence(check, verify):
+    """All checks of `logproof verify` for the theorem: its specs, a counterexample for each assumption, its proofs."""
+    verify(check)
