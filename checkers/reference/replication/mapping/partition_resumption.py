@@ -42,14 +42,17 @@ def settled_offset(partition: Partition) -> int | None:
 def resume(mapping: PartitionMapping, offset: int) -> None:
     """Begin with the partition as it is. In each log, batch 0 stands for all that begin before an offset.
 
-    A replica whose log ends before that offset has no batch.
+    A replica has no batch if its log ends before that offset, or diverges before it.
     """
     mapping.ids[NONE, NONE] = 0
     rank_epochs(mapping, offset)
     for number, whole in mapping.whole.items():
         later = [batch for batch in whole.log.read(offset, mapping.room) if batch.header.base_offset >= offset]
+        is_diverging = diverges_before(mapping.partition, number, offset)
+        if is_diverging:
+            later = []
         whole.known_offset = later[0].header.base_offset if later else whole.log.end_offset
-        if whole.known_offset >= offset > 0:
+        if whole.known_offset >= offset > 0 and not is_diverging:
             whole.ends.append(whole.known_offset)
             whole.entries += 0, 0  # its id and its epoch
         for batch in later:
@@ -65,6 +68,17 @@ def resume(mapping: PartitionMapping, offset: int) -> None:
         elif isinstance(fetch, FetchRequest):
             mapping.fetch_fields[number] = mapping.note_request(fetch)
     mapping.blank_metadata_part()
+
+
+def diverges_before(partition: Partition, number: int, offset: int) -> bool:
+    """Whether the last batch that a replica has from before the settled offset is not the committed one."""
+    electable = partition.state.isr | partition.state.elr
+    earlier = [header for header in partition.replicas[number].log.headers() if header.base_offset < offset]
+    if number in electable or not earlier:
+        return False
+    last = earlier[-1]
+    epoch, end_offset = partition.replicas[min(electable)].log.end_of_epoch(last.leader_epoch)
+    return epoch != last.leader_epoch or end_offset < last.next_offset
 
 
 def with_history(row: Array, mapping: PartitionMapping, oracle: Oracle, *, is_clean: bool) -> Array:

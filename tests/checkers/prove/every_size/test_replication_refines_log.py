@@ -35,11 +35,13 @@ def test_each_action_is_one_of_that_theorem_or_leaves_the_partition_alone():
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("dropped", [{"given": ()}, {"given_steps": ()}], ids=["invariants", "step properties"])
-def test_the_given_properties_are_needed(dropped):
+@pytest.mark.parametrize(
+    ("dropped", "action"), [("given", "replica_advance_log_start"), ("given_steps", "follower_truncate_in_gap")]
+)
+def test_the_given_properties_are_needed(dropped, action):
     def is_proved(theorem):
-        *_, obligation = Obligations(theorem).of_section("follower_truncate_in_gap")
+        *_, obligation = Obligations(theorem).of_section(action)
         return Prover(effort=USUAL).follows_at_last(obligation, read_table(EVERY_SIZE.file)[obligation.key])
 
     assert is_proved(refinement_theorem(FIXED))
-    assert not is_proved(replace(refinement_theorem(FIXED), **dropped))
+    assert not is_proved(replace(refinement_theorem(FIXED), **{dropped: ()}))
