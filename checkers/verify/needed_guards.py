@@ -60,7 +60,7 @@ def guards_with_reasons() -> set[str]:
 
 
 def find_unneeded(omissions: Sequence[Omission]) -> list[Omission]:
-    """Those of some guards that have no reason, and that the proof does not need."""
+    """Select the guards that have no reason, and that the proof does not need."""
     needs = Needs()
     with_reasons = guards_with_reasons()
     return [one for one in omissions if name_of(one) not in with_reasons and needs.is_proved_without(one)]
