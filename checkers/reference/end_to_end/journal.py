@@ -144,6 +144,8 @@ class EndToEndStates(GrowingJournal):
 
     def process_record(self, member: int, offset: int, record: int) -> None:
         self.skip_gaps(member, offset)
+        if self.readers[member].processed < offset and not self.offsets.commits_first:
+            self.pass_to(member, offset)
         self.readers[member].processed = offset + 1
         self.write("member_process", member, offset + 1, record)
 

@@ -47,7 +47,7 @@ CLEANINGS_OF_A_TOMBSTONE: Final = 3
 KEYS: Final = 0, 1
 """A key of each partition."""
 GUARANTEES: Final = frozenset(
-    {"GRP-1", "GRP-2", "GRP-3", "GRP-4", "GRP-5", "OFF-1", "OFF-2", "OFF-3", "OFF-4", "OFF-5"}
+    {"END-1", "GRP-1", "GRP-2", "GRP-3", "GRP-4", "GRP-5", "OFF-1", "OFF-2", "OFF-3", "OFF-4", "OFF-5"}
 )
 MEMBERSHIP: Final = frozenset({"JoinGroup", "SyncGroup", "LeaveGroup", "ConsumerGroupHeartbeat"})
 OFFSETS: Final = frozenset({"OffsetCommit", "OffsetFetch"})
@@ -60,11 +60,12 @@ def start_group(  # noqa: PLR0913 - those of `start_cluster`
     late_members: int = 0,
     instance_ids: Sequence[int] = (),
     consumer_settings: Mapping[str, object] | None = None,
+    topic: Topic = ORDERS,
     offsets_log: Topic = OFFSETS_LOG,
     **settings: object,
 ) -> ScriptedCluster:
     return start_cluster(
-        ORDERS,
+        topic,
         consumers=0,
         members=members,
         protocol=protocol,
@@ -221,6 +222,18 @@ def missed_tombstone() -> None:
         cluster.fetch_offsets()
 
 
+def compacted_records(protocol: GroupProtocol) -> None:
+    """A member begins at offsets that compaction has emptied, and commits past them."""
+    topic = replace(ORDERS, partitions=1, is_compacted=True)
+    with start_group(protocol, members=1, late_members=1, topic=topic) as cluster:
+        with cluster.without_faults():
+            for _ in range(3):
+                cluster.send(key=0)
+            cluster.perform(CleanLog(broker=2, partition=cluster.cluster.metadata.topics[topic.name][0]))
+            cluster.start_member(cluster.members[0])
+        cluster.run_until(cluster.fetch_offsets)
+
+
 def new_topic(protocol: GroupProtocol) -> None:
     """A topic is deleted while a commit for it is under way, and another one gets its name."""
     consumer = {"metadata_max_age_ms": 40, "subscription": (ORDERS.name,)}
@@ -278,6 +291,7 @@ SCENES: Final = (
     *for_protocols("missed-generation", missed_generation, frozenset({"Heartbeat", "OffsetCommit"}), ("eager",)),
     *for_protocols("removal", removal_of_offsets, frozenset({"OffsetDelete"}), ONE_FOR_EACH_SPEC),
     Scene("missed-tombstone", missed_tombstone, frozenset({"AlterPartition"}), GUARANTEES | {"LOG-6"}),
+    *for_protocols("compacted", compacted_records, frozenset({"OffsetCommit"}), ("eager",)),
     *for_protocols("new-topic", new_topic, frozenset({"OffsetFetch"}), ONE_FOR_EACH_SPEC),
     *for_protocols("former-coordinator", former_coordinator, frozenset({"OffsetFetch"}), ONE_FOR_EACH_SPEC),
     *for_protocols("transaction", transaction, frozenset({"TxnOffsetCommit"}), ("eager",)),

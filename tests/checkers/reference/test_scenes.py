@@ -126,11 +126,13 @@ def test_the_report_has_the_largest_bound_below_which_everything_has_passed():
 def test_the_quick_core_takes_each_action_of_the_main_specs_that_the_reference_can_take():
     checks = [check for check in all_checks() if is_in_quick_core(check) and check.may_examine]
     counts = count_main_spec_runs([Result(check, check.run()) for check in checks])
+    assert "member_pass" not in counts.pop("end_to_end").actions_not_taken  # most others are those of its parts
     assert {action for runs in counts.values() for action in runs.actions_not_taken} == {
         *(action.__name__ for action in OTHER_CHOICES if action is not controller_refuse_isr_change),
         "consumer_stall",
         "consumer_repeat_join",
         "coordinator_handle_late_join",
+        "log_replicate_group",
     }
 
 
