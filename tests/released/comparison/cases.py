@@ -96,7 +96,7 @@ def history_cases(release, options, seed, folder):
     file = folder / f"{name}-{seed}.jsonl"
     length = [] if name.startswith("recipe") else ["--operations=200"]
     command = ["record", "cluster", *options, *length, f"--seed={seed}", f"--out={file}"]
-    _, output, error = release.ask("run", command=command)
+    _, output, error = release.ask("record", command=command)
     if "is for `logproof simulate" in error:  # such a recipe records no history
         return []
     assert file.exists(), f"{command}: {output}{error}"  # the exit code says whether the run has failed

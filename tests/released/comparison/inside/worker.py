@@ -22,6 +22,7 @@ from logproof.cli import interruption
 from logproof.cli.main import main
 
 VERDICTS = {0: "holds", 1: "violated", 2: "unknown"}
+RECORDED_EVENTS_MAX = 30_000
 
 
 def location():
@@ -39,6 +40,14 @@ def run(command):
         interruption._REPORTS.clear()  # releases up to 0.9 keep the states of each search there
         gc.collect()
     return code, output.getvalue(), errors.getvalue()
+
+
+def record(command):
+    """Run `record`. If a bug blocks the clients, the recording would otherwise go on for millions of events."""
+    from logproof.checkers.simulator.scenarios import recording  # noqa: PLC0415 - only these cases need the cluster
+
+    recording.EVENTS_MAX = recording.HEALING_EVENTS_MAX = RECORDED_EVENTS_MAX
+    return run(command)
 
 
 def keys_of(value, path=""):
@@ -93,7 +102,7 @@ def write_histories(file, folder):
 def serve():
     answers = os.fdopen(os.dup(sys.stdout.fileno()), "w")
     os.dup2(sys.stderr.fileno(), sys.stdout.fileno())  # nothing else may write to the answers
-    functions = location, run, judge, write_histories, *spec_cases.GENERATORS
+    functions = location, run, record, judge, write_histories, *spec_cases.GENERATORS
     by_name = {function.__name__: function for function in functions}
     for line in sys.stdin:
         name, arguments = json.loads(line)
