@@ -87,6 +87,8 @@ def retake(old: Counterexample, edition: Edition, since: ChangesSince) -> Attemp
         known = {bound.name for bound in edition.spec.bounds}
         added = {name: value for name, value in since.added_bounds.items() if name in known}
         renamed = replace(renamed, bounds=added | current_bounds(edition.spec, old.bounds))
+        if not known <= renamed.bounds.keys():
+            return Attempt(renamed)  # the file is of a still earlier release, which lacked a bound
         instance = instantiate(edition.spec, renamed.bounds, renamed.variant, renamed.ablations)
         return Retaking(renamed, instance, since).best_attempt()
     except (UserError, SpecError):
