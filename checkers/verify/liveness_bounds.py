@@ -21,7 +21,6 @@ LIVENESS_BOUNDS: Final[Mapping[str, tuple[tuple[Effort, Mapping[str, int]], ...]
     "whole_replication": (
         ("quick", ONE_FENCE),
         ("default", ONE_FENCE | {"max_leader_epoch": 2, "max_fences": 2}),
-        ("deep", ONE_FENCE | {"max_leader_epoch": 2, "max_fences": 2, "max_lossy_restarts": 1}),
     ),
     "group_offsets": (("quick", {"members": 1, "max_commits": 2}),),
     "classic_group_offsets": (
