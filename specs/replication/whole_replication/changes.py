@@ -36,6 +36,7 @@ SINCE_0_9 = replace(
         "broker_resume",
         "controller_register_broker_and_complete",
         "controller_fence_in_new_epoch",
+        "controller_shrink_isr_in_new_epoch",
         "controller_refuse_isr_change",
     ),
     changed_actions=(

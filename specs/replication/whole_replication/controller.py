@@ -290,6 +290,24 @@ def controller_alter_partition(s: State, leader: int) -> bool:
 
 @upholds_as(controller_alter_partition)
 @action(leader=REPLICA)
+def controller_shrink_isr_in_new_epoch(s: State, leader: int) -> bool:
+    """The controller accepts a smaller ISR, and gives the leader a new leader epoch, as before KAFKA-15021."""
+    request = s.requests[leader]
+    record = state.current(s)
+    leader_epoch = record.leader_epoch + 1
+    if state.RARE_CHOICES == 0 or request.stage != state.REQUEST or request.isr & record.isr != request.isr:
+        return False
+    if record.leader != leader or record.leader_epoch != request.leader_epoch:
+        return False
+    if request.partition_epoch != s.controller.partition_epoch or not can_change_partition(s, leader_epoch):
+        return False
+    change_partition(s, leader, leader_epoch, request.isr)
+    request.stage = state.ACCEPTED
+    return True
+
+
+@upholds_as(controller_alter_partition)
+@action(leader=REPLICA)
 def controller_refuse_isr_change(s: State, leader: int) -> bool:
     """The controller refuses a request for any reason of its own, such as a follower that is about to shut down."""
     if state.RARE_CHOICES == 0 or s.requests[leader].stage != state.REQUEST:

@@ -55,6 +55,7 @@ CONTROLLER = Node(
         controller.controller_unfence,
         controller.controller_register_broker,
         controller.controller_alter_partition,
+        controller.controller_shrink_isr_in_new_epoch,
         controller.controller_refuse_isr_change,
         reassignment.controller_register_broker_and_complete,
         reassignment.controller_reassign,

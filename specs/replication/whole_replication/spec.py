@@ -76,6 +76,7 @@ OTHER_CHOICES = (
     follower.follower_append_with_other_high_watermark,
     gaps.follower_append_from_gap_with_other_high_watermark,
     controller.controller_fence_in_new_epoch,
+    controller.controller_shrink_isr_in_new_epoch,
     controller.controller_refuse_isr_change,
 )
 """Legal choices beside those of `PROTOCOL`."""
@@ -140,6 +141,8 @@ SPEC = Spec(
         (controller.controller_fence_in_new_epoch, state.RARE_CHOICES),
         (controller.controller_fence_in_new_epoch, state.MAX_FENCES),
         (controller.controller_fence_in_new_epoch, state.MAX_LEADER_EPOCH),
+        (controller.controller_shrink_isr_in_new_epoch, state.RARE_CHOICES),
+        (controller.controller_shrink_isr_in_new_epoch, state.MAX_LEADER_EPOCH),
         (reassignment.controller_register_broker_and_complete, state.REPLICA_CHANGES),
         (leader.leader_request_any_smaller_isr, state.REPLICAS - 2),
         (gaps.follower_append_from_gap_with_other_high_watermark, GAPS),

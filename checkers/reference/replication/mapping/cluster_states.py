@@ -397,6 +397,10 @@ class PartitionStates(PartitionObserver, Journal):
         _request, response = self.partition.requests[leader] or (None, None)
         is_refused = response is Error.INELIGIBLE_REPLICA
         action = "controller_refuse_isr_change" if is_refused else "controller_alter_partition"
+        old = self.partition.states[self.written_epoch]
+        new = self.partition.state
+        if new.leader_epoch != old.leader_epoch and self.assigned == frozenset(new.replicas) and not is_refused:
+            action = "controller_shrink_isr_in_new_epoch"
         self.write_decision(action, leader, (), *parts)
 
     def take_refusal(self, leader: int) -> None:

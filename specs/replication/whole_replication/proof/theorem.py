@@ -285,6 +285,7 @@ UPDATES: dict[Callable[..., bool], Callable[..., None]] = {
     reassignment.broker_delete_replica: note_deleted_replica,
     controller.controller_register_broker: history_variables.note_elr,
     controller.controller_fence_in_new_epoch: note_election,
+    controller.controller_shrink_isr_in_new_epoch: note_election,
     reassignment.controller_register_broker_and_complete: note_election,
     broker.broker_resume: note_resumption,
     gaps.follower_truncate_in_gap: note_dropped_records,

@@ -103,3 +103,17 @@ def test_a_leader_may_hand_out_fewer_records_to_a_share_group():
 def test_a_share_group_gets_the_first_records_up_to_its_limit(limits):
     with changed_model("share/share_partition.py", ACQUIRED, f"islice(available, {limits})"):
         assert "leader_acquire" in str(failure_of("share-groups", 1).violation)
+
+
+def test_a_controller_may_begin_a_leader_epoch_whenever_the_isr_shrinks():
+    new_epoch = "leader != state.leader or loses_replicas"
+    with changed_model("cluster/partition_change.py", new_epoch, f"{new_epoch} or not state.isr <= self.isr"):
+        assert "controller_shrink_isr_in_new_epoch" in actions_taken("replication", range(6))
+        assert actions_taken("brokers", range(30))
+        assert actions_taken("elections", range(100))
+
+
+def test_a_cancelled_reassignment_must_take_its_new_replicas_out_of_the_isr():
+    check = "        if not builder.isr:\n"
+    with changed_model("cluster/controller.py", check, f"        builder.isr = builder.isr and state.isr\n{check}"):
+        assert run_seeds(FUZZERS["elections"].with_bug(), range(100)).failure is not None

@@ -90,6 +90,8 @@ class ElectionsDriver:
                     self.leave_only(candidate)
         if ElectionsDriver.switch_elr not in left_out or (self.is_reference and choices.flag("a last switch")):
             self.disable_elr_in_use()
+        if self.is_reference and choices.flag("a last cancellation"):
+            self.cancel_half_done_reassignment()
         self.crash_too_few_candidates()
         self.heal()
         world.refusal.raise_if_any()
@@ -130,6 +132,19 @@ class ElectionsDriver:
             if candidate := world.find_incomplete_candidate():
                 self.leave_only(candidate)
         self.fail_over(member, 0, 0)
+
+    def cancel_half_done_reassignment(self) -> None:
+        """The operator cancels when one of two new replicas has joined the ISR, which random events seldom do."""
+        world = self.world
+        replicas = world.state.partitions[0].replicas
+        spare = [number for number in self.usable_brokers(0) if number not in replicas]
+        if len(spare) < 2:
+            return
+        world.reassign(0, tuple(spare[:2]))
+        for _ in range(HEALING_ROUNDS):
+            world.fetch(world.brokers[spare[0]], 0)
+        self.cancel(world.brokers[0], 0, 0)
+        world.check_leaders()
 
     def crash_too_few_candidates(self) -> None:
         """If a partition must survive as many crashes as it has candidates for leader, let these crash."""
