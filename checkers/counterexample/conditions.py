@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import ast
 import copy
+import dis
 import inspect
 import linecache
 import re
@@ -131,7 +132,9 @@ class Refusal(NamedTuple):
     def _last_operand(self, node: ast.expr, operator: type[ast.boolop]) -> ast.expr:
         """`or` and `and` stop at the deciding operand, so that is the last one that was evaluated."""
         operands = node.values if isinstance(node, ast.BoolOp) and isinstance(node.op, operator) else [node]
-        positions = (position_of(self.code, offset) for offset in reversed(self.executed_offsets))
+        # Python 3.11 gives a jump the position of an earlier comparison in the same condition.
+        offsets = (offset for offset in self.executed_offsets if "JUMP" not in dis.opname[self.code.co_code[offset]])
+        positions = (position_of(self.code, offset) for offset in reversed(list(offsets)))
         return next((operand for position in positions for operand in operands if is_within(position, operand)), node)
 
     def describe(self, node: ast.expr, show: ShowValue) -> Condition:

@@ -55,7 +55,7 @@ def join(steps: Sequence[Function], name: str, *, is_initial: bool = False) -> F
         callee = name_for_calls(step, [*callees, *domains, state, BEFORE])
         callees[callee] = step
         call = f"{callee}({', '.join(arguments_of(step, state, domains, name))})"
-        if not returns_a_value(step):
+        if is_empty(step) or not returns_a_value(step):
             body.append(call)
         else:
             body += [f"if {call} == False:" if is_initial else f"if not {call}:", "    return False"]

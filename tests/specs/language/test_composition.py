@@ -2,16 +2,18 @@
 
 # ruff: noqa: D101
 
+import inspect
 from dataclasses import replace
 
 import pytest
 
 import logproof
 from logproof import Include, Nested, Record, SpecError, compose, together
-from logproof.checkers.counterexample.conditions import find_guard
+from logproof.checkers.counterexample.conditions import find_guard, refusing_conditions
 from logproof.checkers.explore.liveness.liveness import check_liveness
 from logproof.checkers.explore.options import SearchOptions
 from logproof.specs.language.instance import Step, at, variants
+from logproof.specs.language.joint_steps import join
 from tests.checkers.prove.sampling import states_in_range
 from tests.specs.language import composed
 from tests.specs.language.composed import LOCK, LOCK_SPEC, MAILBOX, MAILBOX_SPEC, SPEC, TWICE
@@ -121,3 +123,20 @@ def test_two_parts_with_an_action_of_the_same_name_are_refused():
     spec = compose(replace(other, under="left"), other, name="a", doc="", state=composed.TwoLocks)
     with pytest.raises(SpecError, match="2 of its actions are called acquire"):
         _ = at(spec).actions
+
+
+def test_an_initial_step_that_does_nothing_is_compared_with_nothing():
+    """The prover refuses to compare None with False."""
+    initial = join([lambda _: None], "initial", is_initial=True)
+    assert "==" not in inspect.getsource(initial)
+
+
+def test_a_refusal_names_the_alternative_that_has_held():
+    def passes(limit, flags):
+        for offset in range(2):  # noqa: SIM110 - as a spec has it
+            if offset >= limit or not flags[offset]:
+                return False
+        return True
+
+    (condition,) = refusing_conditions(lambda: passes(9, [True, False]), lambda *_: None)
+    assert condition.text == "not flags[offset]"
