@@ -142,7 +142,7 @@ GROUP_BUGS = (
         "The application of a member hangs after the member has joined. Its heartbeats go on, and the coordinator is "
         "content with them. So the leader's assignment, or the member's own request for it, never comes.",
         ("KAFKA-12890",),
-        (("classic_group", "no_sync_timeout"),),
+        (("classic_group", "no_sync_timeout"), ("classic_group_offsets", "no_sync_timeout")),
     ),
     KnownBug(
         "G08",
@@ -195,7 +195,11 @@ GROUP_BUGS = (
         "heard nothing. If that one response is lost, nobody consumes the partitions. Apache Kafka 4.4 still refuses "
         "static members (pull request 23542).",
         ("KAFKA-16367",),
-        (("consumer_group", "answer_not_repeated"), ("consumer_group", "second_join_refused")),
+        (
+            ("consumer_group", "answer_not_repeated"),
+            ("consumer_group", "second_join_refused"),
+            ("consumer_group_offsets", "answer_not_repeated"),
+        ),
     ),
     KnownBug(
         "G14",

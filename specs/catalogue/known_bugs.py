@@ -241,7 +241,12 @@ KNOWN_BUGS = (
         "The ISR has shrunk to the leader, which raises its high watermark only when a follower in sync fetches. Or "
         "the controller has refused a new member, and the leader still counts on it.",
         ("KAFKA-13091", "KAFKA-15021"),
-        (("replication_progress", "only_fetches_commit"), ("replication_progress", "refused_change_stays_pending")),
+        (
+            ("replication_progress", "only_fetches_commit"),
+            ("replication_progress", "refused_change_stays_pending"),
+            ("whole_replication", "only_fetches_commit"),
+            ("whole_replication", "refused_change_stays_pending"),
+        ),
     ),
     *TRANSACTION_BUGS,
     KnownBug(

@@ -273,7 +273,7 @@ def start_over(log: state.Replica, source: Log, start: int) -> None:
     log.high_watermark = start
 
 
-@upholds("REP-4", high_watermark="REP-2")
+@upholds("REP-4", "REP-1", high_watermark="REP-2")
 @action(follower=REPLICA)
 def follower_start_over(s: State, follower: int) -> bool:
     """A follower empties its log, and goes on at the leader's log start offset.
