@@ -54,7 +54,7 @@ def run_aged_cluster(choices: Choices, bug: str | None) -> Outcome:
 def age_simulation(simulation: Simulation, scale: Scale) -> None:
     simulation.scheduler.skip(scale.first_ms(approach=500))
     start_offset = age_cluster(simulation.cluster, scale)
-    if simulation.checks:
+    if any(isinstance(check, PartitionSpecs) for check in simulation.checks):  # a story repeats a run without specs
         resume_checks(simulation, start_offset)
 
 

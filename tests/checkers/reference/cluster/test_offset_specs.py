@@ -25,6 +25,11 @@ def run_groups(seed, **settings):
     return simulation
 
 
+def checker_of_the_group(simulation):
+    (checker,) = (one for one in simulation.spec_checkers if one.oracle.instance.spec.name.endswith("_group_offsets"))
+    return checker
+
+
 def journal_with_three_committed_records():
     journal = OffsetStates((), Settings(commits_before_processing=True), first_offset=0, now_ms=0)
     journal.take(CLIENT)
@@ -87,7 +92,7 @@ def test_a_run_with_many_commits_is_followed_to_its_end():
     for seed in range(40):
         simulation = run_groups(seed, auto_commit_interval_ms=1, processing_ms=1, commits_old_positions=True)
         assert simulation.violations == []
-        (checker,) = (checker for checker in simulation.spec_checkers if checker.system == "group")
+        checker = checker_of_the_group(simulation)
         is_widened = MANY_COMMITS.items() <= checker.oracle.instance.bounds.items()
         if is_widened and not checker.spec_run().outside_proof:
             return
@@ -101,7 +106,7 @@ def test_the_spec_of_a_group_follows_the_expiry_of_its_offset():
     for seed in range(40):
         simulation = run_groups(seed, **settings, max_poll_interval_ms=30, processing_ms=40)
         assert [violation for violation in simulation.violations if violation.check != "time"] == []
-        (checker,) = (checker for checker in simulation.spec_checkers if checker.system == "group")
+        checker = checker_of_the_group(simulation)
         if "coordinator_expire_offset" in checker.spec_run().actions:
             return
     pytest.fail("no offset has expired")
@@ -115,7 +120,7 @@ def test_the_spec_of_a_group_follows_its_fenced_writes_and_its_fail_overs(protoc
     for seed in (seed for seed, one in scenarios.items() if one.system.cluster.groups[0].protocol is protocol):
         simulation = run_groups(seed)
         assert simulation.violations == []
-        (checker,) = (checker for checker in simulation.spec_checkers if checker.system == "group")
+        checker = checker_of_the_group(simulation)
         wanted -= checker.spec_run().actions
         if not wanted:
             break
