@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from functools import partial
 from typing import Any
 
 from logproof.specs.end_to_end import inductive_invariant, properties, without_assumptions
 from logproof.specs.end_to_end.joint_steps import joint_steps
 from logproof.specs.end_to_end.state import OFFSETS_LOG, RECORDS, State
+from logproof.specs.end_to_end.view import with_outcomes
 from logproof.specs.language import NONE, Expect, Include, Spec, compose
 from logproof.specs.offsets.group_offsets import protocol as group_offsets
 from logproof.specs.offsets.group_offsets.state import MAX_FAULTS
@@ -22,6 +24,7 @@ def has_plain_records(s: State) -> bool:
 
 def with_logs(group: Spec, **own: Any) -> Spec:
     """A spec that is or includes `group_offsets`, composed with the logs of its records and of its offsets."""
+    assert group.view is not None
     part = Include(group, without=(*group.reachable, *group.liveness))
     actions = joint_steps(part)
     (skip,) = (action for action in actions if action.__name__ == "member_skip")
@@ -36,6 +39,7 @@ def with_logs(group: Spec, **own: Any) -> Spec:
         step_properties=properties.STEP_PROPERTIES,
         auxiliary_invariants=inductive_invariant.CONJUNCTS,
         reachable=(properties.acknowledged_record_is_passed,),
+        view=partial(with_outcomes, group.view),
         **own,
     )
 

@@ -336,7 +336,7 @@ def test_a_guarantee_has_one_line_unless_it_is_named_or_all_is_asked_for(monkeyp
     give(monkeypatch, outcome, CAUGHT)
     rows = rows_of(logproof("verify")[1])
     assert rows.keys() == GUARANTEES.keys()
-    assert list(dict.fromkeys(name[:3] for name in rows))[:4] == ["LOG", "REP", "OFF", "GRP"]
+    assert list(dict.fromkeys(name[:3] for name in rows))[:5] == ["END", "LOG", "REP", "OFF", "GRP"]
     assert rows["REP-3"].startswith(begins)
     requested = (["REP"], ["REP-3"], ["--verbose"])
     assert [any("E replication.strong_isr" in line for line in logproof("verify", *a)[1]) for a in requested] == [

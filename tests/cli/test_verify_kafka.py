@@ -77,7 +77,7 @@ def test_a_violation_is_told_saved_and_replayed(bugs):
     assert f"controller: {FINDING} (" in text
     assert "REP-8 violated" in text
     assert "REP-7 holds" in text
-    assert "not examined: LOG-1" in text
+    assert "not examined: END-1, LOG-1" in text
     assert "known to be broken, but not found here: deleted-divergence, disabled-elr" in text
     assert "REP-8 is violated" in Path("page.html").read_text(encoding="utf-8")
     assert FINDING in Path("junit.xml").read_text(encoding="utf-8")

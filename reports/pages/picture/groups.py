@@ -157,10 +157,11 @@ def partitions_in(view: GroupView) -> set[str]:
 
 
 def active_clients(views: Sequence[GroupView]) -> list[str]:
-    """Those that are in the group, own something or have a message at any time. Members come first, in their order."""
+    """Those that are in the group, own something, or have a fact or a message at any time. Members come first."""
     members = [member for view in views for member in view.members]
     senders = [message.client for view in views for message in view.messages]
-    active = {*senders, *(member.name for member in members if member.generation is not None or member.owned)}
+    busy = (member for member in members if member.generation is not None or member.owned or member.facts)
+    active = {*senders, *(member.name for member in busy)}
     return [name for name in dict.fromkeys((*(member.name for member in members), *senders)) if name in active]
 
 

@@ -25,6 +25,7 @@ FIXED = {
     "quorum_availability": ("voters",),
     "consumer_group": ("renumbered",),
     "consumer_group_offsets": ("renumbered",),
+    "consumer_end_to_end": ("renumbered",),
 }
 """The bounds without which a spec can't be translated."""
 REFUSED_LOOPS = {
