@@ -23,6 +23,7 @@ class DroppedEffect(NamedTuple):
     """An action, a function that takes back one of its effects, and the property that is violated then."""
 
     action: Action
+    """It stands for the spec's action of that name. It must be a function of a module, so not a joint action."""
     undo: Callable[..., None]
     """It gets the states before and after the action, and the action's parameters. Its name is that of the control."""
     violates: str

@@ -21,10 +21,11 @@ from logproof.specs.rebalancing import committed_offsets, handover_invariant
 from logproof.specs.rebalancing.classic_group_offsets import (
     commit_invariant,
     consumers,
+    coordinator,
     inductive_invariant,
-    joint_steps,
     main_properties,
     properties,
+    static_members,
 )
 from logproof.specs.rebalancing.classic_group_offsets.spec import SPEC
 from logproof.specs.rebalancing.classic_group_offsets.with_offsets import State
@@ -92,10 +93,10 @@ EVERY_SIZE = ProtocolProof(
             consumers.consumer_join, nothing_is_revoked, "eager_members_revoke_all", GROUP_ALONE
         ),
         "GRP-3.unique": DroppedEffect(
-            joint_steps.coordinator_replace_member, old_member_stays, "one_member_per_instance", GROUP_ALONE
+            static_members.coordinator_replace_member, old_member_stays, "one_member_per_instance", GROUP_ALONE
         ),
         "GRP-4": DroppedEffect(
-            joint_steps.coordinator_handle_sync, assignment_is_not_logged, "members_are_in_the_log", GROUP_ALONE
+            coordinator.coordinator_handle_sync, assignment_is_not_logged, "members_are_in_the_log", GROUP_ALONE
         ),
     },
     deep_controls=(
