@@ -89,7 +89,7 @@ class LateMessages:
 
     def _divert(self, event: Event, node: int, loss: Event | None) -> bool:
         """Returns whether the message is taken out of the network."""
-        is_watching = self._is_open() or self._released or self._held()
+        is_watching = self._is_open() or self._released or self._still_delayed()
         packet = packet_of(self.cluster.state, event) if is_watching else None
         if event in self._released:
             self._released.remove(event)
@@ -111,7 +111,9 @@ class LateMessages:
         link = packet.api, packet.partition, packet.sender, packet.receiver
         is_news = link not in self._last_contents or self._last_contents[link] != packet.content
         self._last_contents[link] = packet.content
-        ahead = next((late for late in self._held() if connection_of(late.packet) == connection_of(packet)), None)
+        ahead = next(
+            (late for late in self._still_delayed() if connection_of(late.packet) == connection_of(packet)), None
+        )
         delay = self.delays.get(len(self.points)) if self._is_open() else None
         is_free = ahead is None and cluster.takes_faults and self._is_open()
         self.points.append(Point(cluster.now, packet.receiver, is_news, is_free))
@@ -123,11 +125,11 @@ class LateMessages:
             cluster.scheduler.after(self.window_ms, partial(self._release, self.late[-1]))
         return ahead is not None or delay is not None
 
-    def _held(self) -> list[Late]:
+    def _still_delayed(self) -> list[Late]:
         return [late for late in self.late if late.arrived_ms is None]
 
     def _overtake(self, packet: Packet) -> None:
-        for late in self._held():
+        for late in self._still_delayed():
             if late.packet.receiver == packet.receiver:
                 late.overtakers.append(packet)
                 if len(late.overtakers) == late.delay.overtaken_by:
