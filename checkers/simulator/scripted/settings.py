@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import re
 from collections import defaultdict
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 from difflib import get_close_matches
 from typing import Any, Final, NamedTuple
@@ -93,6 +93,7 @@ ORDERS: Final = (
 def with_settings(system: System, arguments: Mapping[str, Mapping[str, object] | None]) -> System:
     """A system with the settings of each part, such as "producer". Raises ValueError for a wrong name or value."""
     changes = defaultdict[str, dict[str, Any]](dict)
+    literal = set[tuple[str, str]]()
     for argument, settings in arguments.items():
         for name, value in (settings or {}).items():
             place = f"{argument}_settings: {name}={value!r}"
@@ -100,15 +101,27 @@ def with_settings(system: System, arguments: Mapping[str, Mapping[str, object] |
             if part == "group" and not system.cluster.groups:
                 raise ValueError(f"{argument}_settings needs a group for {name}; add members=1")
             changes[part][field] = checked(place, KINDS[part], field, from_kafka(place, name, value))
+            if (argument, name) == (part, field):
+                literal.add((part, field))
     cluster = system.cluster
+    orders = [order for order in ORDERS if is_kept(order, changes[order.part], literal)]
     topics = tuple(changed(one, "topic", changes) if is_of_users(one, cluster) else one for one in cluster.topics)
-    groups = tuple(changed(group, "group", changes) for group in cluster.groups)
+    groups = tuple(changed(group, "group", changes, orders) for group in cluster.groups)
     return replace(
         system,
-        cluster=replace(changed(replace(cluster, topics=topics), "broker", changes), groups=groups),
+        cluster=replace(changed(replace(cluster, topics=topics), "broker", changes, orders), groups=groups),
         producers=tuple(changed(one, "producer", changes) for one in system.producers),
         consumers=tuple(changed(one, "consumer", changes) for one in system.consumers),
     )
+
+
+def is_kept(order: Order, given: Collection[str], literal: Collection[tuple[str, str]]) -> bool:
+    """Times under the model's own names stay as they are given, so that a test can have a member that is too slow.
+
+    The exception is a member's heartbeat that is given alone, since no group forms if its session is shorter.
+    """
+    named = [field for field in (order.shorter, order.longer) if field in given]
+    return named == ["heartbeat_interval_ms"] or any((order.part, field) not in literal for field in named)
 
 
 def is_of_users(topic: Topic, cluster: BrokerSettings) -> bool:
@@ -158,13 +171,13 @@ def checked(place: str, kind: type, field: str, value: object) -> object:
     return value
 
 
-def changed(settings: Any, part: str, changes: Mapping[str, Mapping[str, Any]]) -> Any:
+def changed(settings: Any, part: str, changes: Mapping[str, Mapping[str, Any]], orders: Sequence[Order] = ()) -> Any:
     """A copy of the settings of one part, with the given values and those that follow from them."""
     given = changes.get(part, {})
     if not given:
         return settings
     values = {field: getattr(settings, field) for field, _ in hints_of(KINDS[part])} | dict(given)
-    for order in ORDERS:
+    for order in orders:
         if order.part == part:
             keep_order(order, values, given)
     if part == "producer":
