@@ -14,7 +14,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Mapping
-from dataclasses import asdict
+from dataclasses import asdict, replace
 from pathlib import Path
 from typing import Final, NamedTuple, get_args
 
@@ -29,7 +29,7 @@ from logproof.checkers.simulator.reproduce import HEALING_EVENTS, Failure, Searc
 from logproof.checkers.simulator.saved import first_cluster
 from logproof.checkers.simulator.saved.events import IMPOSSIBLE, read_step, step_as_json
 from logproof.checkers.simulator.saved.evidence import evidence_of
-from logproof.checkers.simulator.saved.old_properties import RETIRED, current_property
+from logproof.checkers.simulator.saved.old_properties import RETIRED, SPLIT_OFF, current_property
 from logproof.checkers.simulator.saved.settings import read_quorum, read_system
 from logproof.checkers.simulator.scenario import ALL_CHECKS, Scenario
 from logproof.checkers.simulator.simulation import Simulation
@@ -117,7 +117,11 @@ class SavedRun(NamedTuple):
 
     def replay(self) -> Failure | None:
         """Perform the events again, and if need be a time without faults. None if the property holds in them now."""
-        return self.search.reproduce(self.read_plan())
+        plan = self.read_plan()
+        failure = self.search.reproduce(plan)
+        if failure is None and self.broken in SPLIT_OFF:
+            return replace(self.search, name=SPLIT_OFF[self.broken]).reproduce(plan)
+        return failure
 
 
 def known_run(bug: str) -> SavedRun | None:

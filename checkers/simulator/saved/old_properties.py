@@ -9,6 +9,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Final
 
+SPLIT_OFF: Final[Mapping[str, str]] = {"groups_catch_up": "commits_keep_up"}
+"""For a rule of an earlier release, the rule that has since taken over some of its cases."""
 BEGINNINGS: Final[Mapping[str, tuple[str, ...]]] = {
     "changes_are_steps": ("the cluster did not tell", "the quorum did not tell", "the group did not tell"),
     "sessions_last": ("a broker was fenced",),

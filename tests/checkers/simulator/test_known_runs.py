@@ -97,3 +97,9 @@ def test_the_same_events_are_right_without_the_bug(bug: str) -> None:
     if saved.search.checks == BROKER_CHECKS:  # an outside client has no history
         search = replace(saved.search, name="")
     assert search.reproduce(Plan(system, plan.steps)) is None
+
+
+def test_a_run_of_release_0_9_still_fails_if_its_rule_was_split():
+    """That release saved a group that stops committing as a violation of `groups_catch_up`."""
+    saved = known_run("commits_stop_after_failure")._replace(broken="groups_catch_up")
+    assert saved.replay().violation.property == "commits_keep_up"
