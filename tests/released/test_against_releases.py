@@ -74,6 +74,7 @@ def test_a_sample_of_each_kind(release, version, tmp_path):
         *cases.counterexample_cases(earlier, cases.gallery_of(earlier, "group_offsets")[:1], tmp_path),
         *cases.saved_run_cases(earlier, cases.saved_runs_of(earlier)[::100], tmp_path),
         *cases.history_cases(earlier, ["--recipe=acks-1"], 0, tmp_path),
+        *earlier.ask("scenario_cases")[::25],
         *({"name": f"replay/{file.stem}", "command": ["replay", file]} for file in cases.main_gallery_of(earlier)),
     ]
     for spec, seed in zip(MAIN_SPECS, (0, 1, 2, 0), strict=True):
@@ -139,6 +140,12 @@ def test_histories_of_the_reference(release, version, part, tmp_path):
 @EACH_RELEASE
 def test_forms_of_a_recording(release, version, planted, tmp_path):
     assert_same(release, version, cases.form_cases(release(version), planted, forms.single_changes(), tmp_path))
+
+
+@pytest.mark.deep
+@pytest.mark.parametrize("version", [version for version in COMMITS if version != "0.8"])
+def test_scenarios(release, version):
+    assert_same(release, version, release(version).ask("scenario_cases"))
 
 
 @pytest.mark.deep

@@ -3,7 +3,7 @@
 import ast
 from inspect import Parameter, Signature
 
-from walks import Taken, arguments_of, fields_of, fire
+from walks import arguments_of, enabled_among, fields_of
 
 import logproof
 
@@ -46,10 +46,7 @@ def table_of(instance, initial, names):
 
 
 def enabled_steps(instance, state, actions):
-    for action in actions:
-        for binding in action.bindings():
-            if (after := fire(instance, state, action, binding)) is not None:
-                yield Taken(action, binding, state, after)
+    return enabled_among(instance, state, ((action, binding) for action in actions for binding in action.bindings()))
 
 
 def class_of(table):

@@ -1,5 +1,6 @@
 """Random walks through a spec in plain Python, and their steps as a user would log them."""
 
+from contextlib import suppress
 from random import Random  # noqa: TID251 - always with a seed
 from typing import NamedTuple
 
@@ -34,6 +35,21 @@ def fire(instance, state, action, binding):
         return instance.fire(state, action, binding)
     except FAULT_ERRORS:
         return None
+
+
+def enabled_among(instance, state, attempts):
+    """The steps that a spec allows, of some actions with a binding.
+
+    A refused action leaves the state alone, so the attempts share a copy. Copying takes far longer than most guards.
+    """
+    scratch = instance.struct.stored_copy(state, "state")
+    for action, binding in attempts:
+        with suppress(*FAULT_ERRORS):
+            if not action.function(scratch, *binding):
+                continue
+        if (after := fire(instance, state, action, binding)) is not None:
+            yield Taken(action, binding, state, after)
+        scratch = instance.struct.stored_copy(state, "state")
 
 
 def draw_initial(instance, chance):
@@ -74,11 +90,11 @@ def extend(instance, beginning, chance, length):
         state = steps[-1].after
         actions = sorted(instance.actions, key=lambda action: chance.expovariate(1) * reluctance[action.name])
         attempts = (
-            Taken(action, binding, state, fire(instance, state, action, binding))
+            (action, binding)
             for action in actions
             for binding in chance.sample(bindings[action.name], min(len(bindings[action.name]), BINDINGS_TRIED))
         )
-        taken = next((attempt for attempt in attempts if attempt.after is not None), None)
+        taken = next(enabled_among(instance, state, attempts), None)
         if taken is None:
             break
         reluctance[taken.action.name] *= 1.2 if taken.after != state else 20

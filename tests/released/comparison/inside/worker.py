@@ -1,7 +1,7 @@
 """Generates and judges cases with the logproof on the path. It reads calls from stdin, one in each line.
 
 The modules of this folder run in every compared release, so they import only names that all of these have. A case is a
-dict with a `name`, and with a `command`, a `table` for a class in step, or a `bound`.
+dict with a `name`, and with a `command`, a `table` for a class in step, the `calls` of a scenario, or a `bound`.
 """
 
 import gc
@@ -13,6 +13,7 @@ from contextlib import redirect_stderr, redirect_stdout
 from pathlib import Path
 
 import classes
+import scenarios
 import spec_cases
 import walks
 
@@ -78,6 +79,8 @@ def judge(case):
         verdict, detail, keys = judge_command(case["command"])
     elif "table" in case:
         verdict, detail = classes.judge(case)
+    elif "calls" in case:
+        verdict, detail = scenarios.judge(case)
     else:
         verdict, detail = walks.judge_bound(case)
     return {"verdict": verdict, "detail": detail, "keys": keys}
@@ -102,7 +105,7 @@ def write_histories(file, folder):
 def serve():
     answers = os.fdopen(os.dup(sys.stdout.fileno()), "w")
     os.dup2(sys.stderr.fileno(), sys.stdout.fileno())  # nothing else may write to the answers
-    functions = location, run, record, judge, write_histories, *spec_cases.GENERATORS
+    functions = location, run, record, judge, write_histories, scenarios.scenario_cases, *spec_cases.GENERATORS
     by_name = {function.__name__: function for function in functions}
     for line in sys.stdin:
         name, arguments = json.loads(line)
