@@ -26,13 +26,20 @@ def checks_types(function: Callable[P, T]) -> Callable[P, T]:
     def checked(*arguments: P.args, **keywords: P.kwargs) -> T:
         __tracebackhide__ = True
         names, rest, hints = parameters_of(function)
-        further = ((rest, value) for value in arguments[len(names) :])
-        for name, value in (*zip(names, arguments, strict=False), *further, *keywords.items()):
+        values = list(map(as_whole_number, arguments))
+        named_values = {name: as_whole_number(value) for name, value in keywords.items()}
+        further = ((rest, value) for value in values[len(names) :])
+        for name, value in (*zip(names, values, strict=False), *further, *named_values.items()):
             if name in hints and not has_type(value, hints[name]):
                 raise ValueError(f"{function.__name__}: {name}={value!r}: must be {describe_type(hints[name])}")
-        return function(*arguments, **keywords)
+        return function(*values, **named_values)
 
     return checked
+
+
+def as_whole_number(value: Any) -> Any:
+    """A float without a fraction, such as `1e3` or `300 / 3`, as an int. Any other value stays as it is."""
+    return int(value) if isinstance(value, float) and value.is_integer() else value
 
 
 @cache

@@ -472,7 +472,7 @@ DIRECTOR: Final = ContextVar[Director | None]("director", default=None)
 def start_cluster(  # noqa: PLR0913 - each is one feature
     *topics: Topic | str,
     seed: int = 0,
-    instance_ids: Sequence[int] = (),
+    instance_ids: Sequence[int] | None = (),
     late_members: int = 0,
     by_hand: bool = False,
     topic_settings: Mapping[str, object] | None = None,
@@ -512,12 +512,12 @@ def start_cluster(  # noqa: PLR0913 - each is one feature
     return cluster
 
 
-def with_instance_ids(system: System, instance_ids: Sequence[int]) -> System:
+def with_instance_ids(system: System, instance_ids: Sequence[int] | None) -> System:
     """A system whose members are static. Raises ValueError unless there is an id for each, or none."""
     if not instance_ids:
         return system
-    if not all(has_type(one, int) and one >= 0 for one in instance_ids):
-        raise ValueError(f"instance_ids={instance_ids!r}: each id must be a whole number, and not negative")
+    if not all(has_type(one, int) for one in instance_ids):
+        raise ValueError(f"instance_ids={instance_ids!r}: each id must be a whole number")
     readers = [consumer for consumer in system.consumers if consumer.group_id is None]
     members = [consumer for consumer in system.consumers if consumer.group_id is not None]
     if len(instance_ids) != len(members):

@@ -24,3 +24,11 @@ def test_a_slow_member_keeps_its_max_poll_interval():
 def test_the_same_times_under_the_names_of_kafka_are_refused():
     with pytest.raises(ValueError, match="must be above"):
         start_cluster(members=1, consumer_settings={"session.timeout.ms": 300, "heartbeat.interval.ms": 400})
+
+
+def test_whole_floats_and_the_lowest_values_of_release_0_9_are_taken():
+    settings = {"metadata_max_age_ms": 0, "request_timeout_ms": 900 / 3, "retries": -1}
+    with start_cluster("orders", members=1, instance_ids=None, producer_settings=settings) as cluster:
+        cluster.send()
+        cluster.run_until(lambda: cluster.messages.stored == [0], within_ms=1e3)
+    assert repr(cluster.state.system.producers[0].request_timeout_ms) == "300"

@@ -225,9 +225,8 @@ def group_pending(run: Run, group: GroupSettings, stalled: Collection[int]) -> V
         reached = owners[partition].processed.get(partition)
         if reached is None or GROUPS_CATCH_UP.fails_if(reached.offset != end_of(cluster.partitions[partition])):
             return GROUPS_CATCH_UP.violated("not all are processed", replace(run.ledger.places[partition], group=name))
-    if not group.enable_auto_commit:
-        return None
-    for partition in available:
+    to_commit = available if group.enable_auto_commit else []
+    for partition in to_commit:
         owner = owners[partition]
         if COMMITS_KEEP_UP.fails_if(owner.committed.get(partition, -1) < owner.processed[partition].offset):
             return COMMITS_KEEP_UP.violated("not all are committed", replace(run.ledger.places[partition], group=name))
