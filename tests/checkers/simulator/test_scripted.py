@@ -251,3 +251,12 @@ def test_the_spec_follows_two_members_that_join_with_one_instance_id():
     cluster = start_cluster("orders", members=2, protocol="eager", instance_ids=(0, 0))
     assert cluster.group().instance_ids == [0]
     assert cluster.violation is None
+
+
+def test_a_producer_that_reports_no_failure_is_a_violation_and_no_error_of_the_journal():
+    cluster = start_cluster("orders", bug="failures_not_reported", producer_settings={"retries": 0})
+    cluster.send(wait=False)
+    cluster.hold("Produce")
+    cluster.run_for(400)
+    cluster.heal()
+    assert cluster.violation.property == "clients_finish"

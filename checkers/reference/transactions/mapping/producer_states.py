@@ -136,7 +136,8 @@ class ProducerStates(ProducerObserver, Journal):
     def give_up(self, batch: ProducerBatch, error: Error) -> None:
         """A batch has ended without success."""
         if batch in self.in_flight[batch.partition]:
-            has_failed = self.producer.deliveries[-1].outcome is SendOutcome.FAILED
+            deliveries = self.producer.deliveries  # a faulty producer may have told its application nothing
+            has_failed = deliveries[-1].outcome is SendOutcome.FAILED if deliveries else not batch.is_doubtful
             self.write_batch("give_up", batch, ERRORS.get(error, spec.UNCLEAR), has_failed)
 
     def resolve(self) -> None:
