@@ -13,7 +13,8 @@ from pathlib import Path
 import pytest
 
 from logproof.systems.brokers.kafka_install import jars_folder
-from logproof.testing.notes import take_notes
+from logproof.testing.pytest_plugin import NOTE_TITLE
+from logproof.testing.scenario_hooks import SECTION
 
 pytest_plugins = "tests.empty_loops", "tests.guarantees.plugin", "tests.long_tests", "tests.shared_collection"
 
@@ -101,15 +102,19 @@ def pytest_runtest_makereport(item: pytest.Item):
 
     A test that must fail, such as an example with a planted bug, has passed if it has.
     """
-    if item.get_closest_marker("ignores_notes"):
-        take_notes()
     report = yield
+    if item.get_closest_marker("ignores_notes"):
+        report.sections = [(title, text) for title, text in report.sections if not is_note(title)]
     must_fail = any(marker.kwargs.get("strict") for marker in item.iter_markers("xfail"))
     if must_fail and report.skipped and hasattr(report, "wasxfail"):
         del report.wasxfail
         report.outcome = "passed"
         report.longrepr = None
     return report
+
+
+def is_note(title: str) -> bool:
+    return title == NOTE_TITLE or SECTION in title
 
 
 def pytest_report_teststatus(report: pytest.TestReport, config: pytest.Config) -> tuple[str, str, str] | None:

@@ -23,6 +23,7 @@ def count_late(order):
 
 
 @pytest.mark.parametrize("delays", [1, pytest.param(2, marks=pytest.mark.slow)])
+@pytest.mark.ignores_notes
 def test_three_concurrent_requests_arrive_in_just_the_orders_that_the_bound_allows(delays, capsys):
     seen = []
     under_all_orders(delays)(send_at_once)(3, seen)
@@ -46,6 +47,7 @@ def test_a_failure_has_the_fewest_delays_and_is_the_tests_own_error():
     assert failure.value.__notes__[-1].endswith("arrives after the Produce request of producer 201")
 
 
+@pytest.mark.ignores_notes
 def test_the_requests_of_one_connection_keep_their_order():
     @under_all_orders()
     def commit_twice():
@@ -65,6 +67,7 @@ def test_the_requests_of_one_connection_keep_their_order():
 NO_AUTO = {"enable.auto.commit": False}
 
 
+@pytest.mark.ignores_notes
 def test_a_limit_of_runs_is_not_called_all_and_faults_come_in_each_order(capsys):
     under_all_orders(1, faults=1, runs_max=3)(send_at_once)(2, [])
     first, second, third = capsys.readouterr().out.split(", and ")

@@ -15,6 +15,7 @@ def nothing_is_lost(cluster):
     assert cluster.messages.lost == []
 
 
+@pytest.mark.ignores_notes
 def test_a_pass_states_its_bound(capsys):
     under_all_faults(2, at_the_end=nothing_is_lost, runs_max=8)(send_one_record)()
     assert capsys.readouterr().out.startswith("holds under 8 of ")
