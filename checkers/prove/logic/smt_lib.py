@@ -23,11 +23,6 @@ SHARED_CHARACTERS_MIN: Final = 60
 """A subterm that occurs several times gets a name if its text is this long."""
 
 
-def script_of(formulas: Sequence[Term], counting: Counting, *, has_wide_patterns: bool = False) -> str:
-    """Declarations, and an assertion for each formula and each axiom."""
-    return Script(clauses_with_axioms(formulas, counting), has_wide_patterns=has_wide_patterns).text()
-
-
 def clauses_with_axioms(formulas: Sequence[Term], counting: Counting) -> list[Term]:
     return clauses_of_all((*formulas, *axioms_for(formulas, counting)))
 

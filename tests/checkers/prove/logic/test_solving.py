@@ -8,7 +8,7 @@ from logproof.checkers.environment.choices import choices_from_seed
 from logproof.checkers.prove.logic import terms
 from logproof.checkers.prove.logic.axioms import Counting, axioms_for
 from logproof.checkers.prove.logic.evaluation import Structure
-from logproof.checkers.prove.logic.smt_lib import script_of
+from logproof.checkers.prove.logic.smt_lib import Script, clauses_with_axioms
 from logproof.checkers.prove.logic.solving import GLANCE, USUAL, Solver
 from logproof.checkers.prove.logic.terms import BOOL, INT, ZERO, Lambda, Sort, Symbol, and_, forall, less, not_, plus
 from tests.seed_blocks import deep_blocks
@@ -43,7 +43,8 @@ def test_substitution_captures_no_variable():
 def test_equal_formulas_give_equal_scripts():
     def script():
         node = terms.variable(NODE)
-        return script_of([forall(node, less(LOAD(node), size_of(VOTED)))], Counting.EXACT)
+        clauses = clauses_with_axioms([forall(node, less(LOAD(node), size_of(VOTED)))], Counting.EXACT)
+        return Script(clauses, has_wide_patterns=False).text()
 
     assert script() == script()
 
