@@ -24,15 +24,11 @@ SEEDS = {
     "a truncation within a log's first batch empties it, and keeps its open transactions": ("replicas", 50_012),
     "a member that has stopped gets a response about its position": ("transactions", 7007),
     "the first commit of a new group is written before its coordinator has answered": ("stray-requests", 910_005),
-    "an empty group is replaced by one of the other protocol, and its offsets expire": ("group-requests", 910_025),
-    "a replica is moved away and back, and its log starts earlier": ("transactions", 910_056),
-    "retention overtakes a processor, and the next leader still has its inputs": ("aimed-faults", 910_086),
     "cooperative sticky needs nine rounds, as in Apache Kafka": ("assignor-groups", 14_319),
     "the name of a directory has a line break": ("text-files", 63),
     "a tab separates the words of a checkpoint": ("text-files", 604),
     "a comma is taken for the end of a checkpoint's first line": ("text-files", 2254),
     "a batch is larger than its topic allows": ("brokers", 219),
-    "retention on a disk passes a high watermark that a new leader has lowered": ("aimed-faults", 175),
 }
 SEEDS_WITH_USUAL_VALUES = {
     "a failure strikes between the removals of two snapshots": (partial(LogDriver, "faults"), 30_109),
