@@ -41,10 +41,22 @@ class Omission:
     def text(self) -> str:
         return ast.unparse(nodes_of(self.function)[self.position])
 
+    @property
+    def file(self) -> str:
+        return self.function.__code__.co_filename
+
+    @property
+    def line(self) -> int:
+        return int(self.function.__code__.co_firstlineno + nodes_of(self.function)[self.position].lineno - 1)
+
+    @property
+    def occurrence(self) -> int:
+        """Which of the parts of its function with this text it is, counted from 1."""
+        return sum(other.line <= self.line and other.text == self.text for other in omissions_in(self.function))
+
     def __str__(self) -> str:
-        code = self.function.__code__
-        line = code.co_firstlineno + nodes_of(self.function)[self.position].lineno - 1
-        return f"the {self.kind} `{self.text}` of {code.co_name} ({Path(code.co_filename).name}:{line})"
+        function = self.function.__code__.co_name
+        return f"the {self.kind} `{self.text}` of {function} ({Path(self.file).name}:{self.line})"
 
     def code_without(self) -> CodeType:
         """The engines read the source of a function, so the new code gets a text of its own in `linecache`."""
@@ -138,11 +150,18 @@ def guards_in(node: ast.AST, function: FunctionType) -> Iterator[ast.expr]:
 def omissions_of(spec: Spec) -> Iterator[Omission]:
     """Each guard and each effect of the actions of a spec, once."""
     for function in dict.fromkeys(one for action in spec.actions for one in plain_functions_of(action)):
-        nodes = nodes_of(function)
-        for position, node in enumerate(nodes):
-            yield from (Omission("guard", function, nodes.index(guard)) for guard in guards_in(node, function))
-            if is_effect(node):
-                yield Omission("effect", function, position)
+        yield from omissions_in(function)
+
+
+@cache
+def omissions_in(function: FunctionType) -> list[Omission]:
+    nodes = nodes_of(function)
+    omissions = list[Omission]()
+    for position, node in enumerate(nodes):
+        omissions += (Omission("guard", function, nodes.index(guard)) for guard in guards_in(node, function))
+        if is_effect(node):
+            omissions.append(Omission("effect", function, position))
+    return omissions
 
 
 def describe_unneeded(instance: Instance, still_holds: Callable[[Instance], bool], check: str) -> Iterator[str]:

@@ -19,7 +19,6 @@ from logproof.checkers.verify import (
     larger_bounds,
     mathematics,
     model_checking,
-    needed_guards,
     partitioning,
     proofs,
     scenes,
@@ -28,6 +27,7 @@ from logproof.checkers.verify import (
     storage,
 )
 from logproof.checkers.verify.check import GuaranteeCheck
+from logproof.checkers.verify.needed_parts.checks import checks as needed_parts_checks
 
 SLOW: Final = frozenset({
     "consumer_group-liveness", "compaction-liveness", "compaction_transactions",
@@ -72,7 +72,7 @@ def engine_checks() -> Iterator[GuaranteeCheck]:
     yield from clients.checks()
     yield from mathematics.checks()
     yield from larger_bounds.checks()
-    yield from needed_guards.checks()
+    yield from needed_parts_checks()
 
 
 def of_engine(engine: ModuleType, *imported_by_name: str) -> Iterator[GuaranteeCheck]:

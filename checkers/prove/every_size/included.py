@@ -25,7 +25,7 @@ from logproof.checkers.prove.translation.shapes import is_switch
 from logproof.checkers.results.verdict import VerdictName
 from logproof.specs.catalogue.guarantees import guarantee_id
 from logproof.specs.language import Spec
-from logproof.specs.language.instance import FIXED
+from logproof.specs.language.instance import FIXED, Instance
 
 HYPOTHESES: Final = Path(__file__).parent.with_name("proofs") / "hypotheses"
 """A file for each proof has the conjuncts that its obligations need. They are only hints: Z3 checks each again."""
@@ -160,6 +160,15 @@ class ProtocolProof:
     def _trace_of(self, control: Control, broken: BrokenTheorem) -> StoredTrace | None:
         stored = read_table(CONTROLS / self.file.name).get(control.key)
         return StoredTrace(*stored) if stored and broken.is_shown_by(StoredTrace(*stored)) else broken.search()
+
+    def loses_a_control(self, change: Callable[[Instance], Instance]) -> bool:
+        """Whether a bug no longer violates its property in a changed spec, as when the theorem has become vacuous."""
+        for control in self.clauses.values():
+            theorem = self.theorem(control.variant)
+            changed = replace(theorem, instance=change(theorem.instance))
+            if self._trace_of(control, BrokenTheorem(changed, control)) is None:
+                return True
+        return False
 
     def traced_controls(self, *, deep: bool, share: Share = WHOLE) -> Iterator[NegativeControl]:
         """A bug counts if a real trace violates its property, and Z3 does not prove the first false obligation."""

@@ -1,0 +1,1 @@
+"""Drops each guard and each effect of the main specs in turn. A proof or a followed run must then fail."""
