@@ -13,7 +13,7 @@ from logproof.systems.apache_kafka.servers.part import play_and_judge
 from logproof.systems.apache_kafka.servers.runner import Servers
 from logproof.systems.apache_kafka.servers.script import Program, Step
 from tests.benchmarks.test_wire import usage_of
-from tests.systems.apache_kafka.classes.conftest import kafka_build  # noqa: F401 - a fixture
+from tests.systems.apache_kafka.conftest import kafka_build  # noqa: F401 - a fixture
 from tests.systems.apache_kafka.servers.real_world import play_with_real_processes
 from tests.systems.apache_kafka.servers.test_runs import busy_script
 
