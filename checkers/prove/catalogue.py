@@ -26,6 +26,7 @@ MODULES = (
     "logproof.checkers.prove.proofs.coordinator_fail_over",
     "logproof.checkers.prove.proofs.idempotent_producer",
     "logproof.checkers.prove.proofs.transactions",
+    "logproof.checkers.prove.proofs.transaction_loading",
     "logproof.checkers.prove.proofs.cooperative_rebalance",
     "logproof.checkers.prove.proofs.consumer_group_offsets",
     "logproof.checkers.prove.proofs.end_to_end",

@@ -61,6 +61,7 @@ MODULES = {
     "static_restart": "rebalancing.findings.static_restart",
     "static_upgrade": "rebalancing.findings.static_upgrade",
     "removed_markers": "transactions.removed_markers",
+    "transaction_loading": "transactions.transaction_loading",
     "coordinator_loading": "rebalancing.findings.coordinator_loading",
     "coordinator_high_watermark": "offsets.findings.coordinator_high_watermark",
     "replaced_group_coordinator": "offsets.findings.replaced_group_coordinator",

@@ -182,6 +182,9 @@ HARMS: Final[Mapping[str, str]] = {
         "A partition has an open transaction that the coordinator does not know, so consumers wait for ever.",
     "fenced_producers_change_nothing": "A producer that was fenced can still write or end a transaction.",
     "other_epochs_change_nothing": "A request with another producer id or epoch has changed the transaction.",
+    "partitions_agree": "A transaction is committed in one partition, and aborted in another.",
+    "committed_transaction_is_visible": "A producer is told that its transaction is committed, but it is aborted.",
+    "aborted_transaction_is_invisible": "A transaction counts as aborted, but consumers get its records.",
     "commits_are_asked_for": "A transaction is committed, although its producer has never asked for that.",
     "committed_transaction_counts": "A transaction is committed, but the offset that it has sent is not.",
     "transactions_end_by_markers":

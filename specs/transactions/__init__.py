@@ -7,6 +7,7 @@ Read `idempotent_producer` first, and then `protocol`.
 - `protocol`: the coordinator and the partitions together, with late requests and markers.
 - `version_1`: the same for clients that keep their epoch, with what must be assumed for them.
 - `coordinator`: the coordinator by itself, with its log, epochs that run out, and ids that expire.
+- `transaction_loading`: a coordinator that loads a decision which its followers may lack.
 - `read_committed`: the last stable offset of a partition, and what a consumer is handed.
 - `removed_markers`: replicas that are down while the cleaner removes markers.
 - `exactly_once`: consume-transform-produce in a group, which refines `processed_once`.
