@@ -9,6 +9,7 @@ from typing import Final, NamedTuple
 from logproof.checkers.results.violation import Property
 from logproof.systems.apache_kafka.clients.record import Event, Symptom
 from logproof.systems.apache_kafka.servers.files import PartitionState
+from logproof.systems.apache_kafka.servers.markers import Marker
 from logproof.systems.apache_kafka.servers.script import Script
 
 CALM: Final = "the faults are over"
@@ -37,6 +38,7 @@ class ServersRecord:
     digest: str = ""
     """Of all messages with their times, and of all segments at the end."""
     symptoms: list[Symptom] = field(default_factory=list)
+    markers: Sequence[Marker] = ()
 
     def require(self, rule: Property, holds: object, found: str, at: int | None = None) -> None:
         """Count a case of a rule at the event with some index, or at the last one, and note if it is violated."""

@@ -11,6 +11,7 @@ from logproof.model.log.records.batch import CorruptBatch, read_header
 from logproof.systems.apache_kafka.clients.plan import GROUP
 from logproof.systems.apache_kafka.servers.cluster import HAS_STARTED, OPERATOR, Cluster
 from logproof.systems.apache_kafka.servers.files import NO_LEADER, PartitionState, read_replica, read_whole_batches
+from logproof.systems.apache_kafka.servers.markers import read_markers
 from logproof.systems.apache_kafka.servers.record import CALM, ServersRecord, Stored
 from logproof.systems.apache_kafka.servers.script import API_KEYS
 
@@ -68,6 +69,7 @@ class Recovery:
             self._note_committed_offsets()
         self._read_logs(("a-", "b-", "out-"))
         self._compare_replicas()
+        self._record.markers = read_markers(cluster.world.folder, self._led_states())
 
     def _end_faults(self) -> None:
         cluster = self._cluster
