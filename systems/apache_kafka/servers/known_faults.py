@@ -1,4 +1,4 @@
-"""The findings that whole servers can show. Each explains a violation only in a partition that shows its cause."""
+"""The findings that whole servers can show. Each explains only the offsets or transactions that its cause has hit."""
 
 from __future__ import annotations
 
@@ -7,23 +7,32 @@ from collections import defaultdict
 from collections.abc import Callable, Iterator, Sequence
 from functools import cache
 from itertools import pairwise
+from math import inf
 from typing import Final, NamedTuple
 
 from logproof.checkers.results.excuses import excuses
 from logproof.systems.apache_kafka.clients.exceptions import DOCUMENTED, OF_PRODUCERS, named_after
 from logproof.systems.apache_kafka.clients.known_faults import STALE_LISTENER
 from logproof.systems.apache_kafka.clients.partitions import partitions_in, words_of
-from logproof.systems.apache_kafka.clients.record import Symptom, first_symptoms
+from logproof.systems.apache_kafka.clients.record import Event, Symptom, first_symptoms
 from logproof.systems.apache_kafka.servers.assumptions import (
     ANOTHER_REPLICA_SURVIVES,
     OLD_OFFSETS_COME_IN_TIME,
     OLD_TRANSACTIONS_END_IN_TIME,
 )
+from logproof.systems.apache_kafka.servers.causes import (
+    ALL_OFFSETS,
+    Cause,
+    harms_of,
+    leaderships_of,
+    loss_of,
+    transactional_ids,
+    writes_of,
+)
 from logproof.systems.apache_kafka.servers.cluster import HAS_STARTED, host_of
 from logproof.systems.apache_kafka.servers.coordinator_faults import (
     TRANSACTION_STATES,
     outdated_completions,
-    uncommitted_decisions,
     unregistered_writers,
 )
 from logproof.systems.apache_kafka.servers.files import NO_LEADER, PartitionState
@@ -36,6 +45,8 @@ FATAL_LATE_COMMIT: Final = "fatal-late-commit"
 INVALID_OFFSET_COMMIT: Final = "TxnOffsetCommitResponse: The producer attempted a transactional operation in an invalid"
 PARTITION: Final = re.compile(r"\b(?:a|b|c|out|__consumer_offsets|__transaction_state)-\d+")
 ROLE_CHANGE: Final = re.compile(r"\b(Leader|Follower) (\S+) .*starts at leader epoch")
+SKIPPED_MARKERS: Final = re.compile(r"while trying to send transaction markers for (?P<id>[^,]+)")
+LOADED_DECISION: Final = re.compile(r"\b(?P<result>COMMIT|ABORT),.*?transactionalId=(?P<id>[^,]+)")
 REFUSED_SEQUENCE: Final = re.compile(
     r"in partition (?P<partition>\S+): (?P<incoming>\d+) \(incoming seq. number\), (?P<last>\d+) \(current end"
 )
@@ -62,25 +73,45 @@ OF_LOSSES: Final = OF_TRANSACTIONS | OF_INVALID_STATES | OF_UNKNOWN_IDS | OF_SEC
 """What the loss of committed records violates. The producers' sequence numbers are lost with them."""
 
 
-def skipped_markers(record: ServersRecord) -> Iterator[str]:
+def skipped_markers(record: ServersRecord) -> Iterator[Cause]:
     for event in record.log_lines("Couldn't find leader endpoint for partitions"):
-        yield from PARTITION.findall(event.words[0])
+        if skipped := SKIPPED_MARKERS.search(event.words[0]):
+            for name in PARTITION.findall(event.words[0]):
+                yield Cause(name, event.seconds, event.seconds, skipped["id"])
 
 
-def abandoned_at(record: ServersRecord, api: str) -> list[int]:
-    """The brokers that may have got a request of version 1 of transactions after its sender had given it up."""
+def abandoned_requests(record: ServersRecord, api: str) -> list[Event]:
+    """The requests of version 1 of transactions that may have arrived after their senders had given them up."""
     if record.script.transaction_version > 1 and record.release >= FIRST_WITH_FEATURES:
         return []
-    events = (event for event in record.events if event.kind == "abandoned" and event.words[0] == api)
-    return [record.script.nodes[event.words[-1]] for event in events]
+    return [event for event in record.events if event.kind == "abandoned" and event.words[0] == api]
 
 
-def delayed_markers(record: ServersRecord) -> Iterator[str]:
-    brokers = abandoned_at(record, "WriteTxnMarkers")
-    return (state.name for state in record.changes if state.leader in brokers and not state.name.startswith("__t"))
+def delayed_markers(record: ServersRecord) -> Iterator[Cause]:
+    """No event says when such a marker arrives, so it can end any transaction from the time at which it was sent."""
+    requests = [event for event in record.events if event.kind == "request"]
+    for event in abandoned_requests(record, "WriteTxnMarkers"):
+        times = (sent.seconds for sent in requests if (sent.process, sent.words) == (event.process, event.words))
+        sent_at = max((seconds for seconds in times if seconds <= event.seconds), default=event.seconds)
+        broker = record.script.nodes[event.words[-1]]
+        names = {state.name for state in record.changes if state.leader == broker} - {TRANSACTION_STATES}
+        yield from (Cause(name, since=sent_at) for name in sorted(names))
 
 
-def returning_leaders(record: ServersRecord) -> Iterator[str]:
+def uncommitted_decisions(record: ServersRecord) -> Iterator[Cause]:
+    """A coordinator has loaded records above its high watermark and sent markers, and a successor lacks records."""
+    leaderships = list(leaderships_of(record, TRANSACTION_STATES))
+    for event in record.log_lines("Sending txn markers for"):
+        decision = LOADED_DECISION.search(event.words[0])
+        own = [one for one in leaderships if one.host == event.process and one.seconds <= event.seconds]
+        if decision and own:
+            loader = own[-1]
+            later_ends = (one.end_offset for one in leaderships if one.epoch > loader.epoch)
+            if any(loader.high_watermark <= end < loader.end_offset for end in later_ends):
+                yield Cause(TRANSACTION_STATES, event.seconds, event.seconds, decision["id"])
+
+
+def returning_leaders(record: ServersRecord) -> Iterator[Cause]:
     """A broker has become the leader twice in a row, and another one has led in between."""
     leads_since: dict[tuple[str, str], float] = {}
     for seconds, host, kind, words in record.events:
@@ -94,16 +125,28 @@ def returning_leaders(record: ServersRecord) -> Iterator[str]:
             leads_since[host, name] = seconds
             leaders = {state.leader for state in record.states_of(name) if since < state.ms / 1000 < seconds}
             if leaders - {NO_LEADER, record.script.nodes[host]}:
-                yield name
+                yield from lost_tail(record, name, host, seconds)
 
 
-def removed_replicas(record: ServersRecord) -> Iterator[str]:
-    """A broker has stayed in the ELR while it was no replica, and was elected from there."""
+def lost_tail(record: ServersRecord, partition: str, host: str, seconds: float) -> Iterator[Cause]:
+    """A returning leader can wrongly commit only what is above its high watermark, and only a successor loses that."""
+    leaderships = list(leaderships_of(record, partition))
+    for returned in (one for one in leaderships if (one.host, one.seconds) == (host, seconds)):
+        tail = range(returned.high_watermark, returned.end_offset)
+        successors = [one for one in leaderships if one.epoch > returned.epoch and one.host != host]
+        if tail and successors:
+            yield loss_of(record, partition, tail, successors[0].seconds)
+
+
+def removed_replicas(record: ServersRecord) -> Iterator[Cause]:
+    """A broker has stayed in the ELR while it was no replica, and was elected from there. What it lacks is lost."""
     removed: dict[str, set[int]] = {}
     for state in record.changes:
         earlier = removed.get(state.name, set())
         if state.leader in earlier:
-            yield state.name
+            later = (one for one in leaderships_of(record, state.name) if one.seconds >= state.ms / 1000)
+            if elected := next((one for one in later if record.script.nodes[one.host] == state.leader), None):
+                yield loss_of(record, state.name, ALL_OFFSETS[elected.end_offset :], elected.seconds)
         removed[state.name] = {broker for broker in state.elr if broker in earlier or broker not in state.replicas}
 
 
@@ -113,23 +156,32 @@ def only_removed_candidates(record: ServersRecord) -> Iterator[str]:
     return (name for name, state in last_states.items() if state.elr and set(state.elr).isdisjoint(state.replicas))
 
 
-def deleted_divergences(record: ServersRecord) -> Iterator[str]:
-    """Records were deleted while a replica was outside the ISR that had left it with a change of the leader."""
+def deleted_divergences(record: ServersRecord) -> Iterator[Cause]:
+    """Records were deleted while a replica was outside the ISR that had left it with a change of the leader.
+
+    The replica can differ from where the next leader's log has ended, up to the new start of the log.
+    """
     for event in record.events:
         if event.kind != "delete records":
             continue
-        for name in PARTITION.findall(" ".join(event.words)):
-            states = [state for state in record.states_of(name) if state.ms / 1000 <= event.seconds]
-            absent = set[int]()
-            for before, after in pairwise(states):
-                if before.leader != after.leader:
-                    absent.update(before.replicas)
-                absent.difference_update(after.isr)
-            if absent:
-                yield name
+        for name, log_start in (word.split("=") for word in event.words):
+            left_at = first_absence(record, name, event.seconds)
+            ends = [one.end_offset for one in leaderships_of(record, name) if left_at <= one.seconds]
+            if ends and min(ends) < int(log_start):
+                yield loss_of(record, name, range(min(ends), int(log_start)), event.seconds)
 
 
-def forgotten_expansions(record: ServersRecord) -> Iterator[str]:
+def first_absence(record: ServersRecord, partition: str, until: float) -> float:
+    """The first change of the leader since which some replica has been outside the ISR, or infinity."""
+    absent_since: dict[int, float] = {}
+    for before, after in pairwise(state for state in record.states_of(partition) if state.ms / 1000 <= until):
+        if before.leader != after.leader:
+            absent_since = dict.fromkeys(before.replicas, after.ms / 1000) | absent_since
+        absent_since = {broker: since for broker, since in absent_since.items() if broker not in after.isr}
+    return min(absent_since.values(), default=inf)
+
+
+def forgotten_expansions(record: ServersRecord) -> Iterator[Cause]:
     """A leader has applied its own old change while it asked for a larger ISR, whose new member was elected next."""
     requests = [event for event in record.events if event.kind == "request" and event.words[0] == "AlterPartition"]
     for event in record.log_lines("Skipped the become-leader"):
@@ -141,35 +193,38 @@ def forgotten_expansions(record: ServersRecord) -> Iterator[str]:
                 is_pending = sent_at and before.ms / 1000 <= sent_at[-1] and event.seconds < grown.ms / 1000
                 successors = [state.leader for state in states if state.ms > grown.ms and state.leader != broker]
                 is_elected = set(successors[:1]) & (set(grown.isr) - set(before.isr))
-                if is_pending and is_elected and next_leader_lacks_record(record, name, event.seconds, grown.ms / 1000):
-                    yield name
+                if is_pending and is_elected:
+                    yield from lost_acknowledgements(record, name, event.seconds, grown.ms / 1000)
 
 
-def next_leader_lacks_record(record: ServersRecord, partition: str, since: float, until: float) -> bool:
-    """Whether a record was acknowledged between two times, at an offset that the next leader's log does not reach."""
+def lost_acknowledgements(record: ServersRecord, partition: str, since: float, until: float) -> Iterator[Cause]:
+    """Records were acknowledged between two times, at offsets that the next leader's log does not reach."""
     values = {event.words[0] for event in record.events if event.kind == "sends" and event.words[1] == partition}
     events = (event for event in record.events if event.kind == "acknowledged" and since <= event.seconds <= until)
     offsets = [int(event.words[1]) for event in events if event.words[0] in values]
-    lines = (event.words[0] for event in record.log_lines(f"Leader {partition} ") if event.seconds > until)
-    start = re.search(r"from offset (\d+)", next(lines, ""))
-    return start is not None and any(offset >= int(start[1]) for offset in offsets)
+    updates = (event for event in record.events if event.kind == "updated" and since <= event.seconds <= until)
+    offsets += (int(event.words[1]) for event in updates if event.words[0] == partition)
+    successor = next((one for one in leaderships_of(record, partition) if one.seconds > until), None)
+    if successor and offsets and max(offsets) >= successor.end_offset:
+        yield loss_of(record, partition, range(successor.end_offset, max(offsets) + 1), successor.seconds)
 
 
-def batches_missing_in_snapshots(record: ServersRecord) -> Iterator[str]:
+def batches_missing_in_snapshots(record: ServersRecord) -> Iterator[Cause]:
     """A leader has loaded its producers from a snapshot, and then called a batch of its log out of sequence."""
     for event in record.log_lines("Out of order sequence number"):
         refusal = REFUSED_SEQUENCE.search(event.words[0])
         if refusal and int(refusal["incoming"]) <= int(refusal["last"]):
             loads = record.log_lines(f"partition={refusal['partition']}] Loading producer state from snapshot")
             if any(load.process == event.process and load.seconds <= event.seconds for load in loads):
-                yield refusal["partition"]
+                yield Cause(refusal["partition"], event.seconds, event.seconds)
 
 
-def overtaken_first_batches(record: ServersRecord) -> Iterator[str]:
+def overtaken_first_batches(record: ServersRecord) -> Iterator[Cause]:
     """A leader has refused a producer's first batch, since it had accepted a later one (KAFKA-15591)."""
-    refusals = (REFUSED_SEQUENCE.search(event.words[0]) for event in record.log_lines("Out of order sequence number"))
-    partitions = {refusal["partition"] for refusal in refusals if refusal and int(refusal["incoming"]) == 0}
-    return (name for name in sorted(partitions) if begins_with_later_record(record, name))
+    for event in record.log_lines("Out of order sequence number"):
+        refusal = REFUSED_SEQUENCE.search(event.words[0])
+        if refusal and int(refusal["incoming"]) == 0 and begins_with_later_record(record, refusal["partition"]):
+            yield Cause(refusal["partition"], event.seconds, event.seconds)
 
 
 def begins_with_later_record(record: ServersRecord, partition: str) -> bool:
@@ -191,7 +246,7 @@ def late_epoch_checkpoints(record: ServersRecord) -> Iterator[str]:
                 yield name
 
 
-def lost_verifications(record: ServersRecord) -> Iterator[str]:
+def lost_verifications(record: ServersRecord) -> Iterator[Cause]:
     """A leader has refused a batch as unverified, and has got a new replica since a failing record was sent."""
     sends = {}
     for event in record.events:
@@ -204,7 +259,7 @@ def lost_verifications(record: ServersRecord) -> Iterator[str]:
             refusal = f"{name} <- InvalidTxnStateException: Record was not part of an ongoing transaction"
             creation = f"Created log for partition {name} "
             if record.hosts_that_log(refusal, *during) & record.hosts_that_log(creation, *during):
-                yield name
+                yield Cause(name, *during, transactional_ids(record).get(host_of(event.process)))
 
 
 def lost_last_replicas(record: ServersRecord) -> Iterator[str]:
@@ -246,11 +301,16 @@ def is_fatal_late_commit(record: ServersRecord, symptom: Symptom) -> bool:
     return any(due <= event.seconds <= error.seconds and "ABORT," in event.words[0].upper() for event in refusals)
 
 
+def in_partitions(find: Callable[[ServersRecord], Iterator[str]]) -> Callable[[ServersRecord], Iterator[Cause]]:
+    """The causes of a finding that harms no single record, but stops a whole partition or its replica."""
+    return lambda record: map(Cause, find(record))
+
+
 class KnownFault(NamedTuple):
-    """The partitions that show the cause of a finding, and the properties that it can violate."""
+    """Where a run shows the cause of a finding, and the properties that it can violate."""
 
     finding: str
-    partitions: Callable[[ServersRecord], Iterator[str]]
+    causes: Callable[[ServersRecord], Iterator[Cause]]
     properties: frozenset[str]
 
 
@@ -258,16 +318,18 @@ KNOWN_FAULTS: Final = (
     KnownFault("skipped-marker", skipped_markers, OF_TRANSACTIONS | {"writers_recover"}),
     KnownFault("removed-replica", removed_replicas, OF_LOSSES),
     KnownFault(
-        "removed-replica", only_removed_candidates, frozenset({"partitions_get_leaders", "no_transaction_hangs"})
+        "removed-replica",
+        in_partitions(only_removed_candidates),
+        frozenset({"partitions_get_leaders", "no_transaction_hangs"}),
     ),
-    KnownFault("late-epoch-checkpoint", late_epoch_checkpoints, frozenset({"no_server_exits"})),
+    KnownFault("late-epoch-checkpoint", in_partitions(late_epoch_checkpoints), frozenset({"no_server_exits"})),
     KnownFault("suspended-producer", batches_missing_in_snapshots, OF_SECOND_WRITES),
     KnownFault("P08", overtaken_first_batches, OF_SECOND_WRITES),
     KnownFault("lost-verification", lost_verifications, OF_INVALID_STATES),
     KnownFault("delayed-marker", delayed_markers, OF_WRONG_MARKERS | OF_INVALID_STATES),
     KnownFault("uncommitted-decision", uncommitted_decisions, OF_TRANSACTIONS | {"writers_recover"}),
-    KnownFault("outdated-completion", outdated_completions, frozenset({"writers_recover"})),
-    KnownFault("unregistered-leader", unregistered_writers, frozenset({"replicas_get_in_sync"})),
+    KnownFault("outdated-completion", in_partitions(outdated_completions), frozenset({"writers_recover"})),
+    KnownFault("unregistered-leader", in_partitions(unregistered_writers), frozenset({"replicas_get_in_sync"})),
     KnownFault("returning-leader", returning_leaders, OF_LOSSES),
     KnownFault("forgotten-expansion", forgotten_expansions, OF_LOSSES),
     KnownFault(
@@ -306,8 +368,8 @@ def partitions_behind(record: ServersRecord, symptom: Symptom) -> set[str]:
 
 def is_excused_by_late_request(record: ServersRecord, name: str) -> bool:
     """In version 1 of transactions, a late request belongs to whichever transaction is open."""
-    has_late_end = name in OF_WRONG_MARKERS | OF_INVALID_STATES and abandoned_at(record, "EndTxn")
-    has_late_offsets = name in OF_WRONG_OFFSETS and abandoned_at(record, "TxnOffsetCommit")
+    has_late_end = name in OF_WRONG_MARKERS | OF_INVALID_STATES and abandoned_requests(record, "EndTxn")
+    has_late_offsets = name in OF_WRONG_OFFSETS and abandoned_requests(record, "TxnOffsetCommit")
     return excuses(OLD_TRANSACTIONS_END_IN_TIME, has_late_end) or excuses(OLD_OFFSETS_COME_IN_TIME, has_late_offsets)
 
 
@@ -316,16 +378,24 @@ def explain(record: ServersRecord) -> list[Symptom]:
     symptoms = []
     for assumption in ANOTHER_REPLICA_SURVIVES, OLD_TRANSACTIONS_END_IN_TIME, OLD_OFFSETS_COME_IN_TIME:
         excuses(assumption, is_broken=False)
-    partitions_with = cache(lambda cause: set(cause(record)))
+    causes_of = cache(lambda fault: list(fault.causes(record)))
+    without_last_replica = set(lost_last_replicas(record))
+    writes = writes_of(record)
     for symptom in record.symptoms:
         name = kind_of(symptom)
         partitions = partitions_behind(record, symptom)
-        has_lost_last_replica = name in OF_LOSSES and partitions & partitions_with(lost_last_replicas)
+        has_lost_last_replica = name in OF_LOSSES and partitions & without_last_replica
         if excuses(ANOTHER_REPLICA_SURVIVES, has_lost_last_replica):
             continue
-        fitting = (fault for fault in KNOWN_FAULTS if name in fault.properties)
-        causes = (fault.finding for fault in fitting if partitions & partitions_with(fault.partitions))
-        finding = FATAL_LATE_COMMIT if is_fatal_late_commit(record, symptom) else symptom.finding or next(causes, None)
+        harms = harms_of(record, symptom, writes)
+        fitting = (
+            fault.finding
+            for fault in KNOWN_FAULTS
+            if name in fault.properties
+            for cause in causes_of(fault)
+            if cause.partition in partitions and any(map(cause.explains, harms))
+        )
+        finding = FATAL_LATE_COMMIT if is_fatal_late_commit(record, symptom) else symptom.finding or next(fitting, None)
         if finding or not is_excused_by_late_request(record, name):
             symptoms.append(symptom._replace(finding=finding))
     return first_symptoms(symptoms)

@@ -6,7 +6,6 @@ from logproof.checkers.results.excuses import collect_excuses
 from logproof.systems.apache_kafka.clients.record import Event
 from logproof.systems.apache_kafka.servers.coordinator_faults import (
     outdated_completions,
-    uncommitted_decisions,
     unregistered_writers,
 )
 from logproof.systems.apache_kafka.servers.files import PartitionState
@@ -23,9 +22,13 @@ LOST = "leaders_have_acknowledged_records"
 ACKNOWLEDGED = "p0 opens; p0 sends p0.0 a-0; p0 acknowledged p0.0 0"
 COMMITTED = "p1 opens; p1 begins; p1 sends p1.0 a-0; p1 acknowledged p1.0 0; p1 commits; p1 committed"
 LEADS = "n1 output Leader a-0 starts at leader epoch"
+RETURNS = f"{LEADS} 2 from offset 1 with high watermark 0"
+SUCCEEDS = "n3 output Leader a-0 starts at leader epoch 3 from offset 0 with high watermark 0"
 STARTED = "n1 output Kafka Server started"
 CHANGES = {"state": "a-0", "offsets": "__consumer_offsets-0", "transactions": "__transaction_state-0"}
-SKIPPED = "n1 output Couldn't find leader endpoint for partitions Set(a-0)"
+SKIPPED = (
+    "n1 output Couldn't find leader endpoint for partitions Set(a-0) while trying to send transaction markers for p1"
+)
 LOST_IN_B = "p0 sends p0.1 b-0; p0 [acknowledged p0.1 0|failed p0.1 TimeoutException:]"
 
 
@@ -72,7 +75,7 @@ def test_a_run_violates_a_property_and_its_twin_does_not(lines, log_start, name)
 @pytest.mark.parametrize(
     ("finding", "lines"),
     [
-        ("skipped-marker", f"{COMMITTED}; n1 output Couldn't find leader endpoint for partitions Set([a-0|a-1])"),
+        ("skipped-marker", f"{COMMITTED}; {SKIPPED.replace('a-0', '[a-0|a-1]')}"),
         ("delayed-marker", f"state 1 123 123 -; n3 abandoned WriteTxnMarkers to [n1|n2]; {COMMITTED}"),
         (
             "late-epoch-checkpoint",
@@ -105,17 +108,17 @@ def test_a_run_violates_a_property_and_its_twin_does_not(lines, log_start, name)
                 "p1 failed p1.0 InvalidTxnStateException:; p1 error callback InvalidTxnStateException:"
             ),
         ),
-        ("returning-leader", f"{LEADS}; state 2 123 123 -; [|n1 starts]; {LEADS}; {ACKNOWLEDGED}"),
-        ("removed-replica", f"{ACKNOWLEDGED}; state 1 [12|13] 1 3; state 1 13 1 3; state 3 13 3 1"),
+        ("returning-leader", f"{LEADS}; state 2 123 123 -; [|n1 starts]; {RETURNS}; {ACKNOWLEDGED}; {SUCCEEDS}"),
+        ("removed-replica", f"{ACKNOWLEDGED}; state 1 [12|13] 1 3; state 1 13 1 3; state 3 13 3 1; {SUCCEEDS}"),
         (
             "deleted-divergence",
-            f"state 1 123 123 -; state 2 123 [23|123] -; operator delete~records a-0=1; {ACKNOWLEDGED}",
+            f"state 1 123 123 -; state 3 123 [23|123] -; {SUCCEEDS}; operator delete~records a-0=1; {ACKNOWLEDGED}",
         ),
         (
             "forgotten-expansion",
             (
                 "state 1 123 12 -; n1 request AlterPartition to n7; n1 output Skipped the become-leader for a-0; "
-                f"{ACKNOWLEDGED}; state 1 123 123 -; state 3 123 123 -; n3 output Leader a-0 from offset [0|1]"
+                f"{ACKNOWLEDGED}; state 1 123 123 -; state 3 123 123 -; {SUCCEEDS.replace('offset 0', 'offset [0|1]')}"
             ),
         ),
     ],
@@ -157,10 +160,14 @@ def causes(record):
 @pytest.mark.parametrize(
     ("lines", "name", "known"),
     [
-        (f"{LEADS}; state 2 123 123 -; {LEADS}; {ACKNOWLEDGED}; {LOST_IN_B}", LOST, {(LOST, "returning-leader")}),
+        (
+            f"{LEADS}; state 2 123 123 -; {RETURNS}; {ACKNOWLEDGED}; {SUCCEEDS}; {LOST_IN_B}",
+            LOST,
+            {(LOST, "returning-leader")},
+        ),
         (f"{ACKNOWLEDGED}; state 1 123 1 -; n1 fault: cut~power; {LOST_IN_B}", LOST, set()),
         (
-            f"{SKIPPED}; p1 opens; p1 begins; p1 sends p1.0 a-0; p1 sends p1.1 [b-0|a-0]; p1 commits; p1 committed",
+            f"p1 opens; p1 begins; p1 sends p1.0 a-0; p1 sends p1.1 [b-0|a-0]; p1 commits; p1 committed; {SKIPPED}",
             "transactions_are_whole",
             {("transactions_are_whole", "skipped-marker")},
         ),
@@ -244,8 +251,9 @@ def test_the_story_of_a_cluster_that_does_not_recover_has_what_its_servers_keep_
 )
 def test_a_snapshot_explains_a_duplicate_only_if_its_broker_has_refused_a_written_batch(loader, incoming, finding):
     lines = (
-        f"{ACKNOWLEDGED}; {loader} output partition=a-0] Loading producer state from snapshot; n1 output Out of order "
-        f"sequence number in partition a-0: {incoming} (incoming seq. number), 1 (current end sequence number)"
+        f"p0 opens; p0 sends p0.0 a-0; {loader} output partition=a-0] Loading producer state from snapshot; "
+        f"n1 output Out of order sequence number in partition a-0: {incoming} (incoming seq. number), "
+        "1 (current end sequence number); p0 acknowledged p0.0 2"
     )
     record = record_of(lines, stored={"a-0": [Stored(0, "", "p0.0"), Stored(2, "", "p0.0")]})
     assert causes(record) == {("sends_are_written_once", finding)}
@@ -273,20 +281,17 @@ def test_compaction_does_not_disguise_a_duplicate_that_was_read(is_compacted, na
 @pytest.mark.parametrize(
     ("cause", "lines"),
     [
-        (uncommitted_decisions, "n1 T 0 from offset 0; n1 T 0 from offset 4; n1 SENDS; n2 T 1 from offset [3|4]"),
-        (uncommitted_decisions, "n1 T 0 from offset 0; n1 T [0|1] from offset 4; n1 SENDS; n2 T 2 from offset 3"),
-        (unregistered_writers, "n1 G 0 from offset 0; n1 G 0 from offset 4; [n1|n2] BUMPS; n2 G 1 from offset 5"),
+        (unregistered_writers, "n1 G 0 from offset 0 H; n1 G 0 from offset 4 H; [n1|n2] BUMPS; n2 G 1 from offset 5 H"),
         (outdated_completions, "n1 REPLACES coordinatorEpoch=3 with coordinatorEpoch=[2|4]"),
     ],
 )
 def test_a_fault_of_a_coordinator_needs_its_cause(cause, lines):
     texts = {
-        "T": "Leader __transaction_state-0 starts at leader epoch",
         "G": "Leader __consumer_offsets-0 starts at leader epoch",
-        "SENDS": "Sending txn markers for",
         "BUMPS": "Bumped group epoch",
         "REPLACES": "Replaced an existing pending complete txn",
     }
+    lines = lines.replace(" H", " with high watermark 0")
     for word, text in texts.items():
         lines = lines.replace(f" {word}", f" output {text}")
     assert [any(cause(record_of(twin))) for twin in wrong_and_right(lines)] == [True, False]
