@@ -19,6 +19,7 @@ from logproof.cli.catalogue import COMMANDS
 from logproof.reports import gallery
 from logproof.specs import catalogue
 from tests.command_line import logproof
+from tests.manual import texts_with_commands
 from tests.test_installed import KINDS
 from tests.tree import ROOT
 
@@ -63,8 +64,7 @@ def commands_in(text):
 
 @cache
 def shown():
-    pages = ROOT / "README.md", *(ROOT / "docs").rglob("*.md")
-    found = {it for page in pages for it in commands_in(page.read_text(encoding="utf-8"))}
+    found = {it for text in texts_with_commands() for it in commands_in(text)}
     return sorted(it for it in found - RUN_ELSEWHERE if not re.match(NOT_RUN, it))
 
 

@@ -13,6 +13,7 @@ from pathlib import Path
 from mkdocs.config.defaults import MkDocsConfig
 from mkdocs.structure.files import File, Files
 from mkdocs.structure.pages import Page
+from reference_pages import with_details
 
 from logproof.specs.catalogue.findings import FINDINGS, KAFKA, PAGES, BugReport
 
@@ -91,11 +92,11 @@ def with_summaries(markdown: str, source: Path) -> str:
 
 
 def on_page_markdown(markdown: str, page: Page, **_others: object) -> str:
-    """Let each link lead to its file's place in the site."""
+    """Add what is generated, and let each link lead to its file's place in the site."""
     source = Path(page.file.abs_src_path or "").resolve()
 
     def move(link: re.Match[str]) -> str:
         target = (source.parent / link[0]).resolve()
         return os.path.relpath(place_in_site(target), place_in_site(source).parent)
 
-    return with_summaries(LINKED_PATH.sub(move, markdown), source)
+    return with_summaries(LINKED_PATH.sub(move, with_details(markdown, source)), source)

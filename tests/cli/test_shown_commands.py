@@ -1,6 +1,6 @@
 """Every command of logproof that the README, the docs, a help text or a recipe shows is run, and ends as expected.
 
-The commands are collected from the pages, of which commands.md has all help texts. So a new one is run without an
+The commands are collected from the site's pages, which have all help texts. So a new one is run without an
 entry here, and must exit with 0. The tables say what differs. A name without values, such as `logproof audit
 --bootstrap`, is only a mention: its command and its options must exist.
 
@@ -28,6 +28,7 @@ from tests.checkers.host.test_dask_workers import cluster_of
 from tests.cli.model import test_models_page
 from tests.cli.test_help import options_of, parsers
 from tests.command_line import heed_ctrl_c
+from tests.manual import texts_with_commands
 from tests.released.promises import HERE as RELEASED
 from tests.systems.audit.settings.test_files import SOUND
 from tests.tree import ROOT
@@ -125,7 +126,7 @@ def is_mention(command):
 
 def collect():
     """The commands to run, and the mentions."""
-    texts = [page.read_text(encoding="utf-8") for page in (ROOT / "README.md", *(ROOT / "docs").rglob("*.md"))]
+    texts = list(texts_with_commands())
     texts += ["\n".join(recipes.describe(recipes.as_json(name))) for name in recipes.COMMAND_OF]
     lines, spans = ({it for found in part for it in found} for part in zip(*map(commands_in, texts), strict=True))
     return sorted(lines | {it for it in spans if not is_mention(it)}), sorted(filter(is_mention, spans))

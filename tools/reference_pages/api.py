@@ -1,7 +1,10 @@
-"""Writes docs/reference/api.md from signatures, docstrings and the examples in tests/test_api_examples.py."""
+"""The page of the Python API, from signatures, docstrings and the examples in tests/test_api_examples.py."""
+
+from __future__ import annotations
 
 import ast
 import re
+from collections.abc import Iterator, Sequence
 from functools import cache
 from importlib import import_module
 from importlib.util import find_spec
@@ -11,7 +14,9 @@ from pathlib import Path
 
 from logproof.specs import language
 
-EXAMPLES = Path(__file__).with_name("test_api_examples.py")
+from .tables import anchored, table
+
+EXAMPLES = Path(__file__).parents[2] / "tests" / "test_api_examples.py"
 ENTRY_POINTS = {
     "Check a spec": "Spec assert_holds explore assert_proved replay",
     "Check a history or a trace": "check_history check_trace",
@@ -53,41 +58,48 @@ WITHOUT_CONSTRUCTOR = {
 
 
 @cache
-def source_of(module):
-    return ast.parse(Path(find_spec(module).origin).read_bytes())
+def source_of(module: str) -> ast.Module:
+    found = find_spec(module)
+    if found is None or found.origin is None:
+        raise ModuleNotFoundError(module)
+    return ast.parse(Path(found.origin).read_bytes())
 
 
-def definitions_in(body):
+def definitions_in(body: Sequence[ast.stmt]) -> Iterator[tuple[str, ast.stmt, str]]:
     """Each function, class and variable, with its docstring."""
     for node, after in pairwise([*body, None]):
         if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef | ast.ClassDef):
             yield node.name, node, ast.get_docstring(node) or ""
         elif isinstance(node, ast.Assign | ast.AnnAssign):
-            has_text = isinstance(after, ast.Expr) and isinstance(after.value, ast.Constant)
+            text = after.value.value if isinstance(after, ast.Expr) and isinstance(after.value, ast.Constant) else ""
             target = node.target if isinstance(node, ast.AnnAssign) else node.targets[0]
-            yield ast.unparse(target), node, cleandoc(after.value.value) if has_text else ""
+            yield ast.unparse(target), node, cleandoc(str(text))
 
 
-def find_definition(module, name):
+def find_definition(module: str, name: str) -> tuple[ast.stmt, str]:
     """Follows imports. Of overloads, the last one counts."""
     if found := [it[1:] for it in definitions_in(source_of(module).body) if it[0] == name]:
         return found[-1]
     imports = (it for it in ast.walk(source_of(module)) if isinstance(it, ast.ImportFrom))
     return next(
-        find_definition(it.module, one.name) for it in imports for one in it.names if name == (one.asname or one.name)
+        find_definition(str(it.module), one.name)
+        for it in imports
+        for one in it.names
+        if name == (one.asname or one.name)
     )
 
 
-def declaration_of(node):
+def declaration_of(node: ast.stmt) -> str:
     """A variable or a field, with its plain default in place of `field(...)`."""
     declaration, is_field, _ = ast.unparse(node).partition(" = field(")
-    options = {it.arg: ast.unparse(it.value) for it in node.value.keywords} if is_field else {}
+    call = node.value if is_field and isinstance(node, ast.AnnAssign) else None
+    options = {it.arg: ast.unparse(it.value) for it in call.keywords} if isinstance(call, ast.Call) else {}
     if "default_factory" in options:
         return f"{declaration} = {options['default_factory']}()"
     return f"{declaration} = {options['default']}" if "default" in options else declaration
 
 
-def wrap_signature(signature):
+def wrap_signature(signature: str) -> str:
     """Give each parameter of a long signature its own line."""
     if len(signature) <= 100:
         return signature
@@ -95,7 +107,7 @@ def wrap_signature(signature):
     return re.sub(r", (?=\*|\w+:)", f",{new_line}", signature.replace("(", f"({new_line}", 1))
 
 
-def signature_of(node):
+def signature_of(node: ast.stmt) -> str:
     if isinstance(node, ast.ClassDef):
         return f"class {node.name}{constructor_of(node)}"
     if not isinstance(node, ast.FunctionDef):
@@ -106,14 +118,15 @@ def signature_of(node):
     return node.name + f"({parameters})" * (not is_property) + returns
 
 
-def constructor_of(node):
+def constructor_of(node: ast.ClassDef) -> str:
     """The parameters of `__init__`, or else the fields."""
     if node.name in WITHOUT_CONSTRUCTOR:
         return ""
     members = {name: member for name, member, _ in definitions_in(node.body)}
     if "__init__" in members:
         return signature_of(members["__init__"]).removeprefix("__init__").removesuffix(" -> None")
-    positional, keywords = [], []
+    positional: list[str] = []
+    keywords: list[str] = []
     for name, member in members.items():
         source = ast.unparse(member)
         if isinstance(member, ast.AnnAssign) and name[0] != "_" and not re.search("ClassVar|init=False", source):
@@ -124,7 +137,7 @@ def constructor_of(node):
     return parameters and f"({parameters})"
 
 
-def describe_members(node):
+def describe_members(node: ast.ClassDef) -> Iterator[str]:
     wanted = ONLY_MEMBERS.get(node.name)
     for name, member, text in definitions_in(node.body):
         is_public = name == "__init__" or not name.startswith("_")
@@ -133,7 +146,7 @@ def describe_members(node):
             yield f"- {label}: {' '.join(text.split())}"
 
 
-def describe_name(module, name):
+def describe_name(module: str, name: str) -> Iterator[str]:
     node, text = find_definition(module, name)
     assert text, f"{name} needs a docstring"
     yield f"### {name}\n\n    {wrap_signature(signature_of(node))}"
@@ -144,35 +157,53 @@ def describe_name(module, name):
         yield "\n".join(members)
 
 
-def example_of(name):
+def example_of(name: str) -> str:
     source = EXAMPLES.read_text(encoding="utf-8")
     nodes = {name: node for name, node, _ in definitions_in(ast.parse(source).body)}
     snake_case = re.sub(r"\B(?=[A-Z])", "_", name).lower()
     example = nodes.get(f"test_{snake_case}") or nodes[f"show_{snake_case}"]
     parts = []
-    for node in (*map(nodes.get, SHOWN_BEFORE.get(name, ())), example):
+    for node in (*(nodes[shown] for shown in SHOWN_BEFORE.get(name, ())), example):
         first = min(it.lineno for it in (node, *getattr(node, "decorator_list", ())))
         parts.append("\n".join(source.splitlines()[first - 1 : node.end_lineno]))
     code = "\n\n\n".join(parts).replace("def show_", "def test_")
     return f"Example:\n\n```python\n{code}\n```"
 
 
-def describe_api():
-    done = set(LEFT_OUT)
-    for title, names in ENTRY_POINTS.items():
-        yield f"## {title}"
-        for name in names.split():
-            paragraphs = list(describe_name(MODULES.get(name, "logproof"), name))
-            yield from paragraphs
-            if not any(it.startswith("Example:") for it in paragraphs):
-                yield example_of(name)
-            done.add(name)
+def further_names() -> Iterator[tuple[str, str, list[str]]]:
+    """The title, the module and the names of each section after the entry points."""
+    done = LEFT_OUT.union(*map(str.split, ENTRY_POINTS.values()))
     for title, module, names in (
         ("The parts of a scenario", "logproof.simulator", import_module("logproof.simulator").__all__),
         ("The parts of a spec", "logproof", language.__all__),
         ("Options, results and errors", "logproof", import_module("logproof").__all__),
     ):
-        yield f"## {title}"
-        for name in sorted(sorted(set(names) - done), key=str.lower):
-            yield from describe_name(module, name)
+        yield title, module, sorted(sorted(set(names) - done), key=str.lower)
         done.update(names)
+
+
+def index_of_api() -> Iterator[str]:
+    rows = []
+    for name in " ".join(ENTRY_POINTS.values()).split():
+        module = MODULES.get(name, "logproof")
+        _, docstring = find_definition(module, name)
+        rows.append((anchored(name), f"`{module}`", docstring.splitlines()[0]))
+    yield "## The entry points"
+    yield table(("name", "module", ""), rows)
+    for title, module, names in further_names():
+        yield f"## {title}"
+        yield f"From `{module}`: `{'`, `'.join(names)}`."
+
+
+def describe_api() -> Iterator[str]:
+    for title, entry_points in ENTRY_POINTS.items():
+        yield f"## {title}"
+        for name in entry_points.split():
+            paragraphs = list(describe_name(MODULES.get(name, "logproof"), name))
+            yield from paragraphs
+            if not any(it.startswith("Example:") for it in paragraphs):
+                yield example_of(name)
+    for title, module, names in further_names():
+        yield f"## {title}"
+        for name in names:
+            yield from describe_name(module, name)
