@@ -9,12 +9,14 @@ import sys
 
 import pytest
 
+from tests.command_line import logproof
 from tests.tree import ROOT
 
 pytest_plugins = ["pytester"]
 
 TEXT = (ROOT / "docs" / "tutorial.md").read_text(encoding="utf-8")
-BREAK, REPAIR = re.findall(r"```diff\n-(.*)\n\+(.*)\n```", TEXT)
+BREAK, WAIT_FOR_ALL, REPAIR = re.findall(r"```diff\n-(.*)\n\+(.*)\n```", TEXT)
+SCENARIO, OWN_LOG = re.findall(r"(?s)```python\n(.*?)```", TEXT)
 REPORT, REFUSAL = (block.splitlines() for block in re.findall(r"(?s)```text\n(.*?)```", TEXT))
 FIRST_COMMAND, SECOND_COMMAND = re.findall(r"^    logproof (verify .*)", TEXT, re.MULTILINE)
 
@@ -24,12 +26,26 @@ def test_the_line_to_break_is_in_the_reference():
 
 
 @pytest.mark.slow
+def test_the_scenario_fails_only_in_another_order_with_acks_1_and_its_run_is_drawn(pytester):
+    pytester.makepyfile(
+        test_as_shown=SCENARIO,
+        test_one_order=re.sub(r"@under_all_orders.*\n", "", SCENARIO),
+        test_acks_all=SCENARIO.replace(*WAIT_FOR_ALL),
+    )
+    result = pytester.runpytest_subprocess("-p", "no:asyncio", "-p", "no:benchmark")
+    result.assert_outcomes(passed=2, failed=1)
+    assert "FAILED test_as_shown.py" in result.stdout.str()
+    replay = shlex.split(re.search(r"logproof (replay .*)", result.stdout.str())[1])
+    assert logproof(*replay)[0] == 0
+    assert "<svg" in (pytester.path / replay[-1]).read_text(encoding="utf-8")
+
+
+@pytest.mark.slow
 def test_the_small_implementation_fails_as_shown_and_passes_when_it_is_repaired(pytester):
-    (program,) = re.findall(r"(?s)```python\n(.*?)```", TEXT)
     options = "-p", "no:asyncio", "-p", "no:benchmark"
-    result = pytester.runpytest_subprocess(*options, pytester.makepyfile(test_wrong=program))
+    result = pytester.runpytest_subprocess(*options, pytester.makepyfile(test_wrong=OWN_LOG))
     assert all(line in result.stdout.str() for line in REFUSAL)
-    result = pytester.runpytest_subprocess(*options, pytester.makepyfile(test_right=program.replace(*REPAIR)))
+    result = pytester.runpytest_subprocess(*options, pytester.makepyfile(test_right=OWN_LOG.replace(*REPAIR)))
     result.assert_outcomes(passed=1)
 
 
