@@ -16,6 +16,7 @@ from logproof.reproductions.apache_kafka.simulated import (
     begin_transaction,
     end_transaction,
 )
+from logproof.systems.apache_kafka.servers import cluster, recovery
 from logproof.systems.apache_kafka.servers.known_faults import explain
 from logproof.systems.apache_kafka.servers.part import play_and_judge
 from logproof.systems.apache_kafka.servers.runner import Servers
@@ -28,12 +29,14 @@ KAFKA_DEFAULTS = {
     "replica.lag.time.max.ms": 30_000,
     "transaction.abort.timed.out.transaction.cleanup.interval.ms": 10_000,
 }
+SLOW_START_MS = 180_000
+"""Five JVMs can take over a minute to start on a busy machine."""
 TORN = "the transaction of p0.2 lacks p0.1"
 on_states = partial(Step, subject="__transaction_state-0")
 SECOND = Step("sleep", ms=1000)
 """Longer than a leader keeps the last fetch of a follower waiting."""
 COMMIT_AND_DIE = Step("tell", "p0", "commit"), SECOND, Step("kill", "p0")
-RESTART_PRODUCER = Step("heal", "p0"), await_output("p0", "ready")
+RESTART_PRODUCER = Step("heal", "p0"), Step("await output", "p0", "ready", ms=2 * WAIT_MS)
 
 
 def await_isr(*brokers):
@@ -112,7 +115,9 @@ def test_a_commit_succeeds_after_a_lost_abort_and_is_refused_in_the_control(serv
 
 
 @pytest.mark.parametrize("lags", [True, False], ids=["bug", "control"])
-def test_a_reassignment_tears_a_transaction_on_real_brokers(kafka_build, tmp_path, lags):
+def test_a_reassignment_tears_a_transaction_on_real_brokers(kafka_build, tmp_path, monkeypatch, lags):
+    monkeypatch.setattr(cluster, "START_MS_MAX", SLOW_START_MS)
+    monkeypatch.setattr(recovery, "PATIENCE_MS", SLOW_START_MS)
     record = play_with_real_processes(kafka_build, reassignment(lags=lags), tmp_path)
     values = [entry.value for log in record.stored.values() for entry in log]
     assert sorted(values) == (["p0.2"] if lags else ["p0.1", "p0.2"])
