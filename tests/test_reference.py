@@ -94,7 +94,7 @@ def test_the_reference_is_up_to_date(name, describe, request):
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "detail"),
-    [("api.md", "def test_assert_holds("), ("commands.md", "`--max-memory"), ("specs.md", "`leader_append(")],
+    [("api.md", "\n    assert_holds("), ("commands.md", "`--max-memory"), ("specs.md", "`leader_append(")],
 )
 def test_the_site_has_the_details_and_a_heading_for_each_anchor_of_the_index(name, detail):
     index = (REFERENCE / name).read_text(encoding="utf-8")

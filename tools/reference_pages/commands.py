@@ -54,7 +54,8 @@ def describe_command(name: str, parser: ArgumentParser) -> Iterator[str]:
         yield from filter(None, [group.description])
         if shown:
             yield table(
-                ("argument" if is_first else group.title, ""), [(f"`{usage_of(it)}`", it.help or "") for it in shown]
+                ("argument" if is_first else str(group.title), ""),
+                [(f"`{usage_of(it)}`", it.help or "") for it in shown],
             )
     for option, lists in values_of(name).items():
         for argument, values in lists.items() if name != "explore" else ():  # the bounds of all specs are too many

@@ -131,11 +131,13 @@ def returning_leaders(record: ServersRecord) -> Iterator[Cause]:
 def lost_tail(record: ServersRecord, partition: str, host: str, seconds: float) -> Iterator[Cause]:
     """A returning leader can wrongly commit only what is above its high watermark, and only a successor loses that."""
     leaderships = list(leaderships_of(record, partition))
-    for returned in (one for one in leaderships if (one.host, one.seconds) == (host, seconds)):
-        tail = range(returned.high_watermark, returned.end_offset)
-        successors = [one for one in leaderships if one.epoch > returned.epoch and one.host != host]
-        if tail and successors:
-            yield loss_of(record, partition, tail, successors[0].seconds)
+    returned = next((one for one in leaderships if (one.host, one.seconds) == (host, seconds)), None)
+    if returned is None:
+        return
+    tail = range(returned.high_watermark, returned.end_offset)
+    successors = [one for one in leaderships if one.epoch > returned.epoch and one.host != host]
+    if tail and successors:
+        yield loss_of(record, partition, tail, successors[0].seconds)
 
 
 def removed_replicas(record: ServersRecord) -> Iterator[Cause]:
@@ -164,7 +166,8 @@ def deleted_divergences(record: ServersRecord) -> Iterator[Cause]:
     for event in record.events:
         if event.kind != "delete records":
             continue
-        for name, log_start in (word.split("=") for word in event.words):
+        for entry in event.words:
+            name, log_start = entry.split("=")
             left_at = first_absence(record, name, event.seconds)
             ends = [one.end_offset for one in leaderships_of(record, name) if left_at <= one.seconds]
             if ends and min(ends) < int(log_start):

@@ -33,13 +33,17 @@ def markers_in(partition: str, batches: Iterable[bytes]) -> Iterator[Marker]:
     open_offsets = defaultdict[int, list[int]](list)
     for batch in batches:
         header = read_header(batch)
-        for record in records_in(batch) if header.is_transactional else ():
+        if not header.is_transactional:
+            continue
+        for record in records_in(batch):
             if not header.is_control:
                 open_offsets[header.producer_id].append(record.offset)
             elif isinstance(end := decode_control(record), EndTransaction):
                 seconds = (record.timestamp - EPOCH_MS) / 1000
                 ended = tuple(open_offsets.pop(header.producer_id, ()))
-                yield Marker(partition, record.offset, seconds, end.type.name, end.coordinator_epoch, ended)
+                yield Marker(
+                    partition, record.offset, seconds, end.type.name, end.coordinator_epoch, ended_offsets=ended
+                )
 
 
 def read_markers(folder: Path, states: Iterable[PartitionState]) -> list[Marker]:
