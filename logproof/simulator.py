@@ -46,7 +46,7 @@ from logproof.checkers.simulator.faults.operations import (
 )
 from logproof.checkers.simulator.run import Role
 from logproof.checkers.simulator.scenario import ALL_CHECKS, WITHOUT_SPECS, Scenario
-from logproof.checkers.simulator.scripted.cluster import ScriptedCluster, start_cluster
+from logproof.checkers.simulator.scripted.cluster import ScriptedCluster
 from logproof.checkers.simulator.shrinking.explanation import explain
 from logproof.checkers.simulator.simulation import Simulation
 from logproof.checkers.simulator.statistics.messages import Messages
@@ -65,6 +65,8 @@ from logproof.checkers.simulator.workload import (
 from logproof.model.protocol import Error, Topic
 from logproof.model.quorum.node import Settings as QuorumSettings
 from logproof.reports.saved_test_run import save_run
+from logproof.systems.apache_kafka.scenarios.hold_thread import HoldThread
+from logproof.systems.apache_kafka.scenarios.start import start_cluster
 from logproof.systems.faults.hold_message import HoldMessage
 from logproof.systems.faults.on_step import OnStep
 
@@ -72,9 +74,9 @@ __all__ = [
     "ALL_CHECKS", "WITHOUT_SPECS", "AbortTransaction", "Action", "ActiveController", "AlterTopic", "AnyOf", "At",
     "ChangeVoters", "Check", "CleanLog", "CloseConsumer", "Coordinator", "CreateTopic", "DelayRequest", "DelayResponse",
     "DeleteOffsets", "DeleteRecords", "DeleteTopic", "DeliverLate", "ElectLeader", "Error", "Every", "FailDisk",
-    "GrowTopic", "HoldMessage", "Isolate", "JumpClock", "Kill", "Leader", "LoseRequest", "Messages", "MoveReplicas",
-    "Network", "OnRequest", "OnStep", "Pause", "Property", "QuorumSettings", "Reassign", "Resign", "RestartInTurn",
-    "Role", "Scenario", "ScriptedCluster", "Send", "ShutDown", "Simulation", "SplitNetwork", "Stall", "Stop",
-    "TakeOver", "TakeSnapshot", "Topic", "Violation", "When", "Write", "WriteMetadata", "cluster_with", "explain",
-    "save_run", "start_cluster", "under_all_faults", "under_all_orders",
+    "GrowTopic", "HoldMessage", "HoldThread", "Isolate", "JumpClock", "Kill", "Leader", "LoseRequest", "Messages",
+    "MoveReplicas", "Network", "OnRequest", "OnStep", "Pause", "Property", "QuorumSettings", "Reassign", "Resign",
+    "RestartInTurn", "Role", "Scenario", "ScriptedCluster", "Send", "ShutDown", "Simulation", "SplitNetwork", "Stall",
+    "Stop", "TakeOver", "TakeSnapshot", "Topic", "Violation", "When", "Write", "WriteMetadata", "cluster_with",
+    "explain", "save_run", "start_cluster", "under_all_faults", "under_all_orders",
 ]  # fmt: skip

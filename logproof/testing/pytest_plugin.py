@@ -18,7 +18,7 @@ import pytest
 
 from logproof import old_names
 from logproof.testing import notes, plain_imports
-from logproof.testing.scenario_hooks import ScenarioHooks
+from logproof.testing.scenario_hooks import ScenarioHooks, add_kafka_option
 
 if TYPE_CHECKING:
     from logproof.testing.crashing_disk import CrashingDisk
@@ -55,6 +55,12 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     add("--processes-seed", type=int, metavar="N", help="only this seed, or the first of --processes-seeds")
     add = parser.getgroup("logproof-scenarios", "tests with start_cluster").addoption
     add("--save-runs", type=Path, metavar="DIRECTORY", help="save and draw the run of each test, also if it passes")
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_load_initial_conftests(parser: pytest.Parser, args: list[str]) -> Generator[None, None, None]:
+    yield
+    add_kafka_option(parser, args)
 
 
 def pytest_configure(config: pytest.Config) -> None:

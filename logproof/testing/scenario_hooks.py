@@ -1,4 +1,4 @@
-"""What the pytest plugin does for tests on `start_cluster`: it keeps their runs, and prints the completed bounds."""
+"""What the pytest plugin does for tests on `start_cluster`: it chooses their system, and keeps their runs."""
 
 from __future__ import annotations
 
@@ -10,16 +10,45 @@ from typing import Any, Final
 
 import pytest
 
-from logproof.checkers.simulator.scripted.surroundings import FILE_OF_FAILED_RUN, ON_RESULT, ON_START, setting
+from logproof.checkers.simulator.scripted.surroundings import (
+    DEFAULT_KAFKA,
+    FILE_OF_FAILED_RUN,
+    ON_RESULT,
+    ON_START,
+    setting,
+)
 from logproof.testing.kept_files import name_of_file, shorten_path
 
 SECTION: Final = "logproof scenario"
+KAFKA: Final = "logproof_kafka"
 RUNS_SAVED_MAX: Final = 5
 """Of a test that starts more clusters, as one of Hypothesis does, the last ones are saved."""
 
 
+def add_kafka_option(parser: pytest.Parser, arguments: Sequence[str]) -> None:
+    """Call this after the first conftest.py files are loaded. A project that has its own `--kafka` keeps it."""
+    is_wanted = any(argument.partition("=")[0] in ("--kafka", "--help", "-h") for argument in arguments)
+    options = (option for group in (*parser._groups, parser._anonymous) for option in group.options)
+    if is_wanted and not any("--kafka" in option.names() for option in options):
+        text = "run them on the servers of Apache Kafka: an installed version, or the folder of a build"
+        parser.getgroup("logproof-scenarios").addoption("--kafka", dest=KAFKA, metavar="VERSION", help=text)
+
+
 class ScenarioHooks:
-    """Imports the simulator only for a test that has started a cluster."""
+    """Imports the simulator only for a test that has started a cluster, or with `--kafka`."""
+
+    _kafka: str | None = None
+
+    def pytest_sessionstart(self, session: pytest.Session) -> None:
+        kafka = session.config.getoption(KAFKA, None)
+        if kafka is not None:
+            self._kafka = checked_build(kafka)
+
+    @pytest.hookimpl(wrapper=True)
+    def pytest_runtest_protocol(self) -> Generator[None, object, object]:
+        """A cluster that a fixture starts is on Kafka, too."""
+        with setting(DEFAULT_KAFKA, self._kafka):
+            return (yield)
 
     @pytest.hookimpl(wrapper=True)
     def pytest_runtest_call(self, item: pytest.Item) -> Generator[None, None, None]:
@@ -48,6 +77,20 @@ class ScenarioHooks:
                     terminalreporter.write_line(f"logproof: {report.nodeid}: {line}")
 
 
+def checked_build(kafka: str) -> str:
+    """A version, or an absolute path. Raises pytest.UsageError if there is no such build, or no Java."""
+    from logproof.checkers.results.verdict import UserError  # noqa: PLC0415 - see the class
+    from logproof.systems.apache_kafka.classes.build import find_build  # noqa: PLC0415 - see the class
+    from logproof.systems.brokers.kafka_install import java  # noqa: PLC0415 - see the class
+
+    try:
+        build = find_build(kafka)
+        java()
+    except UserError as error:
+        raise pytest.UsageError(f"--kafka {kafka}: {error}") from None
+    return build.argument
+
+
 def file_in_cache(item: pytest.Item) -> Path:
     return item.config.cache.mkdir("logproof") / name_of_file(item.nodeid, ".run.json")
 
@@ -59,5 +102,10 @@ def save_runs(clusters: Sequence[Any], folder: Path, test: str) -> list[str]:
     lines = []
     for number, cluster in enumerate(clusters, 1):
         ending = ".json" if len(clusters) == 1 else f"-{number}.json"
-        lines.append(f"drew {shorten_path(save_run(cluster, folder / name_of_file(test, ending)))}")
+        path = folder / name_of_file(test, ending)
+        if not hasattr(cluster, "save_log"):
+            lines.append(f"drew {shorten_path(save_run(cluster, path))}")
+        elif cluster is clusters[-1]:  # on Kafka, an earlier cluster is gone
+            cluster.save_log(path.with_suffix(".log"))
+            lines.append(f"saved {shorten_path(path.with_suffix('.log'))}")
     return lines

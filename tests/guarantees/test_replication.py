@@ -184,12 +184,12 @@ def test_after_the_faults_a_partition_gets_a_leader():
 def test_after_the_faults_each_write_has_its_outcome():
     settings = {"delivery_timeout_ms": 500, "request_timeout_ms": 200, "enable_idempotence": False}
     with start_cluster("orders", producer_settings=settings) as cluster:
-        (producer,) = cluster.deployment.senders
+        (producer,) = cluster.producers
         cluster.send()
-        cluster.apply(Isolate(producer.number, duration_ms=1000, from_=Role.BROKERS))
+        cluster.apply(Isolate(producer, duration_ms=1000, from_=Role.BROKERS))
         cluster.send(wait=False)  # this one times out
         cluster.run_for(1200)
-        assert producer.pending == 0
+        assert cluster.pending_sends(producer) == 0
 
         cluster.send()
         assert cluster.messages.acknowledged == [0, 2]

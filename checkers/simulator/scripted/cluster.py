@@ -10,7 +10,7 @@ from itertools import count
 from pathlib import Path
 from shlex import quote
 from types import TracebackType
-from typing import Any, Final, Protocol, Self, TypeVar
+from typing import Any, Final, NamedTuple, Protocol, Self, TypeVar
 
 from logproof.checkers.host.cache_folder import cache_folder
 from logproof.checkers.results.printable import printable
@@ -26,7 +26,7 @@ from logproof.checkers.simulator.scripted.advice import advice_on_unknown
 from logproof.checkers.simulator.scripted.argument_types import checks_types, has_type
 from logproof.checkers.simulator.scripted.held_requests import HeldRequest, Wanted, hold_request
 from logproof.checkers.simulator.scripted.settings import with_settings
-from logproof.checkers.simulator.scripted.surroundings import FILE_OF_FAILED_RUN, ON_START
+from logproof.checkers.simulator.scripted.surroundings import FILE_OF_FAILED_RUN, ON_START, OTHER_SYSTEM
 from logproof.checkers.simulator.scripted.views import GroupView, PartitionView, ReplicaView, Revocation
 from logproof.checkers.simulator.scripted.witness import Witness
 from logproof.checkers.simulator.shrinking.explanation import explain
@@ -391,6 +391,13 @@ class ScriptedCluster(Simulation):
         }
 
     @checks_types
+    def pending_sends(self, producer: int) -> int:
+        """How many of a producer's messages are neither acknowledged nor given up."""
+        if producer not in self.producers:
+            raise ValueError(f"node {producer} is no producer; the producers are {self.producers}")
+        return next(sender.pending for sender in self.deployment.senders if sender.number == producer)
+
+    @checks_types
     def polled_by(self, consumer: int, partition: str | None = None) -> list[tuple[int, int]]:
         """The offset and the message of each record that a consumer or a member has got, of one partition or of all."""
         polls = application_calls.records_polled_by(self, application_calls.find_consumer(self.state, consumer))
@@ -414,7 +421,6 @@ class ScriptedCluster(Simulation):
         return {one.number: one.member for one in self.deployment.consumers if one.member is not None}
 
     def _hold_back_members(self, count: int) -> None:
-        require("late_members", count, range(len(self.members) + 1))
         self._late_members = self.members[len(self.members) - count :]
         for member in self._late_members:
             self.scheduler.pause(member)
@@ -450,6 +456,15 @@ def offsets_and_messages(polls: Sequence[Records]) -> list[tuple[int, int]]:
     return [(record.offset, int(record.value)) for poll in polls for record in poll.records if record.value]
 
 
+class Setup(NamedTuple):
+    """The arguments of `start_cluster`, once they are checked."""
+
+    system: System
+    seed: int
+    late_members: int
+    is_by_hand: bool
+
+
 class Director(Protocol):
     """A search that runs a test many times, each time with other faults."""
 
@@ -482,23 +497,27 @@ def start_cluster(  # noqa: PLR0913 - each is one feature
     group_settings: Mapping[str, object] | None = None,
     **options: Any,
 ) -> ScriptedCluster:
-    """A cluster whose partitions have leaders, and whose group is stable. Raises ValueError for what it can't have.
-
-    Use it in a `with` statement, whose end heals the run and raises AssertionError unless it holds. The specs follow
-    each step. The topics and the further options are those of `cluster_with`. With `instance_ids`, the members are
-    static. The last `late_members` of the members wait for `start_member`. With `by_hand`, consumers and members
-    get records only through `poll`. The settings replace those of `cluster_with`, and may have Kafka's names, as in
-    `consumer_settings={"session.timeout.ms": 1000}`.
-    """
+    """Start the reference, or the `OTHER_SYSTEM`. `logproof.simulator.start_cluster` explains the arguments."""
     director = DIRECTOR.get()
     if director is not None:
         options.setdefault("bug", director.bug)
     settings = {"broker": broker_settings, "topic": topic_settings, "producer": producer_settings}
     settings |= {"consumer": consumer_settings, "group": group_settings}
     system = with_instance_ids(with_settings(cluster_with(*topics, **options), settings), instance_ids)
+    require("late_members", late_members, range(sum(one.group_id is not None for one in system.consumers) + 1))
+    start = OTHER_SYSTEM.get() or start_reference
+    cluster: ScriptedCluster = start(Setup(system, seed, late_members, by_hand))
+    if (on_start := ON_START.get()) is not None:
+        on_start(cluster)
+    return cluster
+
+
+def start_reference(setup: Setup) -> ScriptedCluster:
+    system, seed, late_members, is_by_hand = setup
+    director = DIRECTOR.get()
     cluster = ScriptedCluster(system, seed) if director is None else director.create(system, seed)
     cluster._hold_back_members(late_members)
-    if by_hand:
+    if is_by_hand:
         for consumer in cluster.deployment.consumers:
             cluster.perform(client_events.ChoosePolling(consumer.number, is_by_hand=True))
     cluster.run_until(cluster._has_leaders)
@@ -507,8 +526,6 @@ def start_cluster(  # noqa: PLR0913 - each is one feature
     cluster.note("the cluster has started")
     if director is not None:
         director.begin()
-    if (on_start := ON_START.get()) is not None:
-        on_start(cluster)
     return cluster
 
 

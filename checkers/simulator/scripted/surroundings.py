@@ -16,6 +16,10 @@ ON_START: Final = ContextVar[Callable[[Any], None] | None]("on start", default=N
 """Gets each cluster that `start_cluster` is about to return."""
 ON_RESULT: Final = ContextVar[Callable[[str], None]]("on result", default=lambda _text: None)
 """Gets the bound that a search of orders or faults has completed, in words."""
+OTHER_SYSTEM: Final = ContextVar[Callable[[Any], Any] | None]("other system", default=None)
+"""Gets the `Setup` of `start_cluster`, and returns a cluster that takes the place of the reference."""
+DEFAULT_KAFKA: Final = ContextVar[str | None]("default kafka", default=None)
+"""The build for a test that names none, as with `pytest --kafka`."""
 FILE_OF_FAILED_RUN: Final = ContextVar[Callable[[], Path] | None]("file of a failed run", default=None)
 
 

@@ -35,6 +35,7 @@ EPOCH_MS: Final = 1_800_000_000_000
 Command = Literal[
     "watch", "hold", "release", "kill", "cut power", "terminate", "kill at write", "pause", "resume", "cut",
     "reconnect", "delay packets", "reset connections", "fail disk", "repair disk", "delay threads", "calm", "input",
+    "observe", "hold thread", "release thread", "list threads",
 ]  # fmt: skip
 """The first three are for a watch, which has a pattern for "KIND HOST TEXT" of a notice. The others are for a host."""
 
@@ -43,7 +44,8 @@ class Notice(NamedTuple):
     """Something that has happened at a host.
 
     The kinds are `output`, `exit`, `killed` (at a write), `uncaught`, `doubt`, `request`, `abandoned` (a request whose
-    sender has closed the connection), and `match`, which has the name of a watch in place of a host.
+    sender has closed the connection), `thread`, `message` and `intercepted` (see Tap.java), and `match`, which has the
+    name of a watch in place of a host.
     """
 
     ms: int
@@ -98,6 +100,18 @@ class World:
     def lift_rate_limit(self, api_key: int) -> None:
         """Let the requests with a key pass at any rate. Link.java slows down the others."""
         self._add("lift limit", api_key)
+
+    def lose_messages_at_cuts(self) -> None:
+        """From now on, a message that meets a cut never arrives. Its connection is reset when the cut ends."""
+        self._add("lose at cuts")
+
+    def tap(self, how: Literal["report", "intercept"], api_keys: Iterable[int]) -> None:
+        """Choose the messages whose bytes are reported, or those that wait for `decide` before they arrive."""
+        self._add(how, *api_keys)
+
+    def decide(self, outcome: Literal["admit", "lose", "reset sender"], exchange: int) -> None:
+        """Decide on an intercepted message. After a reset of its sender's connection, the message still waits."""
+        self._add(outcome, exchange)
 
     def run_until(self, ms: int) -> list[Notice]:
         """Let time pass. The world stops earlier after an exit, or if a watch matches."""

@@ -69,6 +69,8 @@ class Cluster:
         self.delays_threads = False
         self.is_calm = False
         self.open_operations = 0
+        self.listeners: dict[str, Callable[[Event], None]] = {}
+        """What takes the events of a kind, in place of `events`."""
         self._findings: list[Sequence[str]] = []
         self._last_result: Sequence[str] = ()
         self._starts = Counter[str]()
@@ -132,13 +134,18 @@ class Cluster:
                 del self._failed_starts[host]
         elif kind == "output" and text.strip():
             kind, *words = text.split()
-        if (host, kind) == (OPERATOR, "finds"):
-            self._findings.append(words)
-            return
-        if (host, kind) == (OPERATOR, "done"):
+        self._route(Event(ms / 1000, self.process_of(host), kind, words))
+
+    def _route(self, event: Event) -> None:
+        if event.kind in self.listeners:
+            self.listeners[event.kind](event)
+        elif (event.process, event.kind) == (OPERATOR, "finds"):
+            self._findings.append(event.words)
+        else:
+            self.events.append(event)
+        if (event.process, event.kind) == (OPERATOR, "done"):
             self.open_operations -= 1
-            self._last_result = words[1:]
-        self.events.append(Event(ms / 1000, self.process_of(host), kind, words))
+            self._last_result = event.words[1:]
 
     # -- processes
 
@@ -158,7 +165,7 @@ class Cluster:
             self._start_client(host, OPERATOR, settings.client_settings(self.script) | settings.OF_OPERATOR)
         else:
             program = self.programs[host]
-            self._start_client(host, program.family, settings.program_settings(self.script, program))
+            self._start_client(host, program.role, settings.program_settings(self.script, program))
             if self.is_calm:
                 self.world.send("input", host, "calm")
 
@@ -198,13 +205,17 @@ class Cluster:
 
     # -- the beginning
 
-    def set_up(self) -> None:
-        """Start the servers, create the topics, and wait until the programs work."""
+    def start_servers(self) -> None:
+        """Begin the run, and wait until all servers have started."""
         self.world.begin(self.script.timing, [API_KEYS[api] for api in FREQUENT])
         self._format()
         for host in self.nodes:
             self.start(host)
         self._require(self.wait(self._have_all_started, START_MS_MAX), "the servers don't start")
+
+    def set_up(self) -> None:
+        """Start the servers, create the topics, and wait until the programs work."""
+        self.start_servers()
         self.start(OPERATOR)
         for topic, partitions in self.script.topics.items():
             entries = {

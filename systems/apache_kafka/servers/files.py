@@ -23,6 +23,7 @@ TOPIC_RECORD: Final = 2
 PARTITION_RECORD: Final = 3
 PARTITION_CHANGE_RECORD: Final = 5
 REMOVE_TOPIC_RECORD: Final = 9
+NO_OP_RECORD: Final = 20
 LEADER_TAG: Final = 1
 TAGS_OF_LISTS: Final = {0: "isr", 2: "replicas", 3: "removing", 4: "adding", 6: "elr"}
 UUID_BYTES: Final = 16
@@ -41,6 +42,7 @@ class PartitionState:
     removing: tuple[int, ...] = ()
     adding: tuple[int, ...] = ()
     elr: tuple[int, ...] = ()
+    leader_epoch: int = 0
 
     @property
     def is_moving(self) -> bool:
@@ -82,12 +84,21 @@ class Fields:
 def read_batches(folder: Path) -> Iterator[bytes]:
     """The batches of a replica. Raises CorruptBatch."""
     for segment in sorted(folder.glob("*.log")):
-        data = segment.read_bytes()
-        position = 0
-        while position < len(data):
-            size = read_header(data, position).size_bytes
-            yield data[position : position + size]
-            position += size
+        yield from split_batches(segment.read_bytes())
+
+
+def split_batches(data: bytes) -> Iterator[bytes]:
+    position = 0
+    while position < len(data):
+        size = read_header(data, position).size_bytes
+        yield data[position : position + size]
+        position += size
+
+
+def has_news(data: bytes) -> bool:
+    """Whether some batches of the metadata log have a record that changes the cluster."""
+    entries = (record for batch in split_batches(data) for record in records_in(batch) if record.key is None)
+    return any(record.value and record.value[1] != NO_OP_RECORD for record in entries)  # its kind follows its frame
 
 
 def read_replica(folder: Path) -> dict[int, tuple[int, Record]]:
@@ -152,7 +163,9 @@ def partition_changes(batches: Sequence[bytes]) -> list[PartitionState]:
                 replicas, isr, _removing, _adding = (fields.integers() for _ in range(4))
                 states[name] = PartitionState(name, ms, fields.integer(), replicas, isr)
             else:
-                states[name] = replace(states[name], ms=ms, **changed_fields(fields))
+                changed = changed_fields(fields)
+                leader_epoch = states[name].leader_epoch + ("leader" in changed)
+                states[name] = replace(states[name], ms=ms, leader_epoch=leader_epoch, **changed)
             changes.append(states[name])
         elif kind == REMOVE_TOPIC_RECORD:
             topic = topics[fields.take(UUID_BYTES)]

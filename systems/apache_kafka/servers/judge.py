@@ -14,7 +14,7 @@ from logproof.systems.apache_kafka.clients.partitions import without_partitions
 from logproof.systems.apache_kafka.clients.plan import Plan
 from logproof.systems.apache_kafka.clients.producers import ACKNOWLEDGED, OUTPUT
 from logproof.systems.apache_kafka.clients.record import Event, Log, Record, Symptom
-from logproof.systems.apache_kafka.clients.spec_steps import ASKS_FORMER_COORDINATOR
+from logproof.systems.apache_kafka.clients.spec_steps import ASKS_FORMER_COORDINATOR, follow_offsets
 from logproof.systems.apache_kafka.servers.cluster import OPERATOR, host_of
 from logproof.systems.apache_kafka.servers.former_coordinators import fetches_of_former_coordinators
 from logproof.systems.apache_kafka.servers.record import ServersRecord
@@ -60,11 +60,16 @@ def judge(record: ServersRecord) -> None:
     for index, replaced_at in fetches_of_former_coordinators(record).items():
         if index in events:
             events[index] = events[index]._replace(kind=ASKS_FORMER_COORDINATOR, words=(str(replaced_at),))
-    has_members = not {"classic", "consumer"}.isdisjoint(kinds) and "reader" not in kinds
+    has_members = not {"classic", "consumer"}.isdisjoint(kinds)
+    readers = {program.name for program in kinds["reader"]}
     symptoms = ask_specs_and_history(
-        list(events.values()), logs, faulty, has_members=has_members, may_be_outdated=False
+        list(events.values()), logs, faulty, has_members=has_members and not readers, may_be_outdated=False
     )
     add_symptoms(record, symptoms, list(events))
+    if has_members and readers:  # the spec of offsets would take a reader for a member
+        of_group = {index: event for index, event in events.items() if host_of(event.process) not in readers}
+        sound_logs = {name: log for name, log in logs.items() if name not in faulty}
+        add_symptoms(record, follow_offsets(list(of_group.values()), sound_logs, may_be_outdated=False), list(of_group))
 
 
 def whole_logs(record: ServersRecord) -> dict[str, Log]:
@@ -87,14 +92,15 @@ def may_be_removed(record: ServersRecord, partition: str, offset: int, value: st
     return offset < record.log_starts[partition] or (record.script.is_compacted and has_later_copy)
 
 
-def events_of(record: ServersRecord, programs: Iterable[Program]) -> dict[int, Event]:
-    """What some programs have seen, and the committed offsets at the end, by their indexes."""
+def events_of(record: ServersRecord, programs: Sequence[Program]) -> dict[int, Event]:
+    """What some programs have seen, and the committed offsets of their group, by their indexes."""
+    has_group = any(program.has_group for program in programs)
     names = {program.name for program in programs}
     processes = {process for process in {event.process for event in record.events} if host_of(process) in names}
     return {
         index: without_update(event)
         for index, event in enumerate(record.events)
-        if event.process in processes or (event.process, event.kind) == (OPERATOR, "finds-committed")
+        if event.process in processes or (has_group and (event.process, event.kind) == (OPERATOR, "finds-committed"))
     }
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from itertools import combinations
 from typing import Final
 
@@ -63,11 +63,11 @@ class Recovery:
         self._stop(name for name in cluster.programs if name not in (*members, *readers))
         if members:
             if has_leaders:
-                self._read_logs(("a-", "b-"))
+                self._read_logs(cluster.script.input_topics)
                 self._await(CATCHES_UP, self._uncommitted_partitions, "no commit reaches the end of")
             self._stop(members)
             self._note_committed_offsets()
-        self._read_logs(("a-", "b-", "out-"))
+        self._read_logs(cluster.script.topics)
         self._compare_replicas()
         self._record.markers = read_markers(cluster.world.folder, self._led_states())
 
@@ -124,9 +124,9 @@ class Recovery:
 
     # -- the final logs
 
-    def _read_logs(self, prefixes: tuple[str, ...]) -> None:
+    def _read_logs(self, topics: Collection[str]) -> None:
         led = (state.name for state in self._led_states())
-        names = [name for name in led if name.startswith(prefixes) and name not in self._stuck]
+        names = [name for name in led if name.rpartition("-")[0] in topics and name not in self._stuck]
         has_transactions = any(program.has_transactions for program in self._cluster.script.programs)
         rule = STABLE if has_transactions else READABLE
         self._record.stored = {}

@@ -58,11 +58,16 @@ def play_script(world: World, script: Script, release: tuple[int, ...]) -> Serve
         Player(cluster).play()
         Recovery(cluster, record).check()
     finally:
-        traffic = world.end()
-    record.changes = cluster.metadata.changes()
-    segments = sorted(world.folder.glob("*/*/*.log"))
-    record.digest = digest_of([traffic.encode(), *(segment.read_bytes() for segment in segments)])
+        end_run(cluster, record)
     return record
+
+
+def end_run(cluster: Cluster, record: ServersRecord) -> None:
+    """Kill all processes, and complete the record. Raises NoVerdict."""
+    traffic = cluster.world.end()
+    record.changes = cluster.metadata.changes()
+    segments = sorted(cluster.world.folder.glob("*/*/*.log"))
+    record.digest = digest_of([traffic.encode(), *(segment.read_bytes() for segment in segments)])
 
 
 class Servers:
@@ -96,14 +101,22 @@ class Servers:
         needs_kip_848 = any("group.protocol" in program.settings for program in script.programs)
         if needs_kip_848 and self.release < FIRST_WITH_FEATURES:
             raise DriverError(f"the script has a group of KIP-848, which {self.build} lacks")
+        try:
+            return play_script(self.empty_world(), script, self.release)
+        except NoVerdict as reason:
+            raise DriverError(f"a run of the servers has no verdict: {reason}") from reason
+
+    def renew(self) -> None:
+        """Replace the JVM."""
+        self.world.close()
+        self.world = self._start_world()
+        self._runs = 0
+
+    def empty_world(self) -> World:
+        """The world for the next run, without the files of the last one."""
         if self._runs == RUNS_PER_JVM:
-            self.world.close()
-            self.world = self._start_world()
-            self._runs = 0
+            self.renew()
         self._runs += 1
         for folder in filter(Path.is_dir, list(self.world.folder.iterdir())):
             shutil.rmtree(folder)
-        try:
-            return play_script(self.world, script, self.release)
-        except NoVerdict as reason:
-            raise DriverError(f"a run of the servers has no verdict: {reason}") from reason
+        return self.world

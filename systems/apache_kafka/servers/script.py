@@ -101,6 +101,11 @@ class Program(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
         require_known("value of acks", [str(self.settings.get("acks", "all"))], ["1", "-1", "all"])
 
     @property
+    def role(self) -> str:
+        """The argument by which Programs.java chooses its class."""
+        return self.family
+
+    @property
     def has_group(self) -> bool:
         return self.family in ("classic", "consumer", "pipeline")
 
@@ -164,6 +169,11 @@ class Script(msgspec.Struct, frozen=True, forbid_unknown_fields=True, kw_only=Tr
     def nodes(self) -> dict[str, int]:
         """The id of each server, by the name of its host."""
         return {f"n{number}": number for number in (*self.broker_ids, *self.controller_ids)}
+
+    @property
+    def input_topics(self) -> list[str]:
+        """The topics that a group reads."""
+        return [topic for topic in self.topics if topic != "out"]
 
     @property
     def partitions(self) -> list[str]:

@@ -44,7 +44,10 @@ abstract class Writer extends Workload {
 
     void send(TopicPartition partition, String name) throws InterruptedException {
         String value = name + " ".repeat(happens("too.large") ? TOO_LARGE_BYTES : random.nextInt(PADDING_BYTES_MAX));
-        String key = option("keyed").isEmpty() ? null : name;
+        send(partition, option("keyed").isEmpty() ? null : name, name, value);
+    }
+
+    void send(TopicPartition partition, String key, String name, String value) throws InterruptedException {
         var record = new ProducerRecord<String, String>(partition.topic(), partition.partition(), key, value);
         emit("sends", name, partition);
         call("send", () -> producer.send(record, (metadata, error) -> {

@@ -17,6 +17,9 @@ public final class Programs {
             case "reader" -> Workload.start(new Reader(), arguments);
             case "updates" -> Workload.start(new Updater(), arguments);
             case "scripted producer", "scripted transactions" -> Workload.start(new ScriptedWriter(), arguments);
+            case "observer" -> Workload.start(new Observer(), arguments);
+            case "scenario producer" -> Workload.start(new ScenarioProducer(), arguments);
+            case "scenario consumer" -> Workload.start(new ScenarioConsumer(), arguments);
             default -> Workload.main(arguments);
         }
     }

@@ -24,6 +24,10 @@ final class Host {
     /** As after SIGSTOP: connections are still accepted, and data still arrives. */
     boolean isPaused;
     boolean hasPower = true;
+    /** The messages of an observer take no time, and are neither reported nor intercepted. */
+    boolean isObserver;
+    /** A thread gets no turn while its name has one of these texts. */
+    final List<String> heldThreads = new ArrayList<>();
     /** Some of the packets that it sends are up to so late. With 0, none is. */
     int lateMsMax;
 
@@ -85,6 +89,15 @@ final class Host {
     long latency() {
         boolean isLate = lateMsMax > 0 && world.random.nextInt(LATE_ONCE_IN) == 0;
         return MS * (1 + world.random.nextInt(isLate ? lateMsMax : LATENCY_MS_MAX));
+    }
+
+    boolean holds(Thread thread) {
+        for (int index = 0; index < heldThreads.size(); index++) {
+            if (thread.getName().contains(heldThreads.get(index))) {
+                return true;
+            }
+        }
+        return false;
     }
 
     /** One of its threads may have become ready. */

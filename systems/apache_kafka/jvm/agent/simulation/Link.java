@@ -21,25 +21,29 @@ import java.util.Deque;
  */
 final class Link extends Connection {
     private static final long RETRY_MIN = 200 * MS, RETRY_MAX = 3200 * MS;
+    /** Where cuts lose messages, a connection notices the end of a cut within this time. */
+    private static final long QUICK_RETRY = 10 * MS;
     /**
      * After a burst, requests get one interval each. Kafka repeats some requests without any backoff, such as a marker
      * for a small ISR, and a fast network would spend most of a run on those.
      */
     private static final long INTERVAL = 80 * MS, BURST = 25 * INTERVAL;
 
-    /** `watch` is the name of the watch that has held it back, or null. */
-    private record Packet(long due, String watch, Runnable arrival) {}
+    /** `watch` is the name of the watch that has held it back, or null. `message` is null unless the tap may see it. */
+    private record Packet(long due, String watch, Tap.Message message, Runnable arrival) {}
 
     private final Host host;
     private final World world;
     private final int localPort;
     private final Deque<Packet> inFlight = new ArrayDeque<>();
-    /** The API keys of the requests without a response. Both ends share them. */
-    private Deque<Integer> openRequests = new ArrayDeque<>();
+    /** The requests without a response. Both ends share them. */
+    private Deque<Tap.Exchange> openRequests = new ArrayDeque<>();
     private byte[] unsent = Channel.NOTHING;
     private Host otherHost;
     private Link peer;
     private boolean isAccepted, isAnswered, isEstablished, isDown, isDeliveryDue;
+    /** These are about the first packet in flight. */
+    private boolean isIntercepted, hasMetCut;
     private long busyUntil;
     private long retry = RETRY_MIN;
 
@@ -54,8 +58,17 @@ final class Link extends Connection {
     // -- packets arrive in their order
 
     private void transmit(String watch, Runnable arrival) {
-        inFlight.add(new Packet(Math.max(world.now, busyUntil - BURST) + host.latency(), watch, arrival));
+        transmit(watch, null, arrival);
+    }
+
+    private void transmit(String watch, Tap.Message message, Runnable arrival) {
+        long due = isOfObserver() ? world.now : Math.max(world.now, busyUntil - BURST) + host.latency();
+        inFlight.add(new Packet(due, watch, message, arrival));
         deliverAt(inFlight.peek().due);
+    }
+
+    private boolean isOfObserver() {
+        return host.isObserver || otherHost.isObserver;
     }
 
     private void deliverAt(long time) {
@@ -67,19 +80,56 @@ final class Link extends Connection {
 
     private void deliver() {
         isDeliveryDue = false;
-        while (!inFlight.isEmpty() && !world.held.containsKey(inFlight.peek().watch)) {
+        while (!inFlight.isEmpty() && !isIntercepted && !world.held.containsKey(inFlight.peek().watch)) {
+            Tap.Message message = inFlight.peek().message;
             if (inFlight.peek().due > world.now) {
                 deliverAt(inFlight.peek().due);
                 return;
             } else if (!host.reaches(otherHost)) {
-                deliverAt(world.now + retry);
+                hasMetCut = world.losesMessages && message != null;
+                deliverAt(world.now + (world.losesMessages ? QUICK_RETRY : retry));
                 retry = Math.min(2 * retry, RETRY_MAX);
                 return;
             }
             retry = RETRY_MIN;
-            inFlight.poll().arrival.run();
-            otherHost.wake();
+            if (hasMetCut) {
+                lose();
+            } else if (message != null && !peer.isDown && world.tap.intercept(message, this)) {
+                isIntercepted = true;
+            } else {
+                deliverFirst();
+            }
         }
+    }
+
+    private void deliverFirst() {
+        Packet packet = inFlight.poll();
+        if (packet.message != null && !isAccepted && !peer.isDown) {
+            world.tap.report(packet.message);
+        }
+        packet.arrival.run();
+        otherHost.wake();
+    }
+
+    /** The intercepted message arrives, even across a cut that has begun since. */
+    void admit() {
+        isIntercepted = false;
+        deliverFirst();
+        release();
+    }
+
+    /** TCP loses a message only together with its connection. */
+    void lose() {
+        isIntercepted = false;
+        hasMetCut = false;
+        inFlight.clear();
+        resetSender();
+        peer.resetSender();
+    }
+
+    void resetSender() {
+        abort();
+        host.wake();
     }
 
     void release() {
@@ -162,19 +212,31 @@ final class Link extends Connection {
     }
 
     private void sendMessage(byte[] message) {
+        if (isOfObserver()) {
+            transmit(null, () -> peer.arrive(message));
+            return;
+        }
         World.Watch watch;
+        Tap.Exchange exchange;
         if (isAccepted) {
-            watch = world.noteMessage("response", host, otherHost, openRequests.remove(), localPort, message);
+            exchange = openRequests.remove();
+            watch = world.noteMessage("response", host, otherHost, exchange.apiKey(), localPort, message);
         } else {
             int apiKey = ByteBuffer.wrap(message).getShort(Integer.BYTES);
-            openRequests.add(apiKey);
+            int version = ByteBuffer.wrap(message).getShort(Integer.BYTES + Short.BYTES);
+            exchange = new Tap.Exchange(world.tap.exchanges++, apiKey, version);
+            openRequests.add(exchange);
             busyUntil = world.unlimitedKeys.contains(apiKey) ? 0 : Math.max(busyUntil, world.now) + INTERVAL;
             watch = world.noteMessage("request", host, otherHost, apiKey, remote.getPort(), message);
         }
         if (watch != null) {
             world.held.put(watch.name(), this);
         }
-        transmit(watch == null ? null : watch.name(), () -> peer.arrive(message));
+        var tapped = new Tap.Message(exchange, isAccepted, host, otherHost, message);
+        if (isAccepted) {
+            world.tap.report(tapped);
+        }
+        transmit(watch == null ? null : watch.name(), tapped, () -> peer.arrive(message));
     }
 
     private void arrive(byte[] data) {
@@ -197,11 +259,11 @@ final class Link extends Connection {
     /** What is in flight still arrives, unless the host has lost its power. */
     void hangUp() {
         if (!isDown && !isAccepted && peer != null && !peer.isDown) {
-            for (int apiKey : openRequests) {
-                world.note("abandoned", host, otherHost.name + " " + apiKey + " " + remote.getPort());
+            for (Tap.Exchange exchange : openRequests) {
+                world.note("abandoned", host, otherHost.name + " " + exchange.apiKey() + " " + remote.getPort());
             }
         }
-        if (!host.hasPower) {
+        if (!host.hasPower && !world.losesMessages) {
             inFlight.clear();
         } else if (!isDown && peer != null) {
             transmit(null, () -> peer.arrive(Channel.NOTHING));

@@ -87,6 +87,9 @@ final class Scheduler {
         deadline = NEVER;
         for (int index = 0; index < tasks.size(); index++) {
             Task task = tasks.get(index);
+            if (process.host != null && process.host.holds(task.thread)) {
+                continue;
+            }
             if (task.deadline <= now || task.isReady.getAsBoolean()) {
                 ready.add(task);
             }

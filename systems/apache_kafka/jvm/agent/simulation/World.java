@@ -36,6 +36,10 @@ final class World {
     final StringBuilder notices = new StringBuilder();
     /** The API keys of the requests that a connection carries at any rate. */
     final Set<Integer> unlimitedKeys = new HashSet<>();
+    final Tap tap = new Tap(this);
+    /** Whether a message that meets a cut is lost with its connection. Otherwise, TCP delivers it after the cut. */
+    boolean losesMessages;
+    boolean mustStop;
     long now;
     private final Set<Integer> frequentKeys;
     private final List<Host> hosts = new ArrayList<>();
@@ -44,7 +48,6 @@ final class World {
     private final Thread director = Thread.currentThread();
     private long eventCount, until, turnsBeforeNow;
     private int connections;
-    private boolean mustStop;
     private volatile boolean isRunning;
     private volatile long turns;
 
@@ -119,6 +122,9 @@ final class World {
             while (!events.isEmpty() && events.peek().at <= now) {
                 events.poll().action.run();
             }
+            if (mustStop) {
+                break;
+            }
             long next = events.isEmpty() ? NEVER : events.peek().at;
             for (Host host : hosts) {
                 if (host.process != null && !host.isPaused) {
@@ -172,7 +178,7 @@ final class World {
         return null;
     }
 
-    private void report(String notice) {
+    void report(String notice) {
         notices.append(now / MS).append(' ').append(notice).append('\n');
     }
 }

@@ -12,6 +12,7 @@ import java.util.Arrays;
 import java.util.HashSet;
 import java.util.HexFormat;
 import java.util.Optional;
+import java.util.Set;
 import java.util.function.BiFunction;
 import java.util.regex.Pattern;
 
@@ -43,10 +44,7 @@ public final class WorldCommands {
 
     private void carryOut(String[] words) throws GeneralSecurityException {
         switch (words[0]) {
-            case "begin" -> {
-                var frequentKeys = new HashSet<>(Arrays.stream(words).skip(2).map(Integer::valueOf).toList());
-                world = new World(Long.parseLong(words[1]), classes, frequentKeys);
-            }
+            case "begin" -> world = new World(Long.parseLong(words[1]), classes, numbers(words, 2));
             case "run" -> {
                 world.runUntil(MS * Long.parseLong(words[1]));
                 respond("");
@@ -56,6 +54,12 @@ public final class WorldCommands {
                 respond(HexFormat.of().formatHex(world.traffic.digest()));
             }
             case "lift limit" -> world.unlimitedKeys.add(Integer.valueOf(words[1]));
+            case "lose at cuts" -> world.losesMessages = true;
+            case "report" -> world.tap.reportedKeys = numbers(words, 1);
+            case "intercept" -> world.tap.interceptedKeys = numbers(words, 1);
+            case "admit" -> world.tap.waiting.remove(Long.valueOf(words[1])).admit();
+            case "lose" -> world.tap.waiting.remove(Long.valueOf(words[1])).lose();
+            case "reset sender" -> world.tap.waiting.get(Long.valueOf(words[1])).resetSender();
             case "watch", "hold" ->
                 world.watches.add(new World.Watch(words[1], words[0].equals("hold"), Pattern.compile(words[2])));
             case "release" -> {
@@ -64,6 +68,10 @@ public final class WorldCommands {
             }
             default -> change(world.host(words[1]), words[0], words.length > 2 ? words[2] : "");
         }
+    }
+
+    private static Set<Integer> numbers(String[] words, int first) {
+        return new HashSet<>(Arrays.stream(words).skip(first).map(Integer::valueOf).toList());
     }
 
     private void change(Host host, String command, String value) {
@@ -77,6 +85,9 @@ public final class WorldCommands {
             case "reconnect" -> host.unreachable.remove(world.host(value));
             case "delay packets" -> host.lateMsMax = Integer.parseInt(value);
             case "reset connections" -> host.links.forEach(Link::abort);
+            case "observe" -> host.isObserver = true;
+            case "hold thread" -> host.heldThreads.add(value);
+            case "release thread" -> host.heldThreads.remove(value);
             case "fail disk" -> host.disk.isFailing = true;
             case "repair disk" -> host.disk.isFailing = false;
             default -> Optional.ofNullable(host.process).ifPresent(process -> change(process, command, value));
@@ -89,6 +100,8 @@ public final class WorldCommands {
             case "terminate" -> process.terminate();
             case "kill at write" -> process.writes.untilKill = Integer.parseInt(value);
             case "delay threads" -> process.scheduler.calmAt = Task.NEVER;
+            case "list threads" -> process.scheduler.tasks.forEach(task ->
+                process.host.world.note("thread", process.host, task.thread.getName()));
             case "calm" -> process.scheduler.calmAt = 0;
             case "input" -> process.host.console.type(value);
             default -> throw new IllegalArgumentException(command);

@@ -1,0 +1,303 @@
+"""Carries out the faults and operations of the reference cluster on Kafka's servers.
+
+Each function returns whether its action was possible, as `Action.apply` does.
+"""
+
+from __future__ import annotations
+
+import shutil
+from collections.abc import Callable, Mapping
+from functools import partial
+from pathlib import Path
+from typing import Any, Final
+
+from logproof.checkers.simulator.actions import Action, Target, nodes_among
+from logproof.checkers.simulator.faults.clients import CloseConsumer, Stall
+from logproof.checkers.simulator.faults.network import Isolate
+from logproof.checkers.simulator.faults.nodes import Kill, Pause, Stop
+from logproof.checkers.simulator.faults.operations import ElectLeader
+from logproof.checkers.simulator.run import Amount, Role
+from logproof.checkers.simulator.scripted.packets import METADATA_RECORDS
+from logproof.checkers.simulator.workload import (
+    KEYS,
+    AlterTopic,
+    CreateTopic,
+    DeleteTopic,
+    GrowTopic,
+    MoveReplicas,
+    Send,
+)
+from logproof.model.client.partitioner import partition_of
+from logproof.model.events import CLIENT, CONTROLLER
+from logproof.model.protocol import OFFSETS_TOPIC
+from logproof.systems.apache_kafka.clients.record import Event
+from logproof.systems.apache_kafka.scenarios.applications import Sent
+from logproof.systems.apache_kafka.scenarios.hold_thread import HoldThread
+from logproof.systems.apache_kafka.scenarios.layout import host_of_node
+from logproof.systems.apache_kafka.scenarios.limits import NotOnKafka
+from logproof.systems.apache_kafka.scenarios.network import Message
+from logproof.systems.apache_kafka.scenarios.run import KafkaRun
+from logproof.systems.apache_kafka.scenarios.settings import POLL_MS, Properties, scaled
+from logproof.systems.apache_kafka.servers.files import NO_LEADER
+
+FORMATTED_FILES: Final = "meta.properties", "bootstrap.checkpoint"
+DOWNTIME_MS_MIN: Final = 100
+SPREAD_MS: Final = 1
+"""Within this time, the brokers read a decision of the controller."""
+
+
+def apply_action(run: KafkaRun, action: Action) -> bool:
+    """Raises NotOnKafka, and ValueError for a wrong target."""
+    if type(action) not in ACTIONS:
+        possible = ", ".join(sorted(kind.__name__ for kind in ACTIONS))
+        raise NotOnKafka(f"the action {type(action).__name__} is only for the reference; Kafka has {possible}")
+    return ACTIONS[type(action)](run, action)
+
+
+# ------------------------------------------------------------------------------------------------------------ processes
+
+
+def kill(run: KafkaRun, action: Kill) -> bool:
+    nodes = take_down(run, action, action.target, action.duration_ms)
+    for node in nodes:
+        host = host_of_node(node)
+        loses_data = action.loses != "nothing" and node < CLIENT
+        run.world.send("cut power" if loses_data else "kill", host)
+        run.cluster.note(host, "fault:", "cut power" if loses_data else "kill")
+        run.cluster.note(host, "killed")
+        run.cluster.running.discard(host)
+        if loses_data and action.loses == "disk":
+            run.cluster.sleep(1)  # the JVM carries out the kill
+            wipe(run.world.folder / host)
+    return bool(nodes)
+
+
+def wipe(folder: Path) -> None:
+    """Leave only what formatting the storage has written."""
+    for path in list(folder.iterdir()):
+        if path.is_dir():
+            shutil.rmtree(path)
+        elif path.name not in FORMATTED_FILES:
+            path.unlink()
+
+
+def stop(run: KafkaRun, action: Stop) -> bool:
+    """A broker has no controlled shutdown. A member would leave its group at SIGTERM, so it is killed."""
+    nodes = run.running_nodes_of(action.target)
+    kill(run, Kill(tuple(node for node in nodes if node >= CLIENT), action.duration_ms))
+    terminate(run, action, tuple(node for node in nodes if node < CLIENT), action.duration_ms)
+    return bool(nodes)
+
+
+def close_consumer(run: KafkaRun, action: CloseConsumer) -> bool:
+    downtime_ms = max(run.reference.draw(action.downtime_ms, "downtime in ms"), DOWNTIME_MS_MIN)
+    return terminate(run, action, members_among(run, action.target), downtime_ms)
+
+
+def terminate(run: KafkaRun, action: Action, target: Target, duration_ms: Amount | None) -> bool:
+    nodes = take_down(run, action, target, duration_ms)
+    for host in map(host_of_node, nodes):
+        run.cluster.note(host, "fault:", "stop")
+        run.world.send("terminate", host)
+    return bool(nodes)
+
+
+def take_down(run: KafkaRun, action: Action, target: Target, duration_ms: Amount | None) -> list[int]:
+    """Keep the running nodes of a target down for a time. The caller ends their processes."""
+    nodes = run.running_nodes_of(target)
+    for node in nodes:
+        name = run.reference.name_of(node)
+        if node >= CLIENT and node not in run.layout.members:
+            raise ValueError(f"{name} can't restart: only brokers, members and controllers can")
+        if node < CONTROLLER:
+            run.views.remember(node)
+    for host in map(host_of_node, nodes):
+        run.cluster.kept_down.add(host)
+        end = partial(restart, run, host)
+        run.begin_fault(f"the downtime of {host}", duration_ms, end, is_downtime=isinstance(action, CloseConsumer))
+    return nodes
+
+
+def restart(run: KafkaRun, host: str) -> None:
+    """A process that is still shutting down starts again after its exit."""
+    run.cluster.kept_down.discard(host)
+    run.cluster.start(host)
+
+
+def pause(run: KafkaRun, action: Pause) -> bool:
+    def resume(node: int) -> None:
+        run.observer.paused.remove(node)
+        run.world.send("resume", host_of_node(node))
+
+    nodes = run.running_nodes_of(action.target)
+    for node in nodes:
+        if node < CONTROLLER:
+            run.views.remember(node)
+        run.observer.paused.add(node)
+        run.world.send("pause", host_of_node(node))
+        run.begin_fault(f"the pause of {host_of_node(node)}", action.duration_ms, partial(resume, node))
+    return bool(nodes)
+
+
+def members_among(run: KafkaRun, target: Target) -> tuple[int, ...]:
+    return tuple(nodes_among(run.reference, tuple(run.nodes_of(target)), Role.MEMBERS))
+
+
+def stall(run: KafkaRun, action: Stall) -> bool:
+    members = run.running_nodes_of(members_among(run, action.target))
+    if not members or action.phase is not None:
+        return False
+    for member in members:
+        run.tell(member, "stall", scaled(run.reference.draw(action.duration_ms, "time of a poll in ms")))
+    run.sleep(POLL_MS)  # the current poll ends
+    return True
+
+
+def hold_thread(run: KafkaRun, action: HoldThread) -> bool:
+    hosts = list(map(host_of_node, run.running_nodes_of(action.target)))
+    for host in hosts:
+        names = threads_of(run, host)
+        if not action.thread or not any(action.thread in name for name in names):
+            raise ValueError(f"{action.name}: no thread has such a name; the threads are {', '.join(names)}")
+        run.world.send("hold thread", host, action.thread)
+        release = partial(run.world.send, "release thread", host, action.thread)
+        run.begin_fault(f"the hold of {action.thread} in {host}", action.duration_ms, release)
+    return bool(hosts)
+
+
+def threads_of(run: KafkaRun, host: str) -> list[str]:
+    events = list[Event]()
+    run.cluster.listeners["thread"] = events.append
+    run.world.send("list threads", host)
+    run.cluster.sleep(1)
+    return sorted({event.words[0] for event in events})
+
+
+def isolate(run: KafkaRun, action: Isolate) -> bool:
+    links = action.links(run.nodes_of(action.target), run.nodes_of(action.from_))
+    if links:
+        run.begin_fault(action.name, action.duration_ms, run.network.cut(links))
+    return bool(links)
+
+
+# ----------------------------------------------------------------------------------------------------------- operations
+
+
+def elect_leader(run: KafkaRun, action: ElectLeader) -> bool:
+    state = run.partition_of(action.target)
+    if state is None or state.leader == NO_LEADER:
+        return False
+    others = [broker for broker in sorted(state.isr) if broker != state.leader and action.broker in (None, broker)]
+    if not others:
+        return False
+    if action.unnoticed_ms is not None:
+        withhold_metadata(run, state.leader, action.unnoticed_ms)
+        isolate(run, Isolate(state.leader, action.unnoticed_ms, from_=action.unheard, only="received"))
+    if action.back_ms is not None:
+        delay_ms = run.reference.draw(action.back_ms, "time until the next election in ms")
+        run.cluster.after(scaled(delay_ms), partial(elect_again, run, state.name, state.leader))
+    is_elected = run.admin.elect(state, run.reference.choices.pick(others, "leader"))
+    run.sleep(SPREAD_MS)
+    return is_elected
+
+
+def elect_again(run: KafkaRun, partition: str, broker: int) -> None:
+    state = run.cluster.metadata.partitions().get(partition)
+    if state is not None and broker in state.isr and not run.cluster.is_calm:
+        run.admin.elect(state, broker)
+
+
+def withhold_metadata(run: KafkaRun, broker: int, duration_ms: Amount) -> None:
+    """A broker reads nothing of the metadata log, while its heartbeats go on."""
+    kept = list[Message]()
+
+    def keep(message: Message) -> bool:
+        if message.receiver == broker:
+            kept.append(message)
+        return message.receiver == broker
+
+    def release() -> None:
+        run.network.stop_intercepting(keep)
+        for message in kept:
+            run.network.admit(message)
+
+    run.network.intercept(keep, [METADATA_RECORDS])
+    run.begin_fault(f"the lag of the metadata of {host_of_node(broker)}", duration_ms, release)
+
+
+def move_replicas(run: KafkaRun, action: MoveReplicas) -> bool:
+    if not action.replicas:
+        raise NotOnKafka("MoveReplicas needs its `replicas`")
+    state = run.partition_of(action.target)
+    return state is not None and run.admin.reassign(state.name, action.replicas)
+
+
+def create_topic(run: KafkaRun, action: CreateTopic) -> bool:
+    topic = run.reference.find_topic(action.topic)
+    return not run.partitions(topic.name) and run.admin.create(topic, run.layout.placement.get(topic.name, ()))
+
+
+def delete_topic(run: KafkaRun, action: DeleteTopic) -> bool:
+    if action.topic == OFFSETS_TOPIC:
+        raise NotOnKafka(f"the judge expects that {OFFSETS_TOPIC} stays")
+    return run.admin.delete(run.reference.find_topic(action.topic).name)
+
+
+def grow_topic(run: KafkaRun, action: GrowTopic) -> bool:
+    if run.layout.consumers:
+        raise NotOnKafka("a consumer without a group does not notice new partitions; add consumers=0")
+    count_max = run.reference.find_topic(action.topic).partitions + action.more_max
+    count = len(run.partitions(action.topic))
+    return 0 < count < count_max and run.admin.grow(action.topic, count + 1)
+
+
+def alter_topic(run: KafkaRun, action: AlterTopic) -> bool:
+    timestamps = run.reference.choices.pick(("LogAppendTime", "CreateTime"), "timestamps")
+    properties: Properties = {"message.timestamp.type": timestamps}
+    shortest_ms = run.retentions_ms.get(run.reference.find_topic(action.topic).name)
+    if shortest_ms is not None:
+        retention_ms = run.reference.draw(action.retention_ms, "retention in ms")
+        run.retentions_ms[action.topic] = min(shortest_ms, retention_ms)
+        properties["retention.ms"] = scaled(retention_ms)
+    return run.admin.configure(action.topic, properties)
+
+
+def send(run: KafkaRun, action: Send) -> bool:
+    if action.has_odd_keys:
+        raise NotOnKafka("the producers send only numbers as keys")
+    reference = run.reference
+    applications = run.applications
+    topic = reference.find_topic(action.topic)
+    running = filter(run.observer.is_running, run.layout.producers)
+    idle = [node for node in running if not applications.pending[node] and action.producer in (None, node)]
+    if not idle:
+        return False
+    producer = reference.choices.pick(idle, "producer")
+    keys = KEYS if action.key is None and topic.is_compacted else action.key
+    key = None if keys is None else reference.draw(keys, "key")
+    count = len(run.partitions(topic.name)) or topic.partitions
+    for _ in range(reference.draw(action.records, "records")):
+        message = len(applications.sent)
+        index = message % count if key is None else partition_of(b"%d" % key, count)
+        run.tell(producer, "send", f"{topic.name}-{index}", message, "" if key is None else key)
+        applications.sent.append(Sent(f"{topic.name}-{index}", key, run.now))
+        applications.pending[producer] += 1
+    return True
+
+
+ACTIONS: Final[Mapping[type, Callable[[KafkaRun, Any], bool]]] = {
+    Kill: kill,
+    Stop: stop,
+    Pause: pause,
+    Stall: stall,
+    CloseConsumer: close_consumer,
+    HoldThread: hold_thread,
+    Isolate: isolate,
+    ElectLeader: elect_leader,
+    MoveReplicas: move_replicas,
+    CreateTopic: create_topic,
+    DeleteTopic: delete_topic,
+    GrowTopic: grow_topic,
+    AlterTopic: alter_topic,
+    Send: send,
+}

@@ -1,0 +1,83 @@
+"""What the applications of a scenario have sent, got and owned, by the lines that they have printed."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Sequence
+from typing import NamedTuple
+
+from logproof.checkers.simulator.scripted.views import Revocation
+from logproof.model.events import CLIENT
+from logproof.systems.apache_kafka.clients.record import Event
+from logproof.systems.apache_kafka.scenarios.layout import node_of
+from logproof.systems.apache_kafka.scenarios.views import number_of
+
+
+class Polled(NamedTuple):
+    """A record that a consumer has got."""
+
+    consumer: int
+    partition: str
+    offset: int
+    message: int
+
+
+class Sent(NamedTuple):
+    """Where and when a message was sent."""
+
+    partition: str
+    key: int | None
+    ms: int
+
+
+class Applications:
+    """Call `catch_up` before reading an attribute."""
+
+    def __init__(self, events: Sequence[Event]) -> None:
+        self._events = events
+        self._read = 0
+        self.sent = list[Sent]()
+        """By the numbers of the messages."""
+        self.pending = Counter[int]()
+        """For each producer, how many of its messages have no outcome yet."""
+        self.acknowledged: dict[int, int] = {}
+        self.polled = list[Polled]()
+        self.messages_at = defaultdict[tuple[str, int], set[int]](set)
+        """The messages that were acknowledged or polled at an offset of a partition."""
+        self.processed = list[int]()
+        self.owned = defaultdict[int, set[str]](set)
+        self.generations: dict[int, int] = {}
+        self.revocations = list[Revocation]()
+
+    def catch_up(self) -> None:
+        for _, process, kind, words in self._events[self._read :]:
+            node = node_of(process)
+            if node is not None and node >= CLIENT:
+                self._follow_producer(node, kind, words)
+                self._follow_consumer(node, kind, words)
+        self._read = len(self._events)
+
+    def _follow_producer(self, node: int, kind: str, words: Sequence[str]) -> None:
+        if kind in ("acknowledged", "failed"):
+            self.pending[node] -= 1
+        if kind == "acknowledged":
+            message = number_of(words[0])
+            self.acknowledged[message] = int(words[1])
+            self.messages_at[self.sent[message].partition, int(words[1])].add(message)
+
+    def _follow_consumer(self, node: int, kind: str, words: Sequence[str]) -> None:
+        if kind == "gets":
+            polled = Polled(node, words[0], int(words[1]), number_of(words[2]))
+            self.polled.append(polled)
+            self.messages_at[polled.partition, polled.offset].add(polled.message)
+        elif kind == "handles":
+            self.processed.append(number_of(words[0]))
+        elif kind == "assigned":
+            self.generations[node] = int(words[0])
+            self.owned[node].update(words[1:])
+        elif kind in ("revoked", "lost"):
+            self.revocations += (Revocation(node, name) for name in words if name in self.owned[node])
+            self.owned[node].difference_update(words)
+        elif kind in ("starts", "exit"):
+            self.owned[node].clear()
+            self.generations.pop(node, None)

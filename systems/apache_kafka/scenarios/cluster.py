@@ -1,0 +1,403 @@
+"""The cluster that `start_cluster` returns on Apache Kafka. `ScriptedCluster` documents its methods."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from dataclasses import replace
+from functools import partial
+from pathlib import Path
+from types import TracebackType
+from typing import Any, Final, Self, TypeVar
+
+from logproof.checkers.host.cache_folder import cache_folder
+from logproof.checkers.host.files.atomic_write import write_atomically
+from logproof.checkers.results.excuses import collect_excuses
+from logproof.checkers.results.printable import printable
+from logproof.checkers.results.verdict import UserError, VerdictName
+from logproof.checkers.results.violation import Violation
+from logproof.checkers.search.story import describe_violation
+from logproof.checkers.simulator.actions import Action, Coordinator
+from logproof.checkers.simulator.run import Amount
+from logproof.checkers.simulator.scripted.application_calls import find_consumer
+from logproof.checkers.simulator.scripted.argument_types import checks_types
+from logproof.checkers.simulator.scripted.cluster import GROUP, RETRY_MS, RunDoesNotHold, ScriptedCluster, wait_ms_for
+from logproof.checkers.simulator.scripted.held_requests import Wanted
+from logproof.checkers.simulator.scripted.surroundings import FILE_OF_FAILED_RUN, ON_RESULT
+from logproof.checkers.simulator.scripted.views import GroupView, PartitionView, ReplicaView, Revocation
+from logproof.checkers.simulator.statistics.messages import Messages
+from logproof.checkers.simulator.workload import Send
+from logproof.systems.apache_kafka.classes.build import KafkaBuild
+from logproof.systems.apache_kafka.clients.record import Symptom
+from logproof.systems.apache_kafka.scenarios.actions import apply_action
+from logproof.systems.apache_kafka.scenarios.held_messages import HeldMessage, hold_message
+from logproof.systems.apache_kafka.scenarios.layout import host_of_node, split_name
+from logproof.systems.apache_kafka.scenarios.limits import NotOnKafka
+from logproof.systems.apache_kafka.scenarios.run import KafkaRun
+from logproof.systems.apache_kafka.scenarios.story import STARTED, in_words_of_test, lines_of, tell_run
+from logproof.systems.apache_kafka.scenarios.verdict import ScenarioRecord, expired_below, judge_scenario
+from logproof.systems.apache_kafka.servers.cluster import OPERATOR
+from logproof.systems.apache_kafka.servers.files import NO_LEADER, PartitionState
+from logproof.systems.apache_kafka.servers.recovery import Recovery
+from logproof.systems.apache_kafka.servers.runner import end_run
+
+T = TypeVar("T")
+WARM_UP_MS: Final = 30
+"""The producers get their ids, and the consumers their positions."""
+LINES_TOLD: Final = 60
+INSIDE_THE_REFERENCE: Final = frozenset({"state", "scheduler", "checks", "scenario", "healing", "violations", "events"})
+
+
+class ClusterOnKafka:
+    """One test's controllers, brokers and Java clients."""
+
+    def __init__(self, run: KafkaRun, build: KafkaBuild) -> None:
+        self._current: KafkaRun | None = run
+        self._build = build
+        self._late_members = list[int]()
+        self._record = ScenarioRecord(
+            run.layout.script, run.cluster.release, run.cluster.events, expired_below=partial(expired_below, run)
+        )
+        self.producers = run.layout.producers
+        self.consumers = run.layout.consumers
+        self.members = run.layout.members
+        self.wait_ms = wait_ms_for(run.layout.system)
+        self.is_directed = False
+        self.takes_faults = True
+        self.healed_ms: int | None = None
+        self.symptoms = list[Symptom]()
+        """What the judge has found, each with the finding that explains it, if any."""
+        self.excuses: dict[str, bool] = {}
+        """For each assumption that could apply, whether it has kept something from the judge."""
+
+    def __getattr__(self, name: str) -> Any:
+        if not name.startswith("_") and (name in INSIDE_THE_REFERENCE or hasattr(ScriptedCluster, name)):
+            raise NotOnKafka(f"`{name}` is only for the reference cluster")
+        raise AttributeError(f"a cluster on Apache Kafka has no attribute {name!r}")
+
+    @property
+    def kafka_run(self) -> KafkaRun:
+        if self._current is None:
+            raise NotOnKafka("only one cluster runs at a time, and a later one has been started")
+        return self._current
+
+    # -- the beginning and the end
+
+    def start(self, late_members: int) -> None:
+        """Create the topics, start the applications, and wait until they work."""
+        run = self.kafka_run
+        run.create_topics()
+        self.run_until(lambda: all(run.views.replica(state.leader, state.name).leads for state in run.partitions()))
+        self._late_members = self.members[len(self.members) - late_members :]
+        for node in (*self.producers, *self.consumers, *self.members):
+            if node not in self._late_members:
+                run.cluster.start(host_of_node(node))
+                run.sleep(1)
+        self.run_until(lambda: not run.cluster.idle_programs(0))
+        if len(self.members) > late_members:
+            self.wait_for_rebalance()
+        run.sleep(WARM_UP_MS)
+        run.note(STARTED)
+
+    def close(self) -> None:
+        """Kill all processes, so that the JVM can take the next cluster. This completes `digest`."""
+        if self._current is not None:
+            run = self._current
+            self._current = None
+            end_run(run.cluster, self._record)
+
+    @property
+    def digest(self) -> str:
+        """Ends the run. It is the digest of all messages with their times, and of all segments."""
+        self.close()
+        return self._record.digest
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, kind: object, error: BaseException | None, traceback: TracebackType | None) -> None:
+        __tracebackhide__ = True
+        if not self.is_directed:
+            self.finish(error)
+
+    def finish(self, error: BaseException | None) -> None:
+        __tracebackhide__ = True
+        if error is None:
+            self.heal()
+            if self.symptoms:
+                raise RunDoesNotHold(f"{self.explain()}\n{self._keep_log()}")
+            if excuses := [name for name, has_excused in self.excuses.items() if has_excused]:
+                ON_RESULT.get()(f"on {self._build}, the judge has left out what breaks {', '.join(excuses)}")
+        elif isinstance(error, AssertionError | TimeoutError) and self._current is not None:
+            error.add_note(self.describe_run())
+            error.add_note(self._keep_log())
+
+    def heal(self) -> None:
+        """End the faults, let the cluster recover, stop the applications, and judge the run."""
+        run = self.kafka_run
+        if self.healed_ms is not None:
+            return
+        for member in tuple(self._late_members):
+            self.start_member(member)
+        run.end_faults(ends_downtimes=True)
+        for message in list(run.network.kept.values()):
+            run.network.lose(message)
+        self.healed_ms = run.now
+        run.cluster.start(OPERATOR)
+        with collect_excuses() as self.excuses:
+            Recovery(run.cluster, self._record).check()
+            self._record.changes = run.cluster.metadata.changes()
+            for symptom in judge_scenario(run, self._record):
+                violation = replace(symptom.violation, found=in_words_of_test(run, symptom.violation.found))
+                self.symptoms.append(symptom._replace(violation=violation))
+
+    @property
+    def violation(self) -> Violation | None:
+        if self.healed_ms is None:
+            raise NotOnKafka("a run is judged only at its end; call `heal` first")
+        return self.symptoms[0].violation if self.symptoms else None
+
+    @property
+    def verdict(self) -> VerdictName:
+        return "holds" if self.violation is None else "violated"
+
+    def explain(self) -> str:
+        lines = list[str]()
+        for symptom in self.symptoms:
+            lines += *describe_violation(symptom.violation), f"  finding:    {symptom.finding or 'none'}"
+        return "\n".join((*lines, self.describe_run()))
+
+    def describe_run(self) -> str:
+        lines = tell_run(self.kafka_run)
+        part = "the run" if len(lines) <= LINES_TOLD else f"the last {LINES_TOLD} of {len(lines)} events"
+        return "\n".join((f"{part} on {self._build}:", *map(printable, lines[-LINES_TOLD:])))
+
+    def save_log(self, path: Path) -> None:
+        """Write all events, with the log lines of the servers. Raises OSError and UserError."""
+        run = self.kafka_run
+        path.parent.mkdir(parents=True, exist_ok=True)
+        write_atomically(path, "".join(f"{line}\n" for line in lines_of(run, run.cluster.events)).encode())
+
+    def _keep_log(self) -> str:
+        find_file = FILE_OF_FAILED_RUN.get()
+        try:
+            path = (cache_folder() / "failed-run.json" if find_file is None else find_file()).with_suffix(".log")
+            self.save_log(path)
+        except (OSError, UserError) as error:
+            return f"the log could not be saved: {error}"
+        return f"all events, with the logs of the servers: {path}"
+
+    # -- what a test does
+
+    def _unhealed_run(self) -> KafkaRun:
+        if self.healed_ms is not None:
+            raise NotOnKafka("the applications have ended with `heal`, and the run has been judged")
+        return self.kafka_run
+
+    def run_for(self, duration_ms: int) -> None:
+        if type(duration_ms) is not int or duration_ms < 0:
+            raise ValueError(f"run_for({duration_ms!r}): must be a whole number of ms, and not negative")
+        self.kafka_run.sleep(duration_ms)
+
+    @checks_types
+    def run_until(self, condition: Callable[[], object], within_ms: int | None = None) -> None:
+        __tracebackhide__ = True
+        limit_ms = self.wait_ms if within_ms is None else within_ms
+        if not self.kafka_run.wait(condition, limit_ms):
+            raise TimeoutError(f"the condition is still false after {limit_ms:,} ms of simulated time")
+
+    @contextmanager
+    def without_faults(self) -> Iterator[None]:
+        took_faults = self.takes_faults
+        self.takes_faults = False
+        try:
+            yield
+        finally:
+            self.takes_faults = took_faults
+
+    @checks_types
+    def apply(self, action: Action) -> bool:
+        self.note(f"the test: {action.name}")
+        if not apply_action(self._unhealed_run(), action):
+            raise ValueError(f"{action.name} is not possible at {self.now:,} ms")
+        return True
+
+    def end_faults(self) -> None:
+        self.kafka_run.end_faults()
+
+    def note(self, text: str) -> None:
+        self.kafka_run.note(printable(str(text)))
+
+    @checks_types
+    def send(
+        self,
+        records: Amount = 1,
+        topic: str | None = None,
+        *,
+        key: Amount | None = None,
+        producer: int | None = None,
+        wait: bool = True,
+    ) -> None:
+        idle = [node for node in self.producers if not self.pending_sends(node)]
+        self.apply(Send(topic, records, key, producer))
+        if wait:
+            self.run_until(lambda: not any(map(self.pending_sends, idle)))
+
+    @checks_types
+    def start_member(self, member: int) -> None:
+        if member not in self._late_members:
+            raise ValueError(f"node {member} is no late member that has yet to start; those are {self._late_members}")
+        self._late_members.remove(member)
+        self.note(f"the test: start_member({member})")
+        self.kafka_run.cluster.start(host_of_node(member))
+
+    @checks_types
+    def delete_records(self, before_offset: int, topic: str | None = None, index: int = 0) -> None:
+        state = self._find_partition(topic, index)
+        if state.leader == NO_LEADER:
+            raise ValueError(f"the partition has no leader at {self.now:,} ms")
+        if before_offset < 0:
+            raise NotOnKafka("delete_records needs an offset that is not negative")
+        self.note(f"the test: delete_records({before_offset}) in {state.name}")
+        self._unhealed_run().admin.delete_records(state, before_offset)
+
+    @checks_types
+    def hold(
+        self,
+        api: str,
+        sender: int | None = None,
+        within_ms: int | None = None,
+        *,
+        receiver: int | None = None,
+        response: bool = False,
+    ) -> HeldMessage:
+        run = self._unhealed_run()
+        wanted = Wanted(api, sender, receiver, is_response=response)
+        run.nodes_of(tuple(node for node in (sender, receiver) if node is not None))  # raises for an unknown node
+        return hold_message(run, wanted, self.wait_ms if within_ms is None else within_ms)
+
+    def fetch_offsets(self) -> dict[str, int]:
+        run = self.kafka_run
+        run.partition_of(Coordinator(GROUP))  # raises without a group
+        end_ms = run.now + self.wait_ms
+        while (offsets := run.views.committed_offsets()) is None:
+            if run.now >= end_ms:
+                raise TimeoutError(f"no coordinator has answered within {self.wait_ms:,} ms of simulated time")
+            run.sleep(RETRY_MS)
+        return offsets
+
+    def wait_for_rebalance(self) -> None:
+        self.kafka_run.partition_of(Coordinator(GROUP))  # raises without a group
+        self.run_until(self._is_stable)
+
+    @checks_types
+    def watch(self, value: Callable[[], T]) -> list[T]:
+        values = [value()]
+
+        def note_change() -> None:
+            if (new := value()) != values[-1]:
+                values.append(new)
+
+        self.kafka_run.watchers.append(note_change)
+        return values
+
+    # -- what a test sees
+
+    @property
+    def now(self) -> int:
+        return self.kafka_run.now
+
+    @property
+    def coordinator(self) -> int | None:
+        return next(iter(self.kafka_run.nodes_of(Coordinator(GROUP))), None)
+
+    @checks_types
+    def partition(self, topic: str | None = None, index: int = 0) -> PartitionView:
+        state = self._find_partition(topic, index)
+        leader = None if state.leader == NO_LEADER else state.leader
+        return PartitionView(leader, state.leader_epoch, set(state.isr), set(state.elr))
+
+    @checks_types
+    def replica(self, broker: int, topic: str | None = None, index: int = 0) -> ReplicaView:
+        state = self._find_partition(topic, index)
+        if broker not in state.replicas:
+            others = list(state.replicas)
+            raise ValueError(f"broker {broker} has no replica of this partition; these brokers have: {others}")
+        if state.name.startswith("__"):
+            raise NotOnKafka(f"the records of {state.name} are no messages of the test")
+        return self.kafka_run.views.replica(broker, state.name)
+
+    def group(self) -> GroupView | None:
+        description = None if self.coordinator is None else self.kafka_run.views.group()
+        return None if description is None else description.view
+
+    @checks_types
+    def owned_by(self, member: int) -> list[str]:
+        if member not in self.members:
+            raise ValueError(f"node {member} is no member; the members are {self.members}")
+        run = self._unhealed_run()
+        names = dict.fromkeys(state.name for state in run.cluster.metadata.changes())
+        return [name for name in names if name in run.applications.owned[member]]
+
+    @property
+    def revocations(self) -> list[Revocation]:
+        return list(self._unhealed_run().applications.revocations)
+
+    @property
+    def acknowledged_offsets(self) -> dict[int, int]:
+        return dict(self.kafka_run.applications.acknowledged)
+
+    @checks_types
+    def pending_sends(self, producer: int) -> int:
+        if producer not in self.producers:
+            raise ValueError(f"node {producer} is no producer; the producers are {self.producers}")
+        return self.kafka_run.applications.pending[producer]
+
+    @checks_types
+    def polled_by(self, consumer: int, partition: str | None = None) -> list[tuple[int, int]]:
+        run = self.kafka_run
+        find_consumer(run.reference, consumer)
+        if partition is not None:
+            run.require_partition(partition)
+        own = (one for one in run.applications.polled if one.consumer == consumer)
+        return [(one.offset, one.message) for one in own if partition in (None, one.partition)]
+
+    @property
+    def messages(self) -> Messages:
+        run = self.kafka_run
+        stored = [number for state in run.partitions() for number in run.views.committed_messages(state.name)]
+        applications = run.applications
+        return Messages(
+            sent=list(range(len(applications.sent))),
+            acknowledged=list(applications.acknowledged),
+            stored=stored,
+            consumed=[one.message for one in applications.polled if one.consumer in self.consumers],
+            processed=list(applications.processed),
+            transformed=[],
+        )
+
+    def _find_partition(self, topic: str | None, index: int) -> PartitionState:
+        run = self.kafka_run
+        name = f"{run.reference.find_topic(topic).name}-{index}"
+        if name not in run.cluster.metadata.partitions():
+            raise ValueError(f"there is no partition {name} at {self.now:,} ms")
+        return run.cluster.metadata.partitions()[name]
+
+    def _is_stable(self) -> bool:
+        run = self._unhealed_run()
+        layout = run.layout
+        group = run.views.group()
+        if group is None or layout.group is None or not group.is_stable:
+            return False
+        running = {run.cluster.process_of(host_of_node(one)): one for one in run.running_nodes_of(tuple(self.members))}
+        if not set(group.processes) <= running.keys() or len(group.processes) < layout.seats_for(running.values()):
+            return False
+        members = [running[process] for process in group.processes]
+        applications = run.applications
+        if not layout.has_kip_848 and any(
+            applications.generations.get(one) != group.view.generation for one in members
+        ):
+            return False
+        owned = sorted(name for member in members for name in applications.owned[member])
+        topics = layout.script.input_topics
+        return not members or owned == sorted(one.name for one in run.partitions() if split_name(one.name)[0] in topics)

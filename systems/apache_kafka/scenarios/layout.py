@@ -1,0 +1,129 @@
+"""The nodes, topics and programs of a scenario, with the numbers and the placement that the reference gives them."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection
+from typing import Any, Final
+
+from logproof.checkers.simulator.run import Role
+from logproof.checkers.simulator.scenario import Scenario
+from logproof.checkers.simulator.simulation import Simulation
+from logproof.model.client.fetcher import ConsumerSettings
+from logproof.model.deployment import System
+from logproof.model.events import CLIENT, CONTROLLER
+from logproof.model.group.settings import Protocol
+from logproof.systems.apache_kafka.scenarios import settings
+from logproof.systems.apache_kafka.scenarios.limits import NotOnKafka
+from logproof.systems.apache_kafka.servers.script import Program, Script
+from logproof.systems.apache_kafka.servers.settings import FIRST_WITH_FEATURES
+
+LEGAL_TOPIC: Final = re.compile(r"(?!__)[A-Za-z0-9._-]{1,249}")
+PROCESS: Final = re.compile(r"[np](\d+)(?:r\d+)?")
+
+
+class ScenarioProgram(Program, frozen=True):
+    """A client of a scenario. Its family chooses the rules that judge it."""
+
+    def __post_init__(self) -> None:
+        """Only the settings of a saved script are restricted."""
+
+    @property
+    def role(self) -> str:
+        return "scenario producer" if self.is_scripted else "scenario consumer"
+
+
+class ScenarioScript(Script, frozen=True):
+    """A script without steps, whose brokers begin at 0, and whose controllers begin at 100."""
+
+    def __post_init__(self) -> None:
+        """`start_cluster` has checked its arguments."""
+
+    @property
+    def broker_ids(self) -> range:
+        return range(self.brokers)
+
+    @property
+    def controller_ids(self) -> range:
+        return range(CONTROLLER, CONTROLLER + self.controllers)
+
+    @property
+    def input_topics(self) -> list[str]:
+        subscriptions = (str(program.settings["workload.topics"]) for program in self.programs if program.has_group)
+        return [topic for subscription in subscriptions for topic in subscription.split(",")]
+
+
+def host_of_node(node: int) -> str:
+    return f"n{node}" if node < CLIENT else f"p{node}"
+
+
+def node_of(process: str) -> int | None:
+    """The number of a host or of one of its processes, such as 202 for p202r1. The operator has none."""
+    match = PROCESS.fullmatch(process)
+    return int(match[1]) if match else None
+
+
+def split_name(partition: str) -> tuple[str, int]:
+    topic, _, index = partition.rpartition("-")
+    return topic, int(index)
+
+
+class Layout:
+    """What exists at the start of a scenario."""
+
+    def __init__(self, system: System, seed: int, release: tuple[int, ...]) -> None:
+        """Raises NotOnKafka."""
+        of_servers = settings.of_servers(system.cluster)
+        self.system = system
+        self.reference = Simulation(Scenario(system, checks=()), seed).state
+        """A reference cluster that never runs. It resolves roles and names, and draws what an action leaves open."""
+        self.group = next(iter(system.cluster.groups), None)
+        self.has_kip_848 = self.group is not None and self.group.protocol is Protocol.CONSUMER
+        if self.has_kip_848 and release < FIRST_WITH_FEATURES:
+            raise NotOnKafka('protocol="consumer" needs release 4.0 or newer')
+        deployment = self.reference.deployment
+        self.producers = [sender.number for sender in deployment.senders]
+        self.members = list(self.reference.roles[Role.MEMBERS])
+        self.consumers = [one.number for one in deployment.consumers if one.number not in self.members]
+        self.placement = {topic.name: self._place(topic.name) for topic in system.cluster.topics}
+        """The replicas of each partition of each topic."""
+        topics: Any = self.placement
+        consumers = (self._consumer(one.number, one.settings) for one in deployment.consumers)
+        self.script = ScenarioScript(
+            brokers=system.cluster.brokers,
+            controllers=3 if system.cluster.quorum else 1,
+            settings=of_servers,
+            topics=topics,
+            is_compacted=any(topic.is_compacted for topic in system.cluster.topics),
+            timing=seed % (1 << 63),
+            programs=(*self._producers(), *consumers),
+        )
+
+    def seats_for(self, members: Collection[int]) -> int:
+        """How many of some members can be in the group at once. Those with the same instance id share a seat."""
+        assert self.group is not None
+        consumers = self.reference.deployment.consumers
+        instances = [one.settings.group_instance_id for one in consumers if one.number in members]
+        return min(len(set(instances) - {None}) + instances.count(None), self.group.group_max_size)
+
+    def _place(self, topic: str) -> tuple[tuple[int, ...], ...]:
+        if not LEGAL_TOPIC.fullmatch(topic):
+            raise NotOnKafka(f"{topic!r} is not the name of an ordinary topic")
+        cluster = self.reference.cluster
+        return tuple(cluster.partitions[number].state.replicas for number in cluster.metadata.topics[topic])
+
+    def _producers(self) -> list[ScenarioProgram]:
+        topics = {"workload.topics": ",".join(self.placement)}
+        return [
+            ScenarioProgram(host_of_node(node), "scripted producer", {**settings.of_producer(producer), **topics})
+            for node, producer in zip(self.producers, self.system.producers, strict=True)
+        ]
+
+    def _consumer(self, node: int, consumer: ConsumerSettings) -> ScenarioProgram:
+        properties = settings.of_consumer(consumer)
+        if self.group is None or consumer.group_id is None:
+            names = (f"{topic}-{index}" for topic in consumer.topics for index in range(len(self.placement[topic])))
+            return ScenarioProgram(host_of_node(node), "reader", properties | {"workload.partitions": ",".join(names)})
+        properties |= settings.of_member(self.group)
+        properties["workload.topics"] = ",".join(consumer.subscription or self.group.topics)
+        return ScenarioProgram(host_of_node(node), "consumer" if self.has_kip_848 else "classic", properties)

@@ -1,0 +1,13 @@
+"""How a test ends that needs something which only the reference cluster has."""
+
+from __future__ import annotations
+
+from unittest import SkipTest
+
+
+class NotOnKafka(SkipTest):
+    """pytest and unittest skip the test, and show the reason."""
+
+    def __init__(self, reason: str) -> None:
+        super().__init__(f"not on Apache Kafka: {reason}")
+        self.reason = reason

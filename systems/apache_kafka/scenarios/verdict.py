@@ -1,0 +1,141 @@
+"""Hands the run of a scenario to the judge of the part `servers`.
+
+That judge knows the topics of scripts, whose records stay and whose producers are safe. So it gets the partitions as
+a-0, a-1 and so on, and without what the test's own settings allow Kafka to remove. An assumption names each excuse.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Collection, Mapping
+from dataclasses import dataclass, field, replace
+from functools import partial
+from itertools import pairwise
+from typing import Any, Final
+
+from msgspec import structs
+
+from logproof.checkers.results.excuses import excuses
+from logproof.model.protocol import ACKS_ALL as ALL_REPLICAS
+from logproof.specs.catalogue.assumptions import ACKS_ALL, CLEAN_ELECTIONS, RECORD_STAYS, SAFE_PRODUCERS, TOPICS_STAY
+from logproof.systems.apache_kafka.clients.partitions import without_partitions
+from logproof.systems.apache_kafka.clients.record import Event, Symptom
+from logproof.systems.apache_kafka.scenarios.layout import split_name
+from logproof.systems.apache_kafka.scenarios.run import KafkaRun
+from logproof.systems.apache_kafka.scenarios.views import number_of
+from logproof.systems.apache_kafka.servers.files import NO_LEADER
+from logproof.systems.apache_kafka.servers.judge import judge
+from logproof.systems.apache_kafka.servers.known_faults import OF_SECOND_WRITES, explain
+from logproof.systems.apache_kafka.servers.record import ServersRecord
+
+NAME: Final = re.compile(r"[\w.-]+-\d+")
+
+
+@dataclass(slots=True)
+class ScenarioRecord(ServersRecord):
+    """A run whose topics may have a retention."""
+
+    expired_below: Callable[[str], int] = field(default=lambda _partition: 0)
+
+    def deleted_below(self, partition: str) -> int:
+        return max(ServersRecord.deleted_below(self, partition), self.expired_below(partition))
+
+
+def expired_below(run: KafkaRun, partition: str) -> int:
+    """The offset after the last record of a partition that is old enough for retention to remove it."""
+    retention_ms = run.retentions_ms.get(split_name(partition)[0])
+    if retention_ms is None:
+        return 0
+    applications = run.applications
+    is_young = {number: sent.ms + retention_ms > run.now for number, sent in enumerate(applications.sent)}
+    offsets = applications.acknowledged.items()
+    young = [
+        offset for number, offset in offsets if is_young[number] and applications.sent[number].partition == partition
+    ]
+    return min(young, default=1 << 62)
+
+
+def judge_scenario(run: KafkaRun, record: ServersRecord) -> list[Symptom]:
+    """The first symptom of each property and finding, for a record that has its final logs."""
+    excused = excused_partitions(run, record)
+    events = [without_removed_record(run, record, event) for event in without_partitions(record.events, excused)]
+    names = dict.fromkeys(state.name for state in record.changes if not state.name.startswith("__"))
+    aliases = {name: f"a-{number}" for number, name in enumerate(names)}
+    judged = renamed_record(replace(record, events=events), aliases, excused)
+    judge(judged)
+    may_repeat = not all(producer.enable_idempotence for producer in run.layout.system.producers)
+    judged.symptoms = [
+        symptom
+        for symptom in judged.symptoms
+        if not excuses(SAFE_PRODUCERS, may_repeat and symptom.violation.property in OF_SECOND_WRITES)
+    ]
+    originals = {alias: name for name, alias in aliases.items()}
+    return [renamed_symptom(originals, symptom) for symptom in explain(judged)]
+
+
+def excused_partitions(run: KafkaRun, record: ServersRecord) -> set[str]:
+    """The partitions whose records the judge can't follow. Their recovery and their replicas are still checked."""
+    excused = set[str]()
+    for name in dict.fromkeys(state.name for state in record.changes if not state.name.startswith("__")):
+        states = record.states_of(name)
+        is_allowed = run.reference.find_topic(split_name(name)[0]).unclean_leader_election_enable
+        is_unclean = any(new.leader not in (NO_LEADER, *old.isr, *old.elr) for old, new in pairwise(states))
+        is_deleted = not all(state.replicas for state in states)
+        if excuses(TOPICS_STAY, is_deleted) or excuses(CLEAN_ELECTIONS, is_allowed and is_unclean):
+            excused.add(name)
+    return excused
+
+
+def without_removed_record(run: KafkaRun, record: ServersRecord, event: Event) -> Event:
+    """If a record has rightly gone, its send has an unknown outcome, and getting it shows only a position."""
+    if event.kind == "gets" and is_removed(run, record, event.words[2], int(event.words[1])):
+        return event._replace(kind="position", words=event.words[:2])
+    if event.kind != "acknowledged":
+        return event
+    value, offset = event.words
+    log = record.stored.get(run.applications.sent[number_of(value)].partition, ())
+    is_missing = all((entry.offset, entry.value) != (int(offset), value) for entry in log)
+    may_be_lost = any(producer.acks != ALL_REPLICAS for producer in run.layout.system.producers)
+    if is_removed(run, record, value, int(offset)) or excuses(ACKS_ALL, may_be_lost and is_missing):
+        return event._replace(kind="failed", words=(value,))
+    return event
+
+
+def is_removed(run: KafkaRun, record: ServersRecord, value: str, offset: int) -> bool:
+    """Whether the log starts after a record, or has a later record of its key in a compacted topic.
+
+    A record whose offset anybody has seen with another value was not removed, but lost.
+    """
+    sent = run.applications.sent[number_of(value)]
+    log = record.stored.get(sent.partition)
+    if log is None or any(entry.offset == offset for entry in log):
+        return False
+    if run.applications.messages_at[sent.partition, offset] != {number_of(value)}:
+        return False
+    is_compacted = run.reference.find_topic(split_name(sent.partition)[0]).is_compacted
+    is_overwritten = is_compacted and any(entry.key == str(sent.key) and entry.offset > offset for entry in log)
+    return excuses(RECORD_STAYS, is_overwritten or offset < record.log_starts[sent.partition])
+
+
+def rename(names: Mapping[str, str], text: str) -> str:
+    return NAME.sub(lambda match: names.get(match[0], match[0]), text)
+
+
+def renamed_symptom(names: Mapping[str, str], symptom: Symptom) -> Symptom:
+    return symptom._replace(violation=replace(symptom.violation, found=rename(names, symptom.violation.found)))
+
+
+def renamed_record(record: ServersRecord, aliases: Mapping[str, str], left_out: Collection[str]) -> ScenarioRecord:
+    with_aliases = partial(rename, aliases)
+    topics: Any = {"a": tuple(record.states_of(name)[0].replicas for name in aliases)}
+    deleted = {alias: record.deleted_below(name) for name, alias in aliases.items()}
+    return ScenarioRecord(
+        script=structs.replace(record.script, topics=topics),
+        release=record.release,
+        events=[event._replace(words=tuple(map(with_aliases, event.words))) for event in record.events],
+        changes=[replace(state, name=with_aliases(state.name)) for state in record.changes],
+        stored={aliases[name]: log for name, log in record.stored.items() if name not in left_out},
+        log_starts={aliases[name]: start for name, start in record.log_starts.items()},
+        symptoms=[renamed_symptom(aliases, symptom) for symptom in record.symptoms],
+        expired_below=lambda partition: deleted.get(partition, 0),
+    )
