@@ -16,7 +16,13 @@ from logproof.systems.brokers.kafka_install import jars_folder
 from logproof.testing.pytest_plugin import NOTE_TITLE
 from logproof.testing.scenario_hooks import SECTION
 
-pytest_plugins = "tests.empty_loops", "tests.guarantees.plugin", "tests.long_tests", "tests.shared_collection"
+pytest_plugins = (
+    "tests.empty_loops",
+    "tests.guarantees.on_kafka",
+    "tests.guarantees.plugin",
+    "tests.long_tests",
+    "tests.shared_collection",
+)
 
 PROCESSES = 2
 """How many processes share the whole suite. `-n` asks for another number."""

@@ -33,7 +33,7 @@ from logproof.systems.apache_kafka.classes.build import VERSION_PATTERN, find_bu
 from logproof.systems.apache_kafka.classes.expected import knows_the_clients, read_expected
 from logproof.systems.apache_kafka.classes.jvm import DriverError
 from logproof.systems.apache_kafka.classes.outcomes import Run
-from logproof.systems.apache_kafka.classes.parts import CLIENTS, SERVERS, Part, list_parts
+from logproof.systems.apache_kafka.classes.parts import CLIENTS, ON_WHOLE_SERVERS, Part, list_parts
 from logproof.systems.apache_kafka.classes.search import PREFIX, Fault, Search, subject_of
 from logproof.systems.brokers.kafka_install import java
 
@@ -76,7 +76,7 @@ def select_parts(parts: dict[str, Part], names: Sequence[str], ids: frozenset[st
         if name not in parts:
             hint = hint_for(name, parts, f"choose from {', '.join(parts)}")
             raise UserError(f"--part {name}: there is no such part; {hint}")
-    named = [part for part in parts.values() if part.name in names or not (names or part.name == SERVERS.name)]
+    named = [part for part in parts.values() if part.name in names or not (names or part.name in ON_WHOLE_SERVERS)]
     if selected := [part for part in named if ids.intersection(part.guarantees)]:
         return selected
     examinable = sorted({name for part in named for name in part.guarantees})

@@ -17,7 +17,7 @@ from logproof.checkers.verify.results.coverage import Coverage
 from logproof.checkers.verify.results.runner import Result
 from logproof.reports.paragraphs import indented, text_width
 from logproof.specs.catalogue.findings import findings_that_break
-from logproof.specs.catalogue.guarantees import GUARANTEES
+from logproof.specs.catalogue.guarantees import GUARANTEES, guarantee_id
 from logproof.systems.apache_kafka.classes.assumptions import ASSUMPTIONS
 from logproof.systems.apache_kafka.classes.build import KafkaBuild
 from logproof.systems.apache_kafka.classes.expected import (
@@ -29,6 +29,7 @@ from logproof.systems.apache_kafka.classes.expected import (
     entry_for_fault,
     entry_for_part,
 )
+from logproof.systems.apache_kafka.classes.parts import SCENARIOS
 from logproof.systems.apache_kafka.classes.search import Fault, Search
 
 NEW: Final = "NEW"
@@ -143,6 +144,7 @@ class KafkaVerdicts:
             yield self.line_of(name)
             for sentence in self.clauses_of(name).sentences():
                 yield from indented(sentence, 9, width)
+            yield from self.describe_scenarios([name], 9)
             if missed := self.missed_findings(name):
                 yield from indented(f"known to be broken, but not found here: {', '.join(missed)}", 9, width)
         yield ""
@@ -156,6 +158,7 @@ class KafkaVerdicts:
         yield from map(printable, self.build.notes)
         if self.unexamined_ids:
             yield from indented(f"not examined: {', '.join(self.unexamined_ids)}", 0, width)
+        yield from self.describe_scenarios(self.unexamined_ids, 2)
         counts = Counter(map(self.status_of, self.examined_ids))
         yield (
             f"The classes of {self.build}: {counts['holds']} hold, {counts[IN_PART]} hold in part, "
@@ -169,6 +172,17 @@ class KafkaVerdicts:
             if not self.expected:
                 yield f"  # to accept the findings that only other seeds show, add the line: {ANY_FINDING}"
         yield self.conclusion()
+
+    def scenario_lines(self, *guarantees: str) -> list[str]:
+        """What has come of the scenario of each clause, such as "OFF-1.fenced passes"."""
+        lines = (
+            line for search in self.searches if search.part.name == SCENARIOS.name for line in search.totals.counts
+        )
+        return [line for line in lines if guarantee_id(line.split()[0]) in guarantees]
+
+    def describe_scenarios(self, guarantees: Sequence[str], indent: int) -> Iterator[str]:
+        for line in self.scenario_lines(*guarantees):
+            yield from indented(printable(f"the scenario of {line}"), indent, text_width())
 
     def remarks_on(self, search: Search) -> Iterator[str]:
         """How Kafka has differed from the reference, and what the runs have left out."""
@@ -254,6 +268,7 @@ class KafkaVerdicts:
             "new": self.new_entries,
             "guarantees": guarantees,
             "not_examined": self.unexamined_ids,
+            "scenarios": list(map(scenario_as_json, self.scenario_lines(*self.ids))),
             "parts": [
                 {
                     "name": search.part.name,
@@ -334,6 +349,12 @@ class KafkaVerdicts:
             )
             for name in self.examined_ids
         ]
+
+
+def scenario_as_json(line: str) -> dict[str, str | None]:
+    head, _, reason = line.partition(": ")
+    clause, result = head.split()
+    return {"clause": clause, "result": result, "reason": reason or None}
 
 
 def result_of(name: str, command: str, outcome: CheckOutcome, evidence: tuple[Evidence, ...] = ()) -> Result:

@@ -62,6 +62,7 @@ def test_each_rule_of_the_controller_has_its_finding():
     assert set(parts.FINDINGS_OF_BUGS) == set(CONTROLLER_BUGS)
     assert parts.KNOWN_CAUSES - {finding.name for finding in FINDINGS} == {
         "G13",
+        "G17",
         "P08",
         "outdated-completion",
         "undisclosed-1",

@@ -13,6 +13,7 @@ from logproof.cli.verify import results_folder
 from logproof.specs.catalogue.guarantees import GUARANTEES
 from logproof.testing.kept_files import shorten_path
 from tests.guarantees import driving
+from tests.guarantees.on_kafka import has_kafka
 from tests.guarantees.summary import (
     ABOUT,
     FAILING_SEED,
@@ -201,6 +202,8 @@ def report_run(reporter, config, fields):
 
 
 def print_guarantees(reporter, config, reports, goals):
+    if has_kafka(config):  # these verdicts would be about the reference
+        return
     selected = selected_guarantee(config)
     missing = {} if has_broker(config) or config.option.bug else missing_checks(reports)
     if selected and reports:

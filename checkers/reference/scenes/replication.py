@@ -30,7 +30,7 @@ def start_brokers(topic: Topic, batch_size: int = 1, **options: Any) -> Scripted
 
 
 def wait_for_outcomes(cluster: ScriptedCluster) -> None:
-    cluster.run_until(lambda: not any(sender.pending for sender in cluster.deployment.senders))
+    cluster.run_until(lambda: not any(map(cluster.pending_sends, cluster.producers)))
 
 
 def produce() -> None:

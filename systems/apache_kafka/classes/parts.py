@@ -42,6 +42,8 @@ from logproof.systems.apache_kafka.clients.known_faults import FINDINGS_OF_CLIEN
 from logproof.systems.apache_kafka.clients.part import start_clients
 from logproof.systems.apache_kafka.group_coordinator import search as groups
 from logproof.systems.apache_kafka.group_coordinator.patterns import UNMATCHED
+from logproof.systems.apache_kafka.scenarios import clauses, scenes
+from logproof.systems.apache_kafka.scenarios.known_outcomes import FINDINGS_OF_SCENARIOS
 from logproof.systems.apache_kafka.servers.known_faults import FINDINGS_OF_SERVERS
 from logproof.systems.apache_kafka.servers.part import start_servers
 
@@ -71,6 +73,7 @@ KNOWN_CAUSES: Final = (
         {*FINDINGS_OF_BUGS.values(), *groups.KNOWN.values(), UNMATCHED, *FINDINGS_OF_BROKERS, *FINDINGS_OF_CLIENTS}
     )
     | FINDINGS_OF_SERVERS
+    | FINDINGS_OF_SCENARIOS
 )
 """The findings and known bugs that a run can reach."""
 
@@ -110,7 +113,22 @@ SERVERS: Final = Part(
     shrinking_runs=20,
     start=start_servers,
 )  # fmt: skip
-"""It runs only if it is named."""
+SCENARIOS: Final = Part(
+    "scenarios",
+    guarantees=tuple(name for name in clauses.WITH_SCENARIOS if name != "OFF-3"),  # its only scenario is skipped
+    runs=dict.fromkeys(("quick", "default", "deep"), len(clauses.CLAUSES)),
+    shrinking_runs=0,
+    start=clauses.start_scenarios,
+)
+SCENES: Final = Part(
+    "scenes",
+    guarantees=("LOG-1", "LOG-2", "LOG-3", "REP-8", "OFF-1", "OFF-2", "OFF-4", "GRP-1", "GRP-5", "TXN-1"),
+    runs={"quick": len(scenes.SCENES), "default": 5 * len(scenes.SCENES), "deep": 200 * len(scenes.SCENES)},
+    shrinking_runs=0,
+    start=scenes.start_scenes,
+)
+ON_WHOLE_SERVERS: Final = SERVERS.name, SCENARIOS.name, SCENES.name
+"""These parts run only if they are named."""
 
 
 def list_parts(gallery: Path) -> dict[str, Part]:
@@ -153,6 +171,8 @@ def list_parts(gallery: Path) -> dict[str, Part]:
         ),
         CLIENTS,
         SERVERS,
+        SCENARIOS,
+        SCENES,
     )
     return {part.name: part for part in parts}
 

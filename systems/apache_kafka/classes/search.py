@@ -29,7 +29,7 @@ from logproof.systems.apache_kafka.group_coordinator.search import UNDISCLOSED
 PREFIX: Final = "kafka-"
 """Begins the name of a part in a saved run."""
 FOLDERS_OF_RUNS: Final = tuple(
-    Path(__file__).parents[1] / name for name in ("classes", "clients", "servers", "group_coordinator")
+    Path(__file__).parents[1] / name for name in ("classes", "clients", "servers", "scenarios", "group_coordinator")
 )
 """The code that turns choices into a run, besides `checkers/` and `specs/`."""
 NAMED_LATER: Final = frozenset({UNDISCLOSED, FORGOTTEN_EXPANSION})

@@ -154,11 +154,16 @@ def stall(run: KafkaRun, action: Stall) -> bool:
 
 
 def hold_thread(run: KafkaRun, action: HoldThread) -> bool:
-    hosts = list(map(host_of_node, run.running_nodes_of(action.target)))
-    for host in hosts:
+    for host in map(host_of_node, run.running_nodes_of(action.target)):
         names = threads_of(run, host)
         if not action.thread or not any(action.thread in name for name in names):
             raise ValueError(f"{action.name}: no thread has such a name; the threads are {', '.join(names)}")
+    return begin_hold(run, action)
+
+
+def begin_hold(run: KafkaRun, action: HoldThread) -> bool:
+    hosts = list(map(host_of_node, run.running_nodes_of(action.target)))
+    for host in hosts:
         run.world.send("hold thread", host, action.thread)
         release = partial(run.world.send, "release thread", host, action.thread)
         run.begin_fault(f"the hold of {action.thread} in {host}", action.duration_ms, release)

@@ -44,6 +44,8 @@ class Applications:
         self.polled = list[Polled]()
         self.messages_at = defaultdict[tuple[str, int], set[int]](set)
         """The messages that were acknowledged or polled at an offset of a partition."""
+        self.repositioned = set[str]()
+        """The partitions in which the test has sought or committed an offset of its own choice."""
         self.processed = list[int]()
         self.owned = defaultdict[int, set[str]](set)
         self.generations: dict[int, int] = {}

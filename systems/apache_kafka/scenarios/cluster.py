@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import replace
 from functools import partial
@@ -21,15 +21,24 @@ from logproof.checkers.simulator.actions import Action, Coordinator
 from logproof.checkers.simulator.run import Amount
 from logproof.checkers.simulator.scripted.application_calls import find_consumer
 from logproof.checkers.simulator.scripted.argument_types import checks_types
-from logproof.checkers.simulator.scripted.cluster import GROUP, RETRY_MS, RunDoesNotHold, ScriptedCluster, wait_ms_for
+from logproof.checkers.simulator.scripted.cluster import (
+    GROUP,
+    POLL_MS,
+    RETRY_MS,
+    RunDoesNotHold,
+    ScriptedCluster,
+    wait_ms_for,
+)
 from logproof.checkers.simulator.scripted.held_requests import Wanted
 from logproof.checkers.simulator.scripted.surroundings import FILE_OF_FAILED_RUN, ON_RESULT
 from logproof.checkers.simulator.scripted.views import GroupView, PartitionView, ReplicaView, Revocation
 from logproof.checkers.simulator.statistics.messages import Messages
 from logproof.checkers.simulator.workload import Send
+from logproof.model.protocol import Error
 from logproof.systems.apache_kafka.classes.build import KafkaBuild
 from logproof.systems.apache_kafka.clients.record import Symptom
 from logproof.systems.apache_kafka.scenarios.actions import apply_action
+from logproof.systems.apache_kafka.scenarios.application_calls import ApplicationCalls
 from logproof.systems.apache_kafka.scenarios.held_messages import HeldMessage, hold_message
 from logproof.systems.apache_kafka.scenarios.layout import host_of_node, split_name
 from logproof.systems.apache_kafka.scenarios.limits import NotOnKafka
@@ -45,7 +54,7 @@ T = TypeVar("T")
 WARM_UP_MS: Final = 30
 """The producers get their ids, and the consumers their positions."""
 LINES_TOLD: Final = 60
-INSIDE_THE_REFERENCE: Final = frozenset({"state", "scheduler", "checks", "scenario", "healing", "violations", "events"})
+INSIDE_THE_REFERENCE: Final = frozenset({"state", "checks", "scenario", "healing", "violations", "events"})
 
 
 class ClusterOnKafka:
@@ -54,6 +63,7 @@ class ClusterOnKafka:
     def __init__(self, run: KafkaRun, build: KafkaBuild) -> None:
         self._current: KafkaRun | None = run
         self._build = build
+        self._calls = ApplicationCalls(run)
         self._late_members = list[int]()
         self._record = ScenarioRecord(
             run.layout.script, run.cluster.release, run.cluster.events, expired_below=partial(expired_below, run)
@@ -71,6 +81,8 @@ class ClusterOnKafka:
         """For each assumption that could apply, whether it has kept something from the judge."""
 
     def __getattr__(self, name: str) -> Any:
+        if name == "scheduler":
+            raise NotOnKafka("only the reference has a `scheduler`, which the search of all orders and faults needs")
         if not name.startswith("_") and (name in INSIDE_THE_REFERENCE or hasattr(ScriptedCluster, name)):
             raise NotOnKafka(f"`{name}` is only for the reference cluster")
         raise AttributeError(f"a cluster on Apache Kafka has no attribute {name!r}")
@@ -127,9 +139,12 @@ class ClusterOnKafka:
             if self.symptoms:
                 raise RunDoesNotHold(f"{self.explain()}\n{self._keep_log()}")
             if excuses := [name for name, has_excused in self.excuses.items() if has_excused]:
-                ON_RESULT.get()(f"on {self._build}, the judge has left out what breaks {', '.join(excuses)}")
+                ON_RESULT.get()(f"the judge has left out what breaks the assumption {', '.join(excuses)}")
         elif isinstance(error, AssertionError | TimeoutError) and self._current is not None:
             error.add_note(self.describe_run())
+            self.heal()
+            if self.symptoms:
+                error.add_note("\n".join(self._describe_symptoms()))
             error.add_note(self._keep_log())
 
     def heal(self) -> None:
@@ -161,11 +176,13 @@ class ClusterOnKafka:
     def verdict(self) -> VerdictName:
         return "holds" if self.violation is None else "violated"
 
-    def explain(self) -> str:
-        lines = list[str]()
+    def _describe_symptoms(self) -> Iterator[str]:
         for symptom in self.symptoms:
-            lines += *describe_violation(symptom.violation), f"  finding:    {symptom.finding or 'none'}"
-        return "\n".join((*lines, self.describe_run()))
+            yield from describe_violation(symptom.violation)
+            yield f"  finding:    {symptom.finding or 'none'}"
+
+    def explain(self) -> str:
+        return "\n".join((*self._describe_symptoms(), self.describe_run()))
 
     def describe_run(self) -> str:
         lines = tell_run(self.kafka_run)
@@ -250,6 +267,29 @@ class ClusterOnKafka:
         self._late_members.remove(member)
         self.note(f"the test: start_member({member})")
         self.kafka_run.cluster.start(host_of_node(member))
+
+    @checks_types
+    def poll(self, consumer: int, within_ms: int = POLL_MS) -> list[tuple[int, int]]:
+        self._unhealed_run().note(f"the test: poll({consumer})")
+        earlier = len(self.polled_by(consumer))
+        self._calls.poll(consumer, within_ms)
+        return self.polled_by(consumer)[earlier:]
+
+    @checks_types
+    def seek(self, consumer: int, partition: str, offset: int) -> None:
+        self._unhealed_run().note(f"the test: seek({consumer}, {partition}, {offset})")
+        self._calls.seek(consumer, partition, offset)
+
+    @checks_types
+    def commit(self, member: int, offsets: Mapping[str, int] | None = None, *, wait: bool = True) -> Error | None:
+        self._unhealed_run().note(f"the test: commit({member}{f', {dict(offsets)}' if offsets else ''})")
+        error: Error | None = self._calls.commit(member, offsets or {}, waits=wait)
+        return error
+
+    @checks_types
+    def positions(self, consumer: int) -> dict[str, int]:
+        self._unhealed_run()
+        return self._calls.positions(consumer)
 
     @checks_types
     def delete_records(self, before_offset: int, topic: str | None = None, index: int = 0) -> None:

@@ -136,7 +136,11 @@ class HeldMessage:
             run.network.await_response(message)
         run.cluster.sleep(1)  # the receiver handles it
         run.wait(lambda: self.response is not None, within_ms)
-        return self.response
+        response = self.response
+        if response is not None and not message.is_response:
+            error = error_of(first_error(response.kafka))
+            run.note(f"the response has the error {error.name if isinstance(error, Error) else error}")
+        return response
 
 
 def hold_message(run: KafkaRun, wanted: Wanted, within_ms: int) -> HeldMessage:

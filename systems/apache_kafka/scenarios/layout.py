@@ -8,9 +8,9 @@ from typing import Any, Final
 
 from logproof.checkers.simulator.run import Role
 from logproof.checkers.simulator.scenario import Scenario
+from logproof.checkers.simulator.scripted.cluster import Setup
 from logproof.checkers.simulator.simulation import Simulation
 from logproof.model.client.fetcher import ConsumerSettings
-from logproof.model.deployment import System
 from logproof.model.events import CLIENT, CONTROLLER
 from logproof.model.group.settings import Protocol
 from logproof.systems.apache_kafka.scenarios import settings
@@ -71,8 +71,9 @@ def split_name(partition: str) -> tuple[str, int]:
 class Layout:
     """What exists at the start of a scenario."""
 
-    def __init__(self, system: System, seed: int, release: tuple[int, ...]) -> None:
+    def __init__(self, setup: Setup, release: tuple[int, ...]) -> None:
         """Raises NotOnKafka."""
+        system, seed, _, self.is_by_hand = setup
         of_servers = settings.of_servers(system.cluster)
         self.system = system
         self.reference = Simulation(Scenario(system, checks=()), seed).state
@@ -121,6 +122,7 @@ class Layout:
 
     def _consumer(self, node: int, consumer: ConsumerSettings) -> ScenarioProgram:
         properties = settings.of_consumer(consumer)
+        properties["workload.by.hand"] = settings.text_of(self.is_by_hand)
         if self.group is None or consumer.group_id is None:
             names = (f"{topic}-{index}" for topic in consumer.topics for index in range(len(self.placement[topic])))
             return ScenarioProgram(host_of_node(node), "reader", properties | {"workload.partitions": ",".join(names)})

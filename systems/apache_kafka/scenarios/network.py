@@ -37,10 +37,6 @@ class Message:
     partitions: Mapping[str, Body]
     """Its part for each partition that it names, such as "orders-0"."""
 
-    @property
-    def has_records(self) -> bool:
-        return any(entry.get("Records") for entry in self.partitions.values())
-
 
 Interceptor = Callable[[Message], bool]
 """Returns True if it keeps the message. It must then admit or lose it later."""

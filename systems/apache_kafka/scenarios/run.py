@@ -83,7 +83,7 @@ class KafkaRun:
         """Let time pass until a condition holds. Returns False if it does not in time."""
 
         def look() -> object:
-            for watcher in self.watchers:
+            for watcher in tuple(self.watchers):
                 watcher()
             return is_reached()
 

@@ -29,7 +29,6 @@ to a second. Scaling all of the test's times keeps these short in comparison.
 INT_MAX: Final = (1 << 31) - 1
 PATIENT_MS: Final = 3_600_000
 """A server of the reference has no timer for its requests. It waits until it learns that one is lost."""
-RECONNECT: Final[Properties] = {"reconnect.backoff.ms": SCALE, "reconnect.backoff.max.ms": 10 * SCALE}
 POLL_MS: Final = 2
 """The timeout of a poll. An application carries out the test's commands between two polls."""
 USUAL: Final = cluster_with(members=1, controllers=3)
@@ -87,6 +86,7 @@ def of_servers(cluster: ClusterSettings) -> Properties:
     properties |= dict.fromkeys(cleanup, scaled(cluster.log_cleanup_interval_ms))
     properties |= dict.fromkeys(patient, PATIENT_MS)
     properties |= {"controlled.shutdown.enable": "false", "controller.quorum.append.linger.ms": 0}
+    properties["max.incremental.fetch.session.cache.slots"] = 0  # so each fetch names its partitions
     for group in cluster.groups:
         properties |= of_coordinators(group)
     return properties
@@ -135,6 +135,20 @@ def of_topic(topic: Topic) -> Properties:
     return properties | dict(topic.configs)
 
 
+def of_connections(retry_backoff_ms: int, retry_backoff_max_ms: int) -> Properties:
+    """A client of the reference asks all brokers in turn for metadata.
+
+    A Java client waits for a broker to which it is connecting. It turns to another one only if its backoff for that
+    broker outlasts its backoff for metadata. It forgets a fenced broker until it bootstraps again.
+    """
+    return {
+        "retry.backoff.max.ms": scaled(retry_backoff_max_ms),
+        "reconnect.backoff.ms": scaled(2 * retry_backoff_ms),
+        "reconnect.backoff.max.ms": scaled(2 * retry_backoff_max_ms),
+        "metadata.recovery.strategy": "rebootstrap",
+    }
+
+
 def of_producer(producer: ProducerSettings) -> Properties:
     if producer.acks == 0:
         raise NotOnKafka("acks=0: the simulated network needs a response to each request")
@@ -142,7 +156,8 @@ def of_producer(producer: ProducerSettings) -> Properties:
     times = [field.name for field in fields(producer) if field.name.endswith("_ms")]
     require_usual(producer, USUAL.producers[0], (*sizes, *times, "max_in_flight_requests"))
     limits = {"max.in.flight.requests.per.connection": producer.max_in_flight_requests, "max.request.size": 1 << 20}
-    return {**same_names(producer, (*sizes, *times)), **RECONNECT, **limits}
+    connections = of_connections(producer.retry_backoff_ms, producer.retry_backoff_max_ms)
+    return {**same_names(producer, (*sizes, *times)), **connections, **limits}
 
 
 def of_consumer(consumer: ConsumerSettings) -> Properties:
@@ -150,10 +165,10 @@ def of_consumer(consumer: ConsumerSettings) -> Properties:
     names += (field.name for field in fields(consumer) if field.name.endswith("_ms"))
     names += (name for name in ("client_rack", "group_instance_id") if getattr(consumer, name) is not None)
     require_usual(consumer, USUAL.consumers[0], (*names, "topics", "group_id", "subscription"))
-    if consumer.auto_offset_reset != "earliest":
-        raise NotOnKafka(f"auto.offset.reset={consumer.auto_offset_reset}: the judge expects `earliest`")
-    backoff = {"retry.backoff.max.ms": scaled(consumer.retry_backoff_ms)}
-    return {**same_names(consumer, names), **RECONNECT, **backoff, "workload.poll.ms": scaled(POLL_MS)}
+    if consumer.auto_offset_reset == "none":
+        raise NotOnKafka("auto.offset.reset=none: the applications do not handle the exception of such a poll")
+    connections = of_connections(consumer.retry_backoff_ms, consumer.retry_backoff_ms)
+    return {**same_names(consumer, names), **connections, "workload.poll.ms": scaled(POLL_MS)}
 
 
 def of_member(group: GroupSettings) -> Properties:

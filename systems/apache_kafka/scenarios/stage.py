@@ -31,9 +31,7 @@ class Stage:
         """Raises NotOnKafka and DriverError."""
         if DIRECTOR.get() is not None:
             raise NotOnKafka("the search of all orders and faults is only for the reference cluster")
-        if setup.is_by_hand:
-            raise NotOnKafka("by_hand=True: the applications poll by themselves")
-        layout = Layout(setup.system, setup.seed, self.servers.release)
+        layout = Layout(setup, self.servers.release)
         self._clear()
         try:
             self.cluster = ClusterOnKafka(KafkaRun(self.servers, layout), self.servers.build)

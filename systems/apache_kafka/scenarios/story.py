@@ -59,13 +59,13 @@ def lines_of(run: KafkaRun, events: Iterable[Event], since: float = 0) -> list[s
 
 
 def told_events(events: Iterable[Event]) -> Iterator[Event]:
-    """A commit that repeats the last one of its partition is left out."""
-    last_commits: dict[str, object] = {}
+    """A commit that repeats the last one of its partition is left out, as is an error that a call repeats."""
+    last_events: dict[str, object] = {}
     for event in events:
-        if event.kind.startswith("commit-") and event.kind in PHRASES:
-            if last_commits.get(event.words[0]) != event[1:]:
+        if event.kind in ("commit-accepted", "commit-refused", "error"):
+            if last_events.get(event.words[0]) != event[1:]:
                 yield event
-            last_commits[event.words[0]] = event[1:]
+            last_events[event.words[0]] = event[1:]
         elif event.kind in TOLD_KINDS or (event.kind == "output" and TOLD_LINES.search(event.words[0])):
             yield event
 

@@ -7,7 +7,7 @@ a-0, a-1 and so on, and without what the test's own settings allow Kafka to remo
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import partial
 from itertools import pairwise
@@ -16,11 +16,21 @@ from typing import Any, Final
 from msgspec import structs
 
 from logproof.checkers.results.excuses import excuses
+from logproof.model.events import NEVER
 from logproof.model.protocol import ACKS_ALL as ALL_REPLICAS
-from logproof.specs.catalogue.assumptions import ACKS_ALL, CLEAN_ELECTIONS, RECORD_STAYS, SAFE_PRODUCERS, TOPICS_STAY
+from logproof.specs.catalogue.assumptions import (
+    ACKS_ALL,
+    CLEAN_ELECTIONS,
+    NO_POSITION_RESET,
+    RECORD_STAYS,
+    RESET_TO_EARLIEST,
+    SAFE_PRODUCERS,
+    TOPICS_STAY,
+)
+from logproof.systems.apache_kafka.clients.exceptions import OF_CONSUMERS, named_after
 from logproof.systems.apache_kafka.clients.partitions import without_partitions
 from logproof.systems.apache_kafka.clients.record import Event, Symptom
-from logproof.systems.apache_kafka.scenarios.layout import split_name
+from logproof.systems.apache_kafka.scenarios.layout import node_of, split_name
 from logproof.systems.apache_kafka.scenarios.run import KafkaRun
 from logproof.systems.apache_kafka.scenarios.views import number_of
 from logproof.systems.apache_kafka.servers.files import NO_LEADER
@@ -28,6 +38,7 @@ from logproof.systems.apache_kafka.servers.judge import judge
 from logproof.systems.apache_kafka.servers.known_faults import OF_SECOND_WRITES, explain
 from logproof.systems.apache_kafka.servers.record import ServersRecord
 
+GROUP_IS_FULL: Final = named_after(OF_CONSUMERS, "GroupMaxSizeReached", "poll").name
 NAME: Final = re.compile(r"[\w.-]+-\d+")
 
 
@@ -42,7 +53,7 @@ class ScenarioRecord(ServersRecord):
 
 
 def expired_below(run: KafkaRun, partition: str) -> int:
-    """The offset after the last record of a partition that is old enough for retention to remove it."""
+    """The offset of the first acknowledged record of a partition that is too young for retention to remove it."""
     retention_ms = run.retentions_ms.get(split_name(partition)[0])
     if retention_ms is None:
         return 0
@@ -52,13 +63,14 @@ def expired_below(run: KafkaRun, partition: str) -> int:
     young = [
         offset for number, offset in offsets if is_young[number] and applications.sent[number].partition == partition
     ]
-    return min(young, default=1 << 62)
+    return min(young, default=NEVER)
 
 
 def judge_scenario(run: KafkaRun, record: ServersRecord) -> list[Symptom]:
     """The first symptom of each property and finding, for a record that has its final logs."""
     excused = excused_partitions(run, record)
-    events = [without_removed_record(run, record, event) for event in without_partitions(record.events, excused)]
+    events = without_chosen_positions(run, without_partitions(record.events, excused))
+    events = [without_removed_record(run, record, event) for event in events]
     names = dict.fromkeys(state.name for state in record.changes if not state.name.startswith("__"))
     aliases = {name: f"a-{number}" for number, name in enumerate(names)}
     judged = renamed_record(replace(record, events=events), aliases, excused)
@@ -68,9 +80,31 @@ def judge_scenario(run: KafkaRun, record: ServersRecord) -> list[Symptom]:
         symptom
         for symptom in judged.symptoms
         if not excuses(SAFE_PRODUCERS, may_repeat and symptom.violation.property in OF_SECOND_WRITES)
+        and not is_refusal_of_full_group(run, symptom)
     ]
     originals = {alias: name for name, alias in aliases.items()}
     return [renamed_symptom(originals, symptom) for symptom in explain(judged)]
+
+
+def is_refusal_of_full_group(run: KafkaRun, symptom: Symptom) -> bool:
+    """The judge accepts only the exceptions of scripts, and these never limit the size of their group."""
+    group = run.layout.group
+    processes = {event.process for event in run.cluster.events if node_of(event.process) in run.layout.members}
+    return symptom.violation.property == GROUP_IS_FULL and group is not None and len(processes) > group.group_max_size
+
+
+def without_chosen_positions(run: KafkaRun, events: Sequence[Event]) -> list[Event]:
+    """Where consumers may skip records by the test's choice, only the producers and the logs are judged."""
+    partitions = set(run.applications.repositioned)
+    excuses(NO_POSITION_RESET, partitions)
+    if excuses(RESET_TO_EARLIEST, any(one.auto_offset_reset == "latest" for one in run.layout.system.consumers)):
+        partitions.update(state.name for state in run.partitions())
+    of_consumers = {*run.layout.consumers, *run.layout.members}
+    pairs = zip(events, without_partitions(events, partitions), strict=True)
+    return [
+        reduced if node_of(event.process) in of_consumers or event.kind == "finds-committed" else event
+        for event, reduced in pairs
+    ]
 
 
 def excused_partitions(run: KafkaRun, record: ServersRecord) -> set[str]:

@@ -21,6 +21,7 @@ EARLIEST: Final = -2
 CONSUMER: Final = -1
 KEY_OF_CLASSIC_GROUP: Final = b"\0\2" + len(GROUP).to_bytes(2) + GROUP.encode()
 FIRST_FLEXIBLE_GROUP_RECORD: Final = 4
+UNSEEN: Final = ReplicaView(leads=False, leader_epoch=NO_EPOCH, log=[], epochs=[], log_start_offset=0, high_watermark=0)
 
 
 class Description(NamedTuple):
@@ -79,14 +80,13 @@ class Views:
 
     def replica(self, broker: int, partition: str) -> ReplicaView:
         """A broker that does not respond has the beliefs that it has last shown. Its log is always the current one."""
-        blank = ReplicaView(leads=False, leader_epoch=NO_EPOCH, log=[], epochs=[], log_start_offset=0, high_watermark=0)
-        view = self._ask_for_beliefs(broker, partition, self._last_replicas.get((broker, partition), blank))
+        view = self._ask_for_role(broker, partition, self._ask_for_offsets(broker, partition))
         self._last_replicas[broker, partition] = view
         kept = [entry for entry in self._records(broker, partition) if entry[1].offset >= view.log_start_offset]
         numbers = [number_of(record.value) for _, record in kept if record.value]
         return replace(view, log=numbers, epochs=[epoch for epoch, _ in kept])
 
-    def _ask_for_beliefs(self, broker: int, partition: str, last: ReplicaView) -> ReplicaView:
+    def _ask_for_role(self, broker: int, partition: str, last: ReplicaView) -> ReplicaView:
         topic, index = split_name(partition)
         ask = self._observer.ask
         metadata = ask(broker, "Metadata", {"Topics": [{"Name": topic}], "AllowAutoTopicCreation": False})
@@ -96,9 +96,13 @@ class Views:
         query = {"Name": topic, "Partitions": [{"PartitionIndex": index, "Timestamp": EARLIEST}]}
         listed = ask(broker, "ListOffsets", {"ReplicaId": CONSUMER, "Topics": [query]})
         leads = listed is not None and not first_error(listed)
-        view = replace(last, leads=leads, leader_epoch=epochs.get(index, NO_EPOCH))
+        return replace(last, leads=leads, leader_epoch=epochs.get(index, NO_EPOCH))
+
+    def _ask_for_offsets(self, broker: int, partition: str) -> ReplicaView:
+        topic, index = split_name(partition)
+        view = self._last_replicas.get((broker, partition), UNSEEN)
         place = {"Partition": index, "FetchOffset": self._log_end_offset(broker, partition), "PartitionMaxBytes": 1}
-        fetched = ask(broker, "Fetch", {"Topics": [{"Topic": topic, "Partitions": [place]}]})
+        fetched = self._observer.ask(broker, "Fetch", {"Topics": [{"Topic": topic, "Partitions": [place]}]})
         if fetched is None or first_error(fetched):
             return view
         (found,) = fetched["Responses"][0]["Partitions"]
@@ -114,8 +118,11 @@ class Views:
         """The messages of the leader, or of the last leader, below the highest high watermark of its ISR."""
         states = self._cluster.metadata.changes()
         state = next(state for state in reversed(states) if state.name == partition and state.leader != NO_LEADER)
-        replicas = {broker: self.replica(broker, partition) for broker in state.isr}
-        offsets = range(replicas[state.leader].log_start_offset, max(one.high_watermark for one in replicas.values()))
+        leader = self._ask_for_offsets(state.leader, partition)
+        end = leader.high_watermark
+        if end < self._log_end_offset(state.leader, partition):
+            end = max(self._ask_for_offsets(broker, partition).high_watermark for broker in state.isr)
+        offsets = range(leader.log_start_offset, end)
         records = self._records(state.leader, partition)
         return [number_of(record.value) for _, record in records if record.value and record.offset in offsets]
 

@@ -4,7 +4,18 @@ from __future__ import annotations
 
 from typing import Final
 
-from logproof.specs.catalogue.assumptions import COMMITS_KEEP_THEIR_ORDER, CURRENT_COORDINATOR_ANSWERS, Assumption
+from logproof.specs.catalogue.assumptions import (
+    ACKS_ALL,
+    CLEAN_ELECTIONS,
+    COMMITS_KEEP_THEIR_ORDER,
+    CURRENT_COORDINATOR_ANSWERS,
+    NO_POSITION_RESET,
+    RECORD_STAYS,
+    RESET_TO_EARLIEST,
+    SAFE_PRODUCERS,
+    TOPICS_STAY,
+    Assumption,
+)
 
 ANOTHER_REPLICA_SURVIVES: Final = Assumption(
     "another_replica_survives",
@@ -23,7 +34,18 @@ OLD_OFFSETS_COME_IN_TIME: Final = Assumption(
     "transaction would commit its offsets (KIP-890).",
     share_max=0.1,
 )
+OF_SCENARIOS: Final = (
+    ACKS_ALL,
+    CLEAN_ELECTIONS,
+    NO_POSITION_RESET,
+    RECORD_STAYS,
+    RESET_TO_EARLIEST,
+    SAFE_PRODUCERS,
+    TOPICS_STAY,
+)
+"""Only a test's own settings and calls break these."""
 OF_JAVA_CLIENTS: Final = (
+    *OF_SCENARIOS,
     ANOTHER_REPLICA_SURVIVES,
     OLD_TRANSACTIONS_END_IN_TIME,
     OLD_OFFSETS_COME_IN_TIME,

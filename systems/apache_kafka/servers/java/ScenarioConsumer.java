@@ -5,6 +5,7 @@ import java.util.*;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import org.apache.kafka.clients.consumer.*;
 import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.errors.TimeoutException;
 import org.apache.kafka.common.serialization.StringDeserializer;
 
 /**
@@ -16,6 +17,8 @@ final class ScenarioConsumer extends Workload implements ConsumerRebalanceListen
     private final Queue<List<String>> commands = new ConcurrentLinkedQueue<>();
     private KafkaConsumer<String, String> consumer;
     private boolean hasNewPositions, areFaultsOver;
+    /** If the test polls, all partitions are paused between its polls. */
+    private boolean isByHand;
     private long nextCommitAtMs;
 
     @Override
@@ -24,6 +27,7 @@ final class ScenarioConsumer extends Workload implements ConsumerRebalanceListen
         input.setDaemon(true);
         input.start();
         consumer = new KafkaConsumer<>(settings, new StringDeserializer(), new StringDeserializer());
+        isByHand = option("by.hand").equals("true");
         try {
             subscribe();
             while (!isStopping) {
@@ -46,6 +50,7 @@ final class ScenarioConsumer extends Workload implements ConsumerRebalanceListen
         } else {
             consumer.assign(Arrays.stream(option("partitions").split(",")).map(Programs::partition).toList());
             emit("assigned", -1, namesOf(consumer.assignment()));
+            pauseIfByHand();
         }
     }
 
@@ -56,7 +61,7 @@ final class ScenarioConsumer extends Workload implements ConsumerRebalanceListen
                 carryOut(commands.remove());
             }
             commitIfDue();
-            poll();
+            process(poll());
         } catch (Failure failure) {
             if (describe(failure).contains("InstanceIdException")) {
                 throw failure;
@@ -68,7 +73,15 @@ final class ScenarioConsumer extends Workload implements ConsumerRebalanceListen
     private void carryOut(List<String> command) throws InterruptedException {
         switch (command.get(0)) {
             case "stall" -> Thread.sleep(Long.parseLong(command.get(1)));
-            case "calm" -> areFaultsOver = true;
+            case "calm" -> {
+                areFaultsOver = true;
+                isByHand = false;
+                consumer.resume(consumer.paused());
+            }
+            case "poll" -> pollByHand(command.get(1), Long.parseLong(command.get(2)));
+            case "positions" -> emit("reply", command.get(1), positions().toString().replaceAll("[{},]", ""));
+            case "seek" -> seek(command.get(1), Programs.partition(command.get(2)), Long.parseLong(command.get(3)));
+            case "commit" -> commitByHand(command.get(1), command.subList(2, command.size()));
             default -> throw new IllegalArgumentException(command.get(0));
         }
     }
@@ -77,10 +90,14 @@ final class ScenarioConsumer extends Workload implements ConsumerRebalanceListen
         return Long.parseLong(option(name));
     }
 
-    /** For the judge, `processed` says that a commit may cover the records. `handles` is the work itself. */
-    private void poll() throws InterruptedException {
+    private List<ConsumerRecord<String, String>> poll() throws InterruptedException {
         List<ConsumerRecord<String, String>> records = new ArrayList<>();
         call("poll", () -> consumer.poll(Duration.ofMillis(number("poll.ms"))).forEach(records::add));
+        return records;
+    }
+
+    /** For the judge, `processed` says that a commit may cover the records. `handles` is the work itself. */
+    private void process(List<ConsumerRecord<String, String>> records) throws InterruptedException {
         records.forEach(record -> emit("gets", partitionOf(record), record.offset(), record.value()));
         if (records.isEmpty() || !settings.containsKey("group.id")) {
             return;
@@ -90,13 +107,86 @@ final class ScenarioConsumer extends Workload implements ConsumerRebalanceListen
             emit("processed");
             commitOrRewind(records);
         }
-        Thread.sleep(number("processing.ms"));
+        if (!isByHand) {
+            Thread.sleep(number("processing.ms"));
+        }
         records.forEach(record -> emit("handles", record.value()));
         emit("processed");
     }
 
     private static TopicPartition partitionOf(ConsumerRecord<?, ?> record) {
         return new TopicPartition(record.topic(), record.partition());
+    }
+
+    // -- calls of the test. A reply has the number of its call
+
+    private void pauseIfByHand() {
+        if (isByHand) {
+            consumer.pause(consumer.assignment());
+        }
+    }
+
+    /** One poll returns what one fetch has happened to bring. So this polls until no more records come. */
+    private void pollByHand(String call, long timeoutMs) throws InterruptedException {
+        long deadline = System.currentTimeMillis() + timeoutMs;
+        int countMax = Integer.parseInt(settings.getProperty("max.poll.records", "" + Integer.MAX_VALUE));
+        int count = 0;
+        try {
+            do {
+                consumer.resume(consumer.paused());
+                var records = poll();
+                if (records.isEmpty() && count > 0 && hasCaughtUp()) {
+                    break;
+                }
+                while (count + records.size() > countMax) {
+                    var surplus = records.remove(records.size() - 1);
+                    consumer.seek(partitionOf(surplus), surplus.offset());
+                }
+                count += records.size();
+                process(records);
+            } while (count < countMax && System.currentTimeMillis() < deadline);
+        } finally {
+            pauseIfByHand();
+            emit("reply", call);
+        }
+    }
+
+    private boolean hasCaughtUp() {
+        return consumer.assignment().stream().allMatch(partition -> consumer.currentLag(partition).orElse(1) <= 0);
+    }
+
+    private Map<TopicPartition, Long> positions() {
+        Map<TopicPartition, Long> positions = new LinkedHashMap<>();
+        for (TopicPartition partition : consumer.assignment()) {
+            try {
+                positions.put(partition, consumer.position(partition, Duration.ofMillis(number("poll.ms"))));
+            } catch (TimeoutException unknown) {
+                // the partition is left out
+            }
+        }
+        return positions;
+    }
+
+    private void seek(String call, TopicPartition partition, long offset) {
+        boolean isAssigned = consumer.assignment().contains(partition);
+        if (isAssigned) {
+            consumer.seek(partition, offset);
+            emit("seeks", partition, offset);
+        }
+        emit("reply", call, isAssigned ? "" : "failed");
+    }
+
+    /** Without entries PARTITION=OFFSET, the positions are committed. The metadata tells which call it was. */
+    private void commitByHand(String call, List<String> entries) throws InterruptedException {
+        Map<TopicPartition, Long> chosen = entries.isEmpty() ? positions() : new LinkedHashMap<>();
+        for (String entry : entries) {
+            String[] parts = entry.split("=");
+            chosen.put(Programs.partition(parts[0]), Long.valueOf(parts[1]));
+        }
+        Map<TopicPartition, OffsetAndMetadata> offsets = new LinkedHashMap<>();
+        chosen.forEach((partition, offset) -> offsets.put(partition, new OffsetAndMetadata(offset, call)));
+        OffsetCommitCallback callback = (committed, error) -> emit("reply", call, error == null ? "" : "failed");
+        call("commitAsync", () -> consumer.commitAsync(offsets, callback));
     }
 
     // -- commits of the application
@@ -144,6 +234,7 @@ final class ScenarioConsumer extends Workload implements ConsumerRebalanceListen
     @Override
     public void onPartitionsAssigned(Collection<TopicPartition> partitions) {
         emit("assigned", consumer.groupMetadata().generationId(), namesOf(partitions));
+        pauseIfByHand();
     }
 
     @Override

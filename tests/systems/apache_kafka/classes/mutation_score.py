@@ -23,7 +23,7 @@ from logproof.checkers.environment.choices import choices_from_seed
 from logproof.reports.gallery import FOLDER
 from logproof.systems.apache_kafka.classes import jvm
 from logproof.systems.apache_kafka.classes.build import find_build
-from logproof.systems.apache_kafka.classes.parts import list_parts
+from logproof.systems.apache_kafka.classes.parts import ON_WHOLE_SERVERS, list_parts
 from logproof.systems.brokers.kafka_install import java
 from tests.systems.apache_kafka.classes.agent import ControlAgent, fetch_jar, java_agent, new_violations
 
@@ -123,7 +123,8 @@ def measure(options, folder):
     parts_of_lines = defaultdict(list)
     parts = list_parts(FOLDER)
     del parts["clients"]  # it runs no class of a broker
-    del parts["servers"]  # it is no part of the usual gate, and has its own agent
+    for name in ON_WHOLE_SERVERS:  # these are not in the usual gate, and have their own agent
+        del parts[name]
     for part in parts.values():
         record = folder / f"{part.name}.exec"
         usual |= run_with_jacoco(part, agent.build, options.percent, record)

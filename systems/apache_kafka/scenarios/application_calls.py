@@ -1,0 +1,97 @@
+"""The polls, seeks and commits that a test makes in the place of a Java consumer's application."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from itertools import count
+from typing import Any, Final
+
+from logproof.checkers.simulator.scripted.application_calls import find_consumer
+from logproof.checkers.simulator.scripted.cluster import wait_ms_for
+from logproof.model.protocol import Error
+from logproof.systems.apache_kafka.clients.record import Event
+from logproof.systems.apache_kafka.scenarios.held_messages import error_of
+from logproof.systems.apache_kafka.scenarios.limits import NotOnKafka
+from logproof.systems.apache_kafka.scenarios.network import Message
+from logproof.systems.apache_kafka.scenarios.protocol import first_error, values_of
+from logproof.systems.apache_kafka.scenarios.run import KafkaRun
+from logproof.systems.apache_kafka.scenarios.settings import scaled
+
+REPLY_MS: Final = 50
+"""An application replies after its current poll, and after the processing of that poll's records."""
+
+
+class ApplicationCalls:
+    """Each command for ScenarioConsumer.java has a number, which its reply repeats. The methods raise ValueError."""
+
+    def __init__(self, run: KafkaRun) -> None:
+        self._run = run
+        self._numbers = count()
+        self._replies: dict[str, Sequence[str]] = {}
+        self._commit_errors: dict[str, int] = {}
+        """By the number of the command, which a commit has as its metadata."""
+        run.cluster.listeners["reply"] = self._take_reply
+        run.network.on_commit = self._take_commit
+
+    def _take_reply(self, event: Event) -> None:
+        self._replies[event.words[0]] = event.words[1:]
+
+    def _take_commit(self, request: Message, response: Message) -> None:
+        for number in values_of(request.body, "CommittedMetadata"):
+            self._commit_errors[number] = first_error(response.body)
+
+    def _tell(self, node: int, verb: str, *words: object) -> str:
+        run = self._run
+        find_consumer(run.reference, node)
+        if not run.running_nodes_of(node):
+            raise ValueError(f"consumer {node} does not run at {run.now:,} ms")
+        number = str(next(self._numbers))
+        run.tell(node, verb, number, *words)
+        return number
+
+    def _await_reply(self, number: str, within_ms: int = 0) -> Sequence[str]:
+        if not self._run.wait(lambda: number in self._replies, within_ms + REPLY_MS):
+            raise NotOnKafka("an application takes no call of the test while it is busy")
+        return self._replies[number]
+
+    def poll(self, node: int, within_ms: int) -> None:
+        if not self._run.layout.is_by_hand:
+            raise ValueError(f"the application of consumer {node} takes all records by itself; add by_hand=True")
+        self._await_reply(self._tell(node, "poll", scaled(within_ms)), within_ms)
+
+    def positions(self, node: int) -> dict[str, int]:
+        find_consumer(self._run.reference, node)
+        if not self._run.running_nodes_of(node):
+            raise NotOnKafka("only a consumer that runs can tell its positions")
+        entries = (word.split("=") for word in self._await_reply(self._tell(node, "positions")))
+        return {name: int(offset) for name, offset in entries}
+
+    def seek(self, node: int, partition: str, offset: int) -> None:
+        self._choose_offset(node, partition, offset)
+        if self._await_reply(self._tell(node, "seek", partition, offset)):
+            raise ValueError(f"consumer {node} does not read {partition} at {self._run.now:,} ms")
+
+    def _choose_offset(self, node: int, partition: str, offset: object) -> None:
+        run = self._run
+        find_consumer(run.reference, node)
+        if not isinstance(offset, int) or offset < 0:
+            raise ValueError(f"offset {offset!r} of {partition}: must be a whole number, and not negative")
+        run.require_partition(partition)
+        if partition not in run.applications.owned[node]:
+            raise ValueError(f"consumer {node} does not read {partition} at {run.now:,} ms")
+        run.applications.repositioned.add(partition)
+
+    def commit(self, node: int, offsets: Mapping[str, int], *, waits: bool) -> Any:
+        """The error that the member gets. It is NETWORK_EXCEPTION if the member gives the request up."""
+        run = self._run
+        if find_consumer(run.reference, node).member is None:
+            raise ValueError(f"consumer {node} has no group, so it can't commit; use one of `members`")
+        for partition, offset in offsets.items():
+            self._choose_offset(node, partition, offset)
+        if not run.running_nodes_of(node) or not (offsets or self.positions(node)):
+            raise ValueError(f"consumer {node} has no position to commit at {run.now:,} ms")
+        number = self._tell(node, "commit", *(f"{name}={offset}" for name, offset in offsets.items()))
+        if not waits:
+            return None
+        has_failed = self._await_reply(number, wait_ms_for(run.layout.system))
+        return error_of(self._commit_errors.get(number) or Error.NETWORK_EXCEPTION) if has_failed else Error.NONE

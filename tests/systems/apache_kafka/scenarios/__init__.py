@@ -1,0 +1,1 @@
+"""Tests of scenarios on the servers of Apache Kafka."""

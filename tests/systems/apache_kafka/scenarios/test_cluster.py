@@ -1,0 +1,151 @@
+"""Tests on `start_cluster` drive Apache Kafka's servers as they drive the reference."""
+
+import os
+import subprocess
+from contextlib import closing
+from pathlib import Path
+from zipfile import ZipFile
+
+import pytest
+
+from logproof.checkers.simulator.scripted.surroundings import DEFAULT_KAFKA, OTHER_SYSTEM, setting
+from logproof.simulator import (
+    ElectLeader,
+    Error,
+    GrowTopic,
+    HoldThread,
+    Kill,
+    Leader,
+    Pause,
+    ShutDown,
+    Stop,
+    Topic,
+    start_cluster,
+    under_all_faults,
+)
+from logproof.systems.apache_kafka.classes.build import find_build
+from logproof.systems.apache_kafka.scenarios.limits import NotOnKafka
+from logproof.systems.apache_kafka.scenarios.stage import Stage
+from logproof.systems.brokers.kafka_install import java
+from tests.systems.apache_kafka.classes.agent import fetch_jar
+
+pytestmark = [pytest.mark.real, pytest.mark.usefixtures("on_kafka")]
+
+
+def outdated_member(**options):
+    """The scenario of the README."""
+    with start_cluster("orders", members=2, protocol="eager", **options) as cluster:
+        zombie, successor = cluster.members
+        late_commit = cluster.hold("OffsetCommit", sender=zombie)
+        cluster.apply(Pause(zombie))
+        cluster.run_until(lambda: cluster.owned_by(successor) == ["orders-0"])
+        cluster.send(3)
+        cluster.run_until(lambda: cluster.fetch_offsets() == {"orders-0": 3})
+
+        assert late_commit.deliver().error is Error.UNKNOWN_MEMBER_ID
+        assert cluster.fetch_offsets() == {"orders-0": 3}
+    return cluster
+
+
+def test_a_scenario_repeats_byte_for_byte_also_in_a_new_jvm(on_kafka):
+    other_seed = outdated_member(seed=1).digest
+    digest = outdated_member().digest
+    assert digest != other_seed
+    with closing(Stage(on_kafka)) as stage, setting(DEFAULT_KAFKA, None), setting(OTHER_SYSTEM, stage.start):
+        assert outdated_member().digest == digest
+
+
+def write_fork_without_fencing(build, folder):
+    class_path = os.pathsep.join(map(str, (*build.jars, fetch_jar("org.javassist", "javassist", "3.30.2-GA"))))
+    command = [java(), "-cp", class_path, Path(__file__).with_name("Unfence.java"), folder]
+    subprocess.run(command, check=True)  # noqa: S603 - fixed
+    for jar in build.jars:
+        if jar.name != f"kafka-group-coordinator-{build.version}.jar":
+            (folder / jar.name).symlink_to(jar)
+            continue
+        with ZipFile(jar) as original, ZipFile(folder / jar.name, "w") as fork:
+            for name in original.namelist():
+                changed = folder / name
+                fork.writestr(name, changed.read_bytes() if changed.is_file() else original.read(name))
+
+
+def test_the_scenario_fails_on_a_fork_that_does_not_fence_commits(on_kafka, tmp_path):
+    write_fork_without_fencing(on_kafka, tmp_path)
+    with pytest.raises(AssertionError, match=r"Error\.NONE") as failure:
+        outdated_member(kafka=tmp_path)
+    story = failure.value.__notes__[0]
+    assert str(find_build(str(tmp_path))) in story
+    assert "consumer 202 commits offset 0 of orders-0" in story.partition("the test delivers")[2]
+
+
+def calls_by_hand(protocol):
+    settings = {"enable.auto.commit": False, "max.poll.records": 2}
+    options = {"members": 2, "late_members": 1, "by_hand": True, "protocol": protocol}
+    with start_cluster("orders", consumer_settings=settings, **options) as cluster:
+        first, second = cluster.members
+        cluster.send(5)
+        seen = [cluster.poll(cluster.consumers[0]), cluster.poll(first), cluster.commit(first), cluster.poll(first)]
+        seen += cluster.positions(first), cluster.fetch_offsets()
+        cluster.apply(Kill(first))
+        cluster.start_member(second)
+        cluster.wait_for_rebalance()
+        seen.append(cluster.poll(second))
+        cluster.seek(second, "orders-0", 1)
+        seen += cluster.poll(second), cluster.commit(second, {"orders-0": 5}), cluster.fetch_offsets()
+    return seen
+
+
+def views_across_a_restart(protocol):
+    topic = Topic("orders", partitions=2)
+    with start_cluster(topic, consumers=0, members=1, instance_ids=[7], protocol=protocol) as cluster:
+        cluster.send(2, key=0)
+        cluster.apply(Stop(Leader("orders"), duration_ms=400))
+        cluster.send(key=0)
+        cluster.apply(GrowTopic("orders"))
+        cluster.run_for(1000)
+        replicas = [cluster.replica(broker) for broker in range(3)]
+        owned = cluster.owned_by(cluster.members[0])
+        return cluster.partition(), replicas, cluster.group().instance_ids, owned, cluster.messages.stored
+
+
+@pytest.mark.parametrize(
+    ("scenario", "protocol"),
+    [(calls_by_hand, "eager"), (calls_by_hand, "consumer"), (views_across_a_restart, "cooperative")],
+)
+def test_a_test_sees_the_same_as_on_the_reference(scenario, protocol):
+    with setting(DEFAULT_KAFKA, None):
+        expected = scenario(protocol)
+    assert scenario(protocol) == expected
+
+
+def test_a_held_thread_stands_still_while_its_broker_goes_on():
+    with start_cluster("orders") as cluster:
+        with pytest.raises(ValueError, match=r"no thread has such a name; the threads are .*metadata-loader"):
+            cluster.apply(HoldThread(0, "publisher"))
+        cluster.apply(HoldThread(0, "metadata-loader", duration_ms=100))
+        cluster.send()
+        cluster.apply(ElectLeader(Leader("orders"), broker=1))
+        cluster.run_for(50)
+        assert [cluster.replica(broker).leads for broker in (0, 1)] == [True, True]
+
+        cluster.run_for(60)
+        assert [cluster.replica(broker).leads for broker in (0, 1)] == [False, True]
+
+
+def test_what_only_the_reference_has_skips_the_test_with_the_reason():
+    cluster = start_cluster("orders")
+    calls = {
+        "`deployment` is only for the reference": lambda: cluster.deployment,
+        "`history` is only for the reference": lambda: cluster.history,
+        "the action ShutDown is only for the reference": lambda: cluster.apply(ShutDown(0)),
+        "a message of Envelope can't be held": lambda: cluster.hold("Envelope"),
+        "the field `rack_id` is not translated": lambda: cluster.hold("Fetch").request.rack_id,
+        "the search of all orders and faults": under_all_faults()(outdated_member),
+    }
+    for reason, call in calls.items():
+        with pytest.raises(NotOnKafka, match=reason):
+            call()
+    with pytest.raises(AttributeError, match="no attribute 'sned'"):
+        cluster.sned()
+    with pytest.raises(ValueError, match="there is no node 9"):
+        cluster.apply(Kill(9))

@@ -1,0 +1,95 @@
+"""The parts `scenarios` and `scenes` of `verify --kafka`."""
+
+from collections import Counter
+
+import pytest
+
+from logproof.checkers.reference.scenes.catalogue import SCENES
+from logproof.checkers.search.subject import Outcome
+from logproof.checkers.simulator.scripted.surroundings import DEFAULT_KAFKA, setting
+from logproof.reports.evidence.kafka_classes import KafkaVerdicts
+from logproof.simulator import start_cluster
+from logproof.systems.apache_kafka.classes.build import KafkaBuild
+from logproof.systems.apache_kafka.classes.parts import SCENARIOS
+from logproof.systems.apache_kafka.classes.search import Search
+from logproof.systems.apache_kafka.scenarios import clauses, scenes
+from logproof.systems.apache_kafka.scenarios.actions import threads_of
+from logproof.systems.apache_kafka.scenarios.fault_points import THREAD_OF_GROUPS, THREADS
+from logproof.systems.apache_kafka.scenarios.known_outcomes import KNOWN_OUTCOMES, find_known_outcome
+from logproof.systems.apache_kafka.scenarios.stage import stage_for
+from logproof.systems.apache_kafka.scenarios.story import tell_run
+from tests.command_line import logproof_json
+
+
+def test_the_tables_name_only_what_exists():
+    assert set(clauses.CLAUSES) == clauses.load_scenarios().keys() >= KNOWN_OUTCOMES.keys()
+    assert scenes.LEFT_OUT.keys() <= {name for scene in SCENES.values() for name in (scene.name, scene.step)}
+
+
+def test_the_manual_explains_each_known_outcome():
+    page = (clauses.CHECKOUT / "docs/reference/differences.md").read_text(encoding="utf-8")
+    assert [clause for clause in KNOWN_OUTCOMES if f"`{clause}`" not in page] == []
+
+
+@pytest.mark.parametrize(
+    ("clause", "note", "is_known"),
+    [
+        ("OFF-2.all", "finding:    early-auto-commit", True),
+        ("OFF-2.all", "the judge has found nothing", False),
+        ("OFF-2.all", "finding:    early-auto-commit\nfinding:    none", False),
+        ("OFF-2.once", "finding:    early-auto-commit", False),
+        ("GRP-3.back", "GroupMaxSizeReachedException", False),  # another statement has failed
+    ],
+)
+def test_a_failure_is_known_only_with_its_statement_and_its_cause(clause, note, is_known):
+    cluster = start_cluster("orders")
+    with pytest.raises(AssertionError) as failure:
+        assert cluster.messages.processed == [0]
+    failure.value.add_note(note)
+    assert (find_known_outcome(clause, failure.value) is not None) == is_known
+
+
+def test_a_skipped_scenario_is_shown_and_is_no_evidence():
+    search = Search(SCENARIOS)
+    search.totals.add(Outcome(counts={"OFF-5 skipped: a reason": 1}))
+    verdicts = KafkaVerdicts(KafkaBuild("4.4.0", "4.4.0", ()), "", frozenset({"OFF-5"}), {}, [search])
+    assert "the scenario of OFF-5 skipped: a reason" in map(str.strip, verdicts.lines())
+    assert verdicts.as_json()["scenarios"] == [{"clause": "OFF-5", "result": "skipped", "reason": "a reason"}]
+    assert verdicts.verdict == "unknown"
+
+
+@pytest.mark.real
+def test_each_scenario_of_the_core_passes_or_has_its_reason(on_kafka, tmp_path):
+    with setting(DEFAULT_KAFKA, None):
+        code, report = logproof_json(
+            "verify", "--kafka", on_kafka.version, "--part", "scenarios", "--scripts", tmp_path
+        )
+    results = {entry["clause"]: entry["result"] for entry in report["scenarios"]}
+    assert (code, report["new"]) == (1, [])
+    assert {clause for clause, result in results.items() if result != "passes"} == {*KNOWN_OUTCOMES, "OFF-3"}
+    assert Counter(results.values()) == {"passes": 37, "fails": 4, "differs": 3, "skipped": 1}
+
+
+@pytest.mark.real
+def test_each_kind_of_fault_begins_at_its_point_and_the_run_holds(on_kafka):
+    stage = stage_for(on_kafka.argument)
+    player = scenes.ScenePlayer(stage)
+    scene = SCENES["commit-eager"]
+    offers = player.play(scene, (), is_judged=False).offers
+    names = " ".join(name for host in ("n0", "n1") for name in threads_of(stage.cluster.kafka_run, host))
+    assert [thread for thread in (*THREADS, THREAD_OF_GROUPS) if thread not in names] == []
+    kinds = {offer.fault.what: offer.fault for offer in offers}
+    assert len(kinds) == 12
+    for fault in kinds.values():
+        outcome = player.play(scene, (fault,), is_judged=True).outcome
+        assert f"the fault: {fault}" in "\n".join(tell_run(stage.cluster.kafka_run))
+        assert outcome.violation is None, stage.cluster.explain()
+        assert "OFF-2.all" in {rule.clause for rule in outcome.examined}
+
+
+@pytest.mark.real
+def test_a_scene_reports_a_violation_with_its_finding(on_kafka):
+    player = scenes.ScenePlayer(stage_for(on_kafka.argument))
+    outcome = player.play(SCENES["former-coordinator-consumer"], (), is_judged=True).outcome
+    assert outcome.reached == {"leaked-member-error"}
+    assert outcome.story()[-1] == "in the scene former-coordinator-consumer"
