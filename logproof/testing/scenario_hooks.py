@@ -17,6 +17,7 @@ from logproof.checkers.simulator.scripted.surroundings import (
     ON_START,
     setting,
 )
+from logproof.systems.apache_kafka.scenarios.limits import NotOnKafka
 from logproof.testing.kept_files import name_of_file, shorten_path
 
 SECTION: Final = "logproof scenario"
@@ -41,7 +42,7 @@ class ScenarioHooks:
 
     def pytest_sessionstart(self, session: pytest.Session) -> None:
         kafka = session.config.getoption(KAFKA, None)
-        if kafka is not None:
+        if kafka is not None and not session.config.option.collectonly:
             self._kafka = checked_build(kafka)
 
     @pytest.hookimpl(wrapper=True)
@@ -64,6 +65,8 @@ class ScenarioHooks:
                 setting(ON_RESULT, lines.append),
             ):
                 yield
+        except NotOnKafka as reason:  # otherwise pytest names a line of its own as the place of the skip
+            raise pytest.skip.Exception(str(reason), _use_item_location=True) from None
         finally:
             if clusters:
                 lines += save_runs(clusters, item.config.invocation_params.dir / folder, item.nodeid)

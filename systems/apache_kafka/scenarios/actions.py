@@ -67,7 +67,7 @@ def kill(run: KafkaRun, action: Kill) -> bool:
         run.cluster.note(host, "killed")
         run.cluster.running.discard(host)
         if loses_data and action.loses == "disk":
-            run.cluster.sleep(1)  # the JVM carries out the kill
+            run.cluster.settle()
             wipe(run.world.folder / host)
     return bool(nodes)
 
@@ -174,7 +174,7 @@ def threads_of(run: KafkaRun, host: str) -> list[str]:
     events = list[Event]()
     run.cluster.listeners["thread"] = events.append
     run.world.send("list threads", host)
-    run.cluster.sleep(1)
+    run.cluster.settle()
     return sorted({event.words[0] for event in events})
 
 

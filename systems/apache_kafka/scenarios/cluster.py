@@ -54,7 +54,7 @@ T = TypeVar("T")
 WARM_UP_MS: Final = 30
 """The producers get their ids, and the consumers their positions."""
 LINES_TOLD: Final = 60
-INSIDE_THE_REFERENCE: Final = frozenset({"state", "checks", "scenario", "healing", "violations", "events"})
+INSIDE_THE_REFERENCE: Final = frozenset({"state", "scheduler", "checks", "scenario", "healing", "violations", "events"})
 
 
 class ClusterOnKafka:
@@ -81,11 +81,13 @@ class ClusterOnKafka:
         """For each assumption that could apply, whether it has kept something from the judge."""
 
     def __getattr__(self, name: str) -> Any:
+        if name.startswith("_") or not (name in INSIDE_THE_REFERENCE or hasattr(ScriptedCluster, name)):
+            raise AttributeError(f"a cluster on Apache Kafka has no attribute {name!r}")
+        if self.symptoms:  # or `assert cluster.violation is None, explain(cluster)` would skip its test
+            raise RunDoesNotHold(self.explain())
         if name == "scheduler":
             raise NotOnKafka("only the reference has a `scheduler`, which the search of all orders and faults needs")
-        if not name.startswith("_") and (name in INSIDE_THE_REFERENCE or hasattr(ScriptedCluster, name)):
-            raise NotOnKafka(f"`{name}` is only for the reference cluster")
-        raise AttributeError(f"a cluster on Apache Kafka has no attribute {name!r}")
+        raise NotOnKafka(f"`{name}` is only for the reference cluster")
 
     @property
     def kafka_run(self) -> KafkaRun:

@@ -131,10 +131,10 @@ class HeldMessage:
         if any((event.process, event.kind) == start for event in run.cluster.events[self._since :]):
             raise NotOnKafka("a held message can't arrive after a restart of its receiver, which ends its connection")
         run.note(f"the test delivers {describe(message)}")
-        run.network.admit(message)
         if not message.is_response:
             run.network.await_response(message)
-        run.cluster.sleep(1)  # the receiver handles it
+        run.network.admit(message)
+        run.cluster.settle()
         run.wait(lambda: self.response is not None, within_ms)
         response = self.response
         if response is not None and not message.is_response:

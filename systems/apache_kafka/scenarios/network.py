@@ -111,7 +111,8 @@ class Network:
         message = self._read(event)
         if message is None:
             return
-        if message.is_response and self._awaited.pop(message.exchange, None):
+        if message.is_response and message.exchange in self._awaited:
+            del self._awaited[message.exchange]
             self.responses[message.exchange] = message
             self._choose_reports()
         if message.api == "OffsetCommit":

@@ -178,7 +178,8 @@ def of_member(group: GroupSettings) -> Properties:
     of_brokers = "group_max_size", "group_initial_rebalance_delay_ms", "offsets_retention_ms"
     others = "protocol", "assignor", "topics", "processing_ms", "offsets_retention_check_interval_ms"
     require_usual(group, USUAL.cluster.groups[0], (*names, *sessions, *of_commits, *of_brokers, *others))
-    properties = same_names(group, names) | {
+    properties: Properties = {
+        **same_names(group, names),
         "enable.auto.commit": text_of(way_to_commit(group) == "auto"),
         "workload.commit": way_to_commit(group),
         "workload.commit.ms": scaled(group.auto_commit_interval_ms),

@@ -99,12 +99,19 @@ class Cluster:
             if self.world.now_ms >= deadline:
                 return False
             next_timer = self._timers[0][0] if self._timers else deadline
-            for notice in self.world.run_until(min(deadline, next_timer, self.world.now_ms + poll_ms)):
-                self._take(notice)
-            while self._timers and self._timers[0][0] <= self.world.now_ms:
-                *_, action = heapq.heappop(self._timers)
-                action()
+            self._run_until(min(deadline, next_timer, self.world.now_ms + poll_ms))
         return True
+
+    def settle(self) -> None:
+        """Let the world carry out the commands so far, and all that follows from them without any time."""
+        self._run_until(self.world.now_ms)
+
+    def _run_until(self, ms: int) -> None:
+        for notice in self.world.run_until(ms):
+            self._take(notice)
+        while self._timers and self._timers[0][0] <= self.world.now_ms:
+            *_, action = heapq.heappop(self._timers)
+            action()
 
     def sleep(self, ms: int) -> None:
         self.wait(lambda: False, ms, poll_ms=ms)

@@ -3,7 +3,8 @@
 import pytest
 
 from logproof.checkers.simulator.scripted.cluster import RunDoesNotHold
-from logproof.simulator import ElectLeader, Isolate, Kill, Leader, MoveReplicas, Pause, start_cluster
+from logproof.simulator import ElectLeader, Isolate, Kill, Leader, MoveReplicas, Pause, explain, start_cluster
+from logproof.systems.apache_kafka.scenarios.stage import stage_for
 
 pytestmark = [pytest.mark.real, pytest.mark.usefixtures("on_kafka")]
 LEADER = Leader("orders")
@@ -72,11 +73,13 @@ FINDINGS = returning_leader, forgotten_expansion, deleted_divergence
 
 
 @pytest.mark.parametrize("scenario", FINDINGS)
-def test_the_judge_finds_the_loss_and_names_its_finding(scenario):
+def test_the_judge_finds_the_loss_and_names_its_finding(scenario, on_kafka):
     with pytest.raises(RunDoesNotHold, match="leaders_have_acknowledged_records") as failure:
         scenario(is_control=False)
     assert "orders-0 has message 1 at the offsets [], and not at 1" in str(failure.value)
     assert f"finding:    {scenario.__name__.replace('_', '-')}" in str(failure.value)
+    with pytest.raises(RunDoesNotHold):  # and no skip, although only the reference can shrink a run
+        explain(stage_for(on_kafka.argument).cluster)
 
 
 @pytest.mark.parametrize("scenario", FINDINGS)
