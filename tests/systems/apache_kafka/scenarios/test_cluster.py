@@ -134,6 +134,10 @@ def test_a_held_thread_stands_still_while_its_broker_goes_on():
 
 def test_what_only_the_reference_has_skips_the_test_with_the_reason():
     cluster = start_cluster("orders")
+    with pytest.raises(AttributeError, match="no attribute 'sned'"):
+        cluster.sned()
+    with pytest.raises(ValueError, match="there is no node 9"):
+        cluster.apply(Kill(9))
     calls = {
         "`deployment` is only for the reference": lambda: cluster.deployment,
         "`history` is only for the reference": lambda: cluster.history,
@@ -141,11 +145,8 @@ def test_what_only_the_reference_has_skips_the_test_with_the_reason():
         "a message of Envelope can't be held": lambda: cluster.hold("Envelope"),
         "the field `rack_id` is not translated": lambda: cluster.hold("Fetch").request.rack_id,
         "the search of all orders and faults": under_all_faults()(outdated_member),
+        "only one cluster runs at a time": cluster.send,
     }
     for reason, call in calls.items():
         with pytest.raises(NotOnKafka, match=reason):
             call()
-    with pytest.raises(AttributeError, match="no attribute 'sned'"):
-        cluster.sned()
-    with pytest.raises(ValueError, match="there is no node 9"):
-        cluster.apply(Kill(9))
