@@ -110,8 +110,7 @@ def add(parser: ArgumentParser) -> None:
         "logproof verify --kafka 4.4.0 --part controller",
     )
     kafka.add_argument("--kafka", metavar="VERSION", help="check this version, or the build in a folder; needs Java 17")
-    text = "only this part: controller, groups, counterexamples, replication, transactions, clients, "
-    text += "servers, scenarios or scenes"
+    text = "only: controller, groups, counterexamples, replication, transactions, clients, servers, scenarios or scenes"
     kafka.add_argument("--part", action="append", metavar="NAME", help=text)
     text = "check no property, and show where the responses and records differ from those of this version or folder"
     kafka.add_argument("--against", metavar="OLD", help=text)
