@@ -32,6 +32,8 @@ from logproof.systems.apache_kafka.scenarios.fault_points import FaultPoints
 from logproof.systems.apache_kafka.scenarios.limits import NotOnKafka
 from logproof.systems.apache_kafka.scenarios.stage import Stage
 from logproof.systems.apache_kafka.scenarios.story import tell_run
+from logproof.systems.apache_kafka.servers.assumptions import OF_SCENARIOS
+from logproof.systems.apache_kafka.servers.recovery import WRITE
 
 CLEANS_BY_HAND: Final = "it runs the cleaner at a chosen moment"
 KEEPS_OLD_LISTS: Final = (
@@ -120,6 +122,9 @@ def judge_scene(scene: Scene, cluster: ClusterOnKafka) -> Outcome:
     with count_examined() as examined:
         cluster.heal()
     del examined[LOST]  # see `start_servers`
+    del examined[WRITE]  # the producers of a scene send nothing after it
+    for assumption in OF_SCENARIOS:  # a share counts among all runs
+        excuses(assumption, is_broken=False)
     for name, has_excused in cluster.excuses.items():
         excuses(ASSUMPTIONS[name], has_excused)
     if not cluster.symptoms:
