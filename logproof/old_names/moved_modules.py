@@ -45,9 +45,6 @@ MOVED: Final[Mapping[str, str]] = {
     "checkers.fuzzers.controller": "checkers.reference.replication.fuzzers.controller",
     "checkers.fuzzers.coordinators.classic_group": "checkers.reference.rebalancing.fuzzers.classic_group",
     "checkers.fuzzers.coordinators.consumer_group": "checkers.reference.rebalancing.fuzzers.consumer_group",
-    "checkers.fuzzers.coordinators.expected_classic_group": (
-        "checkers.reference.rebalancing.fuzzers.expected_classic_group"
-    ),
     "checkers.fuzzers.coordinators.group_log": "checkers.reference.offsets.fuzzers.group_log",
     "checkers.fuzzers.coordinators.group_offsets": "checkers.reference.offsets.fuzzers.group_offsets",
     "checkers.fuzzers.coordinators.leader_log": "checkers.reference.leader_log",

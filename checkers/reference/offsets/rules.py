@@ -35,9 +35,6 @@ REQUESTS_WRITE_WHAT_THEY_NAME = Property(
 SERVED_OFFSETS_ARE_COMMITTED = Property(
     "OFF-1.last", "served_offsets_are_committed", "OffsetFetch would have what is committed", "service"
 )
-CLASSIC_COMMITS_ARE_FENCED = Property(
-    "OFF-1.fenced", "classic_commits_are_fenced", "just the members of the present generation commit"
-)
 FORMER_OWNERS_COMMIT_NOTHING = Property(
     "OFF-1.fenced",
     "former_owners_commit_nothing",
@@ -100,12 +97,6 @@ MEMBERS_PAUSE_WHAT_THEY_GIVE_UP = Property(
 
 # OFF-3: Offsets expire only when due
 
-CLASSIC_GROUPS_KNOW_WHEN_EMPTIED = Property(
-    "OFF-3", "classic_groups_know_when_emptied", "retention counts from when the last member has gone"
-)
-CONSUMER_GROUPS_KNOW_WHEN_EMPTIED = Property(
-    "OFF-3", "consumer_groups_know_when_emptied", "retention counts from when the last member has gone"
-)
 JUST_OLD_OFFSETS_EXPIRE = Property(
     "OFF-3",
     "just_old_offsets_expire",

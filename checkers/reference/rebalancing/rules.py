@@ -35,11 +35,14 @@ OWNERS_READ_ALONE = Property(
     ),
     control="old_assignment_applied",
 )
-CLASSIC_RESPONSES_ARE_DUE = Property(
+RESPONSES_FIT_THE_GROUP = Property(
     "GRP-1",
-    "classic_responses_are_due",
-    "each request gets its one response, as soon as it can",
+    "responses_fit_the_group",
+    "a group has what its members have sent, and tells them what it has",
     supports="GRP-1.owner",
+)
+OUTDATED_MEMBERS_ARE_TOLD = Property(
+    "GRP-1", "outdated_members_are_told", "a consumer that must join again gets an error", supports="GRP-1.fenced"
 )
 COORDINATORS_KEEP_TO_THE_SPEC = Property(
     "GRP-1",
@@ -87,9 +90,6 @@ MEMBERS_REVOKE_WHAT_MOVES = Property(
     "other members give up only what is no longer theirs",
     unless=(TOPICS_STAY,),
     control="named_partitions_taken_for_all",
-)
-EPOCHS_FOLLOW_CHANGES = Property(
-    "GRP-2", "epochs_follow_changes", "a group gets a new epoch if its members or topics change", supports="GRP-5.owned"
 )
 MEMBERS_JOIN_WITH_WHAT_THEY_OWN = Property(
     "GRP-2", "members_join_with_what_they_own", "a JoinGroup claims all that the member owns", supports="GRP-1.owner"
@@ -153,9 +153,6 @@ GROUPS_MATCH_THE_LOG = Property(
     "service",
     control="replacement_not_logged",
 )
-GROUP_REFUSALS_HAVE_CAUSES = Property(
-    "GRP-4", "refusals_have_causes", "a coordinator refuses just what it must", "service"
-)
 GROUP_RESPONSES_FOLLOW_COMMITS = Property(
     "GRP-4",
     "responses_follow_commits",
@@ -201,6 +198,19 @@ COMMITS_KEEP_UP = Property(
     "convergence",
     unless=(REPLICAS_SURVIVE,),
     control="commits_stop_after_failure",
+)
+GROUP_REFUSALS_HAVE_CAUSES = Property(
+    "GRP-5",
+    "refusals_have_causes",
+    "a coordinator serves a valid request, or asks for a retry",
+    "service",
+    supports="GRP-5.owned",
+)
+CLASSIC_RESPONSES_ARE_DUE = Property(
+    "GRP-5",
+    "classic_responses_are_due",
+    "a request gets one response, once its rebalance allows that",
+    supports="GRP-5.owned",
 )
 CLASSIC_TIMEOUTS_ARE_KEPT = Property(
     "GRP-5",
@@ -252,12 +262,6 @@ MEMBERS_SEND_HEARTBEATS_OR_LEAVE = Property(
 )
 MEMBERS_SETTLE = Property(
     "GRP-5", "members_settle", "without errors, a member soon does what it was told", supports="GRP-5.owned"
-)
-CURRENT_OWNERS_CAN_COMMIT = Property(
-    "GRP-5",
-    "current_owners_can_commit",
-    "a member may commit what it has had since its epoch",
-    supports="GRP-5.reads",
 )
 PARTITIONS_GO_TO_MEMBERS = Property(
     "GRP-5",

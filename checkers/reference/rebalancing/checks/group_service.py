@@ -33,6 +33,7 @@ from logproof.model.group.coordinator.consumer_group import ConsumerGroup
 from logproof.model.group.coordinator.coordinator import Coordinator, Group, HostedGroup
 from logproof.model.group.coordinator.generations import Generations, State
 from logproof.model.group.coordinator.log import decode_batch
+from logproof.model.group.coordinator.reconciliation import Member
 from logproof.model.group.coordinator.records import CommittedOffset, Key, Kind
 from logproof.model.group.partitions import partitions_of
 from logproof.model.log.records.encoded_batch import EncodedBatch
@@ -226,6 +227,20 @@ def may_commit(group: Group, request: protocol.OffsetCommitRequest) -> bool:
     is_transactional = isinstance(request, protocol.TxnOffsetCommitRequest)
     is_assigning = group.state is State.COMPLETING_REBALANCE and not is_transactional
     return accepts_classic_commit(is_member, request.generation, group.generation, is_assigning)
+
+
+def is_valid_commit(group: Group | None, request: protocol.OffsetCommitRequest) -> bool:
+    """Whether a group must serve a commit. It may refuse one without offsets, or for a partition of another member."""
+    if group is None or not request.offsets:
+        return bool(request.offsets) and request.generation < 0
+    member = group.members.get(request.member_id)
+    if member is None:
+        return request.member_id < 0 and may_commit(group, request)
+    if isinstance(member, Member):
+        held = member.assigned | member.pending_revocation if request.generation > JOINS else 0
+    else:
+        held = member.assignment
+    return may_commit(group, request) and all((held >> offset.partition) & 1 for offset in request.offsets)
 
 
 def may_fetch(group: Group | None, request: protocol.OffsetFetchRequest) -> bool:

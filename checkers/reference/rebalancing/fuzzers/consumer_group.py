@@ -1,6 +1,6 @@
 """A group of KIP-848 gets fresh and stale heartbeats, its topics change, time passes, and its coordinator changes.
 
-The driver knows each member from the requests and responses. It takes only the target assignment from the group.
+The spec `consumer_group_offsets` judges each step. Rules add what it lacks: time, subscriptions, and records.
 Sets of partitions are bit sets, so the sum of disjoint ones is their union.
 
 Source: KIP-848, KIP-1251.
@@ -8,17 +8,19 @@ Source: KIP-848, KIP-1251.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
-from dataclasses import dataclass, field
+from copy import copy
 from itertools import count
 from typing import Final
 
 from logproof.checkers.environment.scale import INT32, INT64
 from logproof.checkers.reference.harness import Harness
-from logproof.checkers.reference.offsets.rules import CONSUMER_GROUPS_KNOW_WHEN_EMPTIED, MEMBER_EPOCHS_FENCE_OFFSETS
-from logproof.checkers.reference.rebalancing.checks.group_service import is_in_log
+from logproof.checkers.reference.offsets.rules import (
+    RETENTION_BEGINS_WHEN_EMPTY,
+)
+from logproof.checkers.reference.rebalancing.checks.group_service import is_in_log, is_valid_commit, may_fetch
+from logproof.checkers.reference.rebalancing.fuzzers.followed_coordinator import FollowedCoordinator
 from logproof.checkers.reference.rebalancing.fuzzers.stored_records import read_while_compacted
-from logproof.checkers.reference.rebalancing.mapping.consumer_step import member_may_commit
+from logproof.checkers.reference.rebalancing.fuzzers.valid_requests import ValidRequests
 from logproof.checkers.reference.rebalancing.mapping.delayed_members import (
     ENDLESS_DELAY,
     DelayedMembers,
@@ -28,10 +30,13 @@ from logproof.checkers.reference.rebalancing.rules import (
     CONSUMER_GROUPS_ARE_LOADED,
     CONSUMER_TIMEOUTS_ARE_KEPT,
     CONSUMERS_STAY_OR_GO,
-    CURRENT_OWNERS_CAN_COMMIT,
     DELAYS_END,
-    EPOCHS_FOLLOW_CHANGES,
+    GROUP_KEEPS_ITS_SIZE,
     HEARTBEATS_GET_WHAT_IS_FREE,
+    MEMBERS_HAVE_THEIR_TIMEOUTS,
+    OUTDATED_MEMBERS_ARE_TOLD,
+    RESPONSES_FIT_THE_GROUP,
+    STATIC_MEMBERS_KEEP_THEIR_PLACE,
     TARGETS_ARE_COMPLETE,
 )
 from logproof.checkers.results.conventions import note_convention
@@ -39,7 +44,7 @@ from logproof.checkers.results.time_bounds import Timeout
 from logproof.checkers.simulator.bugs import bugs_of
 from logproof.model import protocol
 from logproof.model.events import NEVER
-from logproof.model.group.coordinator.consumer_group import ConsumerGroup, ConsumerGroupObserver
+from logproof.model.group.coordinator.consumer_group import ConsumerGroup
 from logproof.model.group.coordinator.outbox import Outbox
 from logproof.model.group.coordinator.reconciliation import Member
 from logproof.model.group.coordinator.records import Key, Kind, Record
@@ -55,32 +60,16 @@ SESSION_MS: Final = 20
 REBALANCE_MS: Final = 12
 HEARTBEATS_IN_SESSION: Final = 4
 NO_TIMEOUT: Final = Timeout.exactly(NEVER)
+LEAVING: Final = LEAVES, LEAVES_FOR_A_WHILE
 REQUEST_ID: Final = RequestId(client=0, correlation_id=0)
 
 
-@dataclass(slots=True)
-class ExpectedMember:
-    """What follows from the heartbeats of a member, and from their responses."""
+def held_by(member: Member) -> int:
+    return member.assigned | member.pending_revocation
 
-    instance: int | None
-    topics: tuple[str, ...] | None
-    epoch: int = 0
-    previous_epoch: int = 0
-    assigned: int = 0
-    revoking: int = 0
-    assigned_in: dict[int, int] = field(default_factory=dict)
-    """The epoch in which it got each partition."""
-    rebalance_timeout_ms: int = REBALANCE_MS
-    session: Timeout = NO_TIMEOUT
-    revocation: Timeout = NO_TIMEOUT
 
-    @property
-    def timeout(self) -> Timeout:
-        return Timeout.first_of(self.session, self.revocation) if self.revoking else self.session
-
-    def may_commit(self, partitions: Iterable[int], epoch: int) -> bool:
-        held = {partition: self.assigned_in[partition] for partition in partitions_of(self.assigned | self.revoking)}
-        return member_may_commit(self.epoch, held, epoch, partitions)
+def progress_of(member: Member) -> tuple[int, int, int]:
+    return member.epoch, member.assigned, member.pending_revocation
 
 
 class ConsumerGroupDriver:
@@ -106,11 +95,12 @@ class ConsumerGroupDriver:
             switches=bugs_of(harness.bug).group,
         )
         self.topics: dict[str, tuple[int, ...]] = {"t": tuple(self.partitions)}
-        self.group = ConsumerGroup(self.settings, Outbox(), ConsumerGroupObserver(), self.topics)
-        self.members: dict[int, ExpectedMember] = {}
+        self.spec = FollowedCoordinator(is_crowded=bool(self.crowd))
+        self.group = ConsumerGroup(self.settings, Outbox(), self.spec.observer, self.topics)
+        self.valid_requests = ValidRequests()
+        self.sessions: dict[int, Timeout] = {}
+        self.revocations: dict[int, Timeout] = {}
         self.delayed = DelayedMembers(self.settings.session_timeout_ms)
-        self.has_changed = False
-        """Whether the present step must begin an epoch."""
         self.now = scale.first_ms(approach=60)
         self.empty_since_ms = 0
         self.records: list[Record] = []
@@ -125,6 +115,10 @@ class ConsumerGroupDriver:
             self.latest.update(self.records)
             self.fail_over()
 
+    @property
+    def members(self) -> dict[int, Member]:
+        return self.group.members
+
     def run(self) -> None:
         weights = {self.continue_member: 12, self.start_member: 3, self.repeat: 2, self.use_offsets: 4, self.wait: 4}
         weights |= {self.change_topics: 1, self.fail_over: 1}
@@ -132,20 +126,13 @@ class ConsumerGroupDriver:
             weights[self.settle_crowd] = 1
             self.settle_crowd()
         for _ in range(STEPS):
-            epoch = self.group.epoch
-            self.has_changed = False
             self.choices.pick_by_weight(weights, "step")()
             self.compare()
-            has_new_epoch = self.group.epoch > epoch
-            EPOCHS_FOLLOW_CHANGES.require(
-                has_new_epoch or not self.has_changed, "the group has changed, and keeps its epoch"
-            )
-            note_convention("whether an epoch has begun", has_new_epoch, self.has_changed)
         if not self.crowd:
             self.send_regular_heartbeats()
 
     def next_timeout(self) -> Timeout:
-        return Timeout.first_of(NO_TIMEOUT, *(member.timeout for member in self.members.values()))
+        return Timeout.first_of(NO_TIMEOUT, *self.sessions.values(), *self.revocations.values())
 
     def new_session(self) -> Timeout:
         return Timeout.begin(self.now, self.settings.session_timeout_ms)
@@ -158,7 +145,6 @@ class ConsumerGroupDriver:
         stored = {key: value for key, value in self.latest.items() if value is not None}
         CONSUMER_GROUPS_ARE_LOADED.require(is_in_log(group, stored), "the group in memory is not that of its records")
         CONSUMER_GROUPS_ARE_LOADED.require_equal("whether the group is unknown", group.is_unknown, not stored)
-        CONSUMERS_STAY_OR_GO.require_equal("the members", sorted(group.members), sorted(self.members))
         wake_ms = group.next_deadline()
         timeout = self.next_timeout()
         CONSUMER_TIMEOUTS_ARE_KEPT.require(
@@ -166,148 +152,116 @@ class ConsumerGroupDriver:
         )
         note_convention("the time of the next timeout", wake_ms, timeout.usual_ms)
         if not self.members:
-            CONSUMER_GROUPS_KNOW_WHEN_EMPTIED.require_equal(
-                "since when the group is empty", group.empty_ms, self.empty_since_ms
+            RETENTION_BEGINS_WHEN_EMPTY.require(
+                self.empty_since_ms <= group.empty_ms <= self.now,
+                f"the group counts as empty since {group.empty_ms} ms",
             )
-
-    # -- what a heartbeat must do
 
     def send(self, request: Heartbeat) -> None:
         self.announce(request)
         self.past.append(request)
-        old_target = sum(self.group.target.values()) if self.group.target_epoch == self.group.epoch else None
-        self.group.handle(REQUEST_ID, request, self.now)
-        error = self.join_error(request) if request.member_epoch == JOINS else self.member_error(request)
-        expected = HeartbeatResponse(error, request.member_epoch)
-        if not error and request.member_epoch < JOINS:
-            self.leave(request)
-        elif not error:
-            member = self.admit(request)
-            self.reconcile(request.member_id, request.owned)
-            expected = HeartbeatResponse(error, member.epoch, member.assigned)
-        HEARTBEATS_GET_WHAT_IS_FREE.require_equal(
-            "the responses", self.group.outbox.responses, [(REQUEST_ID, expected)]
-        )
-        self.group.outbox.responses.clear()
-        if not error and request.member_epoch >= JOINS:
-            self.check_target(old_target)
-
-    def holder_of(self, instance: int | None) -> int | None:
-        holders = {member.instance: member_id for member_id, member in self.members.items()}
-        return None if instance is None else holders.get(instance)
-
-    def join_error(self, request: Heartbeat) -> Error:
-        if request.member_id in self.members:
-            return Error.NONE
-        if (holder := self.holder_of(request.instance_id)) is not None:
-            return Error.NONE if self.members[holder].epoch == LEAVES_FOR_A_WHILE else Error.UNRELEASED_INSTANCE_ID
-        return Error.NONE if len(self.members) < self.settings.group_max_size else Error.GROUP_MAX_SIZE_REACHED
-
-    def member_error(self, request: Heartbeat) -> Error:
-        member = self.members.get(request.member_id)
-        if member is None:
-            return Error.UNKNOWN_MEMBER_ID if self.holder_of(request.instance_id) is None else Error.FENCED_INSTANCE_ID
-        if request.member_epoch in (member.epoch, LEAVES, LEAVES_FOR_A_WHILE):
-            return Error.NONE
-        has_missed_response = request.member_epoch == member.previous_epoch and member.epoch != LEAVES_FOR_A_WHILE
-        owns_too_much = request.owned & ~member.assigned
-        return Error.NONE if has_missed_response and not owns_too_much else Error.FENCED_MEMBER_EPOCH
-
-    def admit(self, request: Heartbeat) -> ExpectedMember:
-        """Note an accepted heartbeat. A new member with a known instance id takes over from its holder."""
-        holder = self.holder_of(request.instance_id)
-        if request.member_id in self.members:
-            member = self.members[request.member_id]
-        elif holder is not None:
-            member = self.members.pop(holder)
-            member.epoch = 0
+        place = self.place_of(request)
+        before = copy(self.members.get(place))
+        with self.spec.following(self.group, request):
+            self.group.handle(REQUEST_ID, request, self.now)
+        responses = self.group.outbox.responses
+        RESPONSES_FIT_THE_GROUP.require_equal("the number of responses", len(responses), 1)
+        _, response = responses.pop()
+        assert isinstance(response, HeartbeatResponse)
+        if before is not None and place == request.member_id and request.member_epoch in (before.epoch, *LEAVING):
+            self.valid_requests.note(request, response.error)
+        gives_up_place = not response.error and (request.member_epoch == LEAVES or place != request.member_id)
+        self.check_removals(place if gives_up_place else None)
+        if response.error:
+            self.check_refusal(request, response.error, is_replaced=place != request.member_id)
+        elif request.member_epoch in LEAVING:
+            self.check_leave(request)
         else:
-            member = ExpectedMember(
-                request.instance_id,
-                request.topics,
-                rebalance_timeout_ms=self.settings.max_poll_interval_ms,
-            )
-            self.has_changed = True
-        self.members[request.member_id] = member
-        self.has_changed |= member.topics != request.topics
-        member.topics = request.topics
-        member.rebalance_timeout_ms = request.rebalance_timeout_ms or member.rebalance_timeout_ms
-        member.session = self.new_session()
-        return member
+            self.check_response(request, response)
+            self.check_move(request, before or Member(request.instance_id))
+            self.check_target()
 
-    def reconcile(self, member_id: int, owned: int) -> None:
-        """A member first gives up what it must. Only then it gets the next epoch, and what is free.
+    def place_of(self, request: Heartbeat) -> int:
+        """The member that has the sender's instance id, or else the sender."""
+        holders = (number for number, member in self.members.items() if member.instance == request.instance_id)
+        return request.member_id if request.instance_id is None else next(holders, request.member_id)
 
-        The group chooses at which heartbeats that happens, so `actual` decides among the legal steps.
-        """
+    # -- what the spec does not have
+
+    def check_removals(self, leaving: int | None = None) -> None:
+        for member_id in [member_id for member_id in self.sessions if member_id not in self.members]:
+            timeout = Timeout.first_of(self.sessions.pop(member_id), self.revocations.pop(member_id, NO_TIMEOUT))
+            has_cause = member_id == leaving or timeout.earliest_ms <= self.now
+            CONSUMERS_STAY_OR_GO.require(has_cause, f"member {member_id} is removed before its time")
+            self.empty_since_ms = self.now
+
+    def check_refusal(self, request: Heartbeat, error: Error, *, is_replaced: bool) -> None:
+        """FENCED_INSTANCE_ID ends a consumer. A heartbeat that is refused may still renew a session."""
+        is_fenced = error is Error.FENCED_INSTANCE_ID
+        STATIC_MEMBERS_KEEP_THEIR_PLACE.require(is_replaced or not is_fenced, f"{request} is fenced")
+        self.allow_renewal(request.member_id)
+
+    def allow_renewal(self, member_id: int) -> None:
+        if member_id in self.sessions:
+            self.sessions[member_id] = self.sessions[member_id].or_else(self.new_session())
+
+    def check_leave(self, request: Heartbeat) -> None:
+        if member := self.members.get(request.member_id):
+            is_away = member.epoch == request.member_epoch == LEAVES_FOR_A_WHILE
+            CONSUMERS_STAY_OR_GO.require(is_away, f"member {request.member_id} stays although it has left")
+            self.allow_renewal(request.member_id)
+            self.revocations.pop(request.member_id, None)
+
+    def check_response(self, request: Heartbeat, response: HeartbeatResponse) -> None:
+        RESPONSES_FIT_THE_GROUP.require(request.member_id in self.members, "the sender is neither refused nor a member")
+        member = self.members[request.member_id]
+        told = response.member_epoch, response.assignment
+        RESPONSES_FIT_THE_GROUP.require_equal("the epoch and the assignment", told, (member.epoch, member.assigned))
+        RESPONSES_FIT_THE_GROUP.require_equal("the subscription", member.topics, request.topics)
+        GROUP_KEEPS_ITS_SIZE.require(len(self.members) <= self.settings.group_max_size, "a member joins a full group")
+
+    def check_move(self, request: Heartbeat, before: Member) -> None:
+        """The spec checks the epoch and the new partitions too, but has no room for a large group."""
+        member_id = request.member_id
         member = self.members[member_id]
-        target = self.group.target.get(member_id, 0)
-        before = member.epoch, member.assigned, member.revoking
-        if before == (self.group.epoch, target, 0) or member.revoking & owned:
-            self.delayed.is_overdue(member_id, self.now, is_put_off=False)
-            return
-        actual = self.group.members.get(member_id)
-        assert actual is not None, "the group has accepted the heartbeat of a member that it lacks"
-        self.revoke(member, actual, target, owned)
-        if not member.revoking and not member.assigned & ~target:
-            self.advance(member, actual, target)
-        has_moved = before != (member.epoch, member.assigned, member.revoking)
-        if has_moved or actual.previous_epoch == before[0]:
-            member.previous_epoch = before[0]
-        note_convention("the previous epoch", member.previous_epoch, before[0])
-        is_put_off = not has_moved and waits_for_its_coordinator(self.group, member_id)
+        is_recent = request.member_epoch in (JOINS, before.epoch, before.previous_epoch)
+        OUTDATED_MEMBERS_ARE_TOLD.require(is_recent, f"a heartbeat of epoch {request.member_epoch} is accepted")
+        taken = sum(held_by(other) for other in self.members.values() if other is not member)
+        free = self.group.target.get(member_id, 0) & ~taken
+        gained = member.assigned & ~before.assigned
+        released = held_by(before) & ~held_by(member)
+        HEARTBEATS_GET_WHAT_IS_FREE.require(not gained & ~free, "the member gets a partition that is not free for it")
+        HEARTBEATS_GET_WHAT_IS_FREE.require(
+            not released & request.owned, "a partition is free while its owner names it"
+        )
+
+        timeout_ms = request.rebalance_timeout_ms or before.rebalance_timeout_ms
+        MEMBERS_HAVE_THEIR_TIMEOUTS.require_equal("its rebalance timeout", member.rebalance_timeout_ms, timeout_ms)
+        self.sessions[member_id] = self.new_session()
+        if member.pending_revocation & ~before.pending_revocation or not member.pending_revocation:
+            self.begin_revocation(member_id)
+
+        has_revoked = member.pending_revocation != 0 and not member.pending_revocation & request.owned
+        could_move = has_revoked or waits_for_its_coordinator(self.group, member_id)
+        is_put_off = could_move and progress_of(member) == progress_of(before)
+        note_convention("whether a member could move further", could_move, usual=False)
         DELAYS_END.require(not self.delayed.is_overdue(member_id, self.now, is_put_off=is_put_off), ENDLESS_DELAY)
 
-    def revoke(self, member: ExpectedMember, actual: Member, target: int, owned: int) -> None:
-        """A member that joins must advance, and so can't keep what goes to others."""
-        postponed = member.assigned & ~target & actual.assigned if member.epoch > 0 else 0
-        note_convention("the partitions that a member loses later", postponed, 0)
-        lost = member.assigned & ~target & ~postponed
-        member.revoking = lost & owned
-        member.assigned &= ~lost
-        member.revocation = Timeout.begin(self.now, member.rebalance_timeout_ms)
+    def begin_revocation(self, member_id: int) -> None:
+        member = self.members[member_id]
+        timeout = Timeout.begin(self.now, member.rebalance_timeout_ms or self.settings.max_poll_interval_ms)
+        self.revocations[member_id] = timeout if member.pending_revocation else NO_TIMEOUT
 
-    def advance(self, member: ExpectedMember, actual: Member, target: int) -> None:
-        """A member that joins needs an epoch at once."""
-        stays = member.epoch > 0 and actual.epoch == member.epoch != self.group.epoch
-        note_convention("whether a member stays in an old epoch", stays, usual=False)
-        if stays:
-            return
-        free = target & ~sum(other.assigned | other.revoking for other in self.members.values())
-        new = free & actual.assigned
-        note_convention("the free partitions that a member gets", new, free)
-        inherited = member.assigned if member.epoch <= 0 else 0  # another process may have had them
-        member.epoch = self.group.epoch
-        member.assigned |= new
-        member.assigned_in |= dict.fromkeys(partitions_of(new | inherited), member.epoch)
-
-    def check_target(self, old_target: int | None) -> None:
-        """`old_target` has the partitions of all members before the heartbeat, unless the assignor had yet to run."""
+    def check_target(self) -> None:
         subscribed = 0
         partitions_by_topic = {name: set_of(partitions) for name, partitions in self.topics.items()}
         for number, member in self.members.items():
             readable = sum(partitions_by_topic.get(name, 0) for name in member.topics or ("t",))
             TARGETS_ARE_COMPLETE.require(
-                not self.group.target[number] & ~readable, f"member {number} is to get a topic that it lacks"
+                not self.group.target.get(number, 0) & ~readable, f"member {number} is to get a topic that it lacks"
             )
             subscribed |= readable
         TARGETS_ARE_COMPLETE.require_equal("the partitions of all targets", sum(self.group.target.values()), subscribed)
-        self.has_changed |= old_target not in (None, subscribed)
-
-    def leave(self, request: Heartbeat) -> None:
-        if request.member_epoch == LEAVES:
-            self.remove(request.member_id)
-            return
-        member = self.members[request.member_id]
-        member.epoch = LEAVES_FOR_A_WHILE
-        member.session = member.session.or_else(self.new_session())
-        member.revoking = 0
-        member.assigned_in = dict.fromkeys(member.assigned_in, 0)
-
-    def remove(self, member_id: int) -> None:
-        del self.members[member_id]
-        self.has_changed = True
-        self.empty_since_ms = self.now
 
     # -- steps
 
@@ -350,8 +304,10 @@ class ConsumerGroupDriver:
             leaves = LEAVES if member.instance is None else LEAVES_FOR_A_WHILE
             other_epochs = member.previous_epoch, member.previous_epoch, leaves, leaves, JOINS, epoch + 1
             epoch = one_of(*other_epochs)
-        owned = one_of(member.assigned, member.assigned, member.assigned | member.revoking, 0, set_of(self.partitions))
-        owned = self.domains.bit_set(owned, list(partitions_of(member.assigned | member.revoking)), "owned partitions")
+        owned = one_of(member.assigned, member.assigned, held_by(member), 0, set_of(self.partitions))
+        owned = self.domains.bit_set(owned, list(partitions_of(held_by(member))), "owned partitions")
+        if epoch == JOINS:  # a broker refuses a consumer that joins with partitions
+            owned = 0
         topics = self.choose_topics() if self.choices.happens("another subscription", once_in=12) else member.topics
         rebalance_timeout_ms = self.domains.number(one_of(None, None, None, 7), "rebalance timeout in ms")
         self.send(Heartbeat(member_id, member.instance, epoch, owned, topics, rebalance_timeout_ms))
@@ -360,7 +316,7 @@ class ConsumerGroupDriver:
         if self.past:
             self.send(self.choices.pick(self.past[-REMEMBERED_REQUESTS:], "earlier request"))
 
-    def choose_instance(self, member: ExpectedMember) -> int | None:
+    def choose_instance(self, member: Member) -> int | None:
         return None if self.choices.happens("no instance id", once_in=8) else member.instance
 
     def use_offsets(self) -> None:
@@ -378,22 +334,18 @@ class ConsumerGroupDriver:
         offsets = tuple(protocol.PartitionOffset(partition, offset=0) for partition in partitions)
         commit = protocol.OffsetCommitRequest(member_id, instance, epoch, offsets)
         self.announce(commit)
-        if member is None:
-            may_commit = epoch < 0 and not self.members
-            may_fetch = epoch < 0
-        else:
-            may_commit = instance == member.instance and member.may_commit(partitions, epoch)
-            may_fetch = epoch == member.epoch
-            if may_commit:
-                member.session = member.session.or_else(self.new_session())
-        error = self.group.commit_error(commit, self.now)
-        MEMBER_EPOCHS_FENCE_OFFSETS.require(may_commit or error is not None, "the commit is accepted")
-        if may_commit and offsets:
-            CURRENT_OWNERS_CAN_COMMIT.require(error is None, f"the commit is refused with {error and error.name}")
         fetch = protocol.OffsetFetchRequest(member_id, epoch, partitions=0b1)
-        MEMBER_EPOCHS_FENCE_OFFSETS.require_equal(
-            "whether it may fetch offsets", self.group.fetch_error(fetch) is None, may_fetch
-        )
+        with self.spec.following(self.group, commit):
+            error = self.group.commit_error(commit, self.now)
+            fetch_error = self.group.fetch_error(fetch)
+        self.allow_renewal(member_id)
+        if not error:
+            self.spec.accept_commit(self.group, commit)
+        if is_valid_commit(self.group, commit):
+            self.valid_requests.note(commit, error)
+        if may_fetch(self.group, fetch):
+            self.valid_requests.note(fetch, fetch_error)
+        note_convention("whether it may fetch offsets", fetch_error is None, may_fetch(self.group, fetch))
 
     def wait(self) -> None:
         """Time stops where the group wants to be woken, so a timer that is early by 1 ms shows."""
@@ -405,10 +357,10 @@ class ConsumerGroupDriver:
     def check_time(self, now: int) -> None:
         self.now = now
         self.announce(f"the time is {now} ms")
-        self.group.check_time(now)
-        for member_id, member in list(self.members.items()):
-            if member.timeout.is_over(now, has_ended=member_id not in self.group.members):
-                self.remove(member_id)
+        with self.spec.following(self.group):
+            self.group.check_time(now)
+        self.check_removals()
+        CONSUMER_TIMEOUTS_ARE_KEPT.require(now < self.next_timeout().latest_ms, "a member stays beyond its timeout")
 
     def change_topics(self) -> None:
         usual = self.choices.one_of((0,), (0, 1), (2,))
@@ -418,15 +370,11 @@ class ConsumerGroupDriver:
 
     def fail_over(self) -> None:
         self.announce("another coordinator loads the group")
-        self.group = ConsumerGroup(self.settings, Outbox(), ConsumerGroupObserver(), self.topics)
+        self.group = ConsumerGroup(self.settings, Outbox(), self.spec.observer, self.topics)
         for record in read_while_compacted(self.records, self.choices):
             self.group.replay(record)
         CONSUMER_GROUPS_ARE_LOADED.require(not self.group.is_unloadable, "the coordinator can't read the log")
         self.group.start(self.now)
-        self.restart_timers()
-
-    def restart_timers(self) -> None:
-        self.empty_since_ms = self.now
-        for member in self.members.values():
-            member.session = self.new_session()
-            member.revocation = Timeout.begin(self.now, member.rebalance_timeout_ms)
+        for member_id in self.members:
+            self.sessions[member_id] = self.new_session()
+            self.begin_revocation(member_id)

@@ -13,9 +13,12 @@ from typing import Any, Final, NamedTuple
 
 from logproof.checkers.oracle.single_step import NO_LIMIT, Ids, Refused, SmallSpec
 from logproof.checkers.reference.rebalancing.mapping.classic_states import STATES
+from logproof.checkers.reference.rebalancing.mapping.refused_step import take_step
+from logproof.checkers.results.conventions import note_convention
 from logproof.model.group.coordinator.generations import Generations
 from logproof.model.group.settings import Protocol
-from logproof.specs.rebalancing.classic_group_offsets import coordinator, protocol, state
+from logproof.specs.rebalancing.classic_group_offsets import coordinator, joining, protocol, state
+from logproof.specs.rebalancing.classic_group_offsets.with_offsets import accepts_classic_commit
 
 SPEC: Final = SmallSpec(
     protocol.SPEC,
@@ -62,6 +65,8 @@ class Step(NamedTuple):
     assignments: tuple[tuple[int, int], ...] = ()
     """In the SyncGroup of the leader: each member with its assignment."""
     changes_protocol: bool = False
+    has_unknown_id: bool = False
+    """Whether a JoinGroup names a member id that is no member's, and that the coordinator does not expect."""
 
 
 def claims_of(group: Generations, owned: int, generation: int) -> Claims:
@@ -135,6 +140,7 @@ class Translation:
                         s.group.assignment[self.ids[number]] = self.assignments[assignment]
         else:
             consumer.state = state.JOINING
+            consumer.generation = int(step.has_unknown_id)  # in the spec, only a former member has such an id
             consumer.owned = self.claims[step.claims]
             is_known = (s.group.members >> index) & 1
             consumer.instance_id = s.group.instance_ids[index] if is_known else self.instances.or_zero(step.instance)
@@ -155,7 +161,9 @@ def check_step(before: Snapshot, step: Step, after: Snapshot) -> None:
     states.send(expected, step)
     if step.changes_protocol and before.state == state.STABLE:  # the spec has one assignor, and no vote for another
         states.instance.rebind(coordinator.prepare_rebalance)(expected)
-    SPEC.take(states.instance, expected, step.action, *(states.ids[argument] for argument in step.arguments))
+    if step.action == "coordinator_handle_join" and not step.responded_to:
+        allow_rebalance(states, expected, step)
+    take_step(states.instance, expected, step.action, *(states.ids[argument] for argument in step.arguments))
     if step.action != "coordinator_handle_sync":
         states.respond(reached, state.JOINED, step.responded_to)
     elif before.state != state.STABLE:
@@ -168,10 +176,31 @@ def check_step(before: Snapshot, step: Step, after: Snapshot) -> None:
     SPEC.compare(states.instance, reached, expected)
 
 
+def allow_rebalance(states: Translation, s: Any, step: Step) -> None:
+    """Any JoinGroup of a member may begin a rebalance, as in the spec's `coordinator_handle_late_join`."""
+    is_needless = states.instance.rebind(joining.is_answered_at_once)(s, states.ids[step.arguments[0]])
+    note_convention("whether a JoinGroup that changes nothing begins a rebalance", is_needless, usual=False)
+    if is_needless:
+        states.instance.rebind(coordinator.prepare_rebalance)(s)
+
+
+def is_same_for_spec(reported: Snapshot, group: Snapshot, *, may_rebalance: bool) -> bool:
+    """Whether a group is as after its last step. A repeated JoinGroup changes claims without a step."""
+    if reported == group:
+        return True
+    states = Translation(reported, Step(action="", arguments=()), group)
+    expected = states.state_of(reported)
+    if may_rebalance and reported.members:
+        states.instance.rebind(coordinator.prepare_rebalance)(expected)
+    try:
+        SPEC.compare(states.instance, states.state_of(group), expected)
+    except Refused:
+        return False
+    return True
+
+
 def check_commit(group: Snapshot, member: int, generation: int) -> None:
-    """Check that the spec allows a commit that the coordinator has accepted. Raises Refused or TooLarge."""
-    states = Translation(group, Step(action="", arguments=(member,)), group)
-    s = states.state_of(group)
-    s.consumers[states.ids[member]].generation = max(generation, 0)
-    if not states.instance.rebind(state.is_in_generation)(s, states.ids[member]):
-        raise Refused(f"a commit is accepted from a consumer that is no member of generation {group.generation}")
+    """Check that the spec allows a commit that the coordinator has accepted. Raises Refused."""
+    is_member = any(other.number == member for other in group.members)
+    if not accepts_classic_commit(is_member, generation, group.generation, group.state == state.COMPLETING_REBALANCE):
+        raise Refused(f"a commit is accepted from a consumer that has no assignment in generation {group.generation}")

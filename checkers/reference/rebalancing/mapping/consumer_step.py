@@ -13,6 +13,7 @@ from typing import Any, Final, NamedTuple
 
 from logproof.checkers.oracle.single_step import NO_LIMIT, Ids, Refused, SmallSpec
 from logproof.checkers.reference.rebalancing.mapping.consumer_states import Move
+from logproof.checkers.reference.rebalancing.mapping.refused_step import take_step
 from logproof.model.group.coordinator.consumer_group import FIRST_EPOCH, ConsumerGroup
 from logproof.model.group.partitions import PartitionSet, partitions_of
 from logproof.model.protocol import JOINS, LEAVES_FOR_A_WHILE
@@ -141,12 +142,12 @@ class Translation:
     def assign(self, s: Any, after: Snapshot) -> None:
         """Let the assignor choose what it has chosen, after an epoch for each change of subscriptions or topics."""
         while s.epoch < after.epoch:
-            SPEC.take(self.instance, s, "coordinator_begin_epoch")
+            take_step(self.instance, s, "coordinator_begin_epoch")
         for partition in range(self.partitions.bound):
             s.target[partition] = NONE
         for member in after.members:
             for partition in partitions_of(member.target):
-                SPEC.take(self.instance, s, ASSIGN, self.partitions[partition], self.ids[member.number])
+                take_step(self.instance, s, ASSIGN, self.partitions[partition], self.ids[member.number])
 
 
 def check_step(before: Snapshot, step: Step, after: Snapshot) -> None:
@@ -159,7 +160,7 @@ def check_step(before: Snapshot, step: Step, after: Snapshot) -> None:
     if step.action == ASSIGN:
         states.assign(expected, after)
     else:
-        SPEC.take(states.instance, expected, step.action, *states.arguments_of(step))
+        take_step(states.instance, expected, step.action, *states.arguments_of(step))
     if step.response != state.NOTHING:
         index = states.ids[step.arguments[0]]
         response = reached.responses[index]
@@ -186,24 +187,24 @@ def check_needs_room(group: Snapshot, step: Step) -> None:
 
 
 def check_commit(group: Snapshot, member: int, epoch: int, partitions: PartitionSet) -> None:
-    """Check that the spec allows a commit that the coordinator has accepted. Raises Refused or TooLarge."""
-    if epoch == LEAVES_FOR_A_WHILE and any((other.number, other.epoch) == (member, epoch) for other in group.members):
-        return  # to Apache Kafka, this is the epoch of a static member that is away; the spec has none for it
-    states = Translation(group, Step("", (member,), owned=partitions), group)
-    s = states.state_of(group)
-    may_commit = states.instance.rebind(coordinator.may_commit)
-    epoch = epoch or 1  # to the spec, 0 is no epoch; but a static member that is back has had its partitions since 0
-    if not all(
-        may_commit(s, states.ids[member], epoch, states.partitions[partition])
-        for partition in partitions_of(partitions)
-    ):
+    """Check that the spec allows a commit that the coordinator has accepted. Raises Refused."""
+    if not partitions:
+        return
+    sender = next((other for other in group.members if other.number == member), None)
+    if sender is None:
+        raise Refused("a commit is accepted from a consumer that is no member")
+    since = dict(sender.since)
+    held = {
+        partition: since.get(partition, 0) for partition in partitions_of(sender.assigned | sender.pending_revocation)
+    }
+    if not member_may_commit(sender.epoch, held, epoch, partitions_of(partitions)):
         raise Refused(f"a commit is accepted from a member that has not had its partitions since epoch {epoch}")
 
 
 def member_may_commit(
     member_epoch: int, assignment_epochs: Mapping[int, int], epoch: int, partitions: Iterable[int]
 ) -> bool:
-    """Whether a coordinator must accept a member's commit. `assignment_epochs` has the partitions that it holds.
+    """Whether a coordinator may accept a member's commit. `assignment_epochs` has the partitions that it holds.
 
     At its current epoch, Apache Kafka lets a member commit any partition. The spec's members never try that.
     """

@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from functools import lru_cache
-from typing import Any, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from logproof.checkers.oracle.single_step import Refused, TooLarge
 from logproof.checkers.reference.rebalancing.mapping import classic_step, consumer_step
@@ -22,9 +22,11 @@ from logproof.model.group.coordinator.consumer_group import ConsumerGroup
 from logproof.model.group.coordinator.generations import Generations, MemberRequests
 from logproof.model.group.partitions import set_of
 from logproof.model.protocol import (
+    NO_MEMBER,
     ConsumerGroupHeartbeatRequest,
     Error,
     JoinGroupRequest,
+    LeaveGroupRequest,
     OffsetCommitRequest,
     Request,
     RequestId,
@@ -34,16 +36,17 @@ from logproof.specs.rebalancing.consumer_group_offsets.state import FENCED
 
 Group = Generations | ConsumerGroup
 Snapshot = classic_step.Snapshot | consumer_step.Snapshot
+ACCEPT_COMMIT: Final = "coordinator_accept_commit"
 
 
 @lru_cache(maxsize=1024)
-def problem_of(check: Callable[..., None], *arguments: Any) -> str:
+def refusal_of(check: Callable[..., None], *arguments: Any) -> Refused | None:
     """What a checker refuses, if anything. Most steps are heartbeats that repeat. Raises TooLarge."""
     try:
         check(*arguments)
     except Refused as error:
-        return str(error)
-    return ""
+        return error
+    return None
 
 
 def snapshot_of(group: Group) -> Snapshot:
@@ -61,7 +64,9 @@ class Observation(NamedTuple):
 class CoordinatorChecker(GroupObserver):
     """The checker of one group."""
 
-    def __init__(self) -> None:
+    def __init__(self, on_step: Callable[[str, Refused | None], None] = lambda *_: None) -> None:
+        """`on_step` gets the action of each checked step, and the spec's refusal if there is one."""
+        self._on_step = on_step
         self.steps = 0
         """How many steps the spec has accepted."""
         self.wrong: list[str] = []
@@ -70,24 +75,47 @@ class CoordinatorChecker(GroupObserver):
         """Whether steps were not checked, because the group had more members or partitions than the specs."""
         self._request: Request | None = None
         self._last: Observation | None = None
+        self._has_unknown_id = False
 
     def see(self, group: Group | None, request: Request | None) -> None:
         """A request is about to reach a coordinator, or (None) has done so. It has this group, or none yet."""
         self._request = request
         self._last = None if group is None else Observation(group, snapshot_of(group))
+        self._has_unknown_id = (
+            isinstance(group, Generations)
+            and isinstance(request, JoinGroupRequest)
+            and request.member_id not in (NO_MEMBER, *group.members, *group.expected)
+        )
+
+    def has_unreported_change(self) -> bool:
+        """Whether the group has changed since its last step.
+
+        The spec has no member ids that nobody has joined with. As in Kafka, their LeaveGroup may begin a rebalance.
+        """
+        assert self._last is not None
+        reported = self._last.snapshot
+        group = snapshot_of(self._last.group)
+        if isinstance(reported, classic_step.Snapshot) and isinstance(group, classic_step.Snapshot):
+            is_leave = isinstance(self._request, LeaveGroupRequest)
+            return not classic_step.is_same_for_spec(reported, group, may_rebalance=is_leave)
+        return reported != group
 
     def undo(self) -> None:
         """The coordinator has rolled the group back, so the last snapshot is outdated."""
         self._last = None
 
-    def _check(self, check: Callable[..., None], *arguments: Any) -> None:
+    def _check(self, action: str, check: Callable[..., None], *arguments: Any) -> None:
         try:
-            if problem := problem_of(check, *arguments):
-                self.wrong.append(problem)
-            else:
-                self.steps += 1
+            self._note(action, refusal_of(check, *arguments))
         except TooLarge:
             self.was_too_large = True
+
+    def _note(self, action: str, refusal: Refused | None) -> None:
+        if refusal is None:
+            self.steps += 1
+        else:
+            self.wrong.append(str(refusal))
+        self._on_step(action, refusal)
 
     def _step(self, group: Group, step: classic_step.Step | consumer_step.Step) -> None:
         last = self._last
@@ -97,7 +125,7 @@ class CoordinatorChecker(GroupObserver):
         if is_known or self._request is not None:  # an unknown group was created by this request
             check = consumer_step.check_step if isinstance(group, ConsumerGroup) else classic_step.check_step
             before = last.snapshot if last and is_known else type(after)()
-            self._check(check, before, step, after)
+            self._check(step.action, check, before, step, after)
 
     def accept_commit(self, request_id: RequestId) -> None:
         """Anybody may commit for a group without members, if no generation is named."""
@@ -107,9 +135,11 @@ class CoordinatorChecker(GroupObserver):
             return
         if isinstance(group, consumer_step.Snapshot):
             partitions = set_of(offset.partition for offset in request.offsets)
-            self._check(consumer_step.check_commit, group, request.member_id, request.generation, partitions)
+            self._check(
+                ACCEPT_COMMIT, consumer_step.check_commit, group, request.member_id, request.generation, partitions
+            )
         else:
-            self._check(classic_step.check_commit, group, request.member_id, request.generation)
+            self._check(ACCEPT_COMMIT, classic_step.check_commit, group, request.member_id, request.generation)
 
     # -- KIP-848
 
@@ -136,10 +166,10 @@ class CoordinatorChecker(GroupObserver):
         The spec of a single step has no limit on the size of a group.
         """
         if error is Error.GROUP_MAX_SIZE_REACHED:
-            if member in group.members or len(group.members) < group.settings.group_max_size:
-                self.wrong.append("a member is refused although its group has room for it")
             step = self._heartbeat("coordinator_handle_heartbeat", member)
-            self._check(consumer_step.check_needs_room, snapshot_of(group), step)
+            if member in group.members or len(group.members) < group.settings.group_max_size:
+                self._note(step.action, Refused("a member is refused although its group has room for it"))
+            self._check("coordinator_replace_member", consumer_step.check_needs_room, snapshot_of(group), step)
             return
         step = self._heartbeat("coordinator_handle_heartbeat", member)._replace(response=RESPONSES.get(error, FENCED))
         if error is Error.NONE:
@@ -165,7 +195,9 @@ class CoordinatorChecker(GroupObserver):
         assert isinstance(request, JoinGroupRequest)
         claims = classic_step.claims_of(group, request.owned, request.generation)
         responded_to = members[:1] if has_response else ()
-        return classic_step.Step(action, members, responded_to, request.instance_id, claims=claims)
+        return classic_step.Step(
+            action, members, responded_to, request.instance_id, claims=claims, has_unknown_id=self._has_unknown_id
+        )
 
     def handle_join(self, group: Generations, member: int) -> None:
         """A member waits for the next generation."""

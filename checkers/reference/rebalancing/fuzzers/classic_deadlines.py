@@ -1,0 +1,126 @@
+"""When a classic group may give up on a member, and when it must. The spec of the group has no clock.
+
+Source: KIP-62 (the two timeouts), KIP-134 (the initial delay), KIP-345 (static members), KIP-394 (member ids).
+"""
+
+from __future__ import annotations
+
+from logproof.checkers.reference.rebalancing.fuzzers.classic_event import Event
+from logproof.checkers.reference.rebalancing.rules import CLASSIC_MEMBERS_STAY_OR_GO, CLASSIC_TIMEOUTS_ARE_KEPT
+from logproof.checkers.results.conventions import note_convention
+from logproof.checkers.results.time_bounds import Timeout, longest_ms
+from logproof.model.events import NEVER
+from logproof.model.group.coordinator.generations import Generations, Member, State
+from logproof.model.protocol import Error, HeartbeatRequest, JoinGroupRequest, LeaveGroupRequest, SyncGroupRequest
+
+
+def is_waiting(member: Member) -> bool:
+    """Whether a member waits for a response. It can send no heartbeats then, so its session does not end."""
+    return member.join is not None or member.sync is not None
+
+
+def rebalance_timeout_ms(group: Generations) -> int:
+    timeouts = (member.timeouts_ms or group.settings.timeouts_ms for member in group.members.values())
+    return max((rebalance_ms for _, rebalance_ms in timeouts), default=0)
+
+
+class ClassicDeadlines:
+    """The bounds of one coordinator's timers, from the requests that it has got."""
+
+    def __init__(self, group: Generations, now: int) -> None:
+        self.group = group
+        self.sessions = {number: self.new_session(member, now) for number, member in group.members.items()}
+        self.promised_ids: dict[int, Timeout] = {}
+        """Until when each member id is valid that was given out, and has not joined."""
+        self.phase = Timeout.exactly(NEVER)
+        """The wait for all JoinGroup requests, or for all SyncGroup requests."""
+        self.owing_sync = set[int]()
+        self.membership_changed_ms = now
+        self.has_refused_promise = False
+        """Whether a promised id has found the group full. The rebalance may then last until its timeout."""
+
+    def new_session(self, source: Member | JoinGroupRequest, now: int) -> Timeout:
+        session_timeout_ms, _ = source.timeouts_ms or self.group.settings.timeouts_ms
+        return Timeout.begin(now, session_timeout_ms)
+
+    def follow(self, event: Event) -> None:
+        for number in event.before.members:
+            if number not in self.group.members:
+                has_cause = event.may_remove(number) or self.is_overdue(number, event)
+                CLASSIC_MEMBERS_STAY_OR_GO.require(has_cause, f"member {number} is removed before its time")
+                self.membership_changed_ms = event.now
+                self.owing_sync.discard(number)
+                del self.sessions[number]
+        self.follow_sessions(event)
+        self.follow_member_ids(event)
+        self.follow_phase(event)
+        wake_ms = max(self.group.next_deadline(), event.now + 1)
+        latest_ms = self.latest_ms()
+        CLASSIC_TIMEOUTS_ARE_KEPT.require(wake_ms <= latest_ms, f"a timeout does not end by {latest_ms} ms")
+
+    def is_overdue(self, number: int, event: Event) -> bool:
+        member = event.before.members[number]
+        is_missed = event.before.state is State.PREPARING_REBALANCE and member.instance is None
+        is_late = (is_missed or number in self.owing_sync) and self.phase.earliest_ms <= event.now
+        return not is_waiting(member) and (is_late or self.sessions[number].earliest_ms <= event.now)
+
+    def follow_sessions(self, event: Event) -> None:
+        """A heartbeat, a SyncGroup and the end of a wait renew a session. Any other request of the member may."""
+        is_heard = isinstance(event.request, HeartbeatRequest | SyncGroupRequest) and event.is_of_generation
+        sender = event.sender
+        begins_generation = event.begins_generation
+        for number, member in self.group.members.items():
+            old = event.before.members.get(number)
+            has_waited = old is None or (is_waiting(old) and not is_waiting(member))
+            if has_waited or (number == sender and (is_heard or begins_generation)):
+                self.sessions[number] = self.new_session(member, event.now)
+                note_convention("the end of a session", member.session_end, self.sessions[number].usual_ms)
+            elif number == sender or begins_generation:
+                self.sessions[number] = self.sessions[number].or_else(self.new_session(member, event.now))
+
+    def follow_member_ids(self, event: Event) -> None:
+        request = event.request
+        if isinstance(request, JoinGroupRequest | LeaveGroupRequest):
+            self.membership_changed_ms = event.now
+            promise = self.promised_ids.pop(request.member_id, None)
+            self.has_refused_promise |= bool(promise and event.error)
+        if isinstance(request, JoinGroupRequest) and event.error is Error.MEMBER_ID_REQUIRED:
+            self.promised_ids[request.spare] = self.new_session(request, event.now)
+
+    def follow_phase(self, event: Event) -> None:
+        group = self.group
+        if event.begins_generation:
+            self.owing_sync = event.joined_members()
+            self.has_refused_promise = False
+        elif group.state is State.PREPARING_REBALANCE:
+            self.owing_sync.clear()
+        elif isinstance(event.request, SyncGroupRequest) and not event.error:
+            self.owing_sync.discard(event.request.member_id)
+
+        if event.begins_generation or event.begins_rebalance:
+            timeout = Timeout.begin(event.now, rebalance_timeout_ms(group))
+            is_first = event.before.state is State.EMPTY
+            other_ms = (
+                group.settings.group_initial_rebalance_delay_ms if is_first else rebalance_timeout_ms(event.before)
+            )
+            self.phase = timeout._replace(latest_ms=max(timeout.latest_ms, event.now + longest_ms(other_ms)))
+        elif group.state is State.PREPARING_REBALANCE and self.lacks_leader():
+            self.phase = self.phase.or_else(Timeout.begin(event.now, rebalance_timeout_ms(group)))
+
+    def lacks_leader(self) -> bool:
+        """Whether only static members are left, and none has joined. The rebalance then goes on."""
+        members = self.group.members.values()
+        return bool(members) and all(member.instance is not None and member.join is None for member in members)
+
+    def latest_ms(self) -> int:
+        """By when the group must have removed a member, or begun a generation."""
+        group = self.group
+        ends = [self.sessions[number].latest_ms for number, member in group.members.items() if not is_waiting(member)]
+        is_preparing = group.state is State.PREPARING_REBALANCE
+        have_all_joined = is_preparing and not ends
+        if have_all_joined and not self.has_refused_promise:  # only a new member is worth a wait
+            delay = Timeout.begin(self.membership_changed_ms, group.settings.group_initial_rebalance_delay_ms)
+            ends.append(max(timeout.latest_ms for timeout in (delay, *self.promised_ids.values())))
+        if is_preparing or self.owing_sync:
+            ends.append(self.phase.latest_ms)
+        return min(ends, default=NEVER)
