@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sized
+from collections.abc import Callable, Iterable, Sized
 from contextlib import ExitStack, nullcontext, suppress
 from dataclasses import dataclass
 from functools import cached_property
@@ -165,3 +165,10 @@ def follow_spec(spec: SpecChecker, *, is_last: bool = False) -> None:
         raise PropertyViolated(spec.describe(wrong_step))
     if is_last:
         spec.count_steps()
+
+
+def follow_specs(specs: Iterable[SpecChecker], *, is_last: bool = False) -> None:
+    """Let those specs check their journals that have new steps. Raises PropertyViolated."""
+    for spec in specs:
+        if is_last or spec.checked < len(spec.states.journal):
+            follow_spec(spec, is_last=is_last)

@@ -16,6 +16,7 @@ class LeaderLog:
     def __init__(self, start_offset: int = 0) -> None:
         self.start_offset = start_offset
         self.partition_id = 0
+        self.leader_epoch = 0
         self.batches: list[EncodedBatch] = []
         self.high_watermark = start_offset
         self.is_writable = True
@@ -32,7 +33,7 @@ class LeaderLog:
         COORDINATORS_WRITE_ONLY_AT_MIN_ISR.require(
             self.is_writable or acks != ACKS_ALL, "it appends a batch while too few replicas are in sync"
         )
-        self.batches.append(EncodedBatch.of(data).at(self.end_offset, leader_epoch=0))
+        self.batches.append(EncodedBatch.of(data).at(self.end_offset, self.leader_epoch))
         return self.end_offset
 
     def choose_replicated_end(self, choices: Choices) -> int:

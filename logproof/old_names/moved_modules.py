@@ -48,7 +48,6 @@ MOVED: Final[Mapping[str, str]] = {
     "checkers.fuzzers.coordinators.group_log": "checkers.reference.offsets.fuzzers.group_log",
     "checkers.fuzzers.coordinators.group_offsets": "checkers.reference.offsets.fuzzers.group_offsets",
     "checkers.fuzzers.coordinators.leader_log": "checkers.reference.leader_log",
-    "checkers.fuzzers.coordinators.offset_rules": "checkers.reference.offsets.fuzzers.offset_rules",
     "checkers.fuzzers.coordinators.share_state": "checkers.reference.rebalancing.fuzzers.share_state",
     "checkers.fuzzers.coordinators.stored_records": "checkers.reference.rebalancing.fuzzers.stored_records",
     "checkers.fuzzers.coordinators.transaction_coordinator": (

@@ -29,9 +29,6 @@ OFFSETS_ARE_LINEARIZABLE = Property(
     unless=(TOPICS_STAY, GROUP_STAYS, NO_LATE_HEARTBEAT, NO_LATE_COMMIT),
     control="assignment_epoch_ignored",
 )
-REQUESTS_WRITE_WHAT_THEY_NAME = Property(
-    "OFF-1.last", "requests_write_what_they_name", "a request commits or deletes just what it names and may"
-)
 SERVED_OFFSETS_ARE_COMMITTED = Property(
     "OFF-1.last", "served_offsets_are_committed", "OffsetFetch would have what is committed", "service"
 )
@@ -54,12 +51,6 @@ OFFSETS_MATCH_THE_LOG = Property(
 )
 OFFSET_RESPONSES_FOLLOW_COMMITS = Property(
     "OFF-1.kept", "responses_follow_commits", "confirmed offsets are committed in the log", "service"
-)
-OFFSET_RESPONSES_AWAIT_THE_LOG = Property(
-    "OFF-1",
-    "responses_leave_at_their_commits",
-    "a response leaves just when all before it is committed",
-    supports="OFF-1.kept",
 )
 
 # OFF-2: At-least-once and at-most-once delivery
@@ -88,20 +79,9 @@ MEMBERS_COMMIT_AT_THEIR_INTERVAL = Property(
 MEMBERS_COMMIT_WHAT_THEY_PROCESS = Property(
     "OFF-2", "members_commit_what_they_process", "a member commits soon, and before a handover", supports="OFF-2.next"
 )
-MEMBERS_PAUSE_WHAT_THEY_GIVE_UP = Property(
-    "OFF-2",
-    "members_pause_what_they_give_up",
-    "a poll has the records of just the partitions that stay",
-    supports="OFF-2.next",
-)
 
 # OFF-3: Offsets expire only when due
 
-JUST_OLD_OFFSETS_EXPIRE = Property(
-    "OFF-3",
-    "just_old_offsets_expire",
-    "an offset expires no sooner than its retention, and at a check after twice that and 200 ms",
-)
 OFFSETS_STAY = Property("OFF-3", "offsets_stay", "only old offsets without subscribers expire", "service")
 OLD_OFFSETS_GO = Property("OFF-3", "old_offsets_go", "the old offsets of an empty group expire", "convergence")
 RETENTION_BEGINS_WHEN_EMPTY = Property(
@@ -143,9 +123,6 @@ FETCHES_KEEP_THEIR_LIMIT = Property(
     "service",
     supports="max.partition.fetch.bytes",
 )
-MEMBERS_BEGIN_AT_COMMITTED_OFFSETS = Property(
-    "OFF-4", "members_begin_at_committed_offsets", "a member fetches the offsets that it lacks", supports="OFF-4.skip"
-)
 PARTITIONS_ARE_KEPT_APART = Property(
     "OFF-4", "partitions_are_kept_apart", "a poll or a response moves only its own partitions", supports="OFF-4.skip"
 )
@@ -161,9 +138,6 @@ QUERIES_GO_TO_THEIR_REPLICA = Property(
 
 # OFF-5: Offsets are deleted with their topic
 
-DELETIONS_ARE_CHECKED_AT_ONCE = Property(
-    "OFF-5", "deletions_are_checked_at_once", "the offsets of a deleted topic go within 200 ms"
-)
 OFFSETS_GO_WITH_THEIR_TOPIC = Property(
     "OFF-5",
     "offsets_go_with_their_topic",

@@ -160,9 +160,6 @@ GROUP_RESPONSES_FOLLOW_COMMITS = Property(
     "service",
     control="answered_before_commit",
 )
-GROUP_RESPONSES_AWAIT_THE_LOG = Property(
-    "GRP-4", "responses_leave_at_their_commits", "a response leaves just when all before it is committed"
-)
 
 # GRP-5: A group settles
 
@@ -273,7 +270,7 @@ PARTITIONS_GO_TO_MEMBERS = Property(
 COMMITTED_REQUESTS_ARE_ANSWERED = Property(
     "GRP-5",
     "responses_leave_at_their_commits",
-    "a response leaves just when all before it is committed",
+    "a request has its one response when the log is committed, or its coordinator ends",
     supports="GRP-5.owned",
 )
 GROUP_REQUESTS_HAVE_A_COORDINATOR = Property(

@@ -53,10 +53,10 @@ class GroupLog:
         later_states = (staged for end, staged in self.staged.items() if end >= offset)
         return {entry.partition for staged in later_states for entry in staged if entry.group_id == group_id}
 
-    def yet_to_commit(self, group_id: str) -> dict[int, CommittedOffset]:
-        """The offsets that would count if all open transactions committed."""
+    def committed_since(self, offset: int) -> list[Groups]:
+        """The states from an offset up to the high watermark."""
         self.catch_up()
-        return {key.item: value for _, name, key, value in self.groups[self.position].staged if name == group_id}
+        return [state for end, state in self.groups.items() if offset <= end <= self.log.high_watermark]
 
 
 def staged_after(staged: Staged, batch: EncodedBatch) -> Staged:

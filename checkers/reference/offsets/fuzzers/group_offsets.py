@@ -1,5 +1,8 @@
 """A group coordinator commits, stages, deletes and expires offsets, while its log lags, refuses writes or is cut.
 
+The spec `group_offsets` judges each write, response and expiry, and the spec of its group each accepted commit. Rules
+add what these lack: open transactions, the coordinator's memory, and progress.
+
 Its groups have one member at most, and change their protocols. `classic_group` and `consumer_group` test membership.
 """
 
@@ -14,30 +17,38 @@ from msgspec import structs
 from logproof.checkers.environment.scale import INT32, INT64
 from logproof.checkers.reference.harness import Harness
 from logproof.checkers.reference.leader_log import LeaderLog
+from logproof.checkers.reference.offsets.fuzzers.followed_offsets import FollowedOffsets
 from logproof.checkers.reference.offsets.fuzzers.group_log import GroupLog
-from logproof.checkers.reference.offsets.fuzzers.offset_rules import Effect, check_fetch, effect_of, no_effect
 from logproof.checkers.reference.offsets.rules import (
-    DELETIONS_ARE_CHECKED_AT_ONCE,
-    JUST_OLD_OFFSETS_EXPIRE,
-    OFFSET_RESPONSES_AWAIT_THE_LOG,
+    FETCHED_OFFSETS_ARE_COMMITTED,
+    OFFSETS_GO_WITH_THEIR_TOPIC,
     OFFSETS_MATCH_THE_LOG,
+    OFFSETS_STAY,
+    OLD_OFFSETS_GO,
 )
-from logproof.checkers.reference.rebalancing.checks.group_service import is_in_log
+from logproof.checkers.reference.rebalancing.checks import group_service
+from logproof.checkers.reference.rebalancing.fuzzers.followed_coordinator import FollowedCoordinator
+from logproof.checkers.reference.rebalancing.fuzzers.valid_requests import ValidRequests
 from logproof.checkers.reference.rebalancing.rules import (
     COMMITTED_REQUESTS_ARE_ANSWERED,
-    GROUP_REFUSALS_HAVE_CAUSES,
-    GROUP_RESPONSES_AWAIT_THE_LOG,
+    CONSUMERS_STAY_OR_GO,
+    GROUP_RESPONSES_FOLLOW_COMMITS,
     GROUPS_MATCH_THE_LOG,
     SESSIONS_BEGIN_ANEW,
+)
+from logproof.checkers.reference.transactions.rules import (
+    JUST_STABLE_OFFSETS_ARE_FETCHED,
+    STAGED_OFFSETS_ARE_FENCED,
+    STAGING_RESPONSES_FOLLOW_COMMITS,
 )
 from logproof.checkers.results.conventions import note_convention
 from logproof.checkers.results.time_bounds import GRACE_MS, Timeout, longest_ms
 from logproof.checkers.simulator.bugs import bugs_of
 from logproof.model import protocol
 from logproof.model.group.coordinator.consumer_group import ConsumerGroup
-from logproof.model.group.coordinator.coordinator import RETRY_MS, Coordinator, Group, GroupCoordinatorObserver
+from logproof.model.group.coordinator.coordinator import RETRY_MS, Coordinator, Group
 from logproof.model.group.coordinator.generations import State
-from logproof.model.group.coordinator.log import encode_batch
+from logproof.model.group.coordinator.log import decode_batch, encode_batch
 from logproof.model.group.coordinator.records import CONSUMER_GROUP_KINDS, Key, Kind
 from logproof.model.group.coordinator.records import Record as GroupRecord
 from logproof.model.group.coordinator.staged_offsets import StagingSwitches
@@ -48,7 +59,7 @@ from logproof.model.log.records.control import ControlType, EndTransaction, enco
 from logproof.model.log.records.header import NO_SEQUENCE
 from logproof.model.log.records.record import Record
 from logproof.model.metadata import Metadata, PartitionRecord, PartitionState, RemoveTopic
-from logproof.model.protocol import NO_GENERATION, NO_MEMBER, Error, GroupRequest, RequestId
+from logproof.model.protocol import NO_GENERATION, NO_MEMBER, GroupRequest, RequestId, Response
 
 CONFIGURED_GROUP: Final = "g"
 GROUPS: Final = CONFIGURED_GROUP, "other", "other"
@@ -62,11 +73,16 @@ UNITS_MAX: Final = 1 << 20
 
 
 class Awaited(NamedTuple):
-    """A request, the high watermark at which its response is due, and whether it must be accepted, if that is known."""
+    """A request, the offset from which on the log may confirm its response, and whether it must be served."""
 
     request: GroupRequest
     due_offset: int
-    is_accepted: bool | None
+    is_valid: bool
+
+
+def names_no_consumer(request: protocol.OffsetCommitRequest) -> bool:
+    """Whether a transaction commits offsets as before KIP-447, which no group fences."""
+    return isinstance(request, protocol.TxnOffsetCommitRequest) and max(request.member_id, request.generation) < 0
 
 
 class GroupOffsetsDriver:
@@ -96,8 +112,7 @@ class GroupOffsetsDriver:
         if self.choices.flag("the protocol of KIP-848"):
             self.settings = replace(self.settings, protocol=Protocol.CONSUMER, assignor="server-uniform")
         self.metadata = Metadata(broker_epochs=[0], next_partition=scale.first_partition())
-        self.create_topic("t", scale.count("partitions", domains.number(1, "partitions", high=8), above=256))
-        self.create_topic("unread")
+        partitions = scale.count("partitions", domains.number(1, "partitions", high=8), above=256)
         self.log = LeaderLog(scale.first_offset())
         self.awaited: dict[RequestId, Awaited] = {}
         self.numbers = count(scale.first("committed offset", INT64, approach=30))
@@ -106,10 +121,16 @@ class GroupOffsetsDriver:
         self.producer_ids = scale.producer_ids(2)
         self.crowd = [f"group-{number}" for number in range(scale.count("groups", 0, above=128))]
         """Further groups, each of which commits at the start."""
+        self.spec = FollowedOffsets(self.log, self.metadata, self.defaults, self.now, self.unit_ms)
+        self.group_spec = FollowedCoordinator()
+        self.valid_requests = ValidRequests()
+        self.create_topic("t", partitions)
+        self.create_topic("unread")
 
     def create_topic(self, name: str, partitions: int = 1) -> None:
         for index in range(partitions):
             state = PartitionState(protocol.Topic(name), index, replicas=(0,), isr=frozenset({0}))
+            self.spec.steps.create_partition(self.metadata.next_partition, name, index)
             self.metadata.replay([PartitionRecord(self.metadata.next_partition, state)])
 
     @property
@@ -131,6 +152,7 @@ class GroupOffsetsDriver:
             self.choices.pick_by_weight(weights, "step")()
             self.check_responses()
             self.compare_memory()
+        self.spec.check(is_last=True)
 
     def commit_for_crowd(self) -> None:
         for group_id in self.crowd:
@@ -139,28 +161,36 @@ class GroupOffsetsDriver:
             self.send(protocol.OffsetCommitRequest(NO_MEMBER, None, NO_GENERATION, (offset,)))
 
     def check_responses(self) -> None:
-        for request_id, response in self.coordinator.take_responses():
-            GROUP_RESPONSES_AWAIT_THE_LOG.require(request_id in self.awaited, "a request gets a second response")
-            request, due_offset, is_accepted = self.awaited.pop(request_id)
-            rule = (
-                OFFSET_RESPONSES_AWAIT_THE_LOG
-                if isinstance(request, protocol.OffsetCommitRequest)
-                else GROUP_RESPONSES_AWAIT_THE_LOG
-            )
-            rule.require(due_offset <= self.log.high_watermark, f"it leaves before offset {due_offset} is committed")
-            if is_accepted is not None:
-                GROUP_REFUSALS_HAVE_CAUSES.require(
-                    is_accepted != bool(response.error), f"{request} gets {response.error.name}"
-                )
-            elif isinstance(request, protocol.OffsetFetchRequest):
-                check_fetch(request, response, self.group, self.stored)
-        for request, due_offset, _ in self.awaited.values():
-            waits_for_members = isinstance(request, protocol.JoinGroupRequest)
-            is_sync = isinstance(request, protocol.SyncGroupRequest)  # its response waits for later writes, too
-            last_offset = self.written_offset if is_sync else due_offset
-            COMMITTED_REQUESTS_ARE_ANSWERED.require(
-                waits_for_members or last_offset > self.log.high_watermark, f"{request} has no response"
-            )
+        self.receive(self.coordinator.take_responses())
+        for request, _, _ in self.awaited.values():
+            may_wait = isinstance(request, protocol.JoinGroupRequest) or self.log.high_watermark < self.log.end_offset
+            COMMITTED_REQUESTS_ARE_ANSWERED.require(may_wait, f"a {type(request).__name__} has no response")
+
+    def receive(self, responses: list[tuple[RequestId, Response]]) -> None:
+        for request_id, response in responses:
+            self.spec.steps.send_response(request_id, response, self.log.leader_epoch)
+        self.spec.check()
+        for request_id, response in responses:
+            COMMITTED_REQUESTS_ARE_ANSWERED.require(request_id in self.awaited, "a request gets a second response")
+            request, due_offset, is_valid = self.awaited.pop(request_id)
+            if is_valid:
+                self.valid_requests.note(request, response.error)
+            if not response.error or (isinstance(response, protocol.OffsetFetchResponse) and response.offsets):
+                self.compare_with_log(request, response, self.stored.committed_since(due_offset))
+
+    def compare_with_log(self, request: GroupRequest, response: Response, states: list[group_service.Groups]) -> None:
+        """The spec has checked the acknowledgement of a plain commit."""
+        problem = f"the log has not committed what this says: {response}"
+        if isinstance(request, protocol.OffsetFetchRequest):
+            assert isinstance(response, protocol.OffsetFetchResponse)
+            rule = JUST_STABLE_OFFSETS_ARE_FETCHED if request.require_stable else FETCHED_OFFSETS_ARE_COMMITTED
+            rule.require(any(group_service.is_answer_of(state, request, response) for state in states), problem)
+        elif isinstance(request, protocol.TxnOffsetCommitRequest):
+            is_staged = any(group_service.has_staged(state, request) for state in states)
+            STAGING_RESPONSES_FOLLOW_COMMITS.require(is_staged, problem)
+        elif not isinstance(request, protocol.OffsetCommitRequest):
+            is_stored = any(group_service.confirms(state.of(request.group_id), request, response) for state in states)
+            GROUP_RESPONSES_FOLLOW_COMMITS.require(is_stored, problem)
 
     def compare_memory(self) -> None:
         hosted = self.coordinator.groups.get(self.group_id)
@@ -177,10 +207,12 @@ class GroupOffsetsDriver:
         kinds = {key.kind for key in values} - {Kind.OFFSET}
         has_one_protocol = all((kind in CONSUMER_GROUP_KINDS) == is_consumer_group for kind in kinds)
         GROUPS_MATCH_THE_LOG.require(has_one_protocol, "the log has records of the other protocol")
-        GROUPS_MATCH_THE_LOG.require(is_in_log(hosted.group, values), "the group in memory is not that of the log")
+        GROUPS_MATCH_THE_LOG.require(
+            group_service.is_in_log(hosted.group, values), "the group in memory is not that of the log"
+        )
         if self.group_id == CONFIGURED_GROUP:
             GROUPS_MATCH_THE_LOG.require_equal("the settings of the group", hosted.settings, self.settings)
-        JUST_OLD_OFFSETS_EXPIRE.require(
+        OLD_OFFSETS_GO.require(
             hosted.expiry_check_ms <= self.now + longest_ms(self.settings.offsets_retention_check_interval_ms),
             "the next check for expiry is late",
         )
@@ -188,32 +220,70 @@ class GroupOffsetsDriver:
             self.coordinator.next_deadline() <= hosted.next_deadline(), "it sleeps through a timeout"
         )
 
-    def send(self, request: GroupRequest, *, is_accepted: bool | None = None) -> None:
+    def send(self, request: GroupRequest, *, is_valid: bool = False) -> None:
         request = structs.replace(request, group_id=self.group_id)
         self.announce(request)
         request_id = RequestId(client=0, correlation_id=next(self.numbers))
-        unchanged = no_effect(self.stored, self.group_id)
-        effect = effect_of(request, self.group, self.stored, self.metadata, self.now)
-        if is_accepted is None:
-            is_accepted = effect.is_accepted
+        is_fetch = isinstance(request, protocol.OffsetFetchRequest)
+        can_serve = self.coordinator.is_active and (self.log.is_writable or is_fetch)
+        must_serve = can_serve and (is_valid or self.is_valid(request))
+        group = self.group
         end_before = self.log.end_offset
+        self.spec.steps.receive_request(request_id, request)
         self.coordinator.handle(request_id, request, self.now)
-        self.note_writes(end_before)
-        errors = [response.error for _, response in self.coordinator.ready]
-        if not self.log.is_writable and Error.COORDINATOR_NOT_AVAILABLE in errors:
-            self.awaited[request_id] = Awaited(request, due_offset=0, is_accepted=False)
-            unchanged.compare(self.stored, self.group_id)
-            return
-        is_refused_at_once = isinstance(request, protocol.TxnOffsetCommitRequest) and not is_accepted
-        is_immediate = is_refused_at_once or isinstance(request, protocol.OffsetFetchRequest)
-        due_offset = 0 if is_immediate else self.written_offset
-        self.awaited[request_id] = Awaited(request, due_offset, is_accepted)
-        effect.compare(self.stored, self.group_id)
+        self.check_writes(end_before, group, request)
+        self.spec.steps.finish_request()
+        has_written = self.log.end_offset > end_before
+        due_offset = self.log.end_offset if has_written else self.log.high_watermark
+        self.awaited[request_id] = Awaited(request, due_offset, must_serve)
 
-    def note_writes(self, end_before: int) -> None:
-        """Responses wait for what the coordinator has written, and not for markers."""
-        if self.log.end_offset > end_before:
-            self.written_offset = self.log.end_offset
+    def is_valid(self, request: GroupRequest) -> bool:
+        """Whether a request about offsets leaves no doubt that it must be served."""
+        group = self.group
+        if isinstance(request, protocol.OffsetCommitRequest):
+            return names_no_consumer(request) or group_service.is_valid_commit(group, request)
+        if isinstance(request, protocol.OffsetFetchRequest):
+            staged = set_of(self.stored.staged_since(self.group_id, self.log.high_watermark))
+            return not (request.require_stable and request.partitions & staged) and group_service.may_fetch(
+                group, request
+            )
+        if isinstance(request, protocol.DeleteGroupRequest):
+            return group is not None and group.is_empty and bool(self.stored.values(self.group_id))
+        return group_service.is_valid(group, request, self.metadata)
+
+    def check_writes(self, end_before: int, group: Group | None, request: GroupRequest | None) -> None:
+        """`group` is the one that the request or the timer has met. The coordinator may have replaced it since."""
+        self.spec.note_appends(end_before)
+        if group is not None and group is not self.group:
+            CONSUMERS_STAY_OR_GO.require(not group.members, "a group with members is removed or replaced")
+        for batch in self.log.read(end_before, len(self.log.batches)):
+            group_id, records, *_ = decode_batch(batch.data)
+            offsets = {
+                key.item: value for key, value in records if key.kind is Kind.OFFSET and group_id == self.group_id
+            }
+            if isinstance(request, protocol.OffsetCommitRequest) and offsets:
+                self.check_commit(group, request)
+            for partition, value in offsets.items():
+                if value is not None:
+                    OFFSETS_STAY.require_equal("the time of a commit", value.committed_ms, self.now)
+                elif group is not None and not self.metadata.is_deleted(partition):
+                    self.check_tombstone(group, partition, request)
+
+    def check_commit(self, group: Group | None, request: protocol.OffsetCommitRequest) -> None:
+        if not isinstance(request, protocol.TxnOffsetCommitRequest):
+            self.group_spec.accept_commit(group, request)
+        elif not names_no_consumer(request):
+            may_commit = request.generation < 0 if group is None else group_service.may_commit(group, request)
+            STAGED_OFFSETS_ARE_FENCED.require(may_commit, "the offsets of a fenced member are staged")
+
+    def check_tombstone(self, group: Group, partition: int, request: GroupRequest | None) -> None:
+        is_unused = group_service.may_remove_offset(group, partition, request, self.metadata)
+        OFFSETS_STAY.require(
+            is_unused, f"the offset of partition {partition} is removed, although a member may need it"
+        )
+        if request is None:
+            is_staged = partition in self.stored.staged_since(self.group_id, self.log.end_offset)
+            OFFSETS_STAY.require(not is_staged, f"the offset of partition {partition} expires in an open transaction")
 
     # -- requests
 
@@ -272,8 +342,6 @@ class GroupOffsetsDriver:
         partitions = set_of(self.choose_partitions())
         request = self.choices.one_of(protocol.DeleteGroupRequest(), protocol.OffsetDeleteRequest(partitions))
         self.send(request)
-        if isinstance(request, protocol.DeleteGroupRequest) and self.awaited[max(self.awaited)].is_accepted:
-            GROUPS_MATCH_THE_LOG.require_equal("what is left of the group", self.stored.values(self.group_id), {})
 
     def change_member(self) -> None:
         """A group without members takes either protocol, unless it is configured."""
@@ -293,20 +361,20 @@ class GroupOffsetsDriver:
             heartbeat = protocol.ConsumerGroupHeartbeatRequest(
                 member_id, INSTANCE_ID, protocol.JOINS, owned=0, topics=topics
             )
-            self.send(heartbeat, is_accepted=fits)
+            self.send(heartbeat, is_valid=fits)
         else:
             join = protocol.JoinGroupRequest(NO_MEMBER, member_id, INSTANCE_ID, NO_GENERATION, owned=0, topics=topics)
-            self.send(join, is_accepted=None if fits else False)
+            self.send(join)
             self.check_time()
 
     def continue_member(self, group: Group, member_id: int) -> None:
         if isinstance(group, ConsumerGroup):
             leave = protocol.ConsumerGroupHeartbeatRequest(member_id, INSTANCE_ID, protocol.LEAVES, owned=0)
-            self.send(leave, is_accepted=True)
+            self.send(leave, is_valid=True)
         elif group.members[member_id].must_sync:
             self.send(protocol.SyncGroupRequest(member_id, INSTANCE_ID, group.generation, {member_id: 0b1}))
         else:
-            self.send(protocol.LeaveGroupRequest(member_id), is_accepted=True)
+            self.send(protocol.LeaveGroupRequest(member_id), is_valid=True)
 
     # -- time
 
@@ -316,40 +384,38 @@ class GroupOffsetsDriver:
         self.check_time()
 
     def check_time(self) -> None:
-        """Let the coordinator look at the time. It must expire just the offsets and the group that it may."""
+        """Let the coordinator look at the time."""
         self.announce(f"the time is {self.now} ms")
         hosted = self.coordinator.groups.get(self.group_id)
-        effect = no_effect(self.stored, self.group_id)
+        group = self.group
+        offsets = self.stored.offsets(self.group_id)
         had_records = bool(self.stored.values(self.group_id))
         is_expiry_due = hosted is not None and max(hosted.expiry_check_ms, hosted.retry_ms) <= self.now
-        is_settled = hosted is not None and not effect.offsets and not hosted.offsets.is_replicating
+        is_settled = hosted is not None and not offsets and not hosted.offsets.is_replicating
         end_before = self.log.end_offset
         self.coordinator.check_time(self.now)
-        self.note_writes(end_before)
+        self.check_writes(end_before, group, request=None)
         if hosted is not None and is_expiry_due and self.log.is_writable:
-            self.expire(effect, hosted.group)
+            self.check_remaining(hosted.group, had_offsets=len(offsets))
             if had_records and not hosted.group.is_unknown:
                 self.check_removal(hosted.group, is_settled=is_settled)
-        effect.compare(self.stored, self.group_id, JUST_OLD_OFFSETS_EXPIRE)
         wait_ms = self.coordinator.next_deadline() - self.now
         wait_ms_max = longest_ms(max(RETRY_MS, self.settings.offsets_retention_check_interval_ms))
-        JUST_OLD_OFFSETS_EXPIRE.require(
+        OLD_OFFSETS_GO.require(
             0 < wait_ms <= wait_ms_max, f"the coordinator looks at the time again after {wait_ms} ms"
         )
 
-    def expire(self, effect: Effect, group: Group) -> None:
-        """Remove the expected offsets that must expire, and those that the coordinator has expired and may."""
+    def check_remaining(self, group: Group, *, had_offsets: int) -> None:
+        """A pass that has removed some offsets may leave other old ones to the next pass."""
         staged = self.stored.staged_since(self.group_id, self.log.end_offset)
         remaining = self.stored.offsets(self.group_id)
-        has_made_progress = len(remaining) < len(effect.offsets)  # then the others may wait for the next check
-        for partition, offset in tuple(effect.offsets.items()):
+        for partition, offset in remaining.items():
+            problem = f"the offset of partition {partition} stays"
             if partition not in self.metadata.partitions:
-                effect.delete(1 << partition)
+                OFFSETS_GO_WITH_THEIR_TOPIC.require(holds=False, found=problem)
             elif partition not in staged and (retention := self.retention_of(group, partition, offset.committed_ms)):
-                has_expired = partition not in remaining
-                note_convention("whether an offset expires", has_expired, self.now > retention.usual_ms)
-                if retention.is_over(self.now, has_ended=has_expired) and (has_expired or not has_made_progress):
-                    effect.delete(1 << partition)
+                OLD_OFFSETS_GO.require(self.now < retention.latest_ms or len(remaining) < had_offsets, problem)
+                note_convention("whether an old offset stays", self.now > retention.usual_ms, usual=False)
 
     def retention_of(self, group: Group, partition: int, committed_ms: int) -> Timeout | None:
         """An old offset expires in a group that has long been empty, or in a stable one that does not read it."""
@@ -367,17 +433,19 @@ class GroupOffsetsDriver:
         is_kept = self.group_id == CONFIGURED_GROUP and not self.settings.is_removed_when_empty
         has_staged = self.stored.staged_since(self.group_id, self.log.end_offset)
         is_unused = group.is_empty and not is_kept and not has_staged
-        JUST_OLD_OFFSETS_EXPIRE.require(is_unused or not is_removed, "a group that is in use is removed")
+        OFFSETS_STAY.require(is_unused or not is_removed, "a group that is in use is removed")
         is_long_empty = self.now - group.empty_ms >= self.settings.offsets_retention_check_interval_ms
         note_convention("whether the group is removed", is_removed, is_unused and is_settled and is_long_empty)
 
     def recreate_topic(self) -> None:
         self.announce("a topic is deleted, and created again")
+        for partition in self.metadata.topics["unread"]:
+            self.spec.steps.delete_partition(partition)
         self.metadata.replay([RemoveTopic("unread", self.metadata.topics["unread"])])
         self.create_topic("unread")
         self.coordinator.check_offsets_soon()
         for hosted in self.coordinator.groups.values():
-            DELETIONS_ARE_CHECKED_AT_ONCE.require(
+            OFFSETS_GO_WITH_THEIR_TOPIC.require(
                 hosted.expiry_check_ms <= self.now + GRACE_MS, f"the offsets stay until {hosted.expiry_check_ms} ms"
             )
 
@@ -396,13 +464,14 @@ class GroupOffsetsDriver:
         self.log.high_watermark = self.log.choose_replicated_end(self.choices)
         self.log.is_writable = True
         self.announce(f"the high watermark is {self.log.high_watermark}, and enough replicas are in sync")
+        self.spec.note_commits()
         was_active = self.coordinator.is_active
         before = [hosted.expiry_check_ms for hosted in self.coordinator.groups.values()]
         self.coordinator.commit(self.now)
         if was_active:
             after = [hosted.expiry_check_ms for hosted in self.coordinator.groups.values()]
             is_put_off = any(new > old for old, new in zip(before, after, strict=False))
-            JUST_OLD_OFFSETS_EXPIRE.require(not is_put_off, "a commit of the log puts the next check for expiry off")
+            OLD_OFFSETS_GO.require(not is_put_off, "a commit of the log puts the next check for expiry off")
 
     def change_isr(self) -> None:
         self.announce("too few replicas are in sync")
@@ -411,34 +480,33 @@ class GroupOffsetsDriver:
     def fail_over(self) -> None:
         self.log.truncate(self.log.choose_replicated_end(self.choices))
         self.announce(f"another coordinator loads the log up to offset {self.log.end_offset}")
-        errors = {request_id: response.error for request_id, response in self.coordinator.refuse_pending()}
-        GROUP_RESPONSES_AWAIT_THE_LOG.require_equal(
-            "the last responses", errors, dict.fromkeys(self.awaited, Error.NOT_COORDINATOR)
-        )
-        self.awaited.clear()
+        self.awaited = {request_id: call._replace(is_valid=False) for request_id, call in self.awaited.items()}
+        self.receive(self.coordinator.refuse_pending())
+        COMMITTED_REQUESTS_ARE_ANSWERED.require(not self.awaited, "a coordinator ends without its last responses")
+        self.log.leader_epoch += 1
         self.load()
 
     def load(self) -> None:
-        """A coordinator refuses all requests until it has read its log, and all of that is committed."""
+        """A coordinator must serve requests once it has read its log, and all of that is committed."""
         self.stored = GroupLog(self.log)
-        self.written_offset = self.log.end_offset
         self.coordinator = Coordinator(
-            epoch=0,
+            epoch=self.log.leader_epoch,
             log=self.log,
             metadata=self.metadata,
             groups=[self.settings],
-            observe=lambda _: GroupCoordinatorObserver(),
+            observe=self.spec.steps.group,
         )
         self.coordinator.defaults = self.defaults
         bugs = self.bugs.transactions
         self.coordinator.switches = StagingSwitches(bugs.unstable_offset_fetched, bugs.generation_not_checked)
         if self.log.batches:
             self.coordinator.load(len(self.log.batches) - 1, self.now)  # all batches but the last
-            self.expect_loading()
+            self.fetch_while_loading()
         self.coordinator.load(1, self.now)
         while self.log.high_watermark < self.log.end_offset:
-            self.expect_loading()
+            self.fetch_while_loading()
             self.replicate()
+        self.spec.steps.take_over(self.log.partition_id, self.log.leader_epoch, list(self.spec.steps.groups))
         COMMITTED_REQUESTS_ARE_ANSWERED.require(
             self.coordinator.is_active, "the coordinator is not active, although its log is committed"
         )
@@ -452,10 +520,9 @@ class GroupOffsetsDriver:
         SESSIONS_BEGIN_ANEW.require(session.earliest_ms <= end_ms <= session.latest_ms, problem)
         note_convention("the end of the first session", end_ms, session.usual_ms)
 
-    def expect_loading(self) -> None:
-        request = protocol.OffsetFetchRequest(NO_MEMBER, NO_GENERATION, partitions=0b1, group_id=self.group_id)
-        self.coordinator.handle(RequestId(client=1, correlation_id=0), request, self.now)
-        errors = [response.error for _, response in self.coordinator.take_responses()]
-        GROUP_RESPONSES_AWAIT_THE_LOG.require_equal(
-            "the errors while it loads", errors, [Error.COORDINATOR_LOAD_IN_PROGRESS]
-        )
+    def fetch_while_loading(self) -> None:
+        """An earlier coordinator may have acknowledged all of the log, so an answer must not be older than its end."""
+        self.send(protocol.OffsetFetchRequest(NO_MEMBER, NO_GENERATION, 1 << min(self.metadata.partitions)))
+        request_id = max(self.awaited)
+        self.awaited[request_id] = self.awaited[request_id]._replace(due_offset=self.log.end_offset)
+        self.receive(self.coordinator.take_responses())

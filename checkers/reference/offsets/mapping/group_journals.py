@@ -22,8 +22,8 @@ from logproof.model.protocol import (
     Response,
 )
 
-Commits = list[tuple[int, int]]
-"""The partitions of a request, each with the number that its commit has in the partition's journal."""
+Commits = list[tuple[int, int | None]]
+"""The partitions of a request, each with the number that its commit has in the partition's journal, if any yet."""
 
 
 def offsets_of(message: OffsetCommitRequest | OffsetFetchResponse) -> Iterator[tuple[int, Offset]]:
@@ -68,9 +68,28 @@ class GroupJournals(GroupObserver):
             self.journals[deleted].write("operator_create_topic")
 
     def send_commit(self, request_id: RequestId, request: OffsetCommitRequest, client: int | None) -> None:
-        self.commits[request_id] = [
-            (partition, self[partition].send_commit(client, value)) for partition, value in offsets_of(request)
-        ]
+        """A member may send a queued commit after it has lost the partition.
+
+        If the coordinator fences that commit, nothing that the spec has changes. So its step waits for its write.
+        """
+        self.commits[request_id] = []
+        for partition, value in offsets_of(request):
+            is_lost = client is not None and client not in self[partition].readers
+            commit = None if is_lost else self[partition].send_commit(client, value)
+            self.commits[request_id].append((partition, commit))
+
+    def write_commit(self, request_id: RequestId | None, index: int, partition: int, value: Offset) -> int:
+        """A coordinator appends what should be the offset at an index of a request. Returns the commit's number."""
+        journal = self[partition]
+        commits = [] if request_id is None else self.commits.get(request_id, [])
+        named_partition, commit = commits[index] if index < len(commits) else (None, None)
+        if request_id is None or named_partition != partition:
+            commit = journal.next_commit()
+        elif commit is None:
+            commit = journal.send_commit(request_id.client, value)
+            commits[index] = partition, commit
+        journal.write_commit(commit, value)
+        return commit
 
     def answer_fetch(self, request_id: RequestId, response: OffsetFetchResponse, *, is_former: bool) -> None:
         client, number = request_id

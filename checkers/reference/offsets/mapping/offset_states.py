@@ -76,15 +76,20 @@ def within_bounds(number: int) -> int:
 class OffsetStates(GrowingJournal):
     """Writes the journal of one partition of one group."""
 
-    def __init__(self, events: Sized, settings: Settings, first_offset: int, now_ms: int) -> None:
-        """`first_offset` is where the log of the partition has begun, which is offset 0 of the spec."""
+    def __init__(self, events: Sized, settings: Settings, first_offset: int, now_ms: int, unit_ms: int = 1) -> None:
+        """`first_offset` is where the log of the partition has begun, which is offset 0 of the spec.
+
+        The clock of the spec counts in `unit_ms`, so that a retention of any length fits its bounds.
+        """
         super().__init__(offsets_oracle(is_large=False), partial(offsets_oracle, is_large=True), events)
         self.initial = self.initial.copy()
         self.initial[self.oracle.places["offsets", "commits_first"]] = settings.commits_before_processing
-        self.retention_ms = within_bounds(settings.offsets_retention_ms)
+        self.retention_ms = settings.offsets_retention_ms - 1
+        """The greatest age that an offset must reach. In Kafka, it may go when it is as old as the retention."""
+        self.unit_ms = unit_ms
         self.commits_first = settings.commits_before_processing
         self.first_offset = first_offset
-        self.first_ms = now_ms - PAST_MS
+        self.first_ms = now_ms - PAST_MS * unit_ms
         self.metadata_numbers = {ABSENT: 0}
         self.versions = [ABSENT]
         self.earliest_version = 0
@@ -166,7 +171,8 @@ class OffsetStates(GrowingJournal):
     # -- removal
 
     def read_clock(self, now_ms: int) -> None:
-        self.write("coordinator_read_clock", within_bounds(now_ms - self.first_ms), self.retention_ms)
+        now = (now_ms - self.first_ms) // self.unit_ms
+        self.write("coordinator_read_clock", within_bounds(now), within_bounds(self.retention_ms // self.unit_ms))
 
     def change_members(self, membership: int, now_ms: int) -> None:
         if membership != self.membership:

@@ -24,6 +24,7 @@ from logproof.checkers.reference.rebalancing.rules import (
     GROUP_RESPONSES_FOLLOW_COMMITS,
     GROUPS_MATCH_THE_LOG,
     MEMBERS_HAVE_THEIR_TIMEOUTS,
+    OUTDATED_MEMBERS_ARE_TOLD,
 )
 from logproof.checkers.reference.replication.checks.service_logs import Call, Fold, Logs, ReplicaLog, Report
 from logproof.checkers.reference.transactions.rules import STAGED_OFFSETS_ARE_FENCED, STAGING_RESPONSES_FOLLOW_COMMITS
@@ -244,7 +245,7 @@ def is_valid_commit(group: Group | None, request: protocol.OffsetCommitRequest) 
 
 
 def may_fetch(group: Group | None, request: protocol.OffsetFetchRequest) -> bool:
-    """Whether somebody gets committed offsets. A member of KIP-848 does only at its epoch."""
+    """Whether somebody must get committed offsets. A member of KIP-848 may be refused unless it is at its epoch."""
     names_consumer = max(request.member_id, request.generation) >= 0
     if not isinstance(group, ConsumerGroup) or not names_consumer:
         return True
@@ -271,20 +272,55 @@ def is_subscribed(group: Group, partitions: int, metadata: Metadata) -> bool:
     )
 
 
-def must_accept(group: Group | None, request: GroupRequest, metadata: Metadata) -> bool | None:
-    """Whether a group must accept a request or refuse it. None for the requests that its spec checks."""
-    if type(request) is protocol.OffsetCommitRequest and group is None and request.generation >= 0:
+def is_outdated_heartbeat(group: Group | None, request: GroupRequest) -> bool:
+    """Whether a classic consumer must hear that it has to join again. The spec has no such heartbeats."""
+    if not isinstance(request, protocol.HeartbeatRequest) or not isinstance(group, Generations):
         return False
+    is_member = is_in_generation(group, request.member_id, request.instance_id, request.generation)
+    return not is_member or group.state is State.PREPARING_REBALANCE
+
+
+def is_valid(group: Group | None, request: GroupRequest, metadata: Metadata) -> bool:
+    """Whether a group must serve a request in the end. It may serve or refuse others, as far as its spec allows."""
     if isinstance(request, protocol.OffsetDeleteRequest):
-        return group is None or not is_subscribed(group, request.partitions, metadata)
-    if isinstance(request, protocol.DeleteGroupRequest) and group is not None and group.members:
-        return False
+        return group is not None and not group.is_unknown and not is_subscribed(group, request.partitions, metadata)
     if isinstance(request, protocol.HeartbeatRequest) and isinstance(group, Generations):
-        is_member = is_in_generation(group, request.member_id, request.instance_id, request.generation)
-        return is_member and group.state is not State.PREPARING_REBALANCE
-    if isinstance(request, protocol.OffsetFetchRequest) and not request.require_stable:
-        return may_fetch(group, request)
-    return None
+        return group.state is State.STABLE and not is_outdated_heartbeat(group, request)
+    return isinstance(request, protocol.OffsetFetchRequest) and not request.require_stable and may_fetch(group, request)
+
+
+def is_refusal_about_offsets(request: GroupRequest, response: Response) -> bool:
+    """Such a response promises nothing, so it need not wait for the log."""
+    kinds = protocol.OffsetCommitRequest | protocol.OffsetDeleteRequest | protocol.DeleteGroupRequest
+    return bool(response.error) and isinstance(request, kinds)
+
+
+def is_answer_of(state: Groups, request: protocol.OffsetFetchRequest, response: protocol.OffsetFetchResponse) -> bool:
+    """Whether a response has the offsets of a state, and stable ones if required. With an error, it may lack some."""
+    partitions = list(partitions_of(request.partitions))
+    if response.error:
+        partitions = sorted(offset.partition for offset in response.offsets if offset.partition in partitions)
+    is_staged = any(offset.group_id == request.group_id and offset.key.item in partitions for offset in state.staged)
+    is_unstable = request.require_stable and is_staged
+    return offsets_in(state.of(request.group_id), partitions) == sorted(offsets_of(response)) and not is_unstable
+
+
+def has_staged(state: Groups, request: protocol.TxnOffsetCommitRequest) -> bool:
+    """Whether the open transaction of a producer has the offsets of its request."""
+    producer_id, _ = request.producer
+    own = (
+        offset for offset in state.staged if (offset.producer_id, offset.group_id) == (producer_id, request.group_id)
+    )
+    return confirms_offsets({offset.key: offset.value for offset in own}, request)
+
+
+def may_remove_offset(group: Group, partition: int, request: GroupRequest | None, metadata: Metadata) -> bool:
+    """Whether no member may need an offset, by the coordinator's memory. The spec knows only the members in the log."""
+    if isinstance(request, protocol.DeleteGroupRequest):
+        return group.is_empty
+    is_stable = isinstance(group, ConsumerGroup) or group.state in (State.STABLE, State.EMPTY)
+    is_named = isinstance(request, protocol.OffsetDeleteRequest) and bool((request.partitions >> partition) & 1)
+    return (is_stable or is_named) and not is_subscribed(group, 1 << partition, metadata)
 
 
 def confirms(values: Values, request: GroupRequest, response: Response) -> bool:
@@ -345,9 +381,9 @@ class GroupRules:
         hosted = self.hosted(call.broker, request.group_id)
         if isinstance(request, protocol.JoinGroupRequest):
             self.settled_members = settled_members(hosted)
-        call.must_be_accepted = must_accept(
-            None if hosted is None else hosted.group, request, self.logs.cluster.brokers[call.broker].metadata
-        )
+        group = None if hosted is None else hosted.group
+        call.is_valid = is_valid(group, request, self.logs.cluster.brokers[call.broker].metadata)
+        call.is_outdated = is_outdated_heartbeat(group, request)
 
     def finish(self, call: Call[GroupRequest]) -> None:
         """A coordinator has handled a request."""
@@ -402,12 +438,13 @@ class GroupRules:
         request = call.request
         if log is None or response.error in COORDINATOR_ERRORS:
             return
-        is_accepted = not response.error
-        if call.must_be_accepted is not None and GROUP_REFUSALS_HAVE_CAUSES.fails_if(
-            call.must_be_accepted != is_accepted
-        ):
+        if call.is_valid and GROUP_REFUSALS_HAVE_CAUSES.fails_if(response.error):
             problem = f"a coordinator responds to a {type(request).__name__} with {response.error.name}"
             self.report(GROUP_REFUSALS_HAVE_CAUSES, problem)
+        if call.is_outdated and OUTDATED_MEMBERS_ARE_TOLD.fails_if(not response.error):
+            self.report(OUTDATED_MEMBERS_ARE_TOLD, f"a coordinator accepts {request}")
+        if is_refusal_about_offsets(request, response):
+            return
         replica = log.replica
         end = call.end
         coordinator = call.broker, replica.partition, replica.state.leader_epoch
@@ -417,7 +454,7 @@ class GroupRules:
             )
             return
         if isinstance(request, protocol.TxnOffsetCommitRequest):
-            self.check_staged_offsets(log, request, response, call.end_before)
+            self.check_staged_offsets(log, request, call.end_before)
             return
         while (last := log.batch_at(end - 1)) is not None and last.header.is_control:
             end = last.header.base_offset
@@ -444,38 +481,14 @@ class GroupRules:
         """Offsets are those of a committed state that is not before an earlier response. Stable ones are final."""
         if response.error not in (Error.NONE, Error.UNSTABLE_OFFSET_COMMIT):
             return
-        partitions = [
-            partition for partition in range(request.partitions.bit_length()) if (request.partitions >> partition) & 1
-        ]
-        if response.error:
-            partitions = [offset.partition for offset in response.offsets if offset.partition in partitions]
-        reported = offsets_of(response)
-        FETCHED_OFFSETS_ARE_COMMITTED.count()
-        for state in self.groups.committed_since(log, confirmed_end):
-            is_staged = any(
-                offset.group_id == request.group_id and offset.key.item in partitions for offset in state.staged
-            )
-            is_unstable = request.require_stable and is_staged
-            if offsets_in(state.of(request.group_id), partitions) == reported and not is_unstable:
-                return
-        self.report(
-            FETCHED_OFFSETS_ARE_COMMITTED,
-            f"group {request.group_id} has not committed these offsets: {response.offsets}",
-        )
+        states = self.groups.committed_since(log, confirmed_end)
+        if FETCHED_OFFSETS_ARE_COMMITTED.fails_if(not any(is_answer_of(state, request, response) for state in states)):
+            problem = f"group {request.group_id} has not committed these offsets: {response.offsets}"
+            self.report(FETCHED_OFFSETS_ARE_COMMITTED, problem)
 
-    def check_staged_offsets(
-        self, log: ReplicaLog, request: protocol.TxnOffsetCommitRequest, response: Response, end_before: int
-    ) -> None:
+    def check_staged_offsets(self, log: ReplicaLog, request: protocol.TxnOffsetCommitRequest, end_before: int) -> None:
         """The offsets of a transaction are confirmed once a batch of its producer with them is committed."""
-        if response.error:
-            return
-        producer_id, _ = request.producer
-        wanted = {(producer_id, request.group_id, partition, offset) for partition, offset, _ in request.offsets}
-        staged = (state.staged for state in self.groups.committed_since(log, end_before))
-        is_committed = any(
-            wanted <= {(producer, group, key.item, value.offset) for producer, group, key, value in entries}
-            for entries in staged
-        )
+        is_committed = any(has_staged(state, request) for state in self.groups.committed_since(log, end_before))
         if STAGING_RESPONSES_FOLLOW_COMMITS.fails_if(not is_committed):
             self.report(STAGING_RESPONSES_FOLLOW_COMMITS, "staged offsets are confirmed before they are committed")
 
@@ -516,10 +529,7 @@ class GroupRules:
                 retention_ms = hosted.settings.offsets_retention_ms
                 is_expired = old is None or batch.header.max_timestamp - old.committed_ms >= retention_ms
                 is_staged = any(offset.group_id == decoded.group_id and offset.key == key for offset in before.staged)
-                is_stable = isinstance(hosted.group, ConsumerGroup) or hosted.group.state in (State.STABLE, State.EMPTY)
-                has_cause = is_expired and is_stable and not is_staged
-            is_unsubscribed = not isinstance(request, protocol.DeleteGroupRequest) and not is_subscribed(
-                hosted.group, 1 << key.item, broker.metadata
-            )
-            if OFFSETS_STAY.fails_if(not (has_cause and (is_unsubscribed or hosted.group.is_empty))):
+                has_cause = is_expired and not is_staged
+            is_unused = may_remove_offset(hosted.group, key.item, request, broker.metadata)
+            if OFFSETS_STAY.fails_if(not (has_cause and is_unused)):
                 self.report(OFFSETS_STAY, f"group {decoded.group_id} loses its offset of partition {key.item}: {old}")

@@ -173,7 +173,7 @@ class ClassicGroupDriver:
         group = self.group
         for _ in range(self.crowd - len(group.members)):
             self.join_crowd(NO_MEMBER, instance=None)
-        for member_id in list(group.expected):
+        for member_id in self.promised_ids():
             self.join_crowd(member_id, instance=None)
         for member_id, member in list(group.members.items()):
             if member.join is None and group.state is State.PREPARING_REBALANCE:
@@ -192,13 +192,16 @@ class ClassicGroupDriver:
         if self.choices.flag("another coordinator for the crowd"):
             self.fail_over()
 
+    def promised_ids(self) -> list[int]:
+        return [number for number, timeout in self.deadlines.promised_ids.items() if self.now < timeout.earliest_ms]
+
     def join_crowd(self, member_id: int, instance: int | None) -> None:
         self.send(structs.replace(self.join_request(member_id, instance, self.group.generation), timeouts_ms=None))
 
     def continue_member(self) -> None:
         """Most members send what the state of the group asks for."""
         group = self.group
-        member_ids = [*group.members, *group.expected]
+        member_ids = [*group.members, *self.promised_ids()]
         if not member_ids:
             self.start_member()
             return

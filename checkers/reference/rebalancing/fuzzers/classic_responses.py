@@ -115,7 +115,8 @@ class ClassicResponses:
     def check_join(self, event: Event, request: JoinGroupRequest) -> None:
         before = event.before
         sender = sender_of(request)
-        gets_id = request.member_id == NO_MEMBER and event.error is Error.MEMBER_ID_REQUIRED
+        needs_id = request.member_id == NO_MEMBER and request.instance_id is None
+        gets_id = needs_id and event.error is Error.MEMBER_ID_REQUIRED
         if gets_id:
             rules.MEMBER_IDS_ARE_NOT_USED_AGAIN.require(sender not in before.members, f"id {sender} is given out twice")
         elif self.is_valid(event, request):

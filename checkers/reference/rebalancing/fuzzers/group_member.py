@@ -1,6 +1,8 @@
 """A member of a group, alone against a coordinator that gives any response, and now and then only the right ones.
 
 In a cluster, a timeout or the next rebalance mends what a member has neglected. Here it has a few polls for that.
+The spec `group_offsets` judges its positions and commits. No spec of a group can follow it, since no coordinator of
+these specs would give such responses.
 """
 
 from __future__ import annotations
@@ -13,7 +15,9 @@ from typing import Final
 from logproof.checkers.environment.scale import INT32
 from logproof.checkers.reference.clients.partitioning_rules import EAGER_MEMBERS_TELL_WHAT_THEY_HAD
 from logproof.checkers.reference.harness import Harness
-from logproof.checkers.reference.offsets.rules import MEMBERS_COMMIT_WHAT_THEY_PROCESS
+from logproof.checkers.reference.offsets.mapping.group_journals import MemberPositions
+from logproof.checkers.reference.offsets.rules import MEMBERS_COMMIT_WHAT_THEY_PROCESS, POSITIONS_HAVE_THEIR_EPOCH
+from logproof.checkers.reference.rebalancing.fuzzers.followed_member import FollowedMember
 from logproof.checkers.reference.rebalancing.fuzzers.member_duties import MemberDuties
 from logproof.checkers.reference.rebalancing.rules import (
     MEMBERS_HAND_OVER_WHAT_MOVES,
@@ -24,6 +28,7 @@ from logproof.checkers.reference.rebalancing.rules import (
     STATIC_MEMBERS_STAY_OR_END,
 )
 from logproof.checkers.simulator.bugs import bugs_of
+from logproof.checkers.simulator.check import combine
 from logproof.checkers.simulator.network.requests import api_of
 from logproof.model import protocol
 from logproof.model.client.classic_member import ClassicMember, Stage
@@ -144,9 +149,9 @@ class MemberRules(MemberObserver):
             )
         elif isinstance(request, protocol.OffsetCommitRequest):
             for offset in request.offsets:
-                MEMBERS_COMMIT_WHAT_THEY_PROCESS.require_equal(
-                    "what it commits", offset, member.processed[offset.partition]
-                )
+                position = member.processed.get(offset.partition)
+                if position is not None and position.offset == offset.offset:
+                    POSITIONS_HAVE_THEIR_EPOCH.require_equal("what it commits", offset, position)
         elif isinstance(request, protocol.LeaveGroupRequest):
             self.has_left = True
 
@@ -190,7 +195,8 @@ class MemberDriver:
     def start_member(self) -> None:
         self.announce(f"a member starts: {self.settings.protocol.value}, instance id {self.instance}")
         kind = ConsumerProtocolMember if self.settings.protocol is Protocol.CONSUMER else ClassicMember
-        first_id = IDS_PER_PROCESS * next(self.numbers)
+        first_number = next(self.numbers)
+        first_id = IDS_PER_PROCESS * first_number
         identity = Identity(CLIENT, range(first_id, first_id + IDS_PER_PROCESS - 1), self.instance)
         fetcher = Fetcher(ConsumerSettings(), ClientMetadata())
         first, second, *rest = range(self.first_partition, self.first_partition + self.partitions)
@@ -199,7 +205,10 @@ class MemberDriver:
             {"u": (second,), "t": (first, *rest)} if has_two_topics else {"t": (first, second, *rest)}
         )
         self.rules = MemberRules()
-        self.member: GroupMember = kind(identity, self.settings, self.rules, fetcher)
+        self.spec = FollowedMember(self.settings, first_offset=first_number)
+        fetcher.observer = MemberPositions(CLIENT, self.spec.journals)
+        observer = combine(MemberObserver, [self.spec.journals, self.rules])
+        self.member: GroupMember = kind(identity, self.settings, observer, fetcher)
         self.duties = MemberDuties(self.member)
         self.rules.is_revocation_overdue = self.duties.is_revocation_overdue
         self.is_rebalancing = False
@@ -226,9 +235,11 @@ class MemberDriver:
             else:
                 self.calm_down()
             if self.member.is_closed:
+                self.spec.count_steps()
                 self.start_member()
             else:
                 self.check_settled()
+        self.spec.count_steps()
 
     def calm_down(self) -> None:
         """Let the member run for a while, with a response to each request and no injected errors."""
@@ -276,15 +287,19 @@ class MemberDriver:
         self.duties.finish_step()
         for request in self.member.requests:
             self.rules.check_request(self.member, request)
-            self.member.awaited[next(self.numbers)] = request
+            correlation_id = next(self.numbers)
+            self.member.awaited[correlation_id] = request
+            self.spec.journals.send(self.member, correlation_id, request)
         self.member.requests.clear()
+        self.spec.check()
 
     def poll(self) -> None:
         member = self.member
         self.now += 1
         if not member.is_closed:
             self.announce("the application polls")
-            self.duties.poll(self.now)
+            records = self.duties.poll(self.now)
+            self.spec.journals.poll(member, records)
             if self.rules.is_fenced:
                 MEMBERS_READ_WHAT_THEY_WERE_GIVEN.require_equal(
                     "what it owns after it was fenced", listed(member.owned), []
@@ -353,6 +368,9 @@ class MemberDriver:
         correlation_id = self.choices.pick([oldest, *overtaking], "request")
         request = member.awaited[correlation_id]
         error = Error.NONE if self.is_calm else self.draw_error(request)
+        if isinstance(request, protocol.OffsetCommitRequest) and self.spec.is_after_loss(correlation_id):
+            is_fenced = self.rules.is_fenced or request.generation != self.generation
+            error = Error.STALE_MEMBER_EPOCH if is_fenced else error
         if error is None:
             self.announce(f"{api_of(request)} gets no response")
             self.duties.respond(correlation_id, None, self.now)
@@ -383,6 +401,7 @@ class MemberDriver:
             self.rules.unknown_id = None if request.member_id == protocol.NO_MEMBER else request.member_id
         response = self.response_to(request, error, grants=is_current and not error)
         self.announce(response)
+        self.spec.respond(correlation_id, request, response)
         refusal_before = self.refusal
         self.duties.respond(correlation_id, response, self.now)
         if isinstance(request, protocol.HeartbeatRequest) and not is_current and error is not Error.FENCED_INSTANCE_ID:

@@ -1,4 +1,6 @@
-"""What a member of a group must do in each single step: in a poll, at a heartbeat, and on a response.
+"""What no spec says of a member: its deadlines, its member ids, and how it finds its coordinator.
+
+In which poll a member fetches offsets or repeats a commit is a convention. The driver checks that it settles.
 
 Source: ConsumerCoordinator and AbstractMembershipManager of Apache Kafka's clients; KIP-62.
 """
@@ -6,13 +8,9 @@ Source: ConsumerCoordinator and AbstractMembershipManager of Apache Kafka's clie
 from __future__ import annotations
 
 from collections import Counter
-from functools import reduce
-from operator import or_
 
 from logproof.checkers.reference.offsets.rules import (
-    MEMBERS_BEGIN_AT_COMMITTED_OFFSETS,
     MEMBERS_COMMIT_AT_THEIR_INTERVAL,
-    MEMBERS_PAUSE_WHAT_THEY_GIVE_UP,
 )
 from logproof.checkers.reference.rebalancing.rules import (
     MEMBER_IDS_ARE_NOT_USED_AGAIN,
@@ -26,8 +24,9 @@ from logproof.checkers.results.time_bounds import GRACE_MS, longest_ms
 from logproof.model import protocol
 from logproof.model.client.classic_member import ClassicMember, Stage
 from logproof.model.client.consumer_protocol_member import ConsumerProtocolMember
+from logproof.model.client.fetcher import Records
 from logproof.model.client.group_member import OTHER_COORDINATOR, GroupMember
-from logproof.model.group.partitions import partitions_of, set_of
+from logproof.model.group.partitions import set_of
 from logproof.model.protocol import ConsumerGroupHeartbeatRequest, Error, PartitionOffset, Request, Response
 
 
@@ -71,10 +70,6 @@ class MemberDuties:
             note_convention(f"whether it repeats a {kind.__name__}", kinds[kind] > 1, usual=False)
         for request in member.requests:
             self.check_id(request)
-        REVOCATIONS_END.require(not member.revoking & ~member.owned, "it gives up a partition that it does not own")
-        MEMBERS_BEGIN_AT_COMMITTED_OFFSETS.require(
-            member.processed.keys() <= member.positions.keys(), "it keeps the offset of a lost partition"
-        )
         if not member.revoking:
             self.revoking_since_ms = None
         elif self.revoking_since_ms is None:
@@ -102,25 +97,22 @@ class MemberDuties:
 
     # -- polls
 
-    def poll(self, now: int) -> None:
+    def poll(self, now: int) -> list[Records]:
         member = self.member
         self.polled_ms = now
         processed = positions_of(member)
         buffered = set_of(partition for partition, position in member.positions.items() if position.buffer)
-        polled = set_of(records.partition for records in member.poll(now))
+        returned = member.poll(now)
+        polled = set_of(records.partition for records in returned)
         staying = member.owned & ~member.revoking
         readable = buffered & staying & set_of(member.positions)
-        MEMBERS_PAUSE_WHAT_THEY_GIVE_UP.require(not polled & ~readable, "it polls a partition that it gives up")
         note_convention("the partitions with records", polled, readable)
         self.check_commits([processed[partition] for partition in sorted(member.positions)], now)
         missing = staying & ~set_of(member.positions)
         may_fetch = now >= member.retry_ms and not self.awaits(protocol.OffsetFetchRequest)
         requested = [request.partitions for request in member.requests if type(request) is protocol.OffsetFetchRequest]
-        unrequested = missing & ~reduce(or_, requested, 0)
-        MEMBERS_BEGIN_AT_COMMITTED_OFFSETS.require(
-            not (may_fetch and unrequested), "it does not fetch the offsets that it lacks"
-        )
         note_convention("what it fetches offsets for", requested, [missing] if missing and may_fetch else [])
+        return returned
 
     def check_commits(self, processed: list[PartitionOffset], now: int) -> None:
         member = self.member
@@ -128,7 +120,7 @@ class MemberDuties:
         sent = [offset for request in commits for offset in request.offsets]
         is_awaiting = self.awaits(protocol.OffsetCommitRequest)
         if member.revoking:
-            REVOCATIONS_END.require(is_awaiting or sent, "it has paused partitions, and no commit is under way")
+            note_convention("whether a revocation has a commit under way", bool(is_awaiting or sent), usual=True)
             revoking_ms = 0 if self.revoking_since_ms is None else now - self.revoking_since_ms
             is_in_time = revoking_ms < longest_ms(member.settings.max_poll_interval_ms)
             REVOCATIONS_END.require(is_awaiting or is_in_time, "it commits beyond its timeout")
@@ -144,9 +136,7 @@ class MemberDuties:
         """A member may commit what it has processed at any time, and must once that has waited for an interval."""
         settings = self.member.settings
         allowed = processed if settings.enable_auto_commit else []
-        MEMBERS_COMMIT_AT_THEIR_INTERVAL.require(
-            set(allowed).issuperset(sent), f"it commits {sent}, and has processed {allowed}"
-        )
+        MEMBERS_COMMIT_AT_THEIR_INTERVAL.require(settings.enable_auto_commit or not sent, "it commits on its own")
         unsent = [
             offset for offset in allowed if offset.offset != self.confirmed.get(offset.partition) and offset not in sent
         ]
@@ -187,7 +177,6 @@ class MemberDuties:
     def respond(self, correlation_id: int, response: Response | None, now: int) -> None:
         member = self.member
         request = member.awaited[correlation_id]
-        positions_before = positions_of(member)
         is_open = not member.is_closed
         is_elsewhere = response is None or response.error in OTHER_COORDINATOR
         member.needs_coordinator = False
@@ -210,14 +199,6 @@ class MemberDuties:
         error = Error.NETWORK_EXCEPTION if response is None else response.error
         if isinstance(request, protocol.OffsetCommitRequest):
             self.note_commit(request, error)
-        elif isinstance(response, protocol.OffsetFetchResponse):
-            staying = set(partitions_of(member.owned & ~member.revoking))
-            new_positions = {
-                offset.partition: offset for offset in response.offsets if offset.partition in staying and not error
-            }
-            MEMBERS_BEGIN_AT_COMMITTED_OFFSETS.require_equal(
-                "its positions", positions_of(member), new_positions | positions_before
-            )
 
     def note_commit(self, request: protocol.OffsetCommitRequest, error: Error) -> None:
         for partition, offset, _ in request.offsets:

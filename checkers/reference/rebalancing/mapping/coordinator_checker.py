@@ -83,7 +83,7 @@ class CoordinatorChecker(GroupObserver):
         self._last = None if group is None else Observation(group, snapshot_of(group))
         self._has_unknown_id = (
             isinstance(group, Generations)
-            and isinstance(request, JoinGroupRequest)
+            and isinstance(request, JoinGroupRequest | LeaveGroupRequest)
             and request.member_id not in (NO_MEMBER, *group.members, *group.expected)
         )
 
@@ -96,7 +96,7 @@ class CoordinatorChecker(GroupObserver):
         reported = self._last.snapshot
         group = snapshot_of(self._last.group)
         if isinstance(reported, classic_step.Snapshot) and isinstance(group, classic_step.Snapshot):
-            is_leave = isinstance(self._request, LeaveGroupRequest)
+            is_leave = isinstance(self._request, LeaveGroupRequest) and not self._has_unknown_id
             return not classic_step.is_same_for_spec(reported, group, may_rebalance=is_leave)
         return reported != group
 

@@ -141,8 +141,10 @@ class Call(Generic[T]):
     """The end of that log when the request arrived."""
     end_after: int | None = None
     """The log's end when the broker had handled the request. None until then."""
-    must_be_accepted: bool | None = None
-    """Whether the request must be accepted or refused, if a rule knows that."""
+    is_valid: bool = False
+    """Whether a group's coordinator must serve the request."""
+    is_outdated: bool = False
+    """Whether it is the heartbeat of a consumer that must join its group again."""
     expected_deletions: Sequence[tuple[FoundOffset, int] | None] = ()
     """For each part of a DeleteRecords that can be checked: its error or its offset, and where the log must start."""
 

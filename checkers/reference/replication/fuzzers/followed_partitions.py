@@ -12,7 +12,7 @@ from typing import Final
 from logproof.checkers.environment.scale import Scale
 from logproof.checkers.oracle.spec_checker import SpecChecker
 from logproof.checkers.reference.aging import age_cluster
-from logproof.checkers.reference.harness import follow_spec
+from logproof.checkers.reference.harness import follow_specs
 from logproof.checkers.reference.quorum.mapping.quorum_oracle import FETCH_SIZE
 from logproof.checkers.reference.replication.mapping.cluster_states import PartitionStates
 from logproof.checkers.results.violation import Place
@@ -54,6 +54,4 @@ class FollowedPartitions(Observer):
 
     def check(self, *, is_last: bool = False) -> None:
         """Let the spec judge the steps since the last call. Raises PropertyViolated."""
-        for checker in self.checkers:
-            if is_last or checker.checked < len(checker.states.journal):
-                follow_spec(checker, is_last=is_last)
+        follow_specs(self.checkers, is_last=is_last)
