@@ -11,7 +11,7 @@ Our assignors are those of Apache Kafka, with their faults, so some groups are h
 - With racks, nearness comes before stickiness, so the next rebalance may move partitions again.
 
 Left out: members without topics; they are in the random groups that Apache Kafka's own results are known of
-(`kafka_assignments`), and some in the proofs (`checkers.assignors.proofs.small_groups`).
+(`tests/guarantees/conformance`), and some in the proofs (`checkers.assignors.proofs.small_groups`).
 """
 
 from __future__ import annotations

@@ -14,7 +14,6 @@ from logproof.checkers.verify import (
     clients,
     fuzzing,
     histories,
-    kafka_assignments,
     kafka_files,
     larger_bounds,
     mathematics,
@@ -67,7 +66,6 @@ def engine_checks() -> Iterator[GuaranteeCheck]:
     yield from of_engine(bug_search, *REFERENCE)
     yield from of_engine(storage)
     yield from kafka_files.checks()
-    yield from kafka_assignments.checks()
     yield from schedules.checks()
     yield from clients.checks()
     yield from mathematics.checks()

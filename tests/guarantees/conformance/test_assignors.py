@@ -1,17 +1,23 @@
-"""The groups that Apache Kafka has assigned. A check of `verify` compares our assignors with them."""
+"""Our assignors give the same results as Apache Kafka's. To break a tie in another way violates no guarantee."""
 
 from __future__ import annotations
 
 from collections import Counter
 
-import pytest
-
-from logproof.checkers.verify.kafka_assignments import as_java_iterates, kafka_cases
-
-pytestmark = pytest.mark.guarantees("ASSIGN-1", "ASSIGN-2", "ASSIGN-3")
+from tests.guarantees.conformance.kafka_assignments import as_java_iterates, kafka_cases, result_of
 
 TESTS = kafka_cases("kafka_tests.json")
 RANDOM = kafka_cases("kafka_random.json")
+
+
+def test_the_groups_of_kafkas_own_tests_are_assigned_as_by_kafka() -> None:
+    for case in TESTS:
+        assert result_of(case, case.group) == case.expected, case.name
+
+
+def test_random_groups_are_assigned_as_by_kafka() -> None:
+    for case in RANDOM:
+        assert result_of(case, as_java_iterates(case)) == case.expected, case.name
 
 
 def test_members_iterate_as_in_javas_map() -> None:

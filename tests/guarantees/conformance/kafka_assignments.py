@@ -1,16 +1,13 @@
-"""What Apache Kafka's assignors make of the groups of its own tests, and of random ones. Ours must do the same."""
+"""What Apache Kafka's assignors make of the groups of its own tests, and of random ones."""
 
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator
 from dataclasses import dataclass
 from functools import cache
 from typing import Any
 
-from logproof.checkers.verify.check import GuaranteeCheck
-from logproof.checkers.verify.kafka_files import FOLDER, SUBJECT
-from logproof.checkers.verify.trial import TrialResult, trial_checks, tries
+from logproof.checkers.verify.kafka_files import FOLDER
 from logproof.model.group.assignors.assignment import AssignorFault, Group, Member, Topic, TopicPartition
 from logproof.model.group.assignors.catalogue import ASSIGNORS
 from logproof.model.group.assignors.java_hash_order import hash_order, in_coordinator_order, string_hash
@@ -86,22 +83,3 @@ def as_java_iterates(case: Case) -> Group:
         return in_coordinator_order(case.group)
     members = {member.id: member for member in case.group.members}
     return Group(tuple(members[name] for name in hash_order(members, string_hash)), case.group.topics)
-
-
-@tries("ASSIGN-2")
-def assignments_are_kafkas() -> TrialResult:
-    groups = [(case, case.group) for case in kafka_cases("kafka_tests.json")]
-    groups += [(case, as_java_iterates(case)) for case in kafka_cases("kafka_random.json")]
-    inputs = f"{len(groups)} groups that Apache Kafka has assigned"
-    for case, group in groups:
-        try:
-            actual = result_of(case, group)
-        except AssertionError as error:
-            return TrialResult(inputs, f"{case.name} raises {error!r}, and Kafka assigns {case.expected}")
-        if actual != case.expected:
-            return TrialResult(inputs, f"{case.name} is assigned as {actual}, and by Kafka as {case.expected}")
-    return TrialResult(inputs)
-
-
-def checks() -> Iterator[GuaranteeCheck]:
-    yield from trial_checks("S", SUBJECT, assignments_are_kafkas)
