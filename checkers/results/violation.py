@@ -106,6 +106,8 @@ class Property:
     supports: str = field(default="", compare=False, kw_only=True)
     """For a rule that is too narrow to be evidence: the clause that its violation endangers, such as GRP-5.owned, or
     else the setting of Kafka that it keeps, such as retention.ms."""
+    reason: str = field(default="", compare=False, kw_only=True)
+    """For a rule of a core clause: why a main spec does not make the rule needless."""
 
     def __post_init__(self) -> None:
         object.__setattr__(self, "clause", self.guarantee)

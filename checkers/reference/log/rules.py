@@ -5,6 +5,7 @@ The other checks of these clauses are the actions of `specs.log.partition_log`.
 
 from __future__ import annotations
 
+from logproof.checkers.reference import reasons
 from logproof.checkers.results.violation import Property
 from logproof.specs.catalogue.assumptions import CLEAN_ELECTIONS, REPLICAS_SURVIVE, SAFE_PRODUCERS
 
@@ -16,15 +17,27 @@ ACKNOWLEDGED_OFFSETS_ARE_RIGHT = Property(
     "a batch is where its response says",
     "service",
     control="removed_epoch_ends_at_log_start",
+    reason=reasons.RESPONSES,
 )
 BATCHES_ARE_STORED_AS_SENT = Property(
-    "LOG-1.final", "batches_are_stored_as_sent", "an acknowledged batch is stored unchanged", "service"
+    "LOG-1.final",
+    "batches_are_stored_as_sent",
+    "an acknowledged batch is stored unchanged",
+    "service",
+    reason=reasons.BYTES,
 )
 FAILED_WRITES_ARE_NOT_CONFIRMED = Property(
-    "LOG-1.final", "failed_writes_are_not_confirmed", "only what is in the log is confirmed", "service"
+    "LOG-1.final",
+    "failed_writes_are_not_confirmed",
+    "only what is in the log is confirmed",
+    "service",
+    reason=reasons.DISKS,
 )
 RETENTION_KEEPS_YOUNG_RECORDS = Property(
-    "LOG-1.final", "retention_keeps_young_records", "retention removes only what is older than retention.ms"
+    "LOG-1.final",
+    "retention_keeps_young_records",
+    "retention removes only what is older than retention.ms",
+    reason="The specs of the log have no clock, so they allow the removal of any committed prefix.",
 )
 CONSUMERS_REACH_THE_LOG_END = Property(
     "LOG-1.read",
@@ -33,6 +46,7 @@ CONSUMERS_REACH_THE_LOG_END = Property(
     "convergence",
     unless=(REPLICAS_SURVIVE,),
     control="fetch_returns_nothing",
+    reason=reasons.PROGRESS,
 )
 BATCHES_KEEP_THEIR_LIMIT = Property(
     "LOG-1", "batches_keep_their_limit", "no batch exceeds max.message.bytes", "service", supports="max.message.bytes"
@@ -52,6 +66,7 @@ EQUAL_EPOCHS_HAVE_EQUAL_PREFIXES = Property(
     "logs that share a batch share all before it",
     unless=(CLEAN_ELECTIONS,),
     control="divergence_never_checked",
+    reason=reasons.HARM,
 )
 LOGS_MATCH = Property(
     "LOG-3.agree",
@@ -59,6 +74,7 @@ LOGS_MATCH = Property(
     "replicas have the same batches below their high watermarks",
     unless=(CLEAN_ELECTIONS,),
     control="divergence_never_checked",
+    reason=reasons.HARM,
 )
 
 # LOG-4: A crash leaves a prefix of the log
@@ -226,6 +242,7 @@ ONLY_COMMITTED_RECORDS_ARE_REMOVED = Property(
     "cleaning ends at the high watermark",
     "service",
     control="retention_beyond_high_watermark",
+    reason=reasons.HARM,
 )
 DELETIONS_MOVE_THE_START = Property(
     "LOG-7",

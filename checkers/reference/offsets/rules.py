@@ -5,6 +5,7 @@ The other checks of these clauses are the actions of `specs.offsets.group_offset
 
 from __future__ import annotations
 
+from logproof.checkers.reference import reasons
 from logproof.checkers.results.violation import Property
 from logproof.specs.catalogue.assumptions import (
     CLEAN_ELECTIONS,
@@ -19,7 +20,11 @@ from logproof.specs.catalogue.assumptions import (
 # OFF-1: Commits are linearizable and fenced
 
 FETCHED_OFFSETS_ARE_COMMITTED = Property(
-    "OFF-1.last", "fetched_offsets_are_committed", "OffsetFetch has the committed offsets", "service"
+    "OFF-1.last",
+    "fetched_offsets_are_committed",
+    "OffsetFetch has the committed offsets",
+    "service",
+    reason="The spec has one partition, no open transactions, and no responses to deletions.",
 )
 OFFSETS_ARE_LINEARIZABLE = Property(
     "OFF-1.last",
@@ -28,9 +33,14 @@ OFFSETS_ARE_LINEARIZABLE = Property(
     "clients",
     unless=(TOPICS_STAY, GROUP_STAYS, NO_LATE_HEARTBEAT, NO_LATE_COMMIT),
     control="assignment_epoch_ignored",
+    reason=reasons.HARM,
 )
 SERVED_OFFSETS_ARE_COMMITTED = Property(
-    "OFF-1.last", "served_offsets_are_committed", "OffsetFetch would have what is committed", "service"
+    "OFF-1.last",
+    "served_offsets_are_committed",
+    "OffsetFetch would have what is committed",
+    "service",
+    reason=reasons.MEMORY,
 )
 FORMER_OWNERS_COMMIT_NOTHING = Property(
     "OFF-1.fenced",
@@ -38,9 +48,7 @@ FORMER_OWNERS_COMMIT_NOTHING = Property(
     "a commit is refused once another member has owned it",
     unless=(GROUP_STAYS, NO_LATE_HEARTBEAT),
     control="inherited_partitions_lack_epoch",
-)
-MEMBER_EPOCHS_FENCE_OFFSETS = Property(
-    "OFF-1.fenced", "member_epochs_fence_offsets", "a member commits just what it has had since its epoch"
+    reason=reasons.HARM,
 )
 OFFSETS_MATCH_THE_LOG = Property(
     "OFF-1.kept",
@@ -48,9 +56,14 @@ OFFSETS_MATCH_THE_LOG = Property(
     "a coordinator has the offsets that its log has",
     "service",
     control="former_coordinator_stays",
+    reason=reasons.MEMORY,
 )
 OFFSET_RESPONSES_FOLLOW_COMMITS = Property(
-    "OFF-1.kept", "responses_follow_commits", "confirmed offsets are committed in the log", "service"
+    "OFF-1.kept",
+    "responses_follow_commits",
+    "confirmed offsets are committed in the log",
+    "service",
+    reason=reasons.HARM,
 )
 
 # OFF-2: At-least-once and at-most-once delivery
@@ -62,6 +75,7 @@ GROUPS_SKIP_NO_RECORD = Property(
     "clients",
     unless=(CLEAN_ELECTIONS, TOPICS_STAY),
     control="commit_of_prefetched_records",
+    reason=reasons.HARM,
 )
 GROUPS_POLL_EVERY_RECORD = Property(
     "OFF-2.all",
@@ -69,6 +83,7 @@ GROUPS_POLL_EVERY_RECORD = Property(
     "a group polls every record",
     "clients",
     unless=(TOPICS_STAY, RESET_TO_EARLIEST, GROUP_STAYS, NO_LATE_HEARTBEAT),
+    reason=reasons.PROGRESS,
 )
 MEMBERS_COMMIT_AT_THEIR_INTERVAL = Property(
     "OFF-2",
@@ -82,19 +97,38 @@ MEMBERS_COMMIT_WHAT_THEY_PROCESS = Property(
 
 # OFF-3: Offsets expire only when due
 
-OFFSETS_STAY = Property("OFF-3", "offsets_stay", "only old offsets without subscribers expire", "service")
-OLD_OFFSETS_GO = Property("OFF-3", "old_offsets_go", "the old offsets of an empty group expire", "convergence")
+OFFSETS_STAY = Property(
+    "OFF-3",
+    "offsets_stay",
+    "only old offsets without subscribers expire",
+    "service",
+    reason="The spec has no open transactions, and knows only the members that are in the log.",
+)
+OLD_OFFSETS_GO = Property(
+    "OFF-3", "old_offsets_go", "the old offsets of an empty group expire", "convergence", reason=reasons.PROGRESS
+)
 RETENTION_BEGINS_WHEN_EMPTY = Property(
-    "OFF-3", "retention_begins_when_empty", "offsets are kept for their time after the last member"
+    "OFF-3",
+    "retention_begins_when_empty",
+    "offsets are kept for their time after the last member",
+    reason="The specs of groups do not have the time at which a coordinator takes its group for empty.",
 )
 
 # OFF-4: Polls neither skip nor repeat
 
 FETCHES_RETURN_THE_NEXT_BATCHES = Property(
-    "OFF-4.skip", "fetches_return_the_next_batches", "a fetch skips and changes no batch", "service"
+    "OFF-4.skip",
+    "fetches_return_the_next_batches",
+    "a fetch skips and changes no batch",
+    "service",
+    reason=reasons.BYTES,
 )
 READERS_SKIP_NO_REPLACED_RECORD = Property(
-    "OFF-4.skip", "no_record_is_skipped", "a reader gets the records that have replaced lost ones", "clients"
+    "OFF-4.skip",
+    "no_record_is_skipped",
+    "a reader gets the records that have replaced lost ones",
+    "clients",
+    reason=reasons.HARM,
 )
 READERS_SKIP_NO_RECORD = Property(
     "OFF-4.skip",
@@ -103,6 +137,7 @@ READERS_SKIP_NO_RECORD = Property(
     "clients",
     unless=(CLEAN_ELECTIONS, TOPICS_STAY),
     control="position_not_validated",
+    reason=reasons.HARM,
 )
 POSITIONS_KNOW_THEIR_LEADER = Property(
     "OFF-4",
@@ -145,4 +180,5 @@ OFFSETS_GO_WITH_THEIR_TOPIC = Property(
     "convergence",
     unless=(REPLICAS_SURVIVE,),
     control="deleted_topic_keeps_offsets",
+    reason=reasons.PROGRESS,
 )

@@ -5,6 +5,7 @@ The other checks of these clauses are the actions of `specs.rebalancing`.
 
 from __future__ import annotations
 
+from logproof.checkers.reference import reasons
 from logproof.checkers.results.violation import Property
 from logproof.specs.catalogue.assumptions import (
     CLEAN_ELECTIONS,
@@ -19,7 +20,10 @@ from logproof.specs.catalogue.assumptions import (
 # GRP-1: One member owns a partition
 
 HEARTBEATS_GET_WHAT_IS_FREE = Property(
-    "GRP-1.owner", "heartbeats_get_what_is_free", "a member gets only partitions of its target that nobody else has"
+    "GRP-1.owner",
+    "heartbeats_get_what_is_free",
+    "a member gets only partitions of its target that nobody else has",
+    reason="The spec has no room for more than 60 members or partitions.",
 )
 OWNERS_READ_ALONE = Property(
     "GRP-1.owner",
@@ -34,6 +38,7 @@ OWNERS_READ_ALONE = Property(
         ONE_PROCESS_PER_INSTANCE,
     ),
     control="old_assignment_applied",
+    reason=reasons.HARM,
 )
 RESPONSES_FIT_THE_GROUP = Property(
     "GRP-1",
@@ -80,9 +85,13 @@ EAGER_MEMBERS_REVOKE_ALL = Property(
     "eager_members_revoke_all",
     "an eager member joins without partitions",
     control="partitions_kept_while_joining",
+    reason=reasons.HARM,
 )
 MEMBERS_HAND_OVER_WHAT_MOVES = Property(
-    "GRP-2.moved", "members_hand_over_what_moves", "unless it is eager, a member keeps what stays with it"
+    "GRP-2.moved",
+    "members_hand_over_what_moves",
+    "unless it is eager, a member keeps what stays with it",
+    reason="No spec of a group can follow a member whose coordinator gives arbitrary responses.",
 )
 MEMBERS_REVOKE_WHAT_MOVES = Property(
     "GRP-2.moved",
@@ -90,6 +99,7 @@ MEMBERS_REVOKE_WHAT_MOVES = Property(
     "other members give up only what is no longer theirs",
     unless=(TOPICS_STAY,),
     control="named_partitions_taken_for_all",
+    reason=reasons.HARM,
 )
 MEMBERS_JOIN_WITH_WHAT_THEY_OWN = Property(
     "GRP-2", "members_join_with_what_they_own", "a JoinGroup claims all that the member owns", supports="GRP-1.owner"
@@ -102,12 +112,14 @@ STATIC_MEMBERS_GET_BACK_IN = Property(
     "static_members_get_back_in",
     "a static member that has a place in the group may take it",
     control="returning_member_needs_room",
+    reason=reasons.PROGRESS,
 )
 STATIC_MEMBERS_KEEP_THEIR_PLACE = Property(
     "GRP-3.back",
     "static_members_keep_their_place",
     "only another process fences a static member",
     control="abandoned_join_replaces_member",
+    reason=reasons.RESPONSES,
 )
 STATIC_MEMBERS_STAY_OR_END = Property(
     "GRP-3",
@@ -119,13 +131,19 @@ STATIC_MEMBERS_STAY_OR_END = Property(
 # GRP-4: A coordinator's fail-over loses nothing
 
 CLASSIC_GROUPS_ARE_LOADED = Property(
-    "GRP-4", "classic_groups_are_loaded", "a new coordinator has the group that was last stored"
+    "GRP-4",
+    "classic_groups_are_loaded",
+    "a new coordinator has the group that was last stored",
+    reason="The specs have no records, and no compaction while a coordinator loads them.",
 )
 CONSUMER_GROUPS_ARE_LOADED = Property(
-    "GRP-4", "consumer_groups_are_loaded", "the log has the group, whatever compaction has removed"
+    "GRP-4",
+    "consumer_groups_are_loaded",
+    "the log has the group, whatever compaction has removed",
+    reason="The specs have no records, and no compaction while a coordinator loads them.",
 )
 COORDINATORS_FOLLOW_LEADERS = Property(
-    "GRP-4", "coordinators_follow_leaders", "the leader of each epoch has its own coordinator"
+    "GRP-4", "coordinators_follow_leaders", "the leader of each epoch has its own coordinator", reason=reasons.PROGRESS
 )
 GROUP_KEEPS_ITS_SIZE = Property(
     "GRP-4",
@@ -135,16 +153,21 @@ GROUP_KEEPS_ITS_SIZE = Property(
     supports="group.max.size",
 )
 GROUP_RECORDS_ARE_READ_ALIKE = Property(
-    "GRP-4", "group_records_are_read_alike", "two readers read the same, or both refuse"
+    "GRP-4", "group_records_are_read_alike", "two readers read the same, or both refuse", reason=reasons.BYTES
 )
 GROUP_RECORDS_ROUND_TRIP = Property(
-    "GRP-4", "group_records_round_trip", "a record of a coordinator is read as it was written"
+    "GRP-4", "group_records_round_trip", "a record of a coordinator is read as it was written", reason=reasons.BYTES
 )
 GROUPS_HAVE_COORDINATORS = Property(
-    "GRP-4", "groups_have_coordinators", "each group gets a coordinator", "convergence", unless=(REPLICAS_SURVIVE,)
+    "GRP-4",
+    "groups_have_coordinators",
+    "each group gets a coordinator",
+    "convergence",
+    unless=(REPLICAS_SURVIVE,),
+    reason=reasons.PROGRESS,
 )
 MEMBERS_ARE_LOADED = Property(
-    "GRP-4", "members_are_loaded", "a coordinator has each member that its log has", "service"
+    "GRP-4", "members_are_loaded", "a coordinator has each member that its log has", "service", reason=reasons.MEMORY
 )
 GROUPS_MATCH_THE_LOG = Property(
     "GRP-4",
@@ -152,6 +175,7 @@ GROUPS_MATCH_THE_LOG = Property(
     "a coordinator has the group that its log has",
     "service",
     control="replacement_not_logged",
+    reason=reasons.MEMORY,
 )
 GROUP_RESPONSES_FOLLOW_COMMITS = Property(
     "GRP-4",
@@ -159,6 +183,7 @@ GROUP_RESPONSES_FOLLOW_COMMITS = Property(
     "what a member is told is committed in the log",
     "service",
     control="answered_before_commit",
+    reason=reasons.RESPONSES,
 )
 
 # GRP-5: A group settles
@@ -170,6 +195,7 @@ PARTITIONS_HAVE_OWNERS = Property(
     "convergence",
     unless=(REPLICAS_SURVIVE,),
     control="owners_known_by_epoch",
+    reason=reasons.PROGRESS,
 )
 DELAYS_END = Property(
     "GRP-5",
@@ -178,7 +204,10 @@ DELAYS_END = Property(
     supports="GRP-5.owned",
 )
 TARGETS_ARE_COMPLETE = Property(
-    "GRP-5.owned", "targets_are_complete", "each partition that a member reads is in one target"
+    "GRP-5.owned",
+    "targets_are_complete",
+    "each partition that a member reads is in one target",
+    reason="The spec has no subscriptions, so its assignor may leave out any partition.",
 )
 GROUPS_CATCH_UP = Property(
     "GRP-5.reads",
@@ -187,6 +216,7 @@ GROUPS_CATCH_UP = Property(
     "convergence",
     unless=(REPLICAS_SURVIVE,),
     control="new_commit_with_each_poll",
+    reason=reasons.PROGRESS,
 )
 COMMITS_KEEP_UP = Property(
     "GRP-5.commits",
@@ -195,6 +225,7 @@ COMMITS_KEEP_UP = Property(
     "convergence",
     unless=(REPLICAS_SURVIVE,),
     control="commits_stop_after_failure",
+    reason=reasons.PROGRESS,
 )
 GROUP_REFUSALS_HAVE_CAUSES = Property(
     "GRP-5",

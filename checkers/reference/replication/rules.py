@@ -5,6 +5,7 @@ The other checks of these clauses are the actions of `specs.replication.whole_re
 
 from __future__ import annotations
 
+from logproof.checkers.reference import reasons
 from logproof.checkers.results.violation import Property
 from logproof.specs.catalogue.assumptions import CLEAN_ELECTIONS, REPLICAS_SURVIVE
 
@@ -17,9 +18,10 @@ ACKNOWLEDGED_RECORDS_ARE_COMMITTED = Property(
     "clients",
     unless=(CLEAN_ELECTIONS,),
     control="sequences_restart_in_same_epoch",
+    reason=reasons.HARM,
 )
 FAILED_DISKS_STOP_THEIR_BROKERS = Property(
-    "REP-1", "failed_disks_stop_their_brokers", "a broker whose disk has failed does nothing more"
+    "REP-1", "failed_disks_stop_their_brokers", "a broker whose disk has failed does nothing more", reason=reasons.DISKS
 )
 LEADERS_HAVE_ACKNOWLEDGED_RECORDS = Property(
     "REP-1",
@@ -27,15 +29,22 @@ LEADERS_HAVE_ACKNOWLEDGED_RECORDS = Property(
     "a cleanly elected leader has all acknowledged records",
     unless=(CLEAN_ELECTIONS,),
     control="active_before_caught_up",
+    reason=reasons.HARM,
 )
 DECISIONS_FOLLOW_THE_SPEC = Property(
-    "REP-1", "decisions_follow_the_spec", "each decision of the controller is one that the spec allows"
+    "REP-1",
+    "decisions_follow_the_spec",
+    "each decision of the controller is one that the spec allows",
+    reason=reasons.DECISION,
 )
 RESPONSES_FOLLOW_COMMITS = Property(
-    "REP-1", "responses_follow_commits", "acks=all confirms only what is committed", "service"
+    "REP-1", "responses_follow_commits", "acks=all confirms only what is committed", "service", reason=reasons.RESPONSES
 )
 WRITES_ARE_ACKNOWLEDGED_WHEN_DUE = Property(
-    "REP-1", "responses_leave_when_due", "a write is acknowledged only by its leader, and acks=all only once committed"
+    "REP-1",
+    "responses_leave_when_due",
+    "a write is acknowledged only by its leader, and acks=all only once committed",
+    reason=reasons.RESPONSES,
 )
 
 # REP-2: The high watermark is safe
@@ -45,6 +54,7 @@ HIGH_WATERMARK_NEVER_REGRESSES = Property(
     "high_watermark_never_regresses",
     "a leader's high watermark only rises",
     control="high_watermark_goes_back",
+    reason=reasons.HARM,
 )
 FETCHES_END_AT_THE_HIGH_WATERMARK = Property(
     "REP-2.safe",
@@ -52,6 +62,7 @@ FETCHES_END_AT_THE_HIGH_WATERMARK = Property(
     "a fetch ends at the high watermark",
     "service",
     control="fetch_beyond_high_watermark",
+    reason=reasons.RESPONSES,
 )
 FETCHES_FOLLOW_THEIR_REPLICA = Property(
     "REP-2",
@@ -75,6 +86,7 @@ ISR_HAS_WHAT_LEADERS_EXPOSE = Property(
     "each member of the ISR has all committed records",
     unless=(CLEAN_ELECTIONS,),
     control="high_watermark_is_furthest",
+    reason=reasons.HARM,
 )
 
 # REP-4: Truncation leaves a prefix of the leader's log
@@ -84,15 +96,25 @@ FOLLOWERS_HAVE_A_PREFIX = Property(
     "followers_have_a_prefix",
     "a follower that has truncated its log has a prefix of the leader's",
     control="kip_101_lookup",
+    reason=reasons.HARM,
 )
 LEADER_EPOCHS_FOLLOW_THE_BATCHES = Property(
-    "REP-4", "leader_epochs_follow_the_batches", "a replica knows where each leader epoch begins"
+    "REP-4",
+    "leader_epochs_follow_the_batches",
+    "a replica knows where each leader epoch begins",
+    reason=reasons.EPOCH_CACHE,
 )
 LEADER_EPOCHS_RISE = Property(
-    "REP-4", "leader_epochs_rise", "epochs and their start offsets rise, in memory and in the file"
+    "REP-4",
+    "leader_epochs_rise",
+    "epochs and their start offsets rise, in memory and in the file",
+    reason=reasons.EPOCH_CACHE,
 )
 OLD_EPOCHS_KEEP_THEIR_ENDS = Property(
-    "REP-4", "old_epochs_keep_their_ends", "a replica knows where each of many leader epochs ends"
+    "REP-4",
+    "old_epochs_keep_their_ends",
+    "a replica knows where each of many leader epochs ends",
+    reason=reasons.EPOCH_CACHE,
 )
 
 # REP-5: Stale epochs are fenced
@@ -103,24 +125,33 @@ OTHER_LEADER_EPOCHS_ARE_REFUSED = Property(
     "a client needs the broker's leader epoch",
     "service",
     control="client_leader_epoch_ignored",
+    reason=reasons.RESPONSES,
 )
 OUTDATED_ISR_CHANGES_ARE_REFUSED = Property(
     "REP-5.isr",
     "outdated_isr_changes_are_refused",
     "an ISR change needs the present partition epoch",
     control="alter_partition_without_partition_epoch",
+    reason="The spec has one controller, and no deposed controller with old metadata.",
 )
 STALE_EPOCHS_CHANGE_NO_ISR = Property(
-    "REP-5.isr", "outdated_isr_changes_are_refused", "a request with a stale epoch changes no ISR"
+    "REP-5.isr",
+    "outdated_isr_changes_are_refused",
+    "a request with a stale epoch changes no ISR",
+    reason=reasons.DECISION,
 )
 FENCED_BROKERS_ARE_NOT_IN_SYNC = Property(
     "REP-5.fenced",
     "fenced_brokers_are_not_in_sync",
     "no fenced broker is in an ISR",
     control="expired_sessions_forget_each_other",
+    reason=reasons.HARM,
 )
 FENCED_BROKERS_JOIN_NO_ISR = Property(
-    "REP-5.fenced", "fenced_brokers_join_no_isr", "no fenced broker joins an ISR (KIP-841), or stays in one"
+    "REP-5.fenced",
+    "fenced_brokers_join_no_isr",
+    "no fenced broker joins an ISR (KIP-841), or stays in one",
+    reason=reasons.DECISION,
 )
 CLIENTS_KEEP_THE_NEWEST_LEADERS = Property(
     "REP-5", "clients_keep_the_newest_leaders", "old metadata changes no leader", supports="REP-5.leader"
@@ -153,13 +184,23 @@ SESSIONS_LAST = Property(
 # REP-6: Nothing commits below min.insync.replicas
 
 COORDINATORS_WRITE_ONLY_AT_MIN_ISR = Property(
-    "REP-6.commit", "coordinators_write_only_at_min_isr", "a coordinator writes nothing below its min ISR"
+    "REP-6.commit",
+    "coordinators_write_only_at_min_isr",
+    "a coordinator writes nothing below its min ISR",
+    reason="The fuzzers of coordinators have a log without replicas, which no spec follows.",
 )
 ENOUGH_REPLICAS_ACKNOWLEDGE = Property(
-    "REP-6.commit", "enough_replicas_acknowledge", "acks=all needs min.insync.replicas", "service"
+    "REP-6.commit",
+    "enough_replicas_acknowledge",
+    "acks=all needs min.insync.replicas",
+    "service",
+    reason=reasons.RESPONSES,
 )
 TOO_FEW_CRASHES_LOSE_NOTHING = Property(
-    "REP-6.loss", "too_few_crashes_lose_nothing", "fewer crashes than min.insync.replicas lose no acknowledged record"
+    "REP-6.loss",
+    "too_few_crashes_lose_nothing",
+    "fewer crashes than min.insync.replicas lose no acknowledged record",
+    reason="For a controller alone, the spec judges single decisions, and does not have the logs.",
 )
 REASSIGNMENTS_KEEP_THE_ISR = Property(
     "REP-6",
@@ -171,16 +212,24 @@ REASSIGNMENTS_KEEP_THE_ISR = Property(
 # REP-7: One leader in each epoch
 
 A_NEW_LEADER_HAS_A_NEW_EPOCH = Property(
-    "REP-7", "a_new_leader_has_a_new_epoch", "no two brokers are elected in the same leader epoch"
+    "REP-7",
+    "a_new_leader_has_a_new_epoch",
+    "no two brokers are elected in the same leader epoch",
+    reason=reasons.DECISION,
 )
 ONE_LEADER_IN_EACH_EPOCH = Property(
     "REP-7",
     "one_leader_in_each_epoch",
     "no two brokers lead in the same leader epoch",
     control="former_leader_keeps_leading",
+    reason=reasons.HARM,
 )
 ONLY_SMALL_ISRS_HAVE_AN_ELR = Property(
-    "REP-7", "only_small_isrs_have_an_elr", "the ELR is empty at min.insync.replicas", "service"
+    "REP-7",
+    "only_small_isrs_have_an_elr",
+    "the ELR is empty at min.insync.replicas",
+    "service",
+    reason="The spec has no step that changes min.insync.replicas.",
 )
 
 # REP-8: Writes are served and the ISR grows back
@@ -191,6 +240,7 @@ PARTITIONS_GET_A_LEADER = Property(
     "when all brokers are back, each partition has a leader",
     unless=(REPLICAS_SURVIVE,),
     control="min_isr_change_clears_elr",
+    reason=reasons.PROGRESS,
 )
 PARTITIONS_HAVE_LEADERS = Property(
     "REP-8.leader",
@@ -198,6 +248,7 @@ PARTITIONS_HAVE_LEADERS = Property(
     "each partition gets a leader in time",
     "convergence",
     unless=(REPLICAS_SURVIVE,),
+    reason=reasons.PROGRESS,
 )
 SENDS_HAVE_AN_OUTCOME = Property(
     "REP-8.writes",
@@ -206,9 +257,14 @@ SENDS_HAVE_AN_OUTCOME = Property(
     "convergence",
     unless=(REPLICAS_SURVIVE,),
     control="failures_not_reported",
+    reason=reasons.PROGRESS,
 )
 NEW_RECORDS_ARE_ACCEPTED = Property(
-    "REP-8.writes", "new_records_are_accepted", "without faults, a send is acknowledged", "convergence"
+    "REP-8.writes",
+    "new_records_are_accepted",
+    "without faults, a send is acknowledged",
+    "convergence",
+    reason=reasons.PROGRESS,
 )
 ISR_GROWS_BACK = Property(
     "REP-8.isr",
@@ -217,12 +273,14 @@ ISR_GROWS_BACK = Property(
     "convergence",
     unless=(REPLICAS_SURVIVE,),
     control="deposed_controller_refuses",
+    reason=reasons.PROGRESS,
 )
 ISRS_GROW_BACK = Property(
     "REP-8.isr",
     "isrs_grow_back",
     "when all brokers are back, all replicas get into the ISR",
     unless=(REPLICAS_SURVIVE,),
+    reason=reasons.PROGRESS,
 )
 ALL_THAT_WAITS_IS_WOKEN = Property(
     "REP-8", "all_that_waits_is_woken", "whatever waits has a timer, or a message under way", supports="REP-8.writes"

@@ -11,6 +11,7 @@ from typing import Any, Final
 from logproof.checkers.oracle.single_step import Refused
 from logproof.checkers.reference.rebalancing.mapping.consumer_step import Snapshot, snapshot_of
 from logproof.checkers.results.excuses import excuses
+from logproof.checkers.results.violation import Property
 from logproof.model.cluster.observer import GroupObserver
 from logproof.model.group.coordinator.consumer_group import FIRST_EPOCH, ConsumerGroup
 from logproof.model.group.coordinator.encoding.group_log_reader import GroupLogReader, number_of
@@ -50,6 +51,9 @@ FENCING_ERRORS: Final = {
     Error.FENCED_MEMBER_EPOCH,
 }
 UNFENCED_COMMIT: Final = "a commit with an unknown member id or an outdated epoch is accepted"
+MEMBER_EPOCHS_FENCE_OFFSETS: Final = Property(
+    "OFF-1.fenced", "member_epochs_fence_offsets", "a member commits just what it has had since its epoch"
+)
 REFUSED_COMMIT: Final = "a member can't commit a partition that it has had since the epoch of the commit"
 CURRENT_EPOCH_NEEDED: Final = "a commit needs the current epoch of its member, as before KIP-1251"
 STRICTER_COMMIT: Final = "a member can't commit a partition that it does not have, even at its current epoch"

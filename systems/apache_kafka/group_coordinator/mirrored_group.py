@@ -13,7 +13,6 @@ from operator import or_
 from typing import Any, Final, NamedTuple
 
 from logproof.checkers.oracle.single_step import Refused
-from logproof.checkers.reference.offsets.rules import MEMBER_EPOCHS_FENCE_OFFSETS
 from logproof.checkers.reference.rebalancing.rules import (
     CONSUMER_GROUPS_ARE_LOADED,
     HEARTBEATS_GET_WHAT_IS_FREE,
@@ -29,7 +28,12 @@ from logproof.systems.apache_kafka.classes.exchanges import Exchange
 from logproof.systems.apache_kafka.group_coordinator.consumer_spec import Heartbeat, Rules
 from logproof.systems.apache_kafka.group_coordinator.consumers import GROUP, PRODUCER_ID
 from logproof.systems.apache_kafka.group_coordinator.kafka_coordinator import KafkaCoordinator, RawRecord, topic_id
-from logproof.systems.apache_kafka.group_coordinator.logged_group import Data, LoggedGroup, has_assignment_epochs
+from logproof.systems.apache_kafka.group_coordinator.logged_group import (
+    MEMBER_EPOCHS_FENCE_OFFSETS,
+    Data,
+    LoggedGroup,
+    has_assignment_epochs,
+)
 
 PARTITIONS: Final = tuple((topic, index) for topic in "tuv" for index in range(3))
 """The topic and the index of each partition that there can be, in the order of their numbers."""

@@ -8,7 +8,6 @@ from typing import Final
 from logproof.checkers.environment.choices import Choices
 from logproof.checkers.reference.offsets.rules import (
     FETCHED_OFFSETS_ARE_COMMITTED,
-    MEMBER_EPOCHS_FENCE_OFFSETS,
     OFFSETS_STAY,
 )
 from logproof.checkers.reference.rebalancing.mapping.delayed_members import ENDLESS_DELAY
@@ -29,7 +28,11 @@ from logproof.systems.apache_kafka.group_coordinator.checked_coordinator import 
     Cases,
     CheckedCoordinator,
 )
-from logproof.systems.apache_kafka.group_coordinator.logged_group import REFUSED_COMMIT, UNFENCED_COMMIT
+from logproof.systems.apache_kafka.group_coordinator.logged_group import (
+    MEMBER_EPOCHS_FENCE_OFFSETS,
+    REFUSED_COMMIT,
+    UNFENCED_COMMIT,
+)
 from logproof.systems.apache_kafka.group_coordinator.problem_case import ProblemCase
 from logproof.systems.apache_kafka.group_coordinator.search import (
     UNSETTLED,

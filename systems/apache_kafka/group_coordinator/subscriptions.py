@@ -14,7 +14,6 @@ from typing import Final
 
 from logproof.checkers.environment.choices import Choices
 from logproof.checkers.reference.harness import Harness
-from logproof.checkers.reference.offsets.rules import MEMBER_EPOCHS_FENCE_OFFSETS
 from logproof.checkers.reference.rebalancing.rules import CONSUMERS_STAY_OR_GO, TARGETS_ARE_COMPLETE
 from logproof.checkers.results.excuses import excuses
 from logproof.model.events import NEVER
@@ -24,6 +23,7 @@ from logproof.model.protocol import JOINS, LEAVES, LEAVES_FOR_A_WHILE, NO_GENERA
 from logproof.systems.apache_kafka.classes.assumptions import NO_FAIL_OVER_IN_ABSENCE, STATIC_MEMBERS_JOIN_ONCE
 from logproof.systems.apache_kafka.classes.reference_differences import note_difference
 from logproof.systems.apache_kafka.group_coordinator.kafka_coordinator import KafkaCoordinator
+from logproof.systems.apache_kafka.group_coordinator.logged_group import MEMBER_EPOCHS_FENCE_OFFSETS
 from logproof.systems.apache_kafka.group_coordinator.mirrored_group import (
     GroupSettings,
     HeartbeatRequest,
