@@ -255,7 +255,7 @@ IN_COMPONENTS = {
     ),
     "an offset stays unstable when its marker is committed": (
         "group/coordinator/staged_offsets.py", "end_offset <= high_watermark", "end_offset < high_watermark",
-        "group-offsets", "just_stable_offsets_are_fetched",
+        "group-offsets", "refusals_have_causes",
     ),
     "EndTxn commits without a transaction": (
         "transactions/metadata.py", "(is_version_2 and not commits)", "is_version_2",

@@ -42,9 +42,12 @@ class RuleViolated(BaseException):
 def isolate(rule, monkeypatch):
     def keep_only_for_rule(name):
         method = getattr(Property, name)
-        monkeypatch.setattr(
-            Property, name, lambda self, *values, **named: self is rule and method(self, *values, **named)
-        )
+
+        def call(self, *values, **named):
+            is_needed_for_healing = name == "fails_if" and self.check == "convergence" != rule.check
+            return (self is rule or is_needed_for_healing) and method(self, *values, **named)
+
+        monkeypatch.setattr(Property, name, call)
 
     def end_run(self, *values, **named):
         if self is rule:
@@ -96,8 +99,8 @@ def marks_of(name):
 def test_a_rule_catches_its_mutant(name, monkeypatch):
     control = CONTROLS[name]
     rule = RULES[name]
-    isolate(rule, monkeypatch)
     assert not is_violated(rule, control["fuzzer"], control["seed"])
+    isolate(rule, monkeypatch)
     before = install(*edited_file(control))
     try:
         seeds = control["seed"], *range(FUZZERS[control["fuzzer"]].seeds.default)  # the fuzzer may have changed

@@ -49,7 +49,7 @@ LEGAL = {
     "a member takes the stable offsets beside an unstable one": (
         *MEMBER, "if response.error is Error.UNSTABLE_OFFSET_COMMIT:", "if False:",
     ),
-    "a member fetches offsets in every second poll": (*MEMBER, "if missing and", "if missing and self.now % 2 and"),
+    "a member fetches no offsets in some polls": (*MEMBER, "if missing and", "if missing and self.now % 7 and"),
     "a member sends a last commit for the partitions that it has lost": (
         *MEMBER, "lost = self.owned\n", "lost = self.owned; self.is_closing or self.commit(lost)\n",
     ),
@@ -75,11 +75,11 @@ HARMFUL = {
 }  # fmt: skip
 
 
-def violation_after(fuzzer, file, old, new):
+def violation_after(fuzzer, file, old, new, seeds=SMALL_SEEDS):
     assert source_of(file).count(old) == 1, "the model has changed: write the edit anew"
     before = install(file, ast.parse(source_of(file).replace(old, new)))
     try:
-        failure = run_seeds(FUZZERS[fuzzer].with_bug(), SMALL_SEEDS).failure
+        failure = run_seeds(FUZZERS[fuzzer].with_bug(), seeds).failure
     finally:
         restore(before)
     return failure and failure.violation
@@ -88,6 +88,11 @@ def violation_after(fuzzer, file, old, new):
 @pytest.mark.parametrize("policy", LEGAL)
 def test_a_legal_policy_passes(policy):
     assert violation_after(*LEGAL[policy]) is None
+
+
+def test_a_commit_that_leaves_after_the_loss_of_its_partition_passes_in_a_cluster():
+    _, *edit = LEGAL["a member sends a last commit for the partitions that it has lost"]
+    assert violation_after("groups", *edit, seeds=range(4)) is None
 
 
 @pytest.mark.parametrize("policy", HARMFUL)

@@ -47,6 +47,8 @@ class GroupJournals(GroupObserver):
         """For a partition of a topic that was created again, the journal of the deleted partition of the same name."""
         self.commits: dict[RequestId, Commits] = {}
         """The commits that have no response yet."""
+        self.queued_commits: dict[tuple[int, int, Offset], int] = {}
+        """The commits that members had yet to send when they lost a partition, by client, partition and offset."""
         self.fetches: dict[int, int] = {}
         """The number of each consumer's last OffsetFetch."""
         self.checked_deletions: list[int] = []
@@ -70,12 +72,15 @@ class GroupJournals(GroupObserver):
     def send_commit(self, request_id: RequestId, request: OffsetCommitRequest, client: int | None) -> None:
         """A member may send a queued commit after it has lost the partition.
 
-        If the coordinator fences that commit, nothing that the spec has changes. So its step waits for its write.
+        If the commit was in its queue by then, the spec has it already. Otherwise its step waits for its write, since a
+        commit that the coordinator fences changes nothing that the spec has.
         """
         self.commits[request_id] = []
         for partition, value in offsets_of(request):
-            is_lost = client is not None and client not in self[partition].readers
-            commit = None if is_lost else self[partition].send_commit(client, value)
+            if client is not None and client not in self[partition].readers:
+                commit = self.queued_commits.pop((client, partition, value), None)
+            else:
+                commit = self[partition].send_commit(client, value)
             self.commits[request_id].append((partition, commit))
 
     def write_commit(self, request_id: RequestId | None, index: int, partition: int, value: Offset) -> int:
@@ -135,7 +140,18 @@ class GroupJournals(GroupObserver):
         )
 
     def lose(self, consumer: GroupMember, partitions: PartitionSet) -> None:
+        for request in consumer.requests:
+            if isinstance(request, OffsetCommitRequest) and consumer.client in self.clients:
+                self.note_queued_commit(consumer.client, request)
         self.give_up(consumer, partitions, "member_drop")
+
+    def note_queued_commit(self, client: int, request: OffsetCommitRequest) -> None:
+        """For the spec, a commit in a member's queue is in the network. It hears of a poll only when that has ended."""
+        for partition, value in offsets_of(request):
+            journal = self[partition]
+            reader = journal.readers.get(client)
+            if reader is not None and journal.shifted(value.offset) <= reader.processed:
+                self.queued_commits[client, partition, value] = journal.send_commit(client, value)
 
     def stop(self, consumer: GroupMember) -> None:
         self.lose(consumer, consumer.owned)

@@ -512,7 +512,7 @@ class GroupRules:
         broker = self.logs.cluster.brokers[log.replica.number]
         removed = [key for key, value in decoded.records if key.kind is Kind.OFFSET and value is None]
         hosted = self.hosted(broker.number, decoded.group_id)
-        request = self.handling and self.handling.request
+        request = None if self.handling is None else self.handling.request
         if hosted is not None and GROUPS_MATCH_THE_LOG.fails_if(not has_timeouts(hosted.group, dict(decoded.records))):
             self.report(GROUPS_MATCH_THE_LOG, "a group coordinator writes other timeouts than members have")
         for key in removed:

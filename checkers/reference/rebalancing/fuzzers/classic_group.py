@@ -84,6 +84,16 @@ class ClassicGroupDriver:
         self.load()
         self.durable = durable_part(self.group)
 
+    def load(self) -> None:
+        self.group = ClassicGroup(self.settings, Outbox(), self.spec.observer)
+        for record in read_while_compacted(self.records, self.choices):
+            self.group.replay(record)
+        self.group.start(self.now)
+        self.replicating.clear()
+        self.before = copy_group(self.group)
+        self.deadlines = ClassicDeadlines(self.group, self.now)
+        self.responses = ClassicResponses(self.group, self.deadlines.promised_ids)
+
     def run(self) -> None:
         weights = {self.continue_member: 14, self.start_member: 3, self.repeat: 3, self.wait: 5, self.replicate: 3}
         weights[self.fail_over] = 1
@@ -267,13 +277,3 @@ class ClassicGroupDriver:
             self.group.last_generation >= last_generation, f"generation {last_generation} would be used again"
         )
         self.finish_event()
-
-    def load(self) -> None:
-        self.group = ClassicGroup(self.settings, Outbox(), self.spec.observer)
-        for record in read_while_compacted(self.records, self.choices):
-            self.group.replay(record)
-        self.group.start(self.now)
-        self.replicating.clear()
-        self.before = copy_group(self.group)
-        self.deadlines = ClassicDeadlines(self.group, self.now)
-        self.responses = ClassicResponses(self.group, self.deadlines.promised_ids)
