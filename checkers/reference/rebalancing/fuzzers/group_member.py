@@ -299,6 +299,10 @@ class MemberDriver:
         if not member.is_closed:
             self.announce("the application polls")
             records = self.duties.poll(self.now)
+            given_up = [
+                partition for partition in member.positions if CLIENT not in self.spec.journals[partition].readers
+            ]
+            MEMBERS_READ_WHAT_THEY_WERE_GIVEN.require_equal("what it reads after it has given it up", given_up, [])
             self.spec.journals.poll(member, records)
             if self.rules.is_fenced:
                 MEMBERS_READ_WHAT_THEY_WERE_GIVEN.require_equal(

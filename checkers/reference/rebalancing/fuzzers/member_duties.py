@@ -11,6 +11,7 @@ from collections import Counter
 
 from logproof.checkers.reference.offsets.rules import (
     MEMBERS_COMMIT_AT_THEIR_INTERVAL,
+    PARTITIONS_ARE_KEPT_APART,
 )
 from logproof.checkers.reference.rebalancing.rules import (
     MEMBER_IDS_ARE_NOT_USED_AGAIN,
@@ -106,6 +107,10 @@ class MemberDuties:
         polled = set_of(records.partition for records in returned)
         staying = member.owned & ~member.revoking
         readable = buffered & staying & set_of(member.positions)
+        moved = set_of(
+            partition for partition, reached in positions_of(member).items() if reached != processed[partition]
+        )
+        PARTITIONS_ARE_KEPT_APART.require(moved == polled, "a poll moves other positions than those of its records")
         note_convention("the partitions with records", polled, readable)
         self.check_commits([processed[partition] for partition in sorted(member.positions)], now)
         missing = staying & ~set_of(member.positions)

@@ -133,13 +133,12 @@ class CoordinatorChecker(GroupObserver):
         group = self._last.snapshot if self._last else classic_step.Snapshot()
         if not isinstance(request, OffsetCommitRequest) or (request.generation < 0 and not group.members):
             return
+        sender = request.member_id, request.generation
         if isinstance(group, consumer_step.Snapshot):
             partitions = set_of(offset.partition for offset in request.offsets)
-            self._check(
-                ACCEPT_COMMIT, consumer_step.check_commit, group, request.member_id, request.generation, partitions
-            )
+            self._check(ACCEPT_COMMIT, consumer_step.check_commit, group, *sender, partitions)
         else:
-            self._check(ACCEPT_COMMIT, classic_step.check_commit, group, request.member_id, request.generation)
+            self._check(ACCEPT_COMMIT, classic_step.check_commit, group, *sender)
 
     # -- KIP-848
 
