@@ -9,8 +9,8 @@ from functools import partial
 from logproof.checkers.oracle.spec_checker import SpecChecker
 from logproof.checkers.reference.end_to_end import assumptions as end_to_end
 from logproof.checkers.reference.end_to_end.journal import EndToEndStates
+from logproof.checkers.reference.offsets.checks.coordinator_steps import CoordinatorSteps
 from logproof.checkers.reference.offsets.mapping.assumptions import note_broken_assumptions
-from logproof.checkers.reference.offsets.mapping.coordinator_steps import CoordinatorSteps
 from logproof.checkers.reference.offsets.mapping.group_journals import GroupJournals, MemberPositions
 from logproof.checkers.reference.offsets.mapping.offset_states import OffsetStates
 from logproof.checkers.results.excuses import excuses

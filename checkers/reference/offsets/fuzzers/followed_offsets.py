@@ -5,7 +5,7 @@ from __future__ import annotations
 from logproof.checkers.oracle.spec_checker import SpecChecker
 from logproof.checkers.reference.harness import follow_specs
 from logproof.checkers.reference.leader_log import LeaderLog
-from logproof.checkers.reference.offsets.mapping.coordinator_steps import CoordinatorSteps
+from logproof.checkers.reference.offsets.checks.coordinator_steps import CoordinatorSteps
 from logproof.checkers.reference.offsets.mapping.offset_states import OffsetStates
 from logproof.checkers.results.violation import Place
 from logproof.model.group.settings import Settings
