@@ -6,6 +6,7 @@ from fnmatch import fnmatchcase
 
 import pytest
 
+from logproof.checkers.simulator.saved.old_properties import RETIRED
 from logproof.specs.catalogue import NAMES
 from tests.checkers.history.anomalies.groups import forms, runs
 from tests.released.comparison import cases
@@ -84,6 +85,13 @@ def test_a_sample_of_each_kind(release, version, tmp_path):
     verdicts = assert_same(release, version, generated)
     assert verdicts["holds"] >= 15
     assert verdicts["violated"] >= 20
+
+
+@pytest.mark.slow
+@EACH_RELEASE
+def test_each_rule_still_exists_or_is_retired(release, version):
+    """Saved runs and `--property` name rules."""
+    assert set(release(version).ask("rule_names")) - set(release(TODAY).ask("rule_names")) - RETIRED == set()
 
 
 @pytest.mark.deep

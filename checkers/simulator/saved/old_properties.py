@@ -60,14 +60,28 @@ BEGINNINGS: Final[Mapping[str, tuple[str, ...]]] = {
 """For each property, how the sentences begin that stood for it."""
 RETIRED: Final = frozenset(
     {
+        "classic_commits_are_fenced",
+        "classic_groups_know_when_emptied",
         "commits_are_fenced",
         "commits_change_nothing_else",
+        "consumer_groups_know_when_emptied",
+        "deletions_are_checked_at_once",
+        "epochs_follow_changes",
+        "followers_drop_what_diverges",
         "handover_is_exact",
         "instances_are_one_member",
+        "just_old_offsets_expire",
         "keys_keep_their_order",
+        "member_epochs_fence_offsets",
+        "members_begin_at_committed_offsets",
+        "members_pause_what_they_give_up",
         "members_resume_at_committed_offsets",
         "missed_responses_revoke_nothing",
         "owners_may_commit",
+        "reassignments_end_at_once",
+        "requests_write_what_they_name",
+        "short_queues_are_preferred",
+        "shutdowns_wait_for_the_others",
     }
 )
 """The rules that a spec has replaced. Any of several actions may refuse what such a rule has found."""

@@ -30,6 +30,12 @@ def location():
     return str(Path(logproof.__file__).resolve())
 
 
+def rule_names():
+    from logproof.checkers.rules.assumed import declared_rules  # noqa: PLC0415 - only this needs the rules
+
+    return [rule.name for rule in declared_rules()]
+
+
 def run(command):
     """The exit code of a command, its output, and its errors."""
     with redirect_stdout(io.StringIO()) as output, redirect_stderr(io.StringIO()) as errors:
@@ -105,7 +111,8 @@ def write_histories(file, folder):
 def serve():
     answers = os.fdopen(os.dup(sys.stdout.fileno()), "w")
     os.dup2(sys.stderr.fileno(), sys.stdout.fileno())  # nothing else may write to the answers
-    functions = location, run, record, judge, write_histories, scenarios.scenario_cases, *spec_cases.GENERATORS
+    generators = write_histories, scenarios.scenario_cases, *spec_cases.GENERATORS
+    functions = location, rule_names, run, record, judge, *generators
     by_name = {function.__name__: function for function in functions}
     for line in sys.stdin:
         name, arguments = json.loads(line)
