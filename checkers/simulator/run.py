@@ -58,7 +58,8 @@ class Run:
         self.scheduler = Scheduler(choices)
         self.has_cluster = isinstance(description, System)
         self.events = self.scheduler.events
-        self.ledger = Ledger()
+        has_transactions = isinstance(description, System) and description.cluster.transactions is not None
+        self.ledger = Ledger(has_transactions=has_transactions)
         self.rare_states = RareStates()
         self.group_followers: dict[str, GroupFollower] = {}
         """What lets the main spec of each group follow it. The check of offsets adds its steps to these journals."""

@@ -26,7 +26,8 @@ from logproof.model.protocol import (
 )
 from logproof.specs.catalogue.assumptions import CLEAN_ELECTIONS, TOPICS_STAY
 
-COORDINATOR_AND_OUTPUT_TOPICS = OFFSETS_TOPIC, TRANSACTIONS_TOPIC, SHARE_STATE_TOPIC, OUTPUT_TOPIC
+COORDINATOR_TOPICS = OFFSETS_TOPIC, TRANSACTIONS_TOPIC, SHARE_STATE_TOPIC
+COORDINATOR_AND_OUTPUT_TOPICS = *COORDINATOR_TOPICS, OUTPUT_TOPIC
 
 
 def records_of(batches: Iterable[EncodedBatch]) -> list[ConsumedRecord]:
@@ -52,7 +53,9 @@ def read_log(partition: Partition) -> list[ConsumedRecord]:
 class Ledger(Observer):
     """Watches all partitions. It keeps the records of those that producers write to."""
 
-    def __init__(self) -> None:
+    def __init__(self, *, has_transactions: bool = True) -> None:
+        self.ignored_topics = COORDINATOR_AND_OUTPUT_TOPICS if has_transactions else COORDINATOR_TOPICS
+        """Without transactions, a test may give a topic of its own the name of their output."""
         self.places: dict[int, Place] = {}
         """Each partition that there has been. A topic t that was created for the second time is called t.2."""
         self.partitions: dict[int, Partition] = {}
@@ -98,7 +101,7 @@ class Ledger(Observer):
         self.places[number] = place
         if self.is_running:
             self.changed.add(topic.name)
-        if topic.name not in COORDINATOR_AND_OUTPUT_TOPICS:
+        if topic.name not in self.ignored_topics:
             self.keys[number] = str(place)
             self.topics[number] = topic
             self.committed[number] = []

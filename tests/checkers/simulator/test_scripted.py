@@ -260,3 +260,9 @@ def test_a_producer_that_reports_no_failure_is_a_violation_and_no_error_of_the_j
     cluster.run_for(400)
     cluster.heal()
     assert cluster.violation.property == "clients_finish"
+
+
+def test_a_topic_may_have_the_name_of_the_output_of_transactions():
+    with start_cluster("out") as cluster:
+        cluster.send(2)
+        assert cluster.messages.stored == [0, 1]
