@@ -24,7 +24,7 @@ def start_on_kafka(kafka: str, setup: Setup) -> object:
 def start_cluster(  # noqa: PLR0913 - each is one feature
     *topics: Topic | str,
     seed: int = 0,
-    instance_ids: Sequence[int] = (),
+    instance_ids: Sequence[int] | None = (),
     late_members: int = 0,
     by_hand: bool = False,
     topic_settings: Mapping[str, object] | None = None,

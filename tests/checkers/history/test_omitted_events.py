@@ -91,8 +91,8 @@ def change_some_polls(monkeypatch, change):
     poll = GroupMember.poll
     numbers = count(1)
 
-    def changed_poll(member, now):
-        polled = poll(member, now)
+    def changed_poll(*arguments):
+        polled = poll(*arguments)
         return change(polled) if polled and next(numbers) % 20 == 0 else polled
 
     monkeypatch.setattr(GroupMember, "poll", changed_poll)
