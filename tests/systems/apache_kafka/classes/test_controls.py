@@ -6,8 +6,6 @@ from pathlib import Path
 import pytest
 
 from logproof.checkers.environment.choices import choices_from_seed
-from logproof.checkers.reference.offsets.rules import CONSUMER_GROUPS_KNOW_WHEN_EMPTIED as KNOWS_WHEN_EMPTIED
-from logproof.checkers.reference.rebalancing.fuzzers import consumer_group
 from logproof.checkers.reference.replication.fuzzers.controller import decision_steps, properties
 from logproof.checkers.results.violation import Property
 from logproof.reports.gallery import FOLDER
@@ -28,7 +26,7 @@ from logproof.systems.apache_kafka.classes.brokers import (
 from logproof.systems.apache_kafka.classes.controller_requests import rules
 from logproof.systems.apache_kafka.classes.parts import list_parts
 from logproof.systems.apache_kafka.classes.reference_differences import collect_differences
-from logproof.systems.apache_kafka.group_coordinator import stored_offsets, subject
+from logproof.systems.apache_kafka.group_coordinator import mirrored_group, stored_offsets, subject, subscriptions
 from logproof.systems.apache_kafka.group_coordinator.classic import deadlines, responses
 from tests.systems.apache_kafka.classes.agent import new_violations
 
@@ -81,11 +79,10 @@ def test_a_legal_change_is_at_most_a_difference(name, agent):
 def test_each_property_of_a_clause_has_a_control():
     modules = properties, subject, cluster, decisions, listed_offsets, logs, producer_states, producers, runs, takeover
     modules += deadlines, responses, rules, read_responses, schema_requests, stored_offsets, followed_replicas
-    modules += (decision_steps,)
+    modules += decision_steps, mirrored_group, subscriptions
     values = [
         *(value for module in modules for value in vars(module).values()),
         *subject.OFFSET_RULES.values(),
-        *(value for value in vars(consumer_group).values() if value is not KNOWS_WHEN_EMPTIED),  # not on Kafka
     ]
     claimed = {f"{rule.clause} {rule.name}" for rule in values if isinstance(rule, Property) and rule.clause in CLAUSES}
     assert claimed - {control["violates"] for control in CONTROLS.values()} == set()
