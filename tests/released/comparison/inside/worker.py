@@ -10,6 +10,7 @@ import json
 import os
 import sys
 from contextlib import redirect_stderr, redirect_stdout
+from importlib import import_module
 from pathlib import Path
 
 import classes
@@ -31,9 +32,8 @@ def location():
 
 
 def rule_names():
-    from logproof.checkers.rules.assumed import declared_rules  # noqa: PLC0415 - only this needs the rules
-
-    return [rule.name for rule in declared_rules()]
+    assumed = import_module("logproof.checkers.rules.assumed")  # the name that it has in the releases
+    return [rule.name for rule in assumed.declared_rules()]
 
 
 def run(command):
