@@ -7,8 +7,8 @@ loop replays the writes on one state, lets the spec take the step on another one
 be large, and an event costs little.
 
 A step is right if the spec allows it in the state before it and it leads to the state after it. The oracle of a main
-spec also evaluates the spec's invariants and step properties after each step. States are rebuilt only to explain a
-wrong step.
+spec also evaluates the spec's invariants and step properties after each step that changes a field which they read.
+States are rebuilt only to explain a wrong step.
 
 Source: refinement checking by traces (Lamport; as in smart casual verification of CCF, 2024), but compiled.
 """
@@ -16,42 +16,24 @@ Source: refinement checking by traces (Lamport; as in smart casual verification 
 from __future__ import annotations
 
 import ctypes
-import inspect
-import sys
 from collections import Counter
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass
-from functools import cache
 from itertools import count
-from typing import TYPE_CHECKING, Any, Final, cast
+from typing import Any, Final, cast
 
 import numpy as np
 
-from logproof.checkers.compiler.llvm.intrinsics import address_of, call_at
-from logproof.checkers.compiler.llvm.module import CompiledModule
 from logproof.checkers.compiler.specs.bit_fields import paths_in_memory
-from logproof.checkers.compiler.specs.cache_key import code_digest, describe_shape
-from logproof.checkers.compiler.specs.compile import compiled_module, translator_version
 from logproof.checkers.compiler.specs.dtypes import dtype_of
-from logproof.checkers.compiler.specs.encoding import settle_lines
-from logproof.checkers.compiler.specs.runtime import NAMES
-from logproof.checkers.compiler.specs.successors import ablation_names
-from logproof.checkers.host.cache_folder import cached_result
-from logproof.checkers.host.cache_key import CacheKey, digest_of
+from logproof.checkers.oracle.oracle_code import FALSE_PROPERTY, FAULT, OracleCode
 from logproof.specs.catalogue.hypotheses import assumed_conditions
 from logproof.specs.language import Items, Record, Spec
 from logproof.specs.language.instance import FIXED, BoundAction, Instance, variants
 from logproof.specs.language.properties import Property, properties
-from logproof.specs.language.schema import holds_bag, struct_of, write_field
-
-if TYPE_CHECKING:
-    from logproof.checkers.compiler.translation.translate import Translator
+from logproof.specs.language.schema import struct_of, write_field
 
 Array = np.ndarray[Any, np.dtype[Any]]
-NOT_ALLOWED, WRONG_RESULT, FAULT, UNREPORTED_CHANGE, FALSE_PROPERTY = range(5)
-"""What can be wrong with a step. After an unreported change, the state differs from what the journal says."""
-C_INT: Final = (1 << 32) - 1
-"""The bits of a number that a C function returns as an int."""
 MEMCMP: Final = ctypes.cast(ctypes.CDLL(None).memcmp, ctypes.c_void_p).value
 """The address of C's comparison of memory, which is faster than any loop."""
 
@@ -69,7 +51,7 @@ class WrongStep:
 class Oracle:
     """A spec at given bounds, compiled to check steps."""
 
-    def __init__(
+    def __init__(  # noqa: PLR0913 - the last two are keywords
         self,
         spec: Spec,
         bounds: dict[str, int],
@@ -77,13 +59,16 @@ class Oracle:
         variant: str = FIXED,
         *,
         checks_properties: bool = False,
+        run_time_bounds: tuple[str, ...] = (),
     ) -> None:
         """The bounds may be above what exploring allows: nothing is enumerated.
 
         A variant or an ablation is for implementations that follow its rule, not the right one.
         `history` names the fields at the end of the state that an implementation lacks. They are the spec's own.
         With `checks_properties`, the loops of the properties should end where the state's data ends: they run after
-        each step, at large bounds.
+        many steps, at large bounds.
+        Oracles share their machine code if they differ only in `run_time_bounds`. Such a bound is a setting that
+        guards read, such as min.insync.replicas, and no size of the state.
         """
         self.properties = safety_properties(spec) if checks_properties else ()
         self.conditions = assumed_conditions(spec) if checks_properties else ()
@@ -105,67 +90,21 @@ class Oracle:
         self.expected = frozenset(self.numbers)
         """The actions that enough runs of any kind must take."""
         self.initial = self.row_of(self._first_state())
-        self.module = self._compile()
+        compiled = OracleCode(self.instance, self.properties, self.conditions, run_time_bounds).compile()
+        self.module = compiled.module
+        self.flags = np.array(compiled.flags, np.int64)
+        self.readers = np.array(compiled.readers, np.int64)
         self.check = self.module.entry("check_steps", "quick")
-        self.try_steps = self.module.entry("try_steps", "quick")
+
+    def try_steps(self, states: Array, results: Array, steps: Array, allowed: Array) -> None:
+        """Note in `allowed` which steps the spec allows in a state. `results` gets the state after the last one."""
+        self.module.entry("try_steps", "quick")(states, results, steps, allowed, self.flags)
 
     def _first_state(self) -> Record:
         """The first initial state. `initial_states` would take long to pack and unpack a state of this size."""
         struct = self.instance.struct
         states = ((struct.record(struct), binding) for binding in self.instance.initial.bindings())
         return next(state for state, binding in states if self.instance.write_initial(state, binding))
-
-    def _compile(self) -> CompiledModule:
-        instance = self.instance
-        predicates = (cast("Any", promise.source) for promise in self.properties)
-        code = code_digest(instance, (*(action.source for action in instance.actions), *predicates, *self.conditions))
-        ablations = ablation_names(instance.spec), sorted(instance.active_ablations)
-        form = f"{instance.bounds} {ablations} {instance.storage_bits}"
-        state = digest_of(describe_shape(instance.struct))
-        cache_key = CacheKey({"actions": code, "state": state, "form": form, "writer": writer_version()})
-        text = cached_result("oracles/text", cache_key, lambda: self._translate().encode()).decode()
-        names = {**NAMES, "address_of": address_of, "call_at": call_at}
-        return compiled_module(f"{instance.spec.name}_oracle", text, names)
-
-    def _translate(self) -> str:
-        from logproof.checkers.compiler.translation.translate import Translator  # noqa: PLC0415 - mostly cached
-
-        translator = Translator.of(self.instance)
-        names = ablation_names(self.instance.spec)
-        ablation_bits = sum(1 << bit for bit, name in enumerate(names) if name in self.instance.active_ablations)
-        lines = ["def take(s, journal, i):", "    if not attempt(s, journal, i):", "        return False"]
-        if holds_bag(self.instance.struct):
-            lines += settle_lines(self.instance)
-        lines += ["    return True", "", "", "def attempt(s, journal, i):"]
-        for number, action in enumerate(self.instance.actions):
-            arguments = "".join(f"journal[i + {k + 1}], " for k in range(len(action.parameters)))
-            lines += [
-                f"    if journal[i] == {number}:",
-                f"        return {translator.name_of(action.source)}(s, {arguments}{ablation_bits})",
-            ]
-        lines += ["    return False", "", "", "def parameters(action):"]
-        for number, action in enumerate(self.instance.actions):
-            lines += [f"    if action == {number}:", f"        return {len(action.parameters)}"]
-        lines += ["    return 0", "", "", *self._property_lines(translator, ablation_bits)]
-        return "\n\n".join([*translator.texts, "\n".join([*lines, "", CHECK_SOURCE])]) + "\n"
-
-    def _property_lines(self, translator: Translator, ablation_bits: int) -> Iterator[str]:
-        """The functions that keep the state before a step, and that evaluate properties and conditions after it."""
-        has_step_property = any(promise.kind == "step" for promise in self.properties)
-        yield "def keep_state(before, expected):"
-        yield "    before[0] = expected[0]" if has_step_property else "    return"
-        yield from ("", "", "def false_property(before, after, waived):")
-        for number, promise in enumerate(self.properties):
-            name = translator.predicate_name(cast("Any", promise.source))
-            states = "before, after" if promise.kind == "step" else "after"
-            yield f"    if not waived[{number}] and not {name}({states}, {ablation_bits}):"
-            yield f"        return {number}"
-        yield "    return -1"
-        yield from ("", "", "def note_conditions(after, broken):")
-        for number, condition in enumerate(self.conditions):
-            yield f"    if not {translator.predicate_name(condition)}(after, {ablation_bits}):"
-            yield f"        broken[{number}] = True"
-        yield "    return"
 
     def state(self, row: Array) -> Record:
         """A row of columns as a state of the spec."""
@@ -206,51 +145,6 @@ class Oracle:
                 values = journal[first_value:cursor] if length > 0 else [0] * -length
                 writes.append((column, values))
             yield JournalStep(position, action, binding, tuple(writes))
-
-
-# `check_steps` returns what is wrong with the step at `at[0]`, or -1 if all are right. It reads each value back, to
-# notice one that does not fit its column. For a false property, it adds the property's number to FALSE_PROPERTY.
-CHECK_SOURCE = f"""
-def check_steps(journal, expected, reported, memcmp, size, counts, at, before, waived, broken):
-    i = at[0]
-    while i < journal.shape[0]:
-        at[0] = i
-        action = journal[i]
-        keep_state(before, expected)
-        if not take(expected[0], journal, i):
-            return {NOT_ALLOWED}
-        i += 1 + parameters(action)
-        writes = journal[i]
-        i += 1
-        for _ in range(writes):
-            column = journal[i]
-            count = journal[i + 1]
-            i += 2
-            if column < 0 or column + max(count, -count) > reported.shape[0]:
-                return {WRONG_RESULT}
-            for k in range(column, column - count):
-                reported[k] = 0
-            for k in range(column, column + count):
-                reported[k] = journal[i]
-                if reported[k] != journal[i]:
-                    return {WRONG_RESULT}
-                i += 1
-        if call_at(memcmp, address_of(reported), address_of(expected), size) & {C_INT} != 0:
-            return {WRONG_RESULT}
-        note_conditions(expected[0], broken)
-        number = false_property(before[0], expected[0], waived)
-        if number >= 0:
-            return {FALSE_PROPERTY} + number
-        counts[action] += 1
-    at[0] = i
-    return -1
-
-
-def try_steps(expected, room, steps, allowed):
-    for k in range(allowed.shape[0]):
-        room[0] = expected[0]
-        allowed[k] = take(room[0], steps[k], 0)
-"""
 
 
 @dataclass(frozen=True, slots=True)
@@ -300,16 +194,17 @@ class TraceCheck:
         The properties whose names are in `waived` are not evaluated.
         """
         self.cursor[0] = 0
-        promises = self.oracle.properties
+        oracle = self.oracle
+        promises = oracle.properties
         are_waived = np.array([promise.name in waived for promise in promises], np.bool_)
-        before = np.empty_like(self.expected.states)
-        reported = self.reported.columns[: self.oracle.compared]
+        before = self.expected.columns.copy()
+        changed = np.empty(len(before), np.int64)
         try:
-            journal = np.array(new_steps, np.int64)
-            size = reported.nbytes
             # Compiled code takes no keywords. `CHECK_SOURCE` has the parameters.
-            arguments = journal, self.expected.states, reported, MEMCMP, size, self.counts, self.cursor
-            reason = self.oracle.check(*arguments, before, are_waived, self.broken_conditions)
+            journal = np.array(new_steps, np.int64), self.cursor, self.counts, self.reported.columns[: oracle.compared]
+            states = self.expected.states, self.expected.columns, before.view(oracle.dtype), before
+            evaluation = changed, oracle.readers, are_waived, self.broken_conditions
+            reason = oracle.check(*journal, *states, *evaluation, oracle.flags, MEMCMP, before.itemsize)
         except (ArithmeticError, AssertionError, IndexError):
             reason = FAULT
         if reason < 0:
@@ -348,12 +243,6 @@ class Memory:
 def safety_properties(spec: Spec) -> tuple[Property, ...]:
     """The invariants and the step properties of a spec."""
     return tuple(promise for promise in properties(spec).values() if promise.kind in ("invariant", "step"))
-
-
-@cache
-def writer_version() -> str:
-    """The version of all that writes the text of an oracle."""
-    return digest_of([translator_version(), inspect.getsource(sys.modules[__name__])])
 
 
 def numbers_in(value: Record | Items[Any]) -> list[int]:

@@ -12,18 +12,8 @@ from dataclasses import replace
 from itertools import islice
 
 from logproof.checkers.counterexample.conditions import Guard, find_guard
-from logproof.checkers.oracle.oracle import (
-    FALSE_PROPERTY,
-    FAULT,
-    NOT_ALLOWED,
-    UNREPORTED_CHANGE,
-    WRONG_RESULT,
-    Array,
-    JournalStep,
-    Oracle,
-    TraceCheck,
-    WrongStep,
-)
+from logproof.checkers.oracle.oracle import Array, JournalStep, Oracle, TraceCheck, WrongStep
+from logproof.checkers.oracle.oracle_code import FALSE_PROPERTY, FAULT, NOT_ALLOWED, UNREPORTED_CHANGE, WRONG_RESULT
 from logproof.checkers.results.spec_runs import SpecRun
 from logproof.checkers.results.verdict import Trace, TraceStep
 from logproof.checkers.results.violation import NOWHERE, Place, Property, Violation

@@ -77,9 +77,11 @@ def cache_key_by(instance: Instance, read: Reader) -> CacheKey:
     return keys_by_reader[read]
 
 
-def code_digest(instance: Instance, values: Iterable[object]) -> str:
-    """A digest of some functions of a spec, with all that they call and read, for a cache."""
-    return digest_of(_Code(instance, bytecode_and_names).describe(tuple(values)))
+def code_digest(instance: Instance, values: Iterable[object], run_time_bounds: tuple[str, ...] = ()) -> str:
+    """A digest of some functions of a spec, with all that they call and read, but for the values of some bounds."""
+    code = _Code(instance, bytecode_and_names)
+    code.bounds = {name: value for name, value in instance.bounds.items() if name not in run_time_bounds}
+    return digest_of(code.describe(tuple(values)))
 
 
 def describe_shape(shape: Shape) -> Iterator[str]:

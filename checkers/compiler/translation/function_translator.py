@@ -36,7 +36,7 @@ from logproof.checkers.compiler.translation.syntax import (
     unparse,
     walk,
 )
-from logproof.specs.language import SpecError, copy_of, enabled, members_of
+from logproof.specs.language import Bound, SpecError, copy_of, enabled, members_of
 from logproof.specs.language.elements import element_domains
 from logproof.specs.language.indexes import written_from_end
 from logproof.specs.language.instance import action_parameters
@@ -167,9 +167,12 @@ class FunctionTranslator(ast.NodeTransformer):
 
     def constant(self, node: ast.AST | None, value: object) -> ast.expr:
         """The expression for a value that is known before the run."""
+        bound_words = self.translator.bound_words
+        if bound_words and isinstance(value, Bound) and value.name in bound_words:
+            return ast.Subscript(name_expression(FLAGS), ast.Constant(bound_words[value.name]), ast.Load())
         try:
-            # With coverage, FLAGS is the whole `control` array, whose first word has the ablations.
-            flags = FLAGS if self.translator.covered is None else f"{FLAGS}[0]"
+            # With coverage or in an oracle, FLAGS is an array, whose first word has the ablations.
+            flags = FLAGS if self.translator.covered is None and bound_words is None else f"{FLAGS}[0]"
             return constant_of(value, self.translator.bounds, self.translator.ablations, flags)
         except SpecError as error:
             raise self.refusal(node, str(error)) from error

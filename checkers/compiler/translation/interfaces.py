@@ -31,6 +31,7 @@ class Collection(Protocol):
     accepting: set[FunctionType]
     """The functions in which some paths may return nothing, as in `initial`."""
     covered: CoveredLines | None
+    bound_words: dict[str, int] | None
 
     def translate(self, source: Source) -> str:
         """Translate a function, and return its name."""

@@ -57,6 +57,8 @@ class Translator:
         """The functions that may return nothing on some paths."""
         self.covered: CoveredLines | None = None
         """The lines that note when they run. `_flags` is an array then, whose first word has the ablations."""
+        self.bound_words: dict[str, int] | None = None
+        """The bounds that are read at run time, each with its word. `_flags` is such an array then, too."""
         self._names: dict[tuple[FunctionType, tuple[str, ...]], str] = {}
         self._used_names: set[str] = set()
         self._definitions: dict[str, str] = {}
@@ -71,6 +73,11 @@ class Translator:
         translator.shape_of = instance.shape_of
         translator.initial = instance.spec.initial
         return translator
+
+    def read_at_run_time(self, bounds: tuple[str, ...]) -> None:
+        """Let the code read some bounds from `_flags`. A constant that is computed from one of them is refused."""
+        self.bound_words = {name: word for word, name in enumerate(bounds, start=1)}
+        self.bounds = {name: value for name, value in self.bounds.items() if name not in bounds}
 
     def blank_of(self, record: type[Record]) -> str:
         """The name of an array with one record at its defaults. Raises SpecError for a wrong declaration."""

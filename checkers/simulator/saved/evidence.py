@@ -19,7 +19,8 @@ from logproof.checkers.counterexample.file_format import Change, changes, fields
 from logproof.checkers.counterexample.validation import TraceBuilder
 from logproof.checkers.history.logs.settings import Settings as HistorySettings
 from logproof.checkers.host.files.json_input import Node
-from logproof.checkers.oracle.oracle import FAULT, NOT_ALLOWED, safety_properties
+from logproof.checkers.oracle.oracle import safety_properties
+from logproof.checkers.oracle.oracle_code import FAULT, NOT_ALLOWED
 from logproof.checkers.oracle.spec_checker import FOUND, SpecChecker
 from logproof.checkers.reference.cluster.checks.anomalies import find_anomalies
 from logproof.checkers.reference.end_to_end import journal as whole_journal

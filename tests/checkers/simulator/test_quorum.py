@@ -11,7 +11,8 @@ from pathlib import Path
 import pytest
 
 from logproof.checkers.environment.choices import choices_from_seed
-from logproof.checkers.oracle.oracle import WRONG_RESULT, JournalStep, TraceCheck, WrongStep
+from logproof.checkers.oracle.oracle import JournalStep, TraceCheck, WrongStep
+from logproof.checkers.oracle.oracle_code import WRONG_RESULT
 from logproof.checkers.reference.quorum.mapping.quorum_oracle import oracle_for
 from logproof.checkers.simulator.bugs import bugs_of
 from logproof.checkers.simulator.options import RunOptions

@@ -42,4 +42,5 @@ def consumer_oracle(max_size: int = 0, partitions: int = PARTITIONS, *, is_large
         "max_size": max_size,
         **bounds_of_offsets(is_large=is_large),
     }
-    return Oracle(consumer_group_offsets.SPEC, bounds, with_offsets.HISTORY, checks_properties=True)
+    spec = consumer_group_offsets.SPEC
+    return Oracle(spec, bounds, with_offsets.HISTORY, checks_properties=True, run_time_bounds=("max_size",))

@@ -17,6 +17,8 @@ ROOM_MAX: Final = 4096
 """The room of the spec that takes over when `RECORDS` is used up, unless a spec can't have that much."""
 FAULTS: Final = 1 << 14
 """How many faults of each kind a run may have."""
+SETTINGS: Final = "min_insync_replicas", "parked_fetches"
+"""The bounds that vary between runs, and are no size of the state."""
 
 
 def bounds_of(settings: Settings, replicas: int, min_insync_replicas: int, room: int = ROOM_MAX) -> dict[str, int]:
@@ -50,7 +52,7 @@ def oracle_for(settings: Settings, replicas: int, min_insync_replicas: int, room
 @lru_cache(maxsize=16)
 def oracle_with(**bounds: int) -> Oracle:
     """The spec that checks clusters with these bounds."""
-    oracle = Oracle(whole_protocol.SPEC, bounds, state.HISTORY, checks_properties=True)
+    oracle = Oracle(whole_protocol.SPEC, bounds, state.HISTORY, checks_properties=True, run_time_bounds=SETTINGS)
     oracle.expected = frozenset(action.__name__ for action in whole_protocol.PROTOCOL)
     return oracle
 
