@@ -1,4 +1,4 @@
-"""Stores the witnesses of the main specs' properties: `python tools/write_witnesses.py [SPEC ...]`.
+"""Stores the witnesses and the claims of the main specs' properties: `python tools/write_witnesses.py [SPEC ...]`.
 
 Run it after a property has been changed on purpose. It keeps the stored witnesses that still fit, so one may be added
 by hand. It prints the parts for which it finds no witness. Such a part should go if it follows from the others, or
@@ -23,12 +23,19 @@ from logproof.checkers.explore.property_parts.witnesses import (
     read_witnesses,
     state_with,
 )
-from logproof.checkers.prove.every_size.weakening import SEARCHED_BOUNDS, own_properties, witness_file
+from logproof.checkers.prove.every_size.stored_claims import Claims, read_claims
+from logproof.checkers.prove.every_size.weakening import (
+    SEARCHED_BOUNDS,
+    claims_file,
+    own_properties,
+    witness_file,
+)
 from logproof.reports.gallery import FOLDER
 from logproof.specs.catalogue import find_spec
 from logproof.specs.language import Spec
 from logproof.specs.language.instance import FIXED, Instance, variants
 
+NO_SIZES = "watched_offset", "first_epoch"
 ATTEMPTS = 0, 5, 25, 100
 """How often each step of each counterexample is corrupted, round by round."""
 
@@ -69,6 +76,18 @@ def write_witnesses(spec: Spec) -> None:
     print(f"{spec.name}: {len(lines)} witnesses")
 
 
+def write_claims(spec: Spec) -> None:
+    """Each size is at least 2, since no formula can depend on a field that has only one value."""
+    if claims_file(spec).exists():
+        stored = read_claims(claims_file(spec))
+        for loss in Claims(spec, own_properties(spec), stored.bounds).losses_since(stored):
+            print(f"{spec.name}: {loss}")
+    sizes = (bound for bound in spec.bounds if bound.high > 1 and bound.name not in NO_SIZES)
+    bounds = {**SEARCHED_BOUNDS[spec.name], **{bound.name: max(bound.default, 2) for bound in sizes}}
+    Claims(spec, own_properties(spec), bounds).store(claims_file(spec))
+
+
 if __name__ == "__main__":
     for spec_name in sys.argv[1:] or SEARCHED_BOUNDS:
+        write_claims(find_spec(spec_name))
         write_witnesses(find_spec(spec_name))

@@ -13,6 +13,7 @@ from logproof.checkers.explore.property_parts.witnesses import (
     safety_properties_of,
     unneeded_parts,
 )
+from logproof.checkers.prove.every_size.stored_claims import Claims, read_claims
 from logproof.specs.catalogue import find_spec
 from logproof.specs.language import Spec
 
@@ -53,16 +54,30 @@ def witness_file(spec: Spec) -> Path:
     return WITNESSES / f"{spec.name}.json"
 
 
+def claims_file(spec: Spec) -> Path:
+    return WITNESSES / f"{spec.name}.claims.json.zst"
+
+
 def own_properties(spec: Spec) -> list[Promise]:
     promises = safety_properties_of(spec).values()
     return [one for one in promises if not one.__module__.startswith(INCLUDED.get(spec.name, ()))]
 
 
+def lost_claims(spec: Spec) -> Iterator[str]:
+    """Each stored claim that no longer follows, and each claim that is not stored."""
+    stored = read_claims(claims_file(spec))
+    claims = Claims(spec, own_properties(spec), stored.bounds)
+    unstored = (f"{name} is not stored" for name in claims.formulas if name not in stored.formulas)
+    for problem in (*claims.losses_since(stored), *unstored):
+        yield f"{problem}; if that is intended, run `python tools/write_witnesses.py {spec.name}`"
+
+
 def weakened_properties(spec_name: str) -> Iterator[str]:
-    """Each witness that a property now allows, and each part of a property that has neither a witness nor a reason."""
+    """Each lost claim, each witness that is now allowed, and each part that has neither a witness nor a reason."""
     if spec_name not in SEARCHED_BOUNDS:
         return
     spec = find_spec(spec_name)
+    yield from lost_claims(spec)
     witnesses = read_witnesses(witness_file(spec))
     witnessed = {witness.property for witness in witnesses}
     for promise in own_properties(spec):

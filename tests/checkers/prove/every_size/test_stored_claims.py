@@ -1,0 +1,59 @@
+"""A property of a main spec may be rewritten or made stronger, but gets no further excuse unnoticed."""
+
+from dataclasses import replace
+
+import pytest
+
+from logproof.checkers.prove.every_size.weakening import lost_claims
+from logproof.specs.catalogue import find_spec
+from logproof.specs.log import partition_log
+from logproof.specs.rebalancing.classic_group_offsets import liveness
+
+
+def with_an_excuse(s):
+    return s.high_watermark == 2 or partition_log.consumers_see_the_log(s)
+
+
+def rewritten(s):
+    return with_an_excuse(s) and (s.high_watermark != 2 or partition_log.consumers_see_the_log(s))
+
+
+def stronger(s):
+    return s.high_watermark < 2 and partition_log.consumers_see_the_log(s)
+
+
+def problems_of(spec):
+    return [problem.partition(";")[0] for problem in lost_claims(spec)]
+
+
+@pytest.mark.parametrize(
+    ("edited", "problems"),
+    [(with_an_excuse, ["consumers_see_the_log claims less than it did"]), (rewritten, []), (stronger, [])],
+)
+def test_only_a_weaker_invariant_is_a_problem(edited, problems, monkeypatch):
+    monkeypatch.setattr(edited, "__name__", "consumers_see_the_log")
+    spec = partition_log.SPEC
+    invariants = (edited if one is partition_log.consumers_see_the_log else one for one in spec.invariants)
+    assert problems_of(replace(spec, invariants=tuple(invariants))) == problems
+
+
+def test_a_new_property_must_be_stored_and_an_old_one_must_stay():
+    spec = replace(partition_log.SPEC, invariants=(stronger,))
+    assert {"stronger is not stored", "consumers_see_the_log is gone"} <= set(problems_of(spec))
+
+
+def is_undisturbed(s):
+    return s.disturbances == 0
+
+
+def is_settled_or_disturbed(s):
+    return liveness.is_settled(s) or s.disturbances > 0
+
+
+@pytest.mark.slow
+def test_liveness_gets_neither_an_easier_goal_nor_a_rarer_trigger():
+    spec = find_spec("classic_group_offsets")
+    first, *others = spec.liveness
+    weaker = replace(first, goal=is_settled_or_disturbed, trigger=is_undisturbed, stays=False)
+    problems = problems_of(replace(spec, liveness=(weaker, *others)))
+    assert problems == [f"the {part} of {first.name} claims less than it did" for part in ("goal", "trigger")]
