@@ -9,6 +9,7 @@ from abc import ABC, abstractmethod
 from bisect import bisect_right
 from collections.abc import Collection, Iterator, Mapping, Sequence, Sized
 from dataclasses import replace
+from functools import cache
 from itertools import islice
 
 from logproof.checkers.counterexample.conditions import Guard, find_guard
@@ -18,6 +19,7 @@ from logproof.checkers.results.spec_runs import SpecRun
 from logproof.checkers.results.verdict import Trace, TraceStep
 from logproof.checkers.results.violation import NOWHERE, Place, Property, Violation
 from logproof.specs.catalogue.action_clauses import clause_of_property, clauses_of
+from logproof.specs.language import Spec
 from logproof.specs.language.instance import BoundAction
 from logproof.specs.language.schema import Path, Scalar, Shape, Struct, Vector, show_path
 
@@ -26,6 +28,16 @@ CHANGES_ARE_STEPS = "changes_are_steps"
 ALLOWED = "each step is one that the spec allows, and has the spec's result"
 FOUND = {NOT_ALLOWED: "the spec does not allow this step here", FAULT: "the spec meets a fault"}
 DIFFERENCES_MAX = 6
+
+
+@cache
+def property_of_action(spec: str, action: str, clause: str) -> Property:
+    """The property that a system takes an action only when and as the spec does."""
+    return Property(clause, action, ALLOWED, "spec", spec=spec)
+
+
+def property_of_changes(spec: Spec) -> Property:
+    return Property(clauses_of(spec.initial).first, CHANGES_ARE_STEPS, "each change is a step of the spec", "journal")
 
 
 class Journal(ABC):
@@ -176,8 +188,7 @@ class SpecChecker:
         row = self.states.full_row(self.trace_check.reported.columns)
         assert row is not None
         differences = self.list_differences(self.trace_check.reported.columns, row)
-        clause = clauses_of(self.oracle.instance.spec.initial).first
-        rule = Property(clause, CHANGES_ARE_STEPS, "each change is a step of the spec", "journal")
+        rule = property_of_changes(self.oracle.instance.spec)
         return rule.violated(f"the {self.system} did not tell of a change: {differences}", self.place)
 
     def clause_of(self, wrong_step: WrongStep, action: BoundAction) -> str:
@@ -206,13 +217,12 @@ class SpecChecker:
         return row[: oracle.compared], oracle.row_of(expected)
 
     def property_of(self, action: BoundAction, clause: str) -> Property:
-        """The property that the system takes an action only when and as the spec does."""
-        return Property(clause, action.name, ALLOWED, "spec", spec=self.oracle.instance.spec.name)
+        return property_of_action(self.oracle.instance.spec.name, action.name, clause)
 
     def count_steps(self) -> None:
         """Count each step so far as a case of the clauses of its action. Call this once, at the end of a run."""
         for action, steps in zip(self.oracle.instance.actions, self.trace_check.counts.tolist(), strict=True):
-            for clause in clauses_of(action.source).ids:
+            for clause in clauses_of(action.source).ids if steps else ():
                 self.property_of(action, clause).count(steps)
 
     def spec_run(self) -> SpecRun:

@@ -13,7 +13,7 @@ from contextlib import contextmanager
 from dataclasses import replace
 
 from logproof.checkers.oracle.single_step import Refused
-from logproof.checkers.oracle.spec_checker import ALLOWED, CHANGES_ARE_STEPS
+from logproof.checkers.oracle.spec_checker import property_of_action, property_of_changes
 from logproof.checkers.reference.rebalancing.mapping.coordinator_checker import CoordinatorChecker, Group
 from logproof.checkers.reference.rebalancing.mapping.refused_step import RefusedByGuard
 from logproof.checkers.results.violation import Property, PropertyViolated
@@ -47,8 +47,7 @@ class FollowedCoordinator:
         self.show(group, request)
         yield
         if self.checker.has_unreported_change():
-            clause = clauses_of(self.spec.initial).first
-            rule = Property(clause, CHANGES_ARE_STEPS, "each change is a step of the spec", "journal")
+            rule = property_of_changes(self.spec)
             raise PropertyViolated(rule.violated(f"the group did not tell of a change to {group.members}"))
 
     def accept_commit(self, group: Group | None, request: OffsetCommitRequest) -> None:
@@ -67,4 +66,4 @@ class FollowedCoordinator:
             self.property_of(action, clause).count()
 
     def property_of(self, action: str, clause: str) -> Property:
-        return Property(clause, action, ALLOWED, "spec", spec=self.spec.name)
+        return property_of_action(self.spec.name, action, clause)
