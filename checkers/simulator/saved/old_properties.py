@@ -87,6 +87,11 @@ RETIRED: Final = frozenset(
 """The rules that a spec has replaced. Any of several actions may refuse what such a rule has found."""
 
 
+def is_selected(rule: str, wanted: str) -> bool:
+    """Whether `--property` means a rule. Its name stands for all cases that it had in any release."""
+    return not wanted or rule in (wanted, SPLIT_OFF.get(wanted))
+
+
 def current_property(text: str, *, has_brokers: bool) -> str:
     """The name of the property that a file of version 1 or 2 means."""
     if text == "there is no leader" and not has_brokers:

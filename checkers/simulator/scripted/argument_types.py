@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from functools import cache, wraps
 from inspect import Parameter, signature
+from math import ceil, isfinite
 from numbers import Integral
 from types import UnionType
 from typing import Any, Final, ParamSpec, TypeVar, Union, get_args, get_origin, get_type_hints
@@ -26,10 +27,10 @@ def checks_types(function: Callable[P, T]) -> Callable[P, T]:
     def checked(*arguments: P.args, **keywords: P.kwargs) -> T:
         __tracebackhide__ = True
         names, rest, hints = parameters_of(function)
-        values = list(map(as_whole_number, arguments))
-        named_values = {name: as_whole_number(value) for name, value in keywords.items()}
-        further = ((rest, value) for value in values[len(names) :])
-        for name, value in (*zip(names, values, strict=False), *further, *named_values.items()):
+        names = [*names, *(rest for _ in arguments[len(names) :])]
+        values = list(map(as_argument, names, arguments))
+        named_values = {name: as_argument(name, value) for name, value in keywords.items()}
+        for name, value in (*zip(names, values, strict=False), *named_values.items()):
             if name in hints and not has_type(value, hints[name]):
                 raise ValueError(f"{function.__name__}: {name}={value!r}: must be {describe_type(hints[name])}")
         return function(*values, **named_values)
@@ -40,6 +41,12 @@ def checks_types(function: Callable[P, T]) -> Callable[P, T]:
 def as_whole_number(value: Any) -> Any:
     """A float without a fraction, such as `1e3` or `300 / 3`, as an int. Any other value stays as it is."""
     return int(value) if isinstance(value, float) and value.is_integer() else value
+
+
+def as_argument(name: str, value: Any) -> Any:
+    """The clock has whole milliseconds, so a time such as `1000 / 3` is rounded up."""
+    is_fraction_of_time = name.endswith("_ms") and isinstance(value, float) and isfinite(value)
+    return ceil(value) if is_fraction_of_time else as_whole_number(value)
 
 
 @cache

@@ -16,7 +16,7 @@ from difflib import get_close_matches
 from typing import Any, Final, NamedTuple
 
 from logproof.checkers.simulator.field_types import describe, fits, hints_of
-from logproof.checkers.simulator.scripted.argument_types import as_whole_number
+from logproof.checkers.simulator.scripted.argument_types import as_argument
 from logproof.model.client.fetcher import ConsumerSettings
 from logproof.model.client.settings import ProducerSettings
 from logproof.model.cluster.settings import Settings as BrokerSettings
@@ -72,7 +72,7 @@ POSITIVE: Final = frozenset({
     "min_insync_replicas",
 })  # fmt: skip
 """With 0, a timer would end again and again within one moment, or nothing could ever happen."""
-MAY_BE_MINUS_ONE: Final = frozenset({
+MAY_BE_NEGATIVE: Final = frozenset({
     "broker.replica_fetch_backoff_ms", "broker.replica_fetch_wait_max_ms", "broker.repair_ms", "producer.batch_size",
     "producer.linger_ms", "producer.max_block_ms", "producer.max_in_flight_requests", "producer.retries",
     "producer.retry_backoff_ms", "producer.retry_backoff_max_ms", "producer.metadata_max_age_ms",
@@ -80,7 +80,7 @@ MAY_BE_MINUS_ONE: Final = frozenset({
     "group.retry_backoff_ms", "group.group_initial_rebalance_delay_ms", "group.offsets_retention_ms",
     "group.offsets_retention_check_interval_ms",
 })  # fmt: skip
-"""The settings for which release 0.9 took 0 and -1, by their argument and the model's own name."""
+"""The settings for which release 0.9 took 0 and less, by their argument and the model's own name."""
 
 
 class Order(NamedTuple):
@@ -110,7 +110,7 @@ def with_settings(system: System, arguments: Mapping[str, Mapping[str, object] |
             part, field = find_field(argument, name)
             if part == "group" and not system.cluster.groups:
                 raise ValueError(f"{argument}_settings needs a group for {name}; add members=1")
-            least = -1 if f"{argument}.{name}" in MAY_BE_MINUS_ONE else int(field in POSITIVE)
+            least = None if f"{argument}.{name}" in MAY_BE_NEGATIVE else int(field in POSITIVE)
             changes[part][field] = checked(place, KINDS[part], field, from_kafka(place, name, value), least)
             if (argument, name) == (part, field):
                 literal.add((part, field))
@@ -156,7 +156,7 @@ def find_field(argument: str, name: object) -> tuple[str, str]:
 def from_kafka(place: str, name: str, value: object) -> object:
     """A value as the model has it. Kafka also takes numbers and truth values as texts."""
     spelled = name.replace(".", "_")
-    value = as_whole_number(value)
+    value = as_argument(name, value)
     if isinstance(value, str) and spelled not in ("name", "group_id"):
         value = int(value) if re.fullmatch(r"-?[0-9]+", value) else {"true": True, "false": False}.get(value, value)
     if spelled in WORDS:
@@ -168,7 +168,7 @@ def from_kafka(place: str, name: str, value: object) -> object:
     return None if spelled in ("retention_ms", "log_retention_ms") and value == -1 else value
 
 
-def checked(place: str, kind: type, field: str, value: object, least: int) -> object:
+def checked(place: str, kind: type, field: str, value: object, least: int | None) -> object:
     """A list counts as a tuple, and 0 and 1 as truth values. Raises ValueError for any other type."""
     hint = dict(hints_of(kind))[field]
     if isinstance(value, list):
@@ -177,7 +177,7 @@ def checked(place: str, kind: type, field: str, value: object, least: int) -> ob
         return bool(value)
     if not fits(value, hint) or isinstance(value, bool):
         raise ValueError(f"{place}: must be {'True or False' if hint is bool else describe(hint)}")
-    if isinstance(value, int) and value < least and field not in ("acks", "seed"):
+    if isinstance(value, int) and least is not None and value < least and field not in ("acks", "seed"):
         raise ValueError(f"{place}: must be at least {least}")
     return value
 

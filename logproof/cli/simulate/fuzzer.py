@@ -13,6 +13,7 @@ from logproof.checkers.search.report import FailureReport, report_failure
 from logproof.checkers.search.seeds import FailingRun, Totals, run_seeds, share_seeds
 from logproof.checkers.search.subject import Outcome, Subject
 from logproof.checkers.search.workers import Workers
+from logproof.checkers.simulator.saved.old_properties import is_selected
 from logproof.checkers.verify.fuzzing import outcome_of
 from logproof.checkers.verify.subjects import SUBJECTS
 from logproof.cli.injected_bugs import refuse_unknown_bug
@@ -52,7 +53,7 @@ def search(fuzzer: Subject, arguments: Namespace) -> Totals:
     for seed, outcome in zip(seeds, share_seeds(fuzzer, seeds, Workers(arguments.jobs)), strict=True):
         if outcome.violation is None:
             totals.add(outcome)
-        elif arguments.property in (None, outcome.violation.property):
+        elif is_selected(outcome.violation.property, arguments.property or ""):
             return run_seeds(fuzzer, [seed])
         else:
             other = NotExamined(outcome.violation.property, "it is violated, and --property names another one")

@@ -27,7 +27,7 @@ from logproof.specs.language import (
     contains,
     is_subset,
 )
-from logproof.specs.rebalancing.consumer_group_offsets import sessions, state
+from logproof.specs.rebalancing.consumer_group_offsets import ablations, sessions, state
 from logproof.specs.rebalancing.consumer_group_offsets.state import (
     EPOCH,
     MEMBER,
@@ -101,7 +101,8 @@ def write_old_member(s: State, old: int) -> None:
 def write_assignment(s: State, member: int) -> None:
     """Write a member after its heartbeat. Only a heartbeat that gets an assignment writes a record."""
     is_forgotten = REVOCATION_NOT_LOGGED and s.members[member].epoch == s.log.members[member].epoch
-    if s.responses[member].kind == state.ASSIGNED and not is_forgotten:
+    # A refused second join lacks only its response.
+    if (s.responses[member].kind == state.ASSIGNED and not is_forgotten) or ablations.SECOND_JOIN_REFUSED:
         write_member(s, member)
     s.is_held[member] = s.is_ahead
 

@@ -253,7 +253,8 @@ def test_a_wrong_argument_of_the_start_is_named(name):
 @pytest.mark.parametrize("argument", SETTINGS)
 def test_a_wrong_value_of_a_setting_is_named(argument):
     for name in SETTINGS[argument]:
-        for value in ("x", 1.5, -2, [None], object()):
+        negative = () if name == "retries" else (-2,)  # release 0.9 took any number of retries
+        for value in ("x", 1.5, *negative, [None], object()):
             with pytest.raises(ValueError, match=f"{argument}: {name}="):
                 start_cluster("orders", members=1, **{argument: {name: value}})
 
@@ -282,7 +283,7 @@ CALLS = {
 def test_a_wrong_argument_of_a_call_is_refused(method):
     cluster = start_cluster("orders", members=1, by_hand=True)
     for place in range(len(CALLS[method])):
-        for value in ("x", 1.5, [None], {"x": 1}, object()):
+        for value in ("x", float("nan"), [None], {"x": 1}, object()):
             arguments = list(CALLS[method])
             arguments[place] = value
             with pytest.raises(ValueError, match=r"must be|there is no"):

@@ -19,6 +19,7 @@ CALLS = (
     ("send", [], {"key": -1}), ("send", [], {"key": "a"}), ("send", [], {"wait": 0}), ("delete_records", [0], {}),
     ("delete_records", [-1], {}), ("delete_records", [1], {}), ("hold", ["OffsetCommit"], {"within_ms": 1e3}),
     ("hold", ["Fetch"], {}), ("replica", [0, "orders", 0], {}), ("partition", [None], {}),
+    ("run_for", [1000 / 3], {}), ("hold", ["Fetch"], {"within_ms": 1000 / 3}),
 )  # fmt: skip
 
 
@@ -30,7 +31,7 @@ def other_values(default):
     if isinstance(default, bool):
         return [not default, int(not default)]
     if isinstance(default, int):
-        return [*sorted({-1, 0, default // 4, default * 10} - {default}), float(default)]
+        return [*sorted({-5, -1, 0, default // 4, default * 10} - {default}), float(default)]
     return [0, 100] if default is None else []
 
 
@@ -41,6 +42,8 @@ def changed_settings():
         for field in fields(settings):
             for value in other_values(getattr(settings, field.name)):
                 yield {f"{part}_settings": {field.name: value}}
+            if field.name.endswith("_ms") and (default := getattr(settings, field.name)):
+                yield {f"{part}_settings": {field.name: default + 0.5}}
 
 
 def scenario_cases():
