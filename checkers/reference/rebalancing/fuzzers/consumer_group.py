@@ -59,6 +59,7 @@ REMEMBERED_REQUESTS: Final = 12
 SESSION_MS: Final = 20
 REBALANCE_MS: Final = 12
 HEARTBEATS_IN_SESSION: Final = 4
+FILLED_GROUP_MAX: Final = 4
 NO_TIMEOUT: Final = Timeout.exactly(NEVER)
 LEAVING: Final = LEAVES, LEAVES_FOR_A_WHILE
 REQUEST_ID: Final = RequestId(client=0, correlation_id=0)
@@ -109,7 +110,8 @@ class ConsumerGroupDriver:
         self.past: list[Heartbeat] = []
         first_instance = scale.first("instance id", INT32)
         self.instances = range(first_instance, first_instance + 2)
-        self.numbers = count(scale.first("member id", INT64))
+        self.first_member = scale.first("member id", INT64)
+        self.numbers = count(self.first_member)
         if epoch := scale.first("group epoch", INT32):
             self.records += Record(Key(Kind.GROUP_EPOCH), epoch), Record(Key(Kind.TARGET_EPOCH), epoch)
             self.latest.update(self.records)
@@ -130,6 +132,8 @@ class ConsumerGroupDriver:
             self.compare()
         if not self.crowd:
             self.send_regular_heartbeats()
+        if self.settings.group_max_size <= FILLED_GROUP_MAX:
+            self.restart_in_a_full_group()
 
     def next_timeout(self) -> Timeout:
         return Timeout.first_of(NO_TIMEOUT, *self.sessions.values(), *self.revocations.values())
@@ -292,6 +296,18 @@ class ConsumerGroupDriver:
                 if member.epoch != LEAVES_FOR_A_WHILE:
                     self.send(Heartbeat(member_id, member.instance, member.epoch, member.assigned, member.topics))
             self.compare()
+
+    def restart_in_a_full_group(self) -> None:
+        """Each static member restarts, also one with the lowest ids. Random steps seldom do that in a full group."""
+        if self.first_member not in self.members:
+            self.send(Heartbeat(self.first_member, self.instances[0], JOINS, owned=0))
+        for _ in range(self.settings.group_max_size - len(self.members)):
+            self.send(Heartbeat(next(self.numbers), None, JOINS, owned=0))
+        for member_id, member in list(self.members.items()):
+            if member.instance is not None:
+                self.send(Heartbeat(member_id, member.instance, LEAVES_FOR_A_WHILE, owned=0))
+                self.send(Heartbeat(next(self.numbers), member.instance, JOINS, owned=0))
+        self.compare()
 
     def continue_member(self) -> None:
         if not self.members:
