@@ -8,8 +8,8 @@ from __future__ import annotations
 import json
 
 from logproof.checkers.verify.catalogue import all_checks
+from logproof.checkers.verify.results.costs import COSTS
 from logproof.checkers.verify.results.kept_results import KeptResults
-from logproof.checkers.verify.results.shards import COSTS
 from logproof.cli.verify import results_folder
 
 

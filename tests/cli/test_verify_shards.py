@@ -8,6 +8,7 @@ import pytest
 from logproof.checkers.verify.catalogue import all_checks
 from logproof.checkers.verify.check import CheckOutcome
 from logproof.checkers.verify.results import shards
+from logproof.checkers.verify.results.costs import expected_seconds, stored_costs
 from logproof.checkers.verify.results.runner import Result
 from logproof.cli.verify_selection import select_checks, tries_all_pairs
 from logproof.reports.evidence.tally import Tally
@@ -24,13 +25,12 @@ def folder(tmp_path, monkeypatch):
 
 def test_four_shards_have_each_check_once_and_equal_costs():
     checks, _ = select_checks((), "default", all_pairs=True)
-    costs = json.loads(shards.COSTS.read_text())
     parts = [shards.checks_of(shards.Shard(number, 4), checks) for number in range(1, 5)]
     assert sorted(check.name for part in parts for check in part) == sorted(check.name for check in checks)
     assert sum(len({check.group for check in part}) for part in parts) == len({check.group for check in checks})
-    seconds = [sum(costs.get(check.name, shards.USUAL_SECONDS) for check in part) for part in parts]
+    seconds = [sum(expected_seconds(check.name) for check in part) for part in parts]
     assert max(seconds) < 1.05 * min(seconds)
-    assert len(costs.keys() & {check.name for check in checks}) > 100, "run tools/refresh_costs.py"
+    assert len(stored_costs().keys() & {check.name for check in checks}) > 100, "run tools/refresh_costs.py"
 
 
 @pytest.mark.slow

@@ -22,6 +22,7 @@ from logproof.checkers.host.watched_reads import READS
 from logproof.checkers.host.worker_processes import FamilyTask, open_executor, processors
 from logproof.checkers.results.verdict import UserError
 from logproof.checkers.verify.check import EFFORTS, CheckOutcome, Evidence, GuaranteeCheck, simulated
+from logproof.checkers.verify.results.costs import expected_seconds
 from logproof.checkers.verify.results.divided import GroupOutcome, submit_in_parts
 from logproof.checkers.verify.results.kept_results import KeptResults, used_code
 
@@ -172,6 +173,8 @@ class Rank(NamedTuple):
     is_proof: bool
     is_unchanged: bool
     effort: int
+    is_no_search: bool
+    """The searches of an area are done within seconds, and so give the first verdicts."""
     has_no_runs: bool
     """Runs of the reference show most edits of it within seconds."""
     is_short: bool
@@ -188,6 +191,9 @@ def groups_of(checks: Sequence[GuaranteeCheck], kept: KeptResults | None) -> lis
     for check in checks:
         groups.setdefault(check.group, []).append(check)
 
+    def seconds_of(check: GuaranteeCheck) -> float:
+        return (kept.seconds(check.name) if kept else 0.0) or expected_seconds(check.name)
+
     def rank(group: Group) -> Rank:
         has_changed = kept is not None and any(kept.has_changed(check) for check in group)
         return Rank(
@@ -195,10 +201,11 @@ def groups_of(checks: Sequence[GuaranteeCheck], kept: KeptResults | None) -> lis
             tries_all_pairs=group[0].tries_all_pairs,
             is_unchanged=not has_changed,
             effort=min(EFFORTS.index(check.effort) for check in group),
+            is_no_search=not any(evidence.kind == "E" for evidence in group[0].evidence),
             has_no_runs=not group[0].may_examine,
             is_short=not group[0].is_long,
             is_proof=any(evidence.kind == "P" for evidence in group[0].evidence),
-            seconds=sum(kept.seconds(check.name) for check in group) if kept else 0.0,
+            seconds=sum(map(seconds_of, group)),
         )
 
     return sorted(groups.values(), key=rank)

@@ -19,11 +19,9 @@ from logproof.checkers.host.files.atomic_write import write_atomically
 from logproof.checkers.host.files.json_input import read_json
 from logproof.checkers.results.verdict import UserError
 from logproof.checkers.verify.check import CheckOutcome, GuaranteeCheck
+from logproof.checkers.verify.results.costs import expected_seconds
 from logproof.checkers.verify.results.runner import Result
 
-COSTS: Final = Path(__file__).with_name("costs.json")
-"""The seconds of each check that takes more than one. `tools/refresh_costs.py` writes them."""
-USUAL_SECONDS: Final = 0.2
 SHARDS_MAX: Final = 256
 FILES: Final = "logproof-shard-*.json"
 
@@ -61,10 +59,9 @@ def parse_shard(text: str) -> Shard:
 
 def checks_of(shard: Shard, checks: Sequence[GuaranteeCheck]) -> list[GuaranteeCheck]:
     """The checks of one shard. The longest group comes first, and each goes to the shard with the least work so far."""
-    costs = msgspec.json.decode(COSTS.read_bytes(), type=dict[str, float])
     seconds_by_group: dict[str, float] = {}
     for check in checks:
-        seconds_by_group[check.group] = seconds_by_group.get(check.group, 0) + costs.get(check.name, USUAL_SECONDS)
+        seconds_by_group[check.group] = seconds_by_group.get(check.group, 0) + expected_seconds(check.name)
     loads = [0.0] * shard.total
     numbers: dict[str, int] = {}
     for group in sorted(seconds_by_group, key=lambda name: (-seconds_by_group[name], name)):

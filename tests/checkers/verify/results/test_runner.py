@@ -84,12 +84,12 @@ def test_what_has_changed_comes_first_and_then_what_is_cheap(tmp_path):
     assert [first.name for first, *_ in groups] == ["changed", "fast", "slow", "new"]
 
 
-def test_runs_come_first_and_proofs_last_however_long_they_take():
+def test_searches_and_runs_come_first_and_proofs_last_however_long_they_take():
     proof = check("proof", "proof", hold, "x")
     proof = replace(proof, evidence=(Evidence("REP-1", "P", "spec", "theorem"),), is_long=True)
-    search = replace(check("search", "search", hold, "x"), is_long=True)
-    runs = replace(check("runs", "runs", hold, "x"), may_examine=frozenset({"REP-1"}))
-    assert [first.name for first, *_ in groups_of([proof, search, runs], kept=None)] == ["runs", "search", "proof"]
+    search = replace(check("search", "search", hold, "x"), evidence=(Evidence("REP-1", "E", "spec", "invariant"),))
+    runs = replace(check("runs", "runs", hold, "x"), evidence=(), may_examine=frozenset({"REP-1"}))
+    assert [first.name for first, *_ in groups_of([proof, runs, search], kept=None)] == ["search", "runs", "proof"]
 
 
 def test_a_group_stops_at_its_first_violation_if_that_is_asked():
