@@ -248,6 +248,8 @@ class ClassicGroupDriver:
     def wait_until(self, end_ms: int) -> None:
         """Time stops where the group wants to be woken, so a timer that is early by 1 ms shows."""
         self.check_time(min(end_ms, self.group.next_deadline(), self.deadlines.latest_ms()))
+        if self.group.next_deadline() <= self.now:  # a broker would wake it again at once
+            self.check_time(self.now)
         latest_ms = self.deadlines.latest_ms()
         if self.group.next_deadline() <= self.now and latest_ms < NEVER:  # it has let its own deadline pass
             self.check_time(latest_ms)
