@@ -80,6 +80,15 @@ INITIAL_RLIMIT = 10_000_000
 """The limit on Z3's work to decide whether there is an initial state."""
 
 
+def is_checked_with_its_caller(function: FunctionType) -> bool:
+    """Whether only a call says what the arguments are. A part of a joint step may get some from the other parts."""
+    if not hasattr(function, "domains"):
+        return bool(function.__code__.co_flags & inspect.CO_VARARGS)
+    required = function.__code__.co_argcount - len(function.__defaults__ or ())
+    states_max = 2
+    return required > states_max + len(function.domains)
+
+
 class SymbolicInstance:
     """A spec instance whose functions run on symbolic values."""
 
@@ -275,8 +284,7 @@ class SymbolicInstance:
         """
         assert isinstance(function, FunctionType)
         if function not in self._rebound:
-            takes_any_arguments = function.__code__.co_flags & inspect.CO_VARARGS and not hasattr(function, "domains")
-            if not takes_any_arguments:  # such a function is checked with its caller, which knows the arguments
+            if not is_checked_with_its_caller(function):
                 self._translator.translate_function(function)
             rebind_names(function, self._rebound, self._replace_value)
             scope = self._rebound[function].__globals__

@@ -304,6 +304,8 @@ class SymbolicSet:
     def __and__(self, other: object) -> SymbolicSet | Any:
         if isinstance(other, SetComplement):
             return other & self
+        if isinstance(other, int) and other < NONE:  # the complement of a known set
+            return ~self.of_mask(~other) & self
         right = self.convert(other)
         if self.none_term is None and right.none_term is None:
             return self._each(right, and_)

@@ -18,7 +18,20 @@ from logproof.checkers.prove.symbolic import paths
 from logproof.checkers.prove.symbolic.instance import SymbolicInstance
 from logproof.checkers.prove.symbolic.values import SymbolicBool, SymbolicInt
 from logproof.checkers.results.verdict import Unknown, Violated
-from logproof.specs.language import Array, Bag, Id, Int, Predicate, Seq, SetOf, Spec, SpecError, action, enabled
+from logproof.specs.language import (
+    Array,
+    Bag,
+    Id,
+    Int,
+    Predicate,
+    Seq,
+    SetOf,
+    Spec,
+    SpecError,
+    action,
+    contains,
+    enabled,
+)
 from logproof.specs.language.instance import at
 from tests.checkers.prove import deceptive
 from tests.checkers.prove.agreement import agreement
@@ -193,9 +206,21 @@ def test_what_is_past_the_count_of_a_bag_is_forgotten() -> None:
     assert isinstance(k_induction(at(of), SafetyProperties((deceptive.blank_last,)), 2).verdict, Violated)
 
 
-@pytest.mark.parametrize(
-    "action", [deceptive.clear_by_mask, deceptive.put_by_mask, deceptive.put_at_times, deceptive.compare]
-)
+def is_empty_or_has_0(s) -> bool:
+    return s.m == 0 or contains(s.m, 0)
+
+
+def lacks_0(s) -> bool:
+    return not contains(s.m, 0)
+
+
+def test_the_complement_of_a_known_set_takes_out_its_members() -> None:
+    of = spec(deceptive.Sets, deceptive.clear_by_mask)
+    assert failed(of, lacks_0) == []
+    assert failed(of, is_empty_or_has_0) == [("clear_by_mask", "is_empty_or_has_0")]
+
+
+@pytest.mark.parametrize("action", [deceptive.put_by_mask, deceptive.put_at_times, deceptive.compare])
 def test_what_is_no_set_of_the_type_is_refused(action: Callable[..., bool]) -> None:
     with pytest.raises(SpecError, match=r"is not the bit mask of a set|can't be combined"):
         failed(spec(deceptive.Sets, action), deceptive.nothing_received)
