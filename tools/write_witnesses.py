@@ -1,6 +1,6 @@
 """Stores the witnesses and the claims of the main specs' properties: `python tools/write_witnesses.py [SPEC ...]`.
 
-Run it after a property has been changed on purpose. It keeps the stored witnesses that still fit, so one may be added
+Run it after a main spec is changed on purpose. It keeps the stored witnesses that still fit, so one may be added
 by hand. It prints the parts for which it finds no witness. Such a part should go if it follows from the others, or
 have a reason in `WITHOUT_WITNESS` of `checkers/prove/every_size/weakening.py`.
 """
@@ -23,7 +23,7 @@ from logproof.checkers.explore.property_parts.witnesses import (
     read_witnesses,
     state_with,
 )
-from logproof.checkers.prove.every_size.stored_claims import Claims, read_claims
+from logproof.checkers.prove.every_size.stored_claims import Claims
 from logproof.checkers.prove.every_size.weakening import (
     SEARCHED_BOUNDS,
     claims_file,
@@ -35,7 +35,8 @@ from logproof.specs.catalogue import find_spec
 from logproof.specs.language import Spec
 from logproof.specs.language.instance import FIXED, Instance, variants
 
-NO_SIZES = "watched_offset", "first_epoch"
+KEPT_BOUNDS = "watched_offset", "first_epoch", "renumbered", "balanced", "commits"
+"""A higher value of these bounds gives the spec other steps, and not more of them."""
 ATTEMPTS = 0, 5, 25, 100
 """How often each step of each counterexample is corrupted, round by round."""
 
@@ -78,13 +79,15 @@ def write_witnesses(spec: Spec) -> None:
 
 def write_claims(spec: Spec) -> None:
     """Each size is at least 2, since no formula can depend on a field that has only one value."""
-    if claims_file(spec).exists():
-        stored = read_claims(claims_file(spec))
-        for loss in Claims(spec, own_properties(spec), stored.bounds).losses_since(stored):
-            print(f"{spec.name}: {loss}")
-    sizes = (bound for bound in spec.bounds if bound.high > 1 and bound.name not in NO_SIZES)
+    sizes = (bound for bound in spec.bounds if bound.high > 1 and bound.name not in KEPT_BOUNDS)
     bounds = {**SEARCHED_BOUNDS[spec.name], **{bound.name: max(bound.default, 2) for bound in sizes}}
-    Claims(spec, own_properties(spec), bounds).store(claims_file(spec))
+    properties = Claims(spec, bounds)
+    properties.add_properties(own_properties(spec))
+    properties.store(claims_file(spec, "properties"))
+    switches = {bound.name: 1 for bound in spec.bounds if bound.high == 1 and bound.name not in KEPT_BOUNDS}
+    steps = Claims(spec, bounds | switches)
+    steps.add_steps(set(steps.fields))
+    steps.store(claims_file(spec, "steps"))
 
 
 if __name__ == "__main__":

@@ -1,15 +1,16 @@
-"""What the properties of a spec claim, as stored formulas. Z3 checks that today's properties still imply them.
+"""What the theorem of a spec claims, as stored formulas. Z3 checks that today's spec still implies them.
 
-A witness notices a deleted condition, but seldom a further excuse: with `and leader == current(s).leader` in its
-filter, a property says nothing of former leaders, and most violations remain. An implication covers every state at the
-stored bounds, reachable or not. It holds if a property is rewritten or made stronger.
+A theorem says that some properties hold after any of some steps. It says less if a property gets a further excuse, and
+also if a step is gone: a guard is stricter, or an action notes something else in a field that excuses a property. Each
+proof then still succeeds. An implication covers every state at the stored bounds, reachable or not. It holds if code is
+only rewritten, if a property is made stronger, and if the spec gets further steps or fields.
 
-Left out: fairness, and what the actions write to the fields that a property reads.
+Left out: fairness, and the initial states.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from pathlib import Path
 from typing import Final
 
@@ -18,6 +19,7 @@ import z3
 import zstandard
 
 from logproof.checkers.prove.symbolic.instance import SymbolicInstance
+from logproof.checkers.prove.symbolic.merging import matching_terms
 from logproof.checkers.prove.symbolic.solver import solver
 from logproof.specs.language import Spec
 from logproof.specs.language.instance import FIXED, Instance, variants
@@ -30,39 +32,61 @@ class StoredClaims(msgspec.Struct, frozen=True):
     """The formulas in SMT-LIB, by their names. Their constants are the paths of the state's fields."""
 
     bounds: dict[str, int]
+    fields: list[str]
     formulas: dict[str, str]
 
 
 class Claims:
-    """Some safety properties of a spec, and its liveness properties, as formulas that are stronger if they say more."""
+    """Parts of a spec as formulas about a state and the next one. A stronger formula claims more."""
 
-    def __init__(self, spec: Spec, promises: Sequence[Callable[..., bool]], bounds: Mapping[str, int]) -> None:
+    def __init__(self, spec: Spec, bounds: Mapping[str, int]) -> None:
+        self.spec = spec
         self.bounds = {bound.name: bounds.get(bound.name, bound.default) for bound in spec.bounds}
-        symbolic = SymbolicInstance(Instance(spec, self.bounds, variants(spec)[FIXED]), numbers=NUMBERS)
-        before = symbolic.state()
-        after = symbolic.state("'")
-        self.in_range = *before.in_range, *after.in_range
+        self.symbolic = SymbolicInstance(Instance(spec, self.bounds, variants(spec)[FIXED]), numbers=NUMBERS)
+        self.before = self.symbolic.state()
+        self.after = self.symbolic.state("'")
+        self.fields = [cell.path for cell in self.before.cells]
         self.formulas: dict[str, z3.BoolRef] = {}
+
+    def add_properties(self, promises: Iterable[Callable[..., bool]]) -> None:
+        """Some safety properties, and all of liveness."""
+        holds = self.symbolic.holds
         for promise in promises:
-            states = (before, after) if promise in spec.step_properties else (before,)
-            self.formulas[promise.__name__] = symbolic.holds(promise, *states)
-        for eventually in spec.liveness:
-            is_triggered = True if eventually.trigger is None else symbolic.holds(eventually.trigger, before)
-            self.formulas[f"the goal of {eventually.name}"] = symbolic.holds(eventually.goal, before)
+            states = (self.before, self.after) if promise in self.spec.step_properties else (self.before,)
+            self.formulas[promise.__name__] = holds(promise, *states)
+        for eventually in self.spec.liveness:
+            is_triggered = True if eventually.trigger is None else holds(eventually.trigger, self.before)
+            self.formulas[f"the goal of {eventually.name}"] = holds(eventually.goal, self.before)
             self.formulas[f"the trigger of {eventually.name}"] = z3.Not(is_triggered)
+
+    def add_steps(self, fields: Collection[str]) -> None:
+        """For each action, the pairs of states that are not its steps, as far as some fields can tell."""
+        for action in self.symbolic.instance.actions:
+            step = self.symbolic.step(action, self.before)
+            cells = zip(self.fields, self.after.cells, step.after, strict=True)
+            effects = (
+                term == written
+                for field, cell, value in cells
+                if field in fields
+                for term, written in matching_terms(cell.value, value)
+            )
+            self.formulas[f"the theorem about {action.name}"] = z3.Not(z3.And(*step.in_range, step.enabled, *effects))
 
     def store(self, file: Path) -> None:
         texts = {name: as_text(formula) for name, formula in self.formulas.items()}
-        file.write_bytes(zstandard.compress(msgspec.json.encode(StoredClaims(self.bounds, texts)), level=19))
+        stored = StoredClaims(self.bounds, self.fields, texts)
+        file.write_bytes(zstandard.compress(msgspec.json.encode(stored), level=19))
 
-    def losses_since(self, stored: StoredClaims) -> Iterator[str]:
-        """A sentence for each stored claim that no longer follows."""
+    def differences_from(self, stored: StoredClaims) -> Iterator[str]:
+        """A sentence for each stored claim that no longer follows, and for each claim that is not stored."""
+        yield from (f"{name} is not stored" for name in self.formulas if name not in stored.formulas)
         for name, text in stored.formulas.items():
             if name not in self.formulas:
                 yield f"{name} is gone"
                 continue
             query = solver(RLIMIT, NUMBERS)
-            query.add(*self.in_range, self.formulas[name], z3.Not(z3.And(*z3.parse_smt2_string(text))))
+            query.add(*self.before.in_range, *self.after.in_range, self.formulas[name])
+            query.add(z3.Not(z3.And(*z3.parse_smt2_string(text))))
             answer = query.check()
             if answer == z3.sat:
                 yield f"{name} claims less than it did"

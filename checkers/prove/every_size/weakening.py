@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from pathlib import Path
-from typing import Final
+from typing import Final, Literal
 
 from logproof.checkers.explore.property_parts.parts import parts_of
 from logproof.checkers.explore.property_parts.witnesses import (
@@ -17,6 +17,7 @@ from logproof.checkers.prove.every_size.stored_claims import Claims, read_claims
 from logproof.specs.catalogue import find_spec
 from logproof.specs.language import Spec
 
+ClaimKind = Literal["properties", "steps"]
 WITNESSES: Final = Path(__file__).parent.with_name("proofs") / "witnesses"
 SEARCHED_BOUNDS: Final[Mapping[str, Mapping[str, int]]] = {
     "partition_log": {"log_size": 3, "max_records": 3, "keys": 2, "producers": 2},
@@ -54,8 +55,8 @@ def witness_file(spec: Spec) -> Path:
     return WITNESSES / f"{spec.name}.json"
 
 
-def claims_file(spec: Spec) -> Path:
-    return WITNESSES / f"{spec.name}.claims.json.zst"
+def claims_file(spec: Spec, kind: ClaimKind) -> Path:
+    return WITNESSES / f"{spec.name}.{kind}.json.zst"
 
 
 def own_properties(spec: Spec) -> list[Promise]:
@@ -63,12 +64,15 @@ def own_properties(spec: Spec) -> list[Promise]:
     return [one for one in promises if not one.__module__.startswith(INCLUDED.get(spec.name, ()))]
 
 
-def lost_claims(spec: Spec) -> Iterator[str]:
+def lost_claims(spec: Spec, kind: ClaimKind = "properties") -> Iterator[str]:
     """Each stored claim that no longer follows, and each claim that is not stored."""
-    stored = read_claims(claims_file(spec))
-    claims = Claims(spec, own_properties(spec), stored.bounds)
-    unstored = (f"{name} is not stored" for name in claims.formulas if name not in stored.formulas)
-    for problem in (*claims.losses_since(stored), *unstored):
+    stored = read_claims(claims_file(spec, kind))
+    claims = Claims(spec, stored.bounds)
+    if kind == "properties":
+        claims.add_properties(own_properties(spec))
+    else:
+        claims.add_steps(set(stored.fields))
+    for problem in claims.differences_from(stored):
         yield f"{problem}; if that is intended, run `python tools/write_witnesses.py {spec.name}`"
 
 

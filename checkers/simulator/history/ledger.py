@@ -53,7 +53,7 @@ def read_log(partition: Partition) -> list[ConsumedRecord]:
 class Ledger(Observer):
     """Watches all partitions. It keeps the records of those that producers write to."""
 
-    def __init__(self, *, has_transactions: bool = True) -> None:
+    def __init__(self, *, has_transactions: bool) -> None:
         self.ignored_topics = COORDINATOR_AND_OUTPUT_TOPICS if has_transactions else COORDINATOR_TOPICS
         """Without transactions, a test may give a topic of its own the name of their output."""
         self.places: dict[int, Place] = {}

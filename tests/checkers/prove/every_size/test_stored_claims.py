@@ -6,6 +6,7 @@ import pytest
 
 from logproof.checkers.prove.every_size.weakening import lost_claims
 from logproof.specs.catalogue import find_spec
+from logproof.specs.language import action
 from logproof.specs.log import partition_log
 from logproof.specs.rebalancing.classic_group_offsets import liveness
 
@@ -22,8 +23,8 @@ def stronger(s):
     return s.high_watermark < 2 and partition_log.consumers_see_the_log(s)
 
 
-def problems_of(spec):
-    return [problem.partition(";")[0] for problem in lost_claims(spec)]
+def problems_of(spec, kind="properties"):
+    return [problem.partition(";")[0] for problem in lost_claims(spec, kind)]
 
 
 @pytest.mark.parametrize(
@@ -40,6 +41,39 @@ def test_only_a_weaker_invariant_is_a_problem(edited, problems, monkeypatch):
 def test_a_new_property_must_be_stored_and_an_old_one_must_stay():
     spec = replace(partition_log.SPEC, invariants=(stronger,))
     assert {"stronger is not stored", "consumers_see_the_log is gone"} <= set(problems_of(spec))
+
+
+RECEIVE = partition_log.consumer_receive
+
+
+@action(**RECEIVE.domains)
+def with_a_stricter_guard(s, consumer, offset, record):
+    return offset == 0 and RECEIVE(s, consumer, offset, record)
+
+
+@action(**RECEIVE.domains)
+def with_another_effect(s, consumer, offset, record):
+    is_taken = RECEIVE(s, consumer, offset, record)
+    s.consumers[consumer].previous_position = offset
+    return is_taken
+
+
+@action(**RECEIVE.domains)
+def with_further_steps(s, consumer, offset, record):
+    return RECEIVE(s, consumer, offset, record) or offset == 0
+
+
+@pytest.mark.parametrize("edited", [with_a_stricter_guard, with_another_effect, with_further_steps])
+def test_an_action_may_only_get_further_steps(edited, monkeypatch):
+    monkeypatch.setattr(edited, "__name__", "consumer_receive")
+    actions = (edited if one is RECEIVE else one for one in partition_log.SPEC.actions)
+    lost = [] if edited is with_further_steps else ["the theorem about consumer_receive claims less than it did"]
+    assert problems_of(replace(partition_log.SPEC, actions=tuple(actions)), "steps") == lost
+
+
+@pytest.mark.slow
+def test_a_composed_spec_has_its_stored_steps():
+    assert problems_of(find_spec("end_to_end"), "steps") == []
 
 
 def is_undisturbed(s):
