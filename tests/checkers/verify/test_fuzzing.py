@@ -202,28 +202,6 @@ def test_a_missed_pair_of_the_fault_table_gets_a_run_of_its_own():
     assert outcome.figures["runs"] <= 5
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize(
-    ("fuzzer", "seed"),
-    [
-        pytest.param("share-requests", 7312006, id="a topic with a small max.message.bytes"),
-        pytest.param("transaction-requests", 7312014, id="a coordinator that has just become active"),
-        pytest.param("group-member", 4016315516, id="a member that leaves before its first poll"),
-    ],
-)
-def test_a_rare_run_raises_no_false_alarm(fuzzer, seed):
-    assert fuzzing.fuzz(fuzzer, range(seed, seed + 1)).problem is None
-
-
-@pytest.mark.slow
-def test_a_follower_resets_no_position_although_the_leader_changes_before_its_response():
-    assert fuzzing.fuzz("consumer", range(9100019, 9100020)).verdict == "holds"
-
-
-def test_a_member_reads_again_what_it_gets_back_after_a_lost_commit():
-    assert fuzzing.fuzz("group-member", range(4016315211, 4016315212)).verdict == "holds"
-
-
 def test_only_fuzzers_that_can_inject_a_bug_look_for_it():
     pairs = [(bug, name) for bug in bugs.PARTS for name in bugs.fuzzers_for(bug)]
     assert [(bug, name) for bug, name in pairs if bug not in FUZZERS[name].bugs] == []

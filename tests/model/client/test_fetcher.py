@@ -141,6 +141,15 @@ def test_a_follower_that_can_not_serve_the_position_is_left(
     assert position.next_query(100) == expected
 
 
+def test_a_follower_resets_no_position_although_the_leader_changes_before_its_response() -> None:
+    position = reading_from_a_follower(ConsumerSwitches())
+    broker, query = position.next_query(0)
+    position.update_leader(Leader(1, 6))
+    assert (broker, position.state, position.preferred_read_replica) == (2, FetchState.FETCHING, None)
+    position.handle_result(query, Fetched(Error.OFFSET_OUT_OF_RANGE), 0)
+    assert position.next_query(100) == (1, FetchPartition(0, 0, 6))
+
+
 def test_what_the_application_has_not_taken_comes_once_after_a_change_of_the_leader() -> None:
     position = connected(FROM_START)
     position.handle_result(position.next_query(0)[1], ABC, 0)
