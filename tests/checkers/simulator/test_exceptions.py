@@ -3,6 +3,7 @@
 import pytest
 
 from logproof.checkers.host.files.json_input import parse_json
+from logproof.checkers.reference.cluster.fuzzers.outside_client import OutsideClient
 from logproof.checkers.reference.fuzzers import FUZZERS
 from logproof.checkers.reference.replication.checks.replicas import Replicas
 from logproof.checkers.reference.replication.rules import NODES_RAISE_NO_EXCEPTION
@@ -80,9 +81,18 @@ def test_an_exception_of_a_component_has_a_story(monkeypatch):
     assert any("take_batches" in line for line in failure.outcome.story())
 
 
-def test_a_coordinator_that_crashes_after_a_violation_does_not_hide_it():
+def test_a_coordinator_that_crashes_after_a_violation_does_not_hide_it(monkeypatch):
+    simulations = []
+    run = OutsideClient.run
+
+    def note_and_run(client, *arguments):
+        simulations.append(client.simulation)
+        return run(client, *arguments)
+
+    monkeypatch.setattr(OutsideClient, "run", note_and_run)
     totals = run_seeds(FUZZERS["group-requests"].with_bug("former_coordinator_stays"), [1_046_762_154])
     assert totals.failure.violation.guarantee == "GRP-4"
+    assert NODES_RAISE_NO_EXCEPTION.name in [violation.property for violation in simulations[0].violations]
 
 
 @pytest.mark.parametrize("others", [(), WITHOUT_SPECS], ids=["alone", "with others"])

@@ -8,6 +8,8 @@ import pytest
 from logproof.checkers.reference.fuzzers import FUZZERS
 from logproof.checkers.reference.scenes.catalogue import SCENES
 from logproof.checkers.search.seeds import run_seeds
+from logproof.model.cluster import replica
+from logproof.model.share import share_partition
 from tests.mutation.mutants import install, restore, source_of
 
 pytestmark = pytest.mark.slow
@@ -31,10 +33,19 @@ def failure_of(fuzzer, seed):
     return run_seeds(FUZZERS[fuzzer].with_bug(), [seed]).failure
 
 
-@pytest.mark.parametrize(("fuzzer", "seed"), [("replication", 0), ("groups", 1)], ids=["whole logs", "logs with gaps"])
-def test_a_leader_may_send_fewer_batches(fuzzer, seed):
-    with changed_model("cluster/replica.py", SERVED, f"{SERVED}[:2]"):
+@pytest.mark.parametrize(("fuzzer", "seed", "has_gaps"), [("replication", 0, False), ("groups", 1, True)])
+def test_a_leader_may_send_fewer_batches(monkeypatch, fuzzer, seed, has_gaps):
+    shortened_logs_have_gaps = set()
+
+    def first_two(log, batches):
+        if len(batches) > 2:
+            shortened_logs_have_gaps.add(sum(header.record_count for header in log.headers()) < log.end_offset)
+        return batches[:2]
+
+    monkeypatch.setattr(replica, "first_two", first_two, raising=False)
+    with changed_model("cluster/replica.py", SERVED, f"first_two(self.log, {SERVED})"):
         assert failure_of(fuzzer, seed) is None
+    assert has_gaps in shortened_logs_have_gaps
 
 
 @pytest.mark.parametrize("kept", ["[:0]", "[-1:]"], ids=["no batch", "only the last batch"])
@@ -94,9 +105,17 @@ def test_a_follower_must_not_expose_more_than_its_leader():
         assert failure_of("replication", 0).violation.guarantee == "REP-2"
 
 
-def test_a_leader_may_hand_out_fewer_records_to_a_share_group():
-    with changed_model("share/share_partition.py", ACQUIRED, "islice(available, min(count, 1))"):
+def test_a_leader_may_hand_out_fewer_records_to_a_share_group(monkeypatch):
+    withheld = []
+
+    def only_first(offsets):
+        withheld.extend(offsets[1:])
+        return offsets[:1]
+
+    monkeypatch.setattr(share_partition, "only_first", only_first, raising=False)
+    with changed_model("share/share_partition.py", ACQUIRED, f"only_first(list({ACQUIRED}))"):
         assert failure_of("share-groups", 1) is None
+    assert withheld
 
 
 @pytest.mark.parametrize("limits", ["0", "count + 1", "1, count"], ids=["none", "too many", "not the first"])
