@@ -10,7 +10,6 @@ Left out: the conditions that only read bounds and bugs, and those within a func
 from __future__ import annotations
 
 import ast
-import inspect
 import linecache
 from collections.abc import Callable, Iterator
 from copy import deepcopy
@@ -20,6 +19,7 @@ from pathlib import Path
 from types import CodeType, FunctionType, ModuleType
 from typing import Any, Literal
 
+from logproof.checkers.compiler.code_text import text_of_code
 from logproof.checkers.explore.property_parts.parts import Replacement, is_plain_function
 from logproof.checkers.results.quantity import quantity
 from logproof.specs.language import Spec
@@ -107,7 +107,7 @@ class Omission:
 @cache
 def nodes_of(function: FunctionType) -> list[Any]:
     """The nodes of a function's definition, which is the first one."""
-    (definition,) = ast.parse(inspect.getsource(function.__code__)).body
+    (definition,) = ast.parse(text_of_code(function.__code__)).body
     return list(ast.walk(definition))
 
 

@@ -11,7 +11,6 @@ Left out: the ranges of loops, and the conditions of `if` statements.
 from __future__ import annotations
 
 import ast
-import inspect
 from collections.abc import Callable, Iterator, Sequence
 from copy import deepcopy
 from dataclasses import dataclass
@@ -20,6 +19,7 @@ from pathlib import Path
 from types import CodeType, FunctionType
 from typing import Any
 
+from logproof.checkers.compiler.code_text import text_of_code
 from logproof.specs import language
 from logproof.specs.language import Ablation, Record
 from logproof.specs.language.faults import FAULT_ERRORS
@@ -104,7 +104,7 @@ class SplitComparisons(ast.NodeTransformer):
 
 @cache
 def syntax_of(function: FunctionType) -> ast.FunctionDef:
-    (definition,) = ast.parse(inspect.getsource(function.__code__)).body
+    (definition,) = ast.parse(text_of_code(function.__code__)).body
     assert isinstance(definition, ast.FunctionDef)
     SplitComparisons().visit(definition)
     return definition

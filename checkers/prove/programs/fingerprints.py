@@ -12,7 +12,6 @@ import dataclasses
 import dis
 import hashlib
 import inspect
-import linecache
 import sys
 import textwrap
 from collections.abc import Collection, Iterator
@@ -22,6 +21,7 @@ from types import CodeType, FunctionType, ModuleType
 from typing import Any, Final
 
 from logproof.checkers.compiler.bytecode import codes_in
+from logproof.checkers.compiler.code_text import text_of_code
 from logproof.checkers.prove.programs.variables import require_constant
 from logproof.checkers.prove.translation.shapes import Unsupported
 from logproof.specs.language.rebinding import MISSING, names_read, outer_value
@@ -197,13 +197,7 @@ def is_standard_code(value: object) -> bool:
 
 
 def source_of(definition: CodeType | type) -> str:
-    """For code, `inspect.getsource` looks at the files of all modules, on which a cached result would then depend."""
-    if isinstance(definition, type):
-        return inspect.getsource(definition)
-    lines = linecache.getlines(definition.co_filename)[definition.co_firstlineno - 1 :]
-    if not lines:
-        raise OSError(f"{definition.co_filename} has no line {definition.co_firstlineno}")
-    return "".join(inspect.getblock(lines))
+    return inspect.getsource(definition) if isinstance(definition, type) else text_of_code(definition)
 
 
 def essential_source(definition: CodeType | type) -> str:

@@ -154,3 +154,9 @@ def test_workers_run_the_code_of_their_program_also_within_a_second_checkout(tmp
     (tmp_path / "program.py").write_text(PROGRAM.replace("STATEMENT", "pass"))
     subprocess.run([sys.executable, "../program.py", "json"], cwd=tmp_path / "second", check=True)
     assert not (tmp_path / "second/imported").exists()
+
+
+@pytest.mark.slow
+def test_the_proof_of_a_main_spec_does_not_depend_on_the_model(tmp_path):
+    statement = "from logproof.checkers.prove.proofs import main_specs; main_specs.PARTITION_LOG(deep=False)"
+    assert run(tmp_path, statement, preloaded="logproof.model.deployment") == ["holds", "False"]
