@@ -57,7 +57,7 @@ def engine_checks() -> Iterator[GuaranteeCheck]:
     """The checks as the engines give them. An engine adds its own here."""
     yield from of_engine(model_checking, "specs/")
     yield from of_engine(histories, "checkers/verify/recorded/")
-    yield from stated_rules.checks()
+    yield from of_engine(stated_rules, "checkers/verify/recorded/")
     yield from proofs.checks()
     yield from of_engine(assignors)
     yield from partitioning.checks()

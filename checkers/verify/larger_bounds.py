@@ -11,6 +11,7 @@ from functools import partial
 from itertools import combinations
 from typing import Final
 
+from logproof.checkers.host.cache_key.used_modules import file_name
 from logproof.checkers.reference.log.crash_consistency.crash_points import LARGE_SECTORS, SMALL_SECTORS, CrashBounds
 from logproof.checkers.verify import proofs, storage
 from logproof.checkers.verify.check import Effort, GuaranteeCheck
@@ -149,6 +150,7 @@ def larger_check(name: str, bounds: Mapping[str, int]) -> GuaranteeCheck:
         name="-".join((name, *values)),
         command=" ".join((check.command, *(f"--set {value}" for value in values))),
         run=partial(explore_fixed, name, **bounds),
+        roots=(file_name(explore_fixed.__module__), "specs/"),
     )
 
 
