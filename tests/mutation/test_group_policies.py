@@ -9,6 +9,7 @@ import pytest
 
 from logproof.checkers.reference.fuzzers import FUZZERS
 from logproof.checkers.search.seeds import run_seeds
+from logproof.model.client import group_member
 from tests.mutation.mutants import install, restore, source_of
 
 pytestmark = pytest.mark.slow
@@ -90,9 +91,12 @@ def test_a_legal_policy_passes(policy):
     assert violation_after(*LEGAL[policy]) is None
 
 
-def test_a_commit_that_leaves_after_the_loss_of_its_partition_passes_in_a_cluster():
-    _, *edit = LEGAL["a member sends a last commit for the partitions that it has lost"]
-    assert violation_after("groups", *edit, seeds=range(4)) is None
+def test_a_commit_that_leaves_after_the_loss_of_its_partition_passes_in_a_cluster(monkeypatch):
+    _, file, old, new = LEGAL["a member sends a last commit for the partitions that it has lost"]
+    monkeypatch.setattr(group_member, "sent_commits", [], raising=False)
+    counting = f"count = len(self.requests); {new.strip()}; sent_commits.append(len(self.requests) - count)\n"
+    assert violation_after("groups", file, old, counting, seeds=range(4)) is None
+    assert any(group_member.sent_commits), "no member has sent such a commit: choose other seeds"
 
 
 @pytest.mark.parametrize("policy", HARMFUL)

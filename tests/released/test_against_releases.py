@@ -125,6 +125,13 @@ def test_searches_and_bounds(release, version, spec, tmp_path):
 
 
 @pytest.mark.deep
+@pytest.mark.parametrize("spec", MAIN_SPECS)
+@EACH_RELEASE
+def test_z3_still_runs_each_action_at_given_sizes(release, version, spec):
+    assert_same(release, version, cases.command_cases([f"prove {spec} --max-steps 1"]))
+
+
+@pytest.mark.deep
 @EACH_PART
 @EACH_RELEASE
 def test_saved_runs(release, version, part, tmp_path):

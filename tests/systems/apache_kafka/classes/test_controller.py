@@ -13,11 +13,14 @@ from logproof.checkers.reference.replication.fuzzers.controller import calls
 from logproof.checkers.reference.replication.fuzzers.controller.calls import AnyCall, State
 from logproof.checkers.reference.replication.fuzzers.controller.driver import ElectionsDriver
 from logproof.checkers.reference.replication.fuzzers.controller.reference import CONTROLLER_BUGS, ReferenceController
+from logproof.checkers.reference.replication.fuzzers.controller.world import World
 from logproof.checkers.results.violation import PropertyViolated
 from logproof.checkers.search.saved import read_choices
 from logproof.checkers.search.scripts import choices_from_script
 from logproof.checkers.simulator.bugs import KNOWN_RUNS
 from logproof.systems.apache_kafka.classes.controller import KafkaController
+from logproof.systems.apache_kafka.classes.controller_requests import run as run_of_requests
+from logproof.systems.apache_kafka.classes.controller_requests.rules import check_metadata
 from logproof.systems.apache_kafka.classes.parts import start_controller
 from tests.systems.apache_kafka.classes.agent import new_violations
 from tests.systems.apache_kafka.classes.controllers_in_lock_step import LockStep, comparable
@@ -107,9 +110,17 @@ def test_both_controllers_throw_at_a_removed_last_leader(kafka_build):
 
 
 @pytest.mark.real
-def test_a_disabled_elr_or_a_new_directory_is_no_new_violation(kafka_build):
+def test_a_disabled_elr_or_a_new_directory_is_no_new_violation(kafka_build, monkeypatch):
+    def check_without_directories(before, after, request):
+        check_metadata(before, after, {"electionType": request.get("electionType")})
+
+    seeds = 103_881, 106_175
     with start_controller(kafka_build) as run:
-        assert [new_violations(run(choices_from_seed(seed))) for seed in (103_881, 106_175)] == [set(), set()]
+        assert [new_violations(run(choices_from_seed(seed))) for seed in seeds] == [set(), set()]
+        # Each seed still has its situation, if it is violated without the excuse for that.
+        monkeypatch.setattr(World, "has_kept_elr", property(lambda _: False, lambda *_: None), raising=False)
+        monkeypatch.setattr(run_of_requests, "check_metadata", check_without_directories)
+        assert [bool(new_violations(run(choices_from_seed(seed)))) for seed in seeds] == [True, True]
 
 
 @pytest.mark.real
