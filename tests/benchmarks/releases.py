@@ -7,7 +7,7 @@ import pytest
 from tests.tree import ROOT
 
 RELEASE_0_3 = "3793b38"
-RELEASE_0_8 = "74aa100e"
+RELEASE_0_9 = "efd21ca1"
 
 
 def clone(commit, folder):
