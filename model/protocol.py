@@ -19,6 +19,8 @@ from typing import Final, NamedTuple
 
 from msgspec import Struct
 
+from logproof.model.declarations.settings import between, setting
+
 PartitionId = int
 PartitionSet = int
 """Bit p stands for partition p; see `group.partitions`."""
@@ -154,18 +156,18 @@ class Topic:
     name: str = "t"
     partitions: int = 1
     replication_factor: int = 3
-    min_insync_replicas: int = 2
-    unclean_leader_election_enable: bool = False
-    retention_ms: int | None = None
+    min_insync_replicas: int = setting(2, "min.insync.replicas")
+    unclean_leader_election_enable: bool = setting(False, "unclean.leader.election.enable")
+    retention_ms: int | None = setting(None, "retention.ms", usual=between(20, 400), wide=(1, 4000))
     """None: records are kept forever."""
     is_compacted: bool = False
     replicas: tuple[int, ...] = ()
     """The brokers of each partition, if the controller does not place them."""
-    delete_retention_ms: int | None = None
+    delete_retention_ms: int | None = setting(None, "delete.retention.ms", wide=(0, 4000))
     """How long compaction keeps tombstones, and markers without records. None: forever."""
     configs: tuple[tuple[str, str], ...] = ()
     """What clients have set, by Kafka's names. Of these, brokers read max.message.bytes and message.timestamp.type."""
-    min_compaction_lag_ms: int = 0
+    min_compaction_lag_ms: int = setting(0, "min.compaction.lag.ms", wide=(0, 4000))
     """Compaction stops at the first batch that is younger than this."""
 
     @property

@@ -1,4 +1,4 @@
-"""The known bugs that can be injected into a simulated system, and the profile of runs that shows each soonest.
+"""The tables of the bugs that can be injected into a simulated system. They are derived from the model's switches.
 
 This module imports nothing that runs a system, so that commands start quickly.
 """
@@ -8,20 +8,20 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import fields, replace
 from pathlib import Path
-from typing import Final, Literal, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from logproof.model.client.fetcher import ConsumerSwitches
 from logproof.model.client.settings import ProducerSwitches
+from logproof.model.cluster.controller_switches import ControllerSwitches
 from logproof.model.cluster.producer_state import ProducerStateSwitches
 from logproof.model.cluster.switches import Switches
+from logproof.model.declarations.bugs import Facts, declared_bugs
+from logproof.model.declarations.bugs import Profile as Profile  # noqa: PLC0414 - the simulator takes it from here
 from logproof.model.group.switches import Switches as GroupSwitches
 from logproof.model.log.config import LogSwitches
 from logproof.model.quorum.switches import Switches as QuorumSwitches
 from logproof.model.share.settings import ShareSwitches
 from logproof.model.transactions.settings import TransactionSwitches
-
-Profile = Literal["cluster", "replication", "groups", "transactions", "share_groups", "controllers"]
-"""A way to draw random runs; see `profiles`."""
 
 
 class SystemSwitches(NamedTuple):
@@ -46,7 +46,13 @@ PARTS: Final[Mapping[str, str]] = {
     field.name: part for part in SystemSwitches._fields for field in fields(getattr(NO_BUGS, part))
 }
 """The part that can have each bug."""
-HARMLESS: Final = frozenset({"own_revocation_awaited"})
+FACTS: Final[Mapping[str, Facts]] = {
+    name: facts
+    for switches in (*NO_BUGS, ControllerSwitches(), LogSwitches())
+    for name, facts in declared_bugs(type(switches)).items()
+}
+"""What the declaration of each bug says, also of the bugs of a controller or a log alone."""
+HARMLESS: Final = frozenset(name for name, facts in FACTS.items() if facts.get("is_harmless"))
 """Published bugs that only cause a delay which the specs allow. No run fails with them, so none has a saved run."""
 PROFILES_OF_PARTS: Final[Mapping[str, Profile]] = {
     "cluster": "replication",
@@ -56,45 +62,21 @@ PROFILES_OF_PARTS: Final[Mapping[str, Profile]] = {
     "share": "share_groups",
 }
 PROFILES: Final[Mapping[str, Profile]] = {
-    **{name: PROFILES_OF_PARTS.get(part, "cluster") for name, part in PARTS.items()},
-    # These show sooner in another profile than that of their part.
-    "aborted_list_missing": "transactions",
-    "stable_before_replication": "transactions",
-    "unload_needs_later_epoch": "groups",
-    "retry_acknowledged_at_log_end": "cluster",
-    "fetch_beyond_high_watermark": "cluster",
-    "retention_beyond_high_watermark": "cluster",
-    "fetch_returns_nothing": "cluster",
-    "client_leader_epoch_ignored": "cluster",
-    "removed_epoch_ends_at_log_start": "cluster",
+    name: FACTS[name].get("profile", PROFILES_OF_PARTS.get(part, "cluster")) for name, part in PARTS.items()
 }
 """The way to draw runs that shows each bug soonest."""
 
 
-VERSIONS: Final = {
-    1: (
-        "verification_outlives_marker",
-        "timeout_keeps_epoch",
-        "late_end",
-        "late_marker",
-    ),
-    2: (
-        "marker_of_same_epoch",
-        "repeated_marker_refused",
-        "epoch_checked_while_ending",
-        "late_commit_is_invalid",
-        "timeout_keeps_exhausted_id",
-    ),
-}
-"""The bugs that only one version of transactions can have."""
+def bugs_with(fact: str) -> dict[str, Any]:
+    """The bugs that declare one of the `Facts`, such as "refused_step", each with its value."""
+    assert fact in Facts.__optional_keys__, fact
+    return {name: facts.get(fact) for name, facts in FACTS.items() if fact in facts}
 
 
 def version_for(bugs: SystemSwitches) -> int | None:
     """The version of transactions that some bugs need, if they need one."""
-    for version, names in VERSIONS.items():
-        if any(getattr(bugs.transactions, name) for name in names):
-            return version
-    return None
+    versions = bugs_with("transaction_version")
+    return min((version for name, version in versions.items() if getattr(bugs.transactions, name)), default=None)
 
 
 def bug_names(*profiles: str) -> tuple[str, ...]:

@@ -20,6 +20,9 @@ from enum import Enum, auto
 from typing import Any, Final, Literal, NamedTuple
 
 from logproof.model.client.metadata import ClientMetadata
+from logproof.model.declarations import misses
+from logproof.model.declarations.bugs import bug
+from logproof.model.declarations.settings import setting
 from logproof.model.events import NEVER
 from logproof.model.group.partitions import PartitionSet
 from logproof.model.log.records.batch import BatchHeader, read_header, records
@@ -66,15 +69,23 @@ OUTDATED_METADATA: Final = frozenset(
 class ConsumerSwitches:
     """The bugs of a consumer. By default, there are none."""
 
-    follower_out_of_range_resets: bool = False
+    follower_out_of_range_resets: bool = bug(violates="nonmonotonic_poll")
     """Before KIP-392: the consumer resets its position if it is out of range on a follower that lags behind."""
-    fetch_returns_whole_batch: bool = False
+    fetch_returns_whole_batch: bool = bug(
+        missed_by_contracts="the trace has no offset in `seek`, so a consumer's first read may be anywhere",
+        missed_by_histories="a repeat after a seek into a batch, which these recordings lack",
+    )
     """The consumer hands over the records of a batch that are before its position."""
     offsets_counted_in_batch: bool = False
     """The consumer counts the offsets of a batch from its first one on, although compaction has left gaps."""
-    position_not_validated: bool = False
+    position_not_validated: bool = bug(violates="no_record_is_skipped", missed_by_contracts=misses.TRACE_ENDS)
     """Before KIP-320: after a change of the leader, the consumer doesn't check whether its position still exists."""
-    preferred_replica_kept: bool = False
+    preferred_replica_kept: bool = bug(
+        violates="ask",
+        without_harm="the consumer forgets the replica after metadata.max.age.ms, and skips nothing",
+        missed_by_contracts=misses.NEEDLESS_WORK,
+        missed_by_histories=misses.UNREAD_AT_THE_END,
+    )
     """KAFKA-14379: the consumer returns to a replica that can't serve it."""
 
 
@@ -82,19 +93,23 @@ class ConsumerSwitches:
 class ConsumerSettings:
     """The configuration of a consumer, with Apache Kafka's names and defaults."""
 
-    auto_offset_reset: Literal["earliest", "latest", "none"] = "latest"
-    client_rack: int | None = None
-    request_timeout_ms: int = 30_000
-    retry_backoff_ms: int = 100
-    metadata_max_age_ms: int = 300_000
+    auto_offset_reset: Literal["earliest", "latest", "none"] = setting(
+        "latest", "auto.offset.reset", usual=("earliest", "earliest", "earliest", "latest")
+    )
+    client_rack: int | None = setting(None, "client.rack")
+    request_timeout_ms: int = setting(30_000, "request.timeout.ms", wide=(50, 2000))
+    retry_backoff_ms: int = setting(100, "retry.backoff.ms", wide=(1, 250))
+    metadata_max_age_ms: int = setting(300_000, "metadata.max.age.ms", wide=(50, 2000))
     """How long the consumer reads from a replica that the leader has named."""
-    fetch_max_wait_ms: int = 50
+    fetch_max_wait_ms: int = setting(50, "fetch.max.wait.ms", usual=(50, 50, 20, 100), wide=(20, 500))
     """How long a broker holds a fetch back that finds no records. Apache Kafka's default is 500."""
     topics: tuple[str, ...] = ("t",)
     """What the consumer reads, unless it is a member of a group."""
     group_id: str | None = None
     group_instance_id: int | None = None
-    isolation_level: Literal["read_uncommitted", "read_committed"] = "read_uncommitted"
+    isolation_level: Literal["read_uncommitted", "read_committed"] = setting(
+        "read_uncommitted", "isolation.level", usual=("read_uncommitted", "read_committed")
+    )
     switches: ConsumerSwitches = ConsumerSwitches()
     subscription: tuple[str, ...] | None = None
     """What the consumer reads as a member, if that is not all the topics of its group."""

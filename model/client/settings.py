@@ -8,6 +8,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Final
 
+from logproof.model.declarations.bugs import bug
+from logproof.model.declarations.settings import between, setting
 from logproof.model.log.records.varint import INT32_MAX
 from logproof.model.protocol import ACKS_ALL
 
@@ -32,11 +34,15 @@ class ProducerSwitches:
     """Before KIP-360: after a gap, the producer starts again with sequence number 0, but keeps its epoch."""
     retries_go_first: bool = False
     """KAFKA-5494: a batch that is sent again goes to the front of the queue, whatever its sequence number."""
-    other_partitions_keep_sequences: bool = False
+    other_partitions_keep_sequences: bool = bug(
+        without_harm="the broker refuses the batch, and the producer sends it again in a new epoch"
+    )
     """KAFKA-12152: after a new epoch, only the partition that caused it starts with sequence number 0 again."""
     newest_batch_goes_first: bool = False
     """A new batch overtakes those that have not been sent yet."""
-    batches_given_up_leave_no_gap: bool = False
+    batches_given_up_leave_no_gap: bool = bug(
+        without_harm="the broker refuses the next batch, which fails; no guarantee forbids that"
+    )
     """The producer takes a batch for written when it has given it up."""
     failures_not_reported: bool = False
     """The application hears nothing of a batch that has failed."""
@@ -52,19 +58,21 @@ class ProducerSettings:
     As in Apache Kafka, an idempotent producer needs acks=all and at most five requests in flight.
     """
 
-    acks: int = ACKS_ALL
-    enable_idempotence: bool = True
-    batch_size: int = 16384
-    linger_ms: int = 5
-    buffer_memory: int = 32 << 20
-    max_block_ms: int = 60_000
-    max_in_flight_requests: int = IN_FLIGHT_MAX
-    request_timeout_ms: int = 30_000
-    delivery_timeout_ms: int = 120_000
-    retries: int = INT32_MAX
-    retry_backoff_ms: int = 100
-    retry_backoff_max_ms: int = 1_000
-    metadata_max_age_ms: int = 300_000
+    acks: int = setting(ACKS_ALL, "acks")
+    enable_idempotence: bool = setting(True, "enable.idempotence")
+    batch_size: int = setting(16384, "batch.size", usual=(1, 1, 1, 1, 100, 300, 300), wide=(1, 1024))
+    linger_ms: int = setting(5, "linger.ms", usual=between(0, 10), wide=(0, 250))
+    buffer_memory: int = setting(32 << 20, "buffer.memory", usual=(4000, 4000, 1000, 400))
+    max_block_ms: int = setting(60_000, "max.block.ms", usual=between(50, 1000), wide=(1, 4000))
+    max_in_flight_requests: int = setting(
+        IN_FLIGHT_MAX, "max.in.flight.requests.per.connection", usual=(5, 5, 5, 5, 5, 5, 2, 1), wide=(1, IN_FLIGHT_MAX)
+    )
+    request_timeout_ms: int = setting(30_000, "request.timeout.ms", usual=(50, 100, 200, 400), wide=(50, 2000))
+    delivery_timeout_ms: int = setting(120_000, "delivery.timeout.ms")
+    retries: int = setting(INT32_MAX, "retries", usual=(INT32_MAX,) * 6 + (0, 2), wide=(0, INT32_MAX))
+    retry_backoff_ms: int = setting(100, "retry.backoff.ms", usual=between(1, 20), wide=(1, 250))
+    retry_backoff_max_ms: int = setting(1_000, "retry.backoff.max.ms", usual=(100, 100, 20), wide=(1, 1000))
+    metadata_max_age_ms: int = setting(300_000, "metadata.max.age.ms", usual=between(50, 1000), wide=(50, 4000))
     is_transactional: bool = False
     """Whether the producer's batches are marked as parts of transactions; see `transactional_producer`."""
     switches: ProducerSwitches = NO_BUGS

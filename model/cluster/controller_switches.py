@@ -8,14 +8,17 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 
+from logproof.model.declarations import misses
+from logproof.model.declarations.bugs import bug
+
 
 @dataclass(frozen=True, slots=True)
 class ControllerSwitches:
     """The bugs that are present. By default, there are none."""
 
-    removed_replica_stays_in_elr: bool = False
+    removed_replica_stays_in_elr: bool = bug(missed_by_specs=misses.CONTROLLER_ALONE)
     """A replica that a reassignment removes is still an eligible leader, although it deletes its log."""
-    min_isr_change_keeps_partition_epoch: bool = False
+    min_isr_change_keeps_partition_epoch: bool = bug(missed_by_specs=misses.CONTROLLER_ALONE)
     """A leader that has not read a new min.insync.replicas can still shrink its ISR."""
     min_isr_change_clears_elr: bool = False
     """A change of min.insync.replicas empties the ELR, even if the partition has no other candidate for leader."""
@@ -23,7 +26,7 @@ class ControllerSwitches:
     """A second reassignment that adds no replica, or removes none, keeps that list of the first one."""
     min_isr_of_first_partition: bool = False
     """The controller limits min.insync.replicas by the size of partition 0, for all partitions of the topic."""
-    elr_kept_when_disabled: bool = False
+    elr_kept_when_disabled: bool = bug(missed_by_specs=misses.CONTROLLER_ALONE)
     """The ELR stays when its feature is switched off. It is no longer kept up to date, but is used for elections."""
     last_known_leader_is_elected: bool = False
     """If the ISR and the ELR are empty, the last leader is elected, although unclean elections are off.

@@ -20,6 +20,8 @@ from dataclasses import dataclass
 from typing import Final
 
 from logproof.model.cluster.first_sequences import FirstSequences
+from logproof.model.declarations import misses
+from logproof.model.declarations.bugs import bug
 from logproof.model.log.indexes.transaction_index import AbortedTransaction
 from logproof.model.log.partition_log import PartitionLog
 from logproof.model.log.producers.snapshot import decode_snapshot, encode_snapshot
@@ -46,19 +48,23 @@ class ProducerStateSwitches:
     A bug that `specs.transactions.idempotent_producer` describes has the name of its ablation.
     """
 
-    last_batch_only: bool = False
+    last_batch_only: bool = bug(violates="duplicate", scripts="TXN-1")
     """Apache Kafka up to 4.4: a snapshot has only the last batch of each producer."""
-    old_batch_confirmed_at_once: bool = False
+    old_batch_confirmed_at_once: bool = bug(
+        violates="responses_follow_commits",
+        missed_by_scripts=misses.SMALL_ISR,
+        missed_by_contracts="the early acknowledgement has no offset, so it is not logged",
+    )
     """A snapshot has only the last batch, and a leader refuses older ones with DUPLICATE_SEQUENCE_NUMBER at once."""
     any_first_sequence: bool = False
     """KAFKA-15591: a leader that doesn't know a producer accepts any of its batches as the first one."""
-    one_batch_remembered: bool = False
+    one_batch_remembered: bool = bug(violates="duplicate", scripts="TXN-1")
     """Before KAFKA-5494: a leader recognises only the last batch of a producer as a duplicate."""
-    state_kept_on_truncation: bool = False
+    state_kept_on_truncation: bool = bug(scripts="TXN-1 REP-1")
     """KAFKA-6683: the state is ahead of the log after a truncation, so that removed batches count as duplicates."""
-    aborted_list_missing: bool = False
+    aborted_list_missing: bool = bug(profile="transactions", scripts="TXN-3")
     """KAFKA-5376: the response to a read_committed fetch does not list the aborted transactions."""
-    stable_before_replication: bool = False
+    stable_before_replication: bool = bug(profile="transactions", invisible_to_scripts=misses.BETWEEN_MESSAGES)
     """A transaction is stable as soon as its marker is appended."""
 
     @property

@@ -7,8 +7,10 @@ from typing import Final
 
 from logproof.model.cluster.producer_state import ProducerStateSwitches
 from logproof.model.cluster.switches import NO_BUGS, Switches
+from logproof.model.declarations.settings import Served, between, setting
 from logproof.model.events import NEVER
 from logproof.model.group.settings import Settings as GroupSettings
+from logproof.model.log.records.varint import INT32_MAX
 from logproof.model.protocol import OFFSETS_TOPIC, Topic
 from logproof.model.quorum.node import Settings as QuorumSettings
 from logproof.model.share.settings import ShareSettings
@@ -19,8 +21,8 @@ from logproof.model.transactions.settings import TransactionSettings
 class DiskSettings:
     """The configuration of logs on disks, by Kafka's names."""
 
-    segment_bytes: int = 1 << 30
-    flush_interval_messages: int = NEVER
+    segment_bytes: int = setting(1 << 30, "log.segment.bytes", wide=(1420, INT32_MAX))
+    flush_interval_messages: int = setting(NEVER, "log.flush.interval.messages", wide=(1, 1000))
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,19 +48,27 @@ class Settings:
     """None if there is a single controller."""
     seed: int = 0
     """Decides where replicas are placed."""
-    replica_lag_time_max_ms: int = 200
-    replica_fetch_backoff_ms: int = 10
-    replica_fetch_wait_max_ms: int | None = None
+    replica_lag_time_max_ms: int = setting(200, "replica.lag.time.max.ms", usual=between(20, 200), wide=(20, 4000))
+    replica_fetch_backoff_ms: int = setting(10, "replica.fetch.backoff.ms", usual=(10, 10, 30), wide=(5, 250))
+    replica_fetch_wait_max_ms: int | None = setting(
+        None, "replica.fetch.wait.max.ms", usual=between(20, 200), wide=(20, 1000)
+    )
     """How long a leader holds a fetch back when it has no records for it. None: it responds at once."""
     fetch_size: int = 1
     """How many batches fit the response to a follower."""
-    broker_heartbeat_interval_ms: int = 50
-    broker_session_timeout_ms: int = 200
-    log_cleanup_interval_ms: int = 300_000
+    broker_heartbeat_interval_ms: int = setting(50, "broker.heartbeat.interval.ms")
+    broker_session_timeout_ms: int = setting(200, "broker.session.timeout.ms", usual=between(50, 300), wide=(50, 2000))
+    log_cleanup_interval_ms: int = setting(
+        300_000,
+        "log.retention.check.interval.ms",
+        usual=between(50, 500),
+        wide=(20, INT32_MAX),
+        served=Served(is_long=True),
+    )
     """How often retention and compaction go over the logs."""
-    load_batches: int = 8
+    load_batches: int = setting(8, usual=(1, 3, 50), wide=(1, 1000))
     """How many batches of its log a new coordinator reads at a time."""
-    repair_ms: int = 300
+    repair_ms: int = setting(300, usual=(300, 50), wide=(1, 1000))
     """How long it takes to repair a broken disk."""
     one_step_per_event: bool = False
     """Whether a leader raises its high watermark and extends the ISR only in events of their own.
@@ -69,7 +79,7 @@ class Settings:
     producer_switches: ProducerStateSwitches = ProducerStateSwitches()  # noqa: RUF009 - it is frozen
     writes_no_ops_when_idle: bool = True
     """As in Kafka. Otherwise a quorum writes NoOpRecords only while a broker waits for one, which saves events."""
-    first_sequence: int = 0
+    first_sequence: int = setting(0, wide=(0, INT32_MAX))
     """Where idempotent producers begin in their first epoch, as if they had sent this many records. In Kafka, 0."""
     takes_isr_from_response: bool = False
     """Whether a leader takes its new ISR from the controller's response if that comes first, as in Kafka."""

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from enum import Enum
 
+from logproof.model.declarations.settings import OFF_OR_ON, Served, between, setting
 from logproof.model.events import NEVER
 from logproof.model.group.switches import NO_BUGS, Switches
 
@@ -29,27 +30,39 @@ class Settings:
     group_id: str = "g"
     topics: tuple[str, ...] = ("t",)
     """What the group's members subscribe to, unless they read only some of these."""
-    group_max_size: int = 2**31 - 1
+    group_max_size: int = setting(2**31 - 1, "group.max.size")
     """How many members the group may have. Kafka has a setting for each protocol."""
-    session_timeout_ms: int = 45_000
-    heartbeat_interval_ms: int = 3_000
-    max_poll_interval_ms: int = 300_000
+    session_timeout_ms: int = setting(
+        45_000, "session.timeout.ms", served=Served(name="group.consumer.session.timeout.ms")
+    )
+    heartbeat_interval_ms: int = setting(3_000, "heartbeat.interval.ms", usual=between(20, 60), wide=(20, 250))
+    max_poll_interval_ms: int = setting(300_000, "max.poll.interval.ms", usual=between(100, 1000), wide=(100, 2000))
     """The longest time between two polls, which is also the rebalance timeout."""
-    processing_ms: int = 100
+    processing_ms: int = setting(100, usual=between(10, 40), wide=(10, 60))
     """How long an application takes for the records of a poll. Then it polls again."""
-    enable_auto_commit: bool = True
+    enable_auto_commit: bool = setting(True, "enable.auto.commit")
     """If this is off, a member commits nothing, not even when it gives partitions up."""
-    auto_commit_interval_ms: int = 5_000
-    commits_old_positions: bool = True
+    auto_commit_interval_ms: int = setting(5_000, "auto.commit.interval.ms", usual=between(20, 200), wide=(20, 1000))
+    commits_old_positions: bool = setting(True, usual=OFF_OR_ON)
     """Whether positions are committed again that have not changed, as Java's consumer does, but not librdkafka's."""
-    offsets_check_interval_ms: int = NEVER
+    offsets_check_interval_ms: int = setting(NEVER, usual=(NEVER, 100, 20))
     """How often an application asks for the committed offsets of its partitions, as those do that watch their lag."""
-    request_timeout_ms: int = 30_000
-    retry_backoff_ms: int = 100
-    max_poll_records: int = 500
-    group_initial_rebalance_delay_ms: int = 3_000
-    offsets_retention_ms: int = 7 * 24 * 3600 * 1000
-    offsets_retention_check_interval_ms: int = 600_000
+    request_timeout_ms: int = setting(30_000, "request.timeout.ms", usual=between(20, 200), wide=(20, 1000))
+    retry_backoff_ms: int = setting(100, "retry.backoff.ms", wide=(5, 100))
+    max_poll_records: int = setting(500, "max.poll.records", usual=between(1, 20), wide=(1, 1000))
+    group_initial_rebalance_delay_ms: int = setting(
+        3_000,
+        "group.initial.rebalance.delay.ms",
+        usual=between(0, 49),
+        wide=(0, 500),
+        served=Served(least=0, default=0),
+    )
+    offsets_retention_ms: int = setting(
+        7 * 24 * 3600 * 1000, "offsets.retention.minutes", usual=between(200, 2000), served=Served(unit=60_000)
+    )
+    offsets_retention_check_interval_ms: int = setting(
+        600_000, "offsets.retention.check.interval.ms", served=Served(is_long=True)
+    )
     switches: Switches = NO_BUGS
     is_removed_when_empty: bool = False
     """Whether the group goes when it has neither members nor offsets, as all do that are not configured.

@@ -14,6 +14,7 @@ from dataclasses import dataclass, field
 from enum import Enum, auto
 from typing import Any
 
+from logproof.model.declarations.settings import between, setting
 from logproof.model.events import NEVER
 from logproof.model.quorum.log import QuorumLog
 from logproof.model.quorum.switches import NO_BUGS, Switches
@@ -38,13 +39,15 @@ class Settings:
     """The size of a quorum, its time limits in ms as Apache Kafka names them, and its bugs."""
 
     nodes: int = 3
-    voters: int = 3
+    voters: int = setting(3, wide=(1, 5))
     """The first nodes are voters from the start. The others are observers."""
-    election_timeout_ms: int = 1000
-    election_backoff_max_ms: int = 1000
-    fetch_timeout_ms: int = 2000
+    election_timeout_ms: int = setting(
+        1000, "controller.quorum.election.timeout.ms", usual=between(20, 100), wide=(20, 500)
+    )
+    election_backoff_max_ms: int = setting(1000, "controller.quorum.election.backoff.max.ms", wide=(20, 500))
+    fetch_timeout_ms: int = setting(2000, "controller.quorum.fetch.timeout.ms", usual=between(50, 200), wide=(75, 1000))
     fetch_wait_max_ms: int = 500
-    retry_backoff_ms: int = 20
+    retry_backoff_ms: int = setting(20, "controller.quorum.retry.backoff.ms", usual=(5, 5, 15), wide=(5, 50))
     entries_max: int = 8
     """How many entries a fetch response may have."""
     seed: int = 0

@@ -7,6 +7,8 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+from logproof.model.declarations.bugs import bug
+
 
 @dataclass(frozen=True, slots=True)
 class Switches:
@@ -47,7 +49,7 @@ class Switches:
     """A voter that has lost its disk counts as the voter that it was (KAFKA-12181, before KIP-853)."""
     observer_fetch_before_flush: bool = False
     """An observer fetches again before it has flushed, though it may become a voter (KAFKA-17332)."""
-    truncation_below_high_watermark: bool = False
+    truncation_below_high_watermark: bool = bug(needs_another_bug=True)
     """A follower truncates committed entries if a leader without them asks for it (KAFKA-12460).
 
     There is such a leader only with another bug.

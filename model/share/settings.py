@@ -5,6 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Final, Literal
 
+from logproof.model.declarations.settings import between, setting
+from logproof.model.log.records.varint import INT32_MAX
 from logproof.model.protocol import SHARE_STATE_TOPIC, Topic
 
 
@@ -26,16 +28,22 @@ class ShareSettings:
     """What brokers and members agree on."""
 
     topic: Topic = Topic(SHARE_STATE_TOPIC)  # noqa: RUF009 - it is frozen
-    record_lock_duration_ms: int = 30_000
+    record_lock_duration_ms: int = setting(
+        30_000, "group.share.record.lock.duration.ms", usual=(100, 300, 1000), wide=(100, 2000)
+    )
     """How long an acquired record is locked for its member."""
-    session_timeout_ms: int = 45_000
+    session_timeout_ms: int = setting(
+        45_000, "group.share.session.timeout.ms", usual=(200, 1000, 5000), wide=(200, INT32_MAX)
+    )
     """A leader forgets a group from which it has had no request for this long."""
-    max_poll_records: int = 500
-    processing_ms: int = 20
+    max_poll_records: int = setting(500, "max.poll.records", usual=between(4, 20), wide=(1, 1000))
+    processing_ms: int = setting(20, usual=between(10, 50), wide=(10, 60))
     """How long an application needs for the records of a poll."""
-    request_timeout_ms: int = 30_000
-    metadata_max_age_ms: int = 300_000
+    request_timeout_ms: int = setting(30_000, "request.timeout.ms", usual=between(40, 120), wide=(40, 1000))
+    metadata_max_age_ms: int = setting(300_000, "metadata.max.age.ms", usual=(100, 300, 1000), wide=(50, 2000))
     switches: ShareSwitches = NO_BUGS
     topics: tuple[str, ...] = ("t",)
     """What all members read."""
-    isolation_level: Literal["read_uncommitted", "read_committed"] = "read_uncommitted"
+    isolation_level: Literal["read_uncommitted", "read_committed"] = setting(
+        "read_uncommitted", "share.isolation.level", usual=("read_uncommitted", "read_committed")
+    )

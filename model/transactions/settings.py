@@ -5,7 +5,12 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Final
 
+from logproof.model.declarations import misses
+from logproof.model.declarations.bugs import bug
+from logproof.model.declarations.settings import Served, between, setting
+from logproof.model.events import NEVER
 from logproof.model.group.settings import Settings as GroupSettings
+from logproof.model.log.records.varint import INT32_MAX
 from logproof.model.protocol import OUTPUT_TOPIC, TRANSACTIONS_TOPIC, Topic, TxnOffsetCommitRequest, VersionedRequest
 
 
@@ -14,30 +19,38 @@ class TransactionSwitches:
     """The bugs of transactions. One without a docstring is described by its ablation in `specs.transactions`."""
 
     # of partitions
-    unverified_transaction: bool = False
-    verification_outlives_marker: bool = False
-    marker_of_same_epoch: bool = False
-    repeated_marker_refused: bool = False
+    unverified_transaction: bool = bug(scripts="TXN-5")
+    verification_outlives_marker: bool = bug(transaction_version=1, invisible_to_scripts=misses.BETWEEN_MESSAGES)
+    marker_of_same_epoch: bool = bug(transaction_version=2, invisible_to_scripts=misses.BETWEEN_MESSAGES)
+    repeated_marker_refused: bool = bug(transaction_version=2, invisible_to_scripts=misses.BETWEEN_MESSAGES)
     # of the coordinator
-    timeout_keeps_epoch: bool = False
-    old_epoch_ends_transaction: bool = False
-    any_epoch_fences: bool = False
-    epoch_checked_while_ending: bool = False
-    late_commit_is_invalid: bool = False
-    timeout_keeps_exhausted_id: bool = False
-    previous_id_not_stored: bool = False
-    failed_write_stays_pending: bool = False
-    expired_producer_recovers: bool = False
+    timeout_keeps_epoch: bool = bug(
+        transaction_version=1,
+        without_harm="a processor adds its partitions before it writes, so a broker refuses its late records",
+        scripts="TXN-2",
+    )
+    old_epoch_ends_transaction: bool = bug(scripts="TXN-2")
+    any_epoch_fences: bool = bug(scripts="TXN-2")
+    epoch_checked_while_ending: bool = bug(transaction_version=2, scripts="TXN-2")
+    late_commit_is_invalid: bool = bug(
+        transaction_version=2,
+        without_harm="only the error code differs; the transaction is aborted, and its producer is told so",
+        missed_by_scripts=misses.CHECK_OF_REFUSALS,
+    )
+    timeout_keeps_exhausted_id: bool = bug(transaction_version=2, missed_by_scripts=misses.LAST_EPOCH)
+    previous_id_not_stored: bool = bug(missed_by_scripts=misses.LAST_EPOCH)
+    failed_write_stays_pending: bool = bug(missed_by_scripts=misses.SMALL_ISR)
+    expired_producer_recovers: bool = bug(invisible_to_scripts=misses.DAYS_OR_COMPACTION)
     late_confirmation_counts: bool = False
     """A coordinator takes the confirmation of a marker that its broker sent in an earlier epoch for that of its own."""
     # of the group's coordinator, and of applications
-    unstable_offset_fetched: bool = False
-    generation_not_checked: bool = False
+    unstable_offset_fetched: bool = bug(scripts="TXN-4")
+    generation_not_checked: bool = bug(scripts="TXN-4")
     position_kept_after_abort: bool = False
     unknown_commit_counts: bool = False
     # the holes of version 1: what its runs otherwise assume away
-    late_end: bool = False
-    late_marker: bool = False
+    late_end: bool = bug(transaction_version=1)
+    late_marker: bool = bug(transaction_version=1)
 
 
 NO_BUGS: Final = TransactionSwitches()
@@ -56,12 +69,18 @@ class TransactionSettings:
     output_topic: Topic = Topic(OUTPUT_TOPIC)  # noqa: RUF009
     group: GroupSettings = GroupSettings(group_id="processors", enable_auto_commit=False)  # noqa: RUF009
     """The group of the applications that use transactions. They read its topics, and write to `output_topic`."""
-    transaction_timeout_ms: int = 60_000
+    transaction_timeout_ms: int = setting(60_000, "transaction.timeout.ms", usual=(400, 800, 2500), wide=(400, 4000))
     """For producers that name none."""
-    transactional_id_expiration_ms: int = 7 * 24 * 3600 * 1000
-    request_timeout_ms: int = 30_000
-    retry_backoff_ms: int = 20
-    max_epoch: int = 32_767
+    transactional_id_expiration_ms: int = setting(
+        7 * 24 * 3600 * 1000,
+        "transactional.id.expiration.ms",
+        usual=(NEVER // 2, 500),
+        wide=(500, INT32_MAX),
+        served=Served(),
+    )
+    request_timeout_ms: int = setting(30_000, "request.timeout.ms", usual=between(60, 200), wide=(60, 1000))
+    retry_backoff_ms: int = setting(20, "retry.backoff.ms", usual=(10, 10, 3), wide=(3, 100))
+    max_epoch: int = setting(32_767, usual=(32_767, 3, 5), wide=(3, 32_767))
     """The last producer epoch, which only markers have."""
     switches: TransactionSwitches = NO_BUGS
     checks_id_mapping: bool = True

@@ -87,22 +87,10 @@ def settings_of_model(transaction_version: int, given: BrokerSettings) -> Settin
         min_insync_replicas=number("min.insync.replicas"),
         unclean_leader_election_enable=given.is_on("unclean.leader.election.enable"),
     )
-    groups = replace(
-        SETTINGS.group_defaults,
-        session_timeout_ms=number("group.consumer.session.timeout.ms"),
-        group_initial_rebalance_delay_ms=number("group.initial.rebalance.delay.ms"),
-        offsets_retention_ms=60_000 * number("offsets.retention.minutes"),
-        offsets_retention_check_interval_ms=number("offsets.retention.check.interval.ms"),
-    )
-    expiration_ms = number("transactional.id.expiration.ms")
+    groups = replace(SETTINGS.group_defaults, **given.fields_of(GroupSettings))
+    transactions = TransactionSettings(transaction_version, log, group=groups, **given.fields_of(TransactionSettings))
     return replace(
-        SETTINGS,
-        group_defaults=groups,
-        offsets_topic=offsets,
-        log_cleanup_interval_ms=number("log.retention.check.interval.ms"),
-        transactions=TransactionSettings(
-            transaction_version, log, group=groups, transactional_id_expiration_ms=expiration_ms
-        ),
+        SETTINGS, group_defaults=groups, offsets_topic=offsets, transactions=transactions, **given.fields_of(Settings)
     )
 
 

@@ -6,13 +6,17 @@ Source: TopicConfig, LogConfig, ServerTopicConfigSynonyms and KafkaConfig of Apa
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from difflib import get_close_matches
-from typing import Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from logproof.checkers.results.verdict import UserError
+from logproof.model.cluster.settings import Settings as ClusterSettings
+from logproof.model.declarations.settings import declared_settings
 from logproof.model.events import NEVER
+from logproof.model.group.settings import Settings as GroupSettings
 from logproof.model.protocol import Topic
+from logproof.model.transactions.settings import TransactionSettings
 
 BOOLEAN = 1
 STRING = 2
@@ -60,6 +64,29 @@ def long(default: int, least: int, of_broker: str = "") -> Setting:
 def boolean(default: str, of_broker: str = "") -> Setting:
     """A setting that is true or false."""
     return Setting(default, BOOLEAN, "(?i:true|false)", of_broker)
+
+
+class ServedField(NamedTuple):
+    """A field of the model's settings, and the broker setting that gives its value."""
+
+    field: str
+    name: str
+    setting: Setting
+    unit: int
+
+
+def served_fields(kind: type) -> Iterator[ServedField]:
+    """The fields that a class of the model declares as served."""
+    for field, declared in declared_settings(kind).items():
+        served = declared.served
+        if served is None:
+            continue
+        default = declared.default // served.unit if served.default is None else served.default
+        if isinstance(declared.default, bool):
+            setting = boolean("true" if default else "false")
+        else:
+            setting = long(default, served.least) if served.is_long else integer(default, served.least)
+        yield ServedField(field, served.name or declared.name, setting, served.unit)
 
 
 THROTTLED: Final = Setting("", LIST, r"|\*|\d+:\d+( *, *\d+:\d+)*")
@@ -111,26 +138,29 @@ EFFECTIVE: Final = (
     *("cleanup.policy", "retention.ms", "delete.retention.ms", *COMPACTION_TIMES),
 )
 """The settings of topics that have their effect. Any other one is warned of."""
-BROKER_SETTINGS: Final[Mapping[str, Setting]] = {
+OF_THE_WIRE: Final[Mapping[str, Setting]] = {
     "auto.create.topics.enable": boolean("true"),
     "default.replication.factor": integer(3, 1, most=3),
     "delete.topic.enable": boolean("true"),
     "fetch.max.bytes": integer(55 << 20, 1024),
     "group.consumer.heartbeat.interval.ms": integer(1_000, 1),
-    "group.consumer.session.timeout.ms": integer(45_000, 1),
-    "group.initial.rebalance.delay.ms": integer(0, 0),
     "group.max.session.timeout.ms": integer(1_800_000, 1),
     "group.min.session.timeout.ms": integer(6_000, 1),
-    "log.retention.check.interval.ms": long(300_000, 1),
     "num.partitions": integer(1, 1, most=10_000),
     "offset.metadata.max.bytes": integer(4096, 0),
-    "offsets.retention.check.interval.ms": long(600_000, 1),
-    "offsets.retention.minutes": integer(10_080, 1),
     "offsets.topic.num.partitions": integer(1, 1, most=10_000),
     "queued.max.request.bytes": long(256 << 20, 1),
     "socket.request.max.bytes": integer(100 << 20, 1),
     "transaction.max.timeout.ms": integer(900_000, 1),
-    "transactional.id.expiration.ms": integer(604_800_000, 1),
+}
+"""The broker settings that the handlers of requests read. The model declares those that it reads itself."""
+OF_THE_MODEL: Final[Mapping[str, Setting]] = {
+    served.name: served.setting
+    for kind in (ClusterSettings, GroupSettings, TransactionSettings)
+    for served in served_fields(kind)
+}
+BROKER_SETTINGS: Final[Mapping[str, Setting]] = {
+    **dict(sorted({**OF_THE_WIRE, **OF_THE_MODEL}.items())),
     **{setting.of_broker: setting for setting in TOPIC_SETTINGS.values() if setting.of_broker},
 }
 
@@ -172,6 +202,13 @@ class BrokerSettings:
     def is_on(self, name: str) -> bool:
         """The value of a boolean."""
         return self.given.get(name, BROKER_SETTINGS[name].default).lower() == "true"
+
+    def fields_of(self, kind: type) -> dict[str, Any]:
+        """The values of the served fields of a class of the model, in the model's units."""
+        return {
+            field: self.is_on(name) if setting.kind == BOOLEAN else unit * self.number(name)
+            for field, name, setting, unit in served_fields(kind)
+        }
 
 
 def text_of(value: object) -> str:

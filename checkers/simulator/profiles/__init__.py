@@ -20,6 +20,7 @@ from logproof.checkers.environment.choices import Choices, choices_from_seed
 from logproof.checkers.simulator.bugs import NO_BUGS, SystemSwitches
 from logproof.checkers.simulator.options import RunOptions
 from logproof.checkers.simulator.profiles.faults import draw_faults, draw_quorum_faults, faults_of_recipe
+from logproof.checkers.simulator.profiles.settings import with_independent_settings
 from logproof.checkers.simulator.profiles.systems import draw_clients, draw_cluster, draw_quorum, draw_system
 from logproof.checkers.simulator.profiles.workloads import draw_administration, draw_quorum_workload, draw_workload
 from logproof.checkers.simulator.scenario import ALL_CHECKS, Checks, Scenario
@@ -37,7 +38,7 @@ TRANSACTION_FACTOR: Final = 3
 def draw_scenario(seed: int, options: RunOptions = DEFAULTS, checks: Checks = ALL_CHECKS) -> Scenario:
     choices = choices_from_seed(SCENARIO_SEEDS + seed)
     if options.profile == "controllers":
-        quorum = draw_quorum(choices, options.bugs)
+        quorum = with_independent_settings(draw_quorum(choices, options.bugs), seed)
         return Scenario(
             system=quorum,
             workload=draw_quorum_workload(choices),
@@ -47,7 +48,8 @@ def draw_scenario(seed: int, options: RunOptions = DEFAULTS, checks: Checks = AL
             heals_without=(),
             is_drawn=True,
         )
-    return draw_scenario_of(choices, draw_system(choices, options), options, checks)
+    system = with_independent_settings(draw_system(choices, options), seed)
+    return draw_scenario_of(choices, system, options, checks)
 
 
 def draw_scenario_of(choices: Choices, system: System, options: RunOptions, checks: Checks) -> Scenario:

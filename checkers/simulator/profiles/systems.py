@@ -1,18 +1,22 @@
 """Draws a cluster with its clients. Time limits are shorter than in Kafka, so that more happens.
 
+The model declares the values of each setting. This module draws the shape of a system, and the settings that depend on
+others. A further choice here changes the run of every seed; a new setting needs none (see `settings`).
+
 Source: the configuration of Apache Kafka.
 """
 
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import Final, Literal
+from typing import Final
 
 from logproof.checkers.environment.choices import Choices
 from logproof.checkers.reference.quorum.mapping.quorum_oracle import FETCH_SIZE
 from logproof.checkers.simulator.bugs import NO_BUGS, Profile, SystemSwitches, version_for
 from logproof.checkers.simulator.faults.disks import draw_disk
 from logproof.checkers.simulator.options import RunOptions
+from logproof.checkers.simulator.profiles.settings import UsualValues
 from logproof.model.client.fetcher import ConsumerSettings
 from logproof.model.client.settings import ProducerSettings
 from logproof.model.cluster.settings import Settings, one_partition
@@ -41,9 +45,6 @@ AMPLE_GROUP_SIZE: Final = 60
 """More members than any group here has."""
 SEQUENCES: Final = 1 << 31
 """How many sequence numbers there are."""
-RETRIES_MAX: Final = (1 << 31) - 1
-RESETS: Final[tuple[Literal["earliest", "latest"], ...]] = "earliest", "earliest", "earliest", "latest"
-ISOLATION_LEVELS: Final = "read_uncommitted", "read_committed"
 FETCH_MARGIN_MS: Final = 10
 """More than a request and its response take in a network without faults."""
 
@@ -55,9 +56,10 @@ def names_of(count: int, first: str = "t") -> list[str]:
 
 def draw_quorum(choices: Choices, bugs: SystemSwitches, patience: int = 1) -> QuorumSettings:
     """The size and the time limits of a quorum. With more patience, its nodes talk less."""
+    usual = UsualValues(choices, QuorumSettings)
     nodes, voters = choices.pick(QUORUM_SIZES, "nodes and voters")
-    election_timeout_ms = choices.between(20, 100, "election timeout in ms")
-    fetch_timeout_ms = patience * choices.between(50, 200, "fetch timeout in ms")
+    election_timeout_ms = usual.draw("election_timeout_ms")
+    fetch_timeout_ms = patience * usual.draw("fetch_timeout_ms")
     return QuorumSettings(
         nodes=nodes,
         voters=voters,
@@ -65,7 +67,7 @@ def draw_quorum(choices: Choices, bugs: SystemSwitches, patience: int = 1) -> Qu
         election_backoff_max_ms=election_timeout_ms,
         fetch_timeout_ms=fetch_timeout_ms,
         fetch_wait_max_ms=choices.between(5, fetch_timeout_ms // 4, "fetch wait in ms"),
-        retry_backoff_ms=choices.pick((5, 5, 15), "backoff in ms"),
+        retry_backoff_ms=usual.draw("retry_backoff_ms"),
         entries_max=FETCH_SIZE,
         seed=choices.choose(1 << 32, "random timeouts"),
         switches=bugs.quorum,
@@ -85,12 +87,13 @@ def draw_compacted(choices: Choices, topic: Topic) -> Topic:
 
 def draw_cluster(choices: Choices, bugs: SystemSwitches, brokers: int, *, has_clients: bool = True) -> Settings:
     """A cluster with one partition. One with clients has more patience, and less often a quorum of controllers."""
+    usual = UsualValues(choices, Settings)
     patience = 2 if has_clients else 1
     quorum = draw_quorum(choices, bugs, patience=4 if has_clients else 1)
     quorum = replace(quorum, nodes=3, voters=3, fetch_wait_max_ms=max(quorum.fetch_timeout_ms // 3, 25))
     is_rarer_kind = choices.happens("the rarer kind of controllers", once_in=4)
     has_quorum = is_rarer_kind if has_clients else not is_rarer_kind
-    session_timeout_ms = patience * choices.between(50, 300, "session timeout in ms")
+    session_timeout_ms = patience * usual.draw("broker_session_timeout_ms")
     return Settings(
         brokers,
         one_partition(brokers, (brokers + 1) // 2),
@@ -98,14 +101,12 @@ def draw_cluster(choices: Choices, bugs: SystemSwitches, brokers: int, *, has_cl
         quorum=quorum if has_quorum or bugs.quorum != NO_BUGS.quorum else None,
         writes_no_ops_when_idle=choices.happens("an idle quorum writes", once_in=8),
         seed=choices.choose(1 << 32, "placement of replicas"),
-        replica_fetch_wait_max_ms=patience * choices.between(20, 200, "fetch wait in ms"),
+        replica_fetch_wait_max_ms=patience * usual.draw("replica_fetch_wait_max_ms"),
         fetch_size=FETCH_SIZE,
-        replica_lag_time_max_ms=patience * choices.between(20, 200, "replica lag in ms"),
+        replica_lag_time_max_ms=patience * usual.draw("replica_lag_time_max_ms"),
         broker_session_timeout_ms=session_timeout_ms,
         broker_heartbeat_interval_ms=session_timeout_ms // 2,
-        load_batches=choices.pick((1, 3, 50), "batches read at a time"),
-        replica_fetch_backoff_ms=choices.pick((10, 10, 30), "backoff of followers in ms"),
-        repair_ms=choices.pick((300, 50), "time to repair a disk in ms"),
+        **usual.draw_each("load_batches", "replica_fetch_backoff_ms", "repair_ms"),
         first_sequence=draw_first_sequence(choices),
         switches=bugs.cluster,
         producer_switches=bugs.state,
@@ -124,7 +125,7 @@ def draw_topic(choices: Choices, name: str, partitions: int, brokers: int, profi
     whole = ["whole"] * (3 if profile == "cluster" else 9)
     kind = choices.pick((*whole, "retention", "compaction", "unclean"), "kind of topic")
     if kind == "retention" or (kind == "compaction" and choices.happens("retention, too", once_in=4)):
-        topic = replace(topic, retention_ms=choices.between(20, 400, "retention in ms"))
+        topic = replace(topic, retention_ms=UsualValues(choices, Topic).draw("retention_ms"))
     if name != OUTPUT_TOPIC and choices.happens("large batches are refused", once_in=3):
         topic = replace(topic, configs=(("max.message.bytes", str(choices.between(75, 100, "bytes of a batch"))),))
     topic = replace(topic, unclean_leader_election_enable=kind == "unclean")
@@ -133,31 +134,28 @@ def draw_topic(choices: Choices, name: str, partitions: int, brokers: int, profi
 
 def draw_producer(choices: Choices, bugs: SystemSwitches, acks: int | None = None) -> ProducerSettings:
     """The configuration of all producers of a run. In most runs, they are as careful as they can be."""
+    usual = UsualValues(choices, ProducerSettings)
     is_weak = choices.happens("weaker producers", once_in=8) if acks is None else acks != ACKS_ALL
-    timeout_ms = choices.pick((50, 100, 200, 400), "request timeout in ms")
-    linger_ms = choices.between(0, 10, "linger")
+    timeout_ms = usual.draw("request_timeout_ms")
+    linger_ms = usual.draw("linger_ms")
     if acks is None:
         acks = choices.pick((ACKS_ALL, 1, 0), "acks") if is_weak else ACKS_ALL
     return ProducerSettings(
         acks=acks,
         enable_idempotence=not is_weak,
-        batch_size=choices.pick((1, 1, 1, 1, 100, 300, 300), "batch size"),
+        batch_size=usual.draw("batch_size"),
         linger_ms=linger_ms,
-        buffer_memory=choices.pick((4000, 4000, 1000, 400), "buffer memory"),
-        max_block_ms=choices.between(50, 1000, "longest block in ms"),
-        max_in_flight_requests=choices.pick((5, 5, 5, 5, 5, 5, 2, 1), "requests in flight"),
+        **usual.draw_each("buffer_memory", "max_block_ms", "max_in_flight_requests"),
         request_timeout_ms=timeout_ms,
         delivery_timeout_ms=timeout_ms * choices.between(1, 8, "request timeouts until delivery") + linger_ms,
-        retries=choices.pick((RETRIES_MAX,) * 6 + (0, 2), "retries"),
-        retry_backoff_ms=choices.between(1, 20, "backoff in ms"),
-        retry_backoff_max_ms=choices.pick((100, 100, 20), "longest backoff in ms"),
-        metadata_max_age_ms=choices.between(50, 1000, "age of metadata in ms"),
+        **usual.draw_each("retries", "retry_backoff_ms", "retry_backoff_max_ms", "metadata_max_age_ms"),
         switches=bugs.producer,
     )
 
 
 def draw_clients(choices: Choices, cluster: Settings, bugs: SystemSwitches, acks: int | None = None) -> System:
     """A cluster with producers and consumers. The first consumer reads all records, and another one may read fewer."""
+    usual = UsualValues(choices, ConsumerSettings)
     producer = replace(draw_producer(choices, bugs, acks), first_sequence=cluster.first_sequence)
     names = tuple(topic.name for topic in cluster.topics)
     consumers = [
@@ -167,9 +165,9 @@ def draw_clients(choices: Choices, cluster: Settings, bugs: SystemSwitches, acks
             request_timeout_ms=producer.request_timeout_ms,
             retry_backoff_ms=producer.retry_backoff_ms,
             metadata_max_age_ms=producer.metadata_max_age_ms,
-            fetch_max_wait_ms=choices.pick((50, 50, 20, 100), "fetch wait in ms"),
+            fetch_max_wait_ms=usual.draw("fetch_max_wait_ms"),
             topics=names[-1:] if number > 0 and choices.flag("reads one topic") else names,
-            isolation_level=choices.pick(ISOLATION_LEVELS, "isolation level"),
+            isolation_level=usual.draw("isolation_level"),
             switches=bugs.consumer,
         )
         for number in range(choices.between(1, 2, "consumers"))
@@ -190,8 +188,9 @@ def without_starvation(consumer: ConsumerSettings) -> ConsumerSettings:
 
 def draw_group(choices: Choices, group_id: str, topics: tuple[str, ...], bugs: SystemSwitches) -> GroupSettings:
     """The protocol and the time limits of a group."""
+    usual = UsualValues(choices, GroupSettings)
     protocol = choices.pick((*Protocol, Protocol.CONSUMER), "protocol")
-    heartbeat_interval_ms = choices.between(20, 60, "heartbeat interval in ms")
+    heartbeat_interval_ms = usual.draw("heartbeat_interval_ms")
     return GroupSettings(
         protocol,
         choices.pick(assignors_of(protocol), "assignor"),
@@ -200,16 +199,10 @@ def draw_group(choices: Choices, group_id: str, topics: tuple[str, ...], bugs: S
         group_max_size=AMPLE_GROUP_SIZE,
         session_timeout_ms=heartbeat_interval_ms * choices.between(3, 10, "heartbeats in a session timeout"),
         heartbeat_interval_ms=heartbeat_interval_ms,
-        processing_ms=choices.between(10, 40, "time between polls in ms"),
-        max_poll_interval_ms=choices.between(100, 1000, "poll interval in ms"),
-        commits_old_positions=choices.flag("old positions are committed again"),
-        auto_commit_interval_ms=choices.between(20, 200, "commit interval in ms"),
-        offsets_check_interval_ms=choices.pick((NEVER, 100, 20), "interval between requests for all offsets in ms"),
-        request_timeout_ms=choices.between(20, 200, "request timeout in ms"),
+        **usual.draw_each("processing_ms", "max_poll_interval_ms", "commits_old_positions"),
+        **usual.draw_each("auto_commit_interval_ms", "offsets_check_interval_ms", "request_timeout_ms"),
         retry_backoff_ms=10,
-        max_poll_records=choices.between(1, 20, "records of a poll"),
-        group_initial_rebalance_delay_ms=choices.choose(50, "delay of the first rebalance in ms"),
-        offsets_retention_ms=choices.between(200, 2000, "retention of offsets in ms"),
+        **usual.draw_each("max_poll_records", "group_initial_rebalance_delay_ms", "offsets_retention_ms"),
         offsets_retention_check_interval_ms=100,
         switches=bugs.group,
         commits_before_processing=bugs.group.processed_before_acknowledgement,  # no other group can have this bug
@@ -233,7 +226,7 @@ def add_group(choices: Choices, system: System, bugs: SystemSwitches, members_ma
         group = replace(group, group_max_size=members if is_kip_848 else max(2, members - 1))
     if choices.happens("an empty group is removed", once_in=12):
         group = replace(group, is_removed_when_empty=True, offsets_retention_ms=choices.between(20, 200, "retention"))
-    reset = choices.pick(RESETS, "auto.offset.reset")
+    reset = UsualValues(choices, ConsumerSettings).draw("auto_offset_reset")
     consumer = ConsumerSettings(
         auto_offset_reset=reset,
         request_timeout_ms=group.request_timeout_ms,
@@ -260,6 +253,7 @@ def add_group(choices: Choices, system: System, bugs: SystemSwitches, members_ma
 
 def add_transactions(choices: Choices, system: System, options: RunOptions) -> System:
     """Add two transactional ids, each of two processors. They read the first topic."""
+    usual = UsualValues(choices, TransactionSettings)
     bugs = options.bugs
     cluster = system.cluster
     replicas = min(cluster.brokers, 3)
@@ -279,11 +273,8 @@ def add_transactions(choices: Choices, system: System, options: RunOptions) -> S
         topic=draw_compacted(choices, log),
         output_topic=draw_topic(choices, OUTPUT_TOPIC, options.size.partitions or 2, cluster.brokers, options.profile),
         group=group,
-        transaction_timeout_ms=choices.pick((400, 800, 2500), "transaction timeout in ms"),
-        transactional_id_expiration_ms=choices.pick((NEVER // 2, 500), "expiration of transactional ids in ms"),
-        request_timeout_ms=choices.between(60, 200, "request timeout in ms"),
-        retry_backoff_ms=choices.pick((10, 10, 3), "backoff in ms"),
-        max_epoch=choices.pick((32_767, 3, 5), "last producer epoch"),
+        **usual.draw_each("transaction_timeout_ms", "transactional_id_expiration_ms", "request_timeout_ms"),
+        **usual.draw_each("retry_backoff_ms", "max_epoch"),
         switches=bugs.transactions,
     )
     topics = (*cluster.topics, transactions.output_topic, transactions.topic, cluster.offsets_topic)
@@ -298,20 +289,17 @@ def add_transactions(choices: Choices, system: System, options: RunOptions) -> S
 
 def add_share_groups(choices: Choices, system: System, count: int, bugs: SystemSwitches) -> System:
     """Add share groups of two or three members. They read the first topic, or the outputs."""
+    usual = UsualValues(choices, ShareSettings)
     cluster = system.cluster
     reads_outputs = cluster.transactions is not None and not choices.happens("inputs are shared", once_in=4)
     log = topic_of(SHARE_STATE_TOPIC, choices.between(1, 2, "partitions of the groups' state"), min(cluster.brokers, 3))
     share = ShareSettings(
         topic=replace(log, is_compacted=True),
-        record_lock_duration_ms=choices.pick((100, 300, 1000), "duration of a lock in ms"),
-        session_timeout_ms=choices.pick((200, 1000, 5000), "session timeout in ms"),
-        max_poll_records=choices.between(4, 20, "records of a poll"),
-        processing_ms=choices.between(10, 50, "time between polls in ms"),
-        request_timeout_ms=choices.between(40, 120, "request timeout in ms"),
-        metadata_max_age_ms=choices.pick((100, 300, 1000), "age of metadata in ms"),
+        **usual.draw_each("record_lock_duration_ms", "session_timeout_ms", "max_poll_records"),
+        **usual.draw_each("processing_ms", "request_timeout_ms", "metadata_max_age_ms"),
         switches=bugs.share,
         topics=(OUTPUT_TOPIC if reads_outputs else cluster.topics[0].name,),
-        isolation_level=choices.pick(ISOLATION_LEVELS, "isolation level"),
+        isolation_level=usual.draw("isolation_level"),
     )
     members = tuple(name for name in names_of(count, "s") for _ in range(choices.between(2, 3, "members")))
     return replace(
@@ -387,7 +375,7 @@ def draw_large_system(choices: Choices, options: RunOptions, brokers: int) -> Sy
         draw_cluster(choices, bugs, brokers),
         topics=tuple(draw_topic(choices, name, partitions, brokers, profile) for name in names_of(count)),
         offsets_topic=draw_compacted(choices, topic_of(OFFSETS_TOPIC, 1 if transactions else 2, min(brokers, 3))),
-        log_cleanup_interval_ms=choices.between(50, 500, "cleanup interval in ms"),
+        log_cleanup_interval_ms=UsualValues(choices, Settings).draw("log_cleanup_interval_ms"),
     )
     acks = ACKS_ALL if transactions or shares else None
     system = System(cluster) if profile == "replication" else draw_clients(choices, cluster, bugs, acks)

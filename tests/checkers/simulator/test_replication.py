@@ -13,7 +13,7 @@ import pytest
 from logproof.checkers.environment.choices import choices_from_seed
 from logproof.checkers.oracle.oracle import JournalStep, TraceCheck, WrongStep
 from logproof.checkers.oracle.oracle_code import WRONG_RESULT
-from logproof.checkers.simulator.bugs import bug_names, bugs_of
+from logproof.checkers.simulator.bugs import bug_names, bugs_of, bugs_with
 from logproof.checkers.simulator.options import RunOptions, Size
 from logproof.checkers.simulator.profiles import simulate
 from logproof.checkers.simulator.reproduce import Search, repeat
@@ -25,33 +25,7 @@ from logproof.model.cluster.switches import Switches
 from tests.checkers.simulator.driving import by_hand, first_failure, shrunk
 from tests.seed_blocks import deep_blocks
 
-ACTION_THAT_SHOWS = {
-    "append_below_min_isr": "leader_append",
-    "unclean_election_fills_isr": "controller_elect_uncleanly",
-    "last_replica_standing": "controller_fence",
-    "high_watermark_below_min_isr": "leader_advance_high_watermark",
-    "stale_broker_epoch_joins_isr": "controller_alter_partition",
-    "follower_state_kept_on_readd": "broker_read_metadata",
-    "fenced_replica_rejoins_isr": "controller_alter_partition",
-    "alter_partition_without_partition_epoch": "controller_alter_partition",
-    "stale_fetch_response": "follower_take_response",
-    "high_watermark_is_furthest": "leader_advance_high_watermark",
-    "follower_state_kept_by_returning_leader": "broker_read_metadata",
-    "truncate_to_own_high_watermark": "broker_read_metadata",
-    "kip_101_lookup": "leader_handle_fetch",
-    "undefined_epoch_uses_high_watermark": "follower_take_response",
-    "single_round_lookup": "follower_fetch",
-    "no_truncation_for_same_leader": "follower_fetch",
-    "last_epoch_lost_after_empty_response": "follower_fetch",
-    "unfenced_fetch": "leader_handle_fetch",
-    "diverging_fetch_counts": "leader_handle_fetch",
-    "offset_kept_from_earlier_session": "leader_handle_fetch",
-    "high_watermark_before_truncation": "follower_take_response",
-    "isr_join_at_lagging_high_watermark": "leader_request_isr_expand",
-    "high_watermark_over_current_isr": "leader_advance_high_watermark",
-    "expired_sessions_forget_each_other": "controller_fence",
-    "active_before_caught_up": "controller_elect_leader",
-}
+ACTION_THAT_SHOWS = {bug: action for bug, action in bugs_with("refused_step").items() if action}
 
 
 @pytest.mark.parametrize(
@@ -73,14 +47,7 @@ def test_logs_grow_long() -> None:
 
 
 def test_every_bug_has_an_action_that_shows_it() -> None:
-    without_action = {
-        "high_watermark_goes_back",
-        "deposed_controller_refuses",
-        "unfenced_only_at_log_end",
-        "divergence_never_checked",
-        "former_leader_keeps_leading",
-    }
-    assert set(bug_names("replication")) == {*ACTION_THAT_SHOWS, *without_action}
+    assert set(bug_names("replication")) == bugs_with("refused_step").keys()
 
 
 @pytest.mark.slow

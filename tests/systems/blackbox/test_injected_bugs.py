@@ -1,11 +1,8 @@
 """Which injected bugs of the served cluster the written scripts show, and why they don't show the others."""
 
-import re
-from pathlib import Path
-
 import pytest
 
-from logproof.checkers.simulator.bugs import PARTS
+from logproof.checkers.simulator.bugs import PARTS, bugs_with
 from logproof.systems.blackbox.expected import Entry
 from logproof.systems.blackbox.oracle import VISIBLE
 from logproof.systems.blackbox.runner import Runner
@@ -14,83 +11,9 @@ from logproof.systems.blackbox.steps import parse_script
 from logproof.systems.blackbox.suite import verify
 from tests.systems.blackbox.served import ServedNodes
 
-SHOWN = {
-    "high_watermark_is_furthest": "REP-1",
-    "truncate_to_own_high_watermark": "REP-1",
-    "kip_101_lookup": "REP-2",
-    "single_round_lookup": "REP-2",
-    "no_truncation_for_same_leader": "REP-2",
-    "divergence_never_checked": "REP-2",
-    "fetch_beyond_high_watermark": "REP-2",
-    "former_leader_keeps_leading": "REP-5",
-    "client_leader_epoch_ignored": "REP-5",
-    "fetch_returns_nothing": "LOG-2 LOG-1",
-    "one_batch_remembered": "TXN-1",
-    "last_batch_only": "TXN-1",
-    "state_kept_on_truncation": "TXN-1 REP-1",
-    "timeout_keeps_epoch": "TXN-2",
-    "any_epoch_fences": "TXN-2",
-    "old_epoch_ends_transaction": "TXN-2",
-    "epoch_checked_while_ending": "TXN-2",
-    "aborted_list_missing": "TXN-3",
-    "generation_not_checked": "TXN-4",
-    "unstable_offset_fetched": "TXN-4",
-    "unverified_transaction": "TXN-5",
-    "revocation_forgotten": "GRP-1",
-    "instance_joins_twice": "GRP-3",
-    "returning_member_needs_room": "GRP-3",
-    "replaced_without_rebalance": "GRP-3 GRP-5",
-    "former_coordinator_stays": "GRP-4",
-    "replacement_not_logged": "GRP-4",
-    "simple_group_stays": "GRP-4",
-    "previous_epoch_refused": "GRP-5",
-    "answered_before_commit": "OFF-1",
-    "unfenced_commit": "OFF-1",
-    "assignment_epoch_ignored": "OFF-1",
-}
-"""The guarantee whose scripts show each bug, and the one that is violated, if that is another."""
-MISSED = {
-    "too few replicas in sync": (
-        "high_watermark_below_min_isr failed_write_stays_pending old_batch_confirmed_at_once append_below_min_isr "
-        "unclean_election_fills_isr"
-    ),
-    "a look at the high watermark while a follower catches up": "high_watermark_goes_back",
-    "retention while a follower lags": "retention_beyond_high_watermark",
-    "a deletion while a follower diverges, and then a retry": "removed_epoch_ends_at_log_start",
-    "another write while a retry waits; without one, it times out": "retry_acknowledged_at_log_end",
-    "a leader that misses elections": "follower_state_kept_by_returning_leader follower_state_kept_on_readd",
-    "a fetch that is held back across elections": (
-        "stale_fetch_response unfenced_fetch last_epoch_lost_after_empty_response"
-    ),
-    "a failover within a commit or a rebalance": "offsets_of_lagging_high_watermark generation_reused",
-    "32,767 epochs of one producer": "timeout_keeps_exhausted_id previous_id_not_stored",
-    "a commit that is held back while two processes take turns with one instance id": "inherited_partitions_lack_epoch",
-    "a third member for a full group": "member_ids_not_checked",
-    "a check of refusals that lose nothing": "commit_needs_current_epoch late_commit_is_invalid",
-}
-"""Clients could see these with the faults of `--start`. No script has what they need."""
-INVISIBLE = {
-    "a node must lose what it has written": (
-        "last_replica_standing stale_broker_epoch_joins_isr offset_kept_from_earlier_session"
-    ),
-    "a fault must strike between two messages of nodes, or hit only one": (
-        "alter_partition_without_partition_epoch fenced_replica_rejoins_isr undefined_epoch_uses_high_watermark "
-        "diverging_fetch_counts high_watermark_before_truncation isr_join_at_lagging_high_watermark "
-        "high_watermark_over_current_isr verification_outlives_marker marker_of_same_epoch repeated_marker_refused "
-        "stable_before_replication load_activates_any_coordinator"
-    ),
-    "two nodes must fail at once": "expired_sessions_forget_each_other",
-    "days must pass, or the log of offsets must be compacted or moved": (
-        "expiry_while_rebalancing expiry_by_commit_time empty_since_lost_on_load expired_producer_recovers "
-        "owners_known_by_epoch unload_needs_later_epoch"
-    ),
-    "the served cluster has one controller": (
-        "deposed_controller_refuses active_before_caught_up unfenced_only_at_log_end"
-    ),
-    "the responses are those of a correct broker, or come one heartbeat later": (
-        "abandoned_join_replaces_member own_revocation_awaited"
-    ),
-}
+SHOWN = bugs_with("scripts")
+MISSED = bugs_with("missed_by_scripts")
+INVISIBLE = bugs_with("invisible_to_scripts")
 
 
 def violated(runner, guarantee):
@@ -98,14 +21,10 @@ def violated(runner, guarantee):
     return {it.guarantee for it in verdicts if it.status == "violated"}
 
 
-def test_each_bug_is_in_one_class_and_the_page_has_their_sizes():
-    missed, invisible = (" ".join(table.values()).split() for table in (MISSED, INVISIBLE))
-    names = [*SHOWN, *missed, *invisible]
+def test_each_bug_is_in_one_class():
+    names = [*SHOWN, *MISSED, *INVISIBLE]
     assert len(set(names)) == len(names)
     assert {name for name, part in PARTS.items() if part == "cluster"} <= set(names) <= set(PARTS)
-    page = (Path(__file__).parents[3] / "docs/guides/brokers.md").read_text(encoding="utf-8")
-    row = re.search(r"^\| all \|(.*)", page, re.MULTILINE)[1]
-    assert list(map(int, re.findall(r"\d+", row))) == [len(SHOWN), len(missed), len(invisible)]
 
 
 @pytest.mark.slow

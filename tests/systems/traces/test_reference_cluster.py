@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from logproof.checkers.simulator.bugs import KNOWN_RUNS, PARTS, PROFILES
+from logproof.checkers.simulator.bugs import KNOWN_RUNS, PARTS, PROFILES, bugs_with
 from tests.seed_blocks import deep_blocks
 from tests.systems.traces.reference_runs import judge, run_of_bug, run_of_seed
 from tests.systems.traces.short_traces import broken_rules
@@ -13,42 +13,7 @@ AREAS = "LOG", "REP", "GRP", "OFF"
 LIVENESS = "REP-8", "GRP-5"
 SEEDS = 100
 """How many random runs a bug gets if the contracts miss it in the run that is kept for it."""
-MISSES = {
-    "a request is refused or a member is fenced without need, and a refusal is no step": (
-        "abandoned_join_replaces_member",
-        "commit_needs_current_epoch",
-        "previous_epoch_refused",
-        "replacement_not_logged",
-        "returning_member_needs_room",
-        "second_join_refused",
-    ),
-    "a client waits, starts over, revokes or reads again without need, which the contracts allow": (
-        "any_answer_ends_leaving",
-        "heartbeat_resets_joining_consumer",
-        "named_partitions_taken_for_all",
-        "preferred_replica_kept",
-        "processing_while_revoking",
-    ),
-    "the wrong step is inside the protocol, and has led to no wrong result in these runs": (
-        "append_below_min_isr",
-        "generation_reused",
-        "instance_joins_twice",
-        "missed_generation_ignored",
-        "unknown_member_joins",
-    ),
-    "the contracts know neither the retention time nor group.max.size": (
-        "empty_since_lost_on_load",
-        "expiry_by_commit_time",
-        "member_ids_not_checked",
-    ),
-    "the trace of a partition ends at an unclean election, and when its topic is deleted": (
-        "deleted_topic_keeps_offsets",
-        "position_not_validated",
-        "unclean_election_fills_isr",
-    ),
-    "the trace has no offset in `seek`, so a consumer's first read may be anywhere": ("fetch_returns_whole_batch",),
-    "the early acknowledgement has no offset, so it is not logged": ("old_batch_confirmed_at_once",),
-}
+MISSES = bugs_with("missed_by_contracts")
 SAMPLE = {
     "fetch_returns_nothing": "final_read_is_complete",
     "newest_batch_goes_first": "producer_order",
@@ -83,7 +48,7 @@ def test_a_bug_of_each_area_breaks_its_rule(bug):
 @pytest.mark.deep
 def test_each_safety_bug_is_caught_or_has_a_reason():
     bugs = set(safety_bugs())
-    explained = {bug for missed in MISSES.values() for bug in missed}
+    explained = set(MISSES)
     assert explained <= bugs
     assert [bug for bug in sorted(bugs - explained) if not is_caught(bug)] == []
     print(f"\nthe contracts catch {len(bugs - explained)} of {len(bugs)} bugs")

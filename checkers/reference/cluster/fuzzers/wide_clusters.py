@@ -9,87 +9,27 @@ from dataclasses import replace
 from typing import Final
 
 from logproof.checkers.environment.choices import Choices
-from logproof.checkers.environment.domains import INT32_MAX, Bounds, Domains
+from logproof.checkers.environment.domains import INT32_MAX, Domains
 from logproof.checkers.reference.cluster.fuzzers.applications import CHECKS, PROFILES_IN_TURN, run_to_the_end
-from logproof.checkers.reference.quorum.mapping.quorum_oracle import NODES
 from logproof.checkers.search.subject import Outcome
 from logproof.checkers.simulator.bugs import Profile, bugs_of
-from logproof.checkers.simulator.faults.disks import BATCH_BYTES
 from logproof.checkers.simulator.options import RunOptions, Size
 from logproof.checkers.simulator.profiles import draw_scenario_of
+from logproof.checkers.simulator.profiles.settings import wide_bounds, with_independent_settings
 from logproof.checkers.simulator.profiles.systems import draw_system, without_starvation
 from logproof.checkers.simulator.saved.settings import REPLICAS_MAX
 from logproof.checkers.simulator.scenario import Scenario
 from logproof.checkers.simulator.simulation import Simulation
-from logproof.model.client.settings import IN_FLIGHT_MAX, ProducerSettings
-from logproof.model.cluster.settings import Settings
+from logproof.model.client.fetcher import ConsumerSettings
+from logproof.model.client.settings import ProducerSettings
+from logproof.model.cluster.settings import DiskSettings, Settings
 from logproof.model.deployment import System
 from logproof.model.group.settings import Settings as GroupSettings
 from logproof.model.protocol import Topic
 from logproof.model.quorum.node import Settings as QuorumSettings
+from logproof.model.share.settings import ShareSettings
+from logproof.model.transactions.settings import TransactionSettings
 
-CLUSTER: Final[Bounds] = {
-    "replica_lag_time_max_ms": (20, 4000),
-    "replica_fetch_backoff_ms": (5, 250),
-    "replica_fetch_wait_max_ms": (20, 1000),
-    "broker_session_timeout_ms": (50, 2000),
-    "log_cleanup_interval_ms": (20, INT32_MAX),
-    "load_batches": (1, 1000),
-    "repair_ms": (1, 1000),
-    "first_sequence": (0, INT32_MAX),
-}
-DISK: Final[Bounds] = {"segment_bytes": (20 * BATCH_BYTES, INT32_MAX), "flush_interval_messages": (1, 1000)}
-QUORUM: Final[Bounds] = {
-    "voters": (1, NODES),
-    "election_timeout_ms": (20, 500),
-    "election_backoff_max_ms": (20, 500),
-    "fetch_timeout_ms": (75, 1000),
-    "retry_backoff_ms": (5, 50),
-}
-RETENTION: Final[Bounds] = {"retention_ms": (1, 4000)}
-COMPACTION: Final[Bounds] = {"delete_retention_ms": (0, 4000), "min_compaction_lag_ms": (0, 4000)}
-PRODUCER: Final[Bounds] = {
-    "batch_size": (1, 1024),
-    "linger_ms": (0, 250),
-    "max_block_ms": (1, 4000),
-    "max_in_flight_requests": (1, IN_FLIGHT_MAX),
-    "request_timeout_ms": (50, 2000),
-    "retries": (0, INT32_MAX),
-    "retry_backoff_ms": (1, 250),
-    "retry_backoff_max_ms": (1, 1000),
-    "metadata_max_age_ms": (50, 4000),
-}
-CONSUMER: Final[Bounds] = {
-    "request_timeout_ms": (50, 2000),
-    "retry_backoff_ms": (1, 250),
-    "metadata_max_age_ms": (50, 2000),
-    "fetch_max_wait_ms": (20, 500),
-}
-GROUP: Final[Bounds] = {
-    "heartbeat_interval_ms": (20, 250),
-    "max_poll_interval_ms": (100, 2000),
-    "processing_ms": (10, 60),
-    "auto_commit_interval_ms": (20, 1000),
-    "request_timeout_ms": (20, 1000),
-    "retry_backoff_ms": (5, 100),
-    "max_poll_records": (1, 1000),
-    "group_initial_rebalance_delay_ms": (0, 500),
-}
-TRANSACTIONS: Final[Bounds] = {
-    "transaction_timeout_ms": (400, 4000),
-    "transactional_id_expiration_ms": (500, INT32_MAX),
-    "request_timeout_ms": (60, 1000),
-    "retry_backoff_ms": (3, 100),
-    "max_epoch": (3, 32_767),
-}
-SHARE: Final[Bounds] = {
-    "record_lock_duration_ms": (100, 2000),
-    "session_timeout_ms": (200, INT32_MAX),
-    "max_poll_records": (1, 1000),
-    "processing_ms": (10, 60),
-    "request_timeout_ms": (40, 1000),
-    "metadata_max_age_ms": (50, 2000),
-}
 PARTITIONS_MAX: Final = 6
 """Of each topic. `large_clusters` has more."""
 
@@ -105,18 +45,20 @@ def widen_topic(domains: Domains, topic: Topic, brokers: int) -> Topic:
     min_insync_replicas = domains.choices.between(1, replicas + 1, "min.insync.replicas")
     topic = replace(topic, replication_factor=replicas, min_insync_replicas=min_insync_replicas)
     if topic.retention_ms is not None:
-        topic = domains.settings(topic, RETENTION)
-    return domains.settings(topic, COMPACTION) if topic.delete_retention_ms is not None else topic
+        topic = domains.settings(topic, wide_bounds(Topic, "retention_ms"))
+    if topic.delete_retention_ms is not None:
+        topic = domains.settings(topic, wide_bounds(Topic, "delete_retention_ms", "min_compaction_lag_ms"))
+    return topic
 
 
 def widen_quorum(domains: Domains, usual: QuorumSettings) -> QuorumSettings:
-    quorum = domains.settings(usual, QUORUM)
+    quorum = domains.settings(usual, wide_bounds(QuorumSettings))
     wait_ms = min(quorum.fetch_wait_max_ms, quorum.fetch_timeout_ms // 2)
     return replace(quorum, nodes=quorum.voters, fetch_wait_max_ms=wait_ms)
 
 
 def widen_group(domains: Domains, usual: GroupSettings) -> GroupSettings:
-    group = domains.settings(usual, GROUP)
+    group = domains.settings(usual, wide_bounds(GroupSettings))
     heartbeats = domains.number(
         usual.session_timeout_ms // usual.heartbeat_interval_ms, "heartbeats of a session", 3, 15
     )
@@ -124,7 +66,7 @@ def widen_group(domains: Domains, usual: GroupSettings) -> GroupSettings:
 
 
 def widen_producer(domains: Domains, usual: ProducerSettings, first_sequence: int) -> ProducerSettings:
-    producer = domains.settings(replace(usual, delivery_timeout_ms=INT32_MAX), PRODUCER)
+    producer = domains.settings(replace(usual, delivery_timeout_ms=INT32_MAX), wide_bounds(ProducerSettings))
     spare_ms = domains.number(
         usual.delivery_timeout_ms - usual.linger_ms - usual.request_timeout_ms,
         "further time until delivery in ms",
@@ -140,12 +82,12 @@ def widen_producer(domains: Domains, usual: ProducerSettings, first_sequence: in
 
 
 def widen_brokers(domains: Domains, usual: Settings) -> Settings:
-    cluster = domains.settings(usual, CLUSTER)
+    cluster = domains.settings(usual, wide_bounds(Settings))
     longest_ms = cluster.broker_session_timeout_ms // 2
     return replace(
         cluster,
         broker_heartbeat_interval_ms=domains.number(longest_ms, "broker_heartbeat_interval_ms", 20, longest_ms),
-        disk=cluster.disk and domains.settings(cluster.disk, DISK),
+        disk=cluster.disk and domains.settings(cluster.disk, wide_bounds(DiskSettings)),
         takes_isr_from_response=domains.choices.flag("leaders take their ISR from responses"),
         restarts_before_fencing=domains.choices.flag("brokers restart before they are fenced"),
         quorum=cluster.quorum and widen_quorum(domains, cluster.quorum),
@@ -157,7 +99,7 @@ def widen_cluster(domains: Domains, usual: Settings) -> Settings:
     by_name = {topic.name: topic for topic in (*usual.topics, usual.offsets_topic)}
     topics = {name: widen_topic(domains, topic, usual.brokers) for name, topic in by_name.items()}
     transactions = usual.transactions and replace(
-        domains.settings(usual.transactions, TRANSACTIONS),
+        domains.settings(usual.transactions, wide_bounds(TransactionSettings)),
         topic=topics[usual.transactions.topic.name],
         output_topic=topics[usual.transactions.output_topic.name],
         group=widen_group(domains, usual.transactions.group),
@@ -168,7 +110,8 @@ def widen_cluster(domains: Domains, usual: Settings) -> Settings:
         offsets_topic=topics[usual.offsets_topic.name],
         groups=tuple(widen_group(domains, group) for group in usual.groups),
         transactions=transactions,
-        share=usual.share and replace(domains.settings(usual.share, SHARE), topic=topics[usual.share.topic.name]),
+        share=usual.share
+        and replace(domains.settings(usual.share, wide_bounds(ShareSettings)), topic=topics[usual.share.topic.name]),
     )
 
 
@@ -176,7 +119,9 @@ def widen_system(domains: Domains, usual: System) -> System:
     """Unlike in the other fuzzers, each client has settings of its own."""
     cluster = widen_cluster(domains, usual.cluster)
     producers = tuple(widen_producer(domains, producer, cluster.first_sequence) for producer in usual.producers)
-    consumers = tuple(without_starvation(domains.settings(consumer, CONSUMER)) for consumer in usual.consumers)
+    consumers = tuple(
+        without_starvation(domains.settings(consumer, wide_bounds(ConsumerSettings))) for consumer in usual.consumers
+    )
     return replace(usual, cluster=cluster, producers=producers, consumers=consumers)
 
 
@@ -186,6 +131,7 @@ def draw_wide_scenario(choices: Choices, seed: int, bug: str | None) -> Scenario
     size = Size(brokers=brokers, partitions=domains.number(None, "partitions", 1, PARTITIONS_MAX))
     options = RunOptions(profile_of(seed), bugs_of(bug), size=size)
     system = widen_system(domains, draw_system(choices, options))
+    system = with_independent_settings(system, seed, is_wide=True)
     return draw_scenario_of(choices, system, options, CHECKS)
 
 

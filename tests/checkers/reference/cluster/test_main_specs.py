@@ -12,7 +12,7 @@ import pytest
 
 import logproof
 from logproof.checkers.reference.bugs import all_bugs
-from logproof.checkers.simulator.bugs import PROFILES, bugs_of
+from logproof.checkers.simulator.bugs import PROFILES, bugs_of, bugs_with
 from logproof.checkers.simulator.options import RunOptions
 from logproof.checkers.simulator.profiles import draw_scenario
 from logproof.checkers.simulator.reproduce import Search
@@ -30,16 +30,7 @@ CORE_GUARANTEES = {
 NOT_OF_A_CORE_CLAUSE = {"fetch_returns_nothing"}
 """It violates LOG-1.read."""
 SEEDS = range(40)
-OF_THE_CONTROLLER_ALONE = "only the fuzzer `elections` can inject it, and its judge lets such a run go on to the loss"
-MISSES = {
-    "abandoned_join_replaces_member": "the specs have no request that arrives after its client has given it up",
-    "client_leader_epoch_ignored": "no spec has the leader epochs in the requests of clients",
-    "member_ids_not_checked": "the spec of classic groups has no limit on the size of a group",
-    "elr_kept_when_disabled": OF_THE_CONTROLLER_ALONE,
-    "min_isr_change_keeps_partition_epoch": OF_THE_CONTROLLER_ALONE,
-    "removed_replica_stays_in_elr": OF_THE_CONTROLLER_ALONE,
-}
-"""The bugs that no spec refuses, and why."""
+MISSES = bugs_with("missed_by_specs")
 TOO_STRICT = {
     "partition_log": ("log/partition_log.py", "if offset < reader.position and", "if offset <= reader.position and"),
     "whole_replication": (

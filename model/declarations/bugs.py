@@ -1,0 +1,60 @@
+"""Declares an injected bug once: a field of a class of switches, with all that the checkers and tests know of it.
+
+    unfenced_commit: bool = bug(violates="zombie_write", scripts="OFF-1")
+
+The field's docstring describes the bug, and the model reads the field at the guard that the bug disables. A bug that
+needs none of the `Facts` is a plain `bool = False`.
+"""
+
+from __future__ import annotations
+
+from dataclasses import field, fields
+from typing import Literal, TypedDict, Unpack
+
+Profile = Literal["cluster", "replication", "groups", "transactions", "share_groups", "controllers"]
+"""A way in which the simulator draws random runs."""
+
+
+class Facts(TypedDict, total=False):
+    """Which runs show a bug, what catches it, and what does not.
+
+    Tests demand that the main specs, the contracts and the checker of histories each catch a bug of their areas alone,
+    unless it has a reason here. `misses` has the reasons that several bugs share.
+    """
+
+    profile: Profile
+    """The profile that shows the bug soonest, if that is not the profile of the bug's part."""
+    transaction_version: int
+    """The only version of transactions that can have the bug."""
+    is_harmless: bool
+    """It only causes a delay which the specs allow. No run fails, so none is saved."""
+    needs_another_bug: bool
+    """It shows only after another bug, at which a run ends. So it has no saved run."""
+    refused_step: str | None
+    """The action of `whole_replication` that refuses the saved run, or None. Each bug of replication says this."""
+    violates: str
+    """A part of the name of the property that the saved run must violate, also after it is searched again."""
+    without_harm: str
+    """Why the saved run ends at a step that a spec refuses, and no run is known that breaks another check."""
+    scripts: str
+    """The guarantee whose scripts for brokers show the bug, and after a space the violated one, if that is another."""
+    missed_by_scripts: str
+    """What a script would need, if clients could see the bug with the faults of `--start`."""
+    invisible_to_scripts: str
+    """Why clients can't see the bug with those faults. A bug of brokers has one of these three facts about scripts."""
+    missed_by_specs: str
+    """Why no main spec refuses a step."""
+    missed_by_contracts: str
+    """Why the contracts accept the traces."""
+    missed_by_histories: str
+    """What a client sees of the bug, if `check` finds no anomaly in that."""
+
+
+def bug(**facts: Unpack[Facts]) -> bool:
+    """Declare a field of a class of switches. It is False unless the bug is injected."""
+    return field(default=False, metadata={Facts: facts})
+
+
+def declared_bugs(switches: type) -> dict[str, Facts]:
+    """The bugs of a class of switches, by their names."""
+    return {one.name: one.metadata.get(Facts, {}) for one in fields(switches)}

@@ -1,0 +1,68 @@
+"""Declares a setting once: its default, its name in Kafka, and the values that random runs give it.
+
+    max_poll_records: int = setting(500, "max.poll.records", usual=between(1, 20), wide=(1, 1000))
+
+The field is an ordinary field of its dataclass. The simulator's profiles, the fuzzer `wide-clusters` and the served
+cluster read the declaration, so a new setting needs no change in them.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import field, fields
+from functools import cache
+from typing import Any, Final, NamedTuple, TypeVar
+
+T = TypeVar("T")
+OFF_OR_ON: Final = False, True
+
+
+class Served(NamedTuple):
+    """Makes a number or a truth value one of the broker settings of the served cluster. All values are Kafka's."""
+
+    least: int = 1
+    is_long: bool = False
+    """Whether Kafka's type has 64 bits, and not 32."""
+    unit: int = 1
+    """The model's value for Kafka's value 1: 60,000 if Kafka counts minutes and the model milliseconds."""
+    default: int | None = None
+    """Only if the served cluster has another default than the model."""
+    name: str = ""
+    """Only if brokers have another name for the setting than clients."""
+
+
+class Setting(NamedTuple):
+    """What `setting` has declared."""
+
+    default: Any
+    """Also the value in a saved run that is older than the setting. So it must keep the model's earlier behaviour."""
+    name: str
+    """As in Kafka's documentation. It is empty if only the model has the setting."""
+    usual: Sequence[Any]
+    """What the profiles draw from: small values, so that timers and limits meet. A repeated value is more likely."""
+    wide: tuple[int, int] | None
+    """The lowest and the highest number that `wide-clusters` draws. A run must converge with each of them."""
+    served: Served | None
+
+
+def setting(
+    default: T,
+    name: str = "",
+    *,
+    usual: Sequence[T] = (),
+    wide: tuple[int, int] | None = None,
+    served: Served | None = None,
+) -> T:
+    """Declare a field of a dataclass as a setting. `Setting` explains the arguments."""
+    return field(default=default, metadata={Setting: Setting(default, name, usual, wide, served)})
+
+
+def between(low: int, high: int) -> range:
+    """The numbers from `low` to `high`, inclusive."""
+    return range(low, high + 1)
+
+
+@cache
+def declared_settings(kind: type) -> Mapping[str, Setting]:
+    """The declared settings of a dataclass, by the names of their fields and in their order."""
+    return {one.name: one.metadata[Setting] for one in fields(kind) if Setting in one.metadata}
