@@ -19,7 +19,7 @@ from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.state_changes import CellRenderer, columns_of, one_column
 from logproof.checkers.results.verdict import Trace, Violated
 from logproof.reports.text_table import SEPARATOR, Row, Style, lines_of, narrowest_table, widths_of, wrap
-from logproof.specs.catalogue.harms import CAUSES, HARMS
+from logproof.specs.catalogue.harms import CAUSES
 from logproof.specs.language import Eventually, Record, Refinement
 from logproof.specs.language.instance import FIXED, Instance
 from logproof.specs.language.properties import DEADLOCK, FAULTS, Property, properties
@@ -88,9 +88,10 @@ def what_happened(instance: Instance, broken: str) -> tuple[str, ...]:
     """The harm and its cause in plain words, for an injected bug of an included spec. It is empty for any other."""
     is_included = instance.spec.state.__module__.startswith("logproof.specs.")
     variant = instance.variant
-    if not is_included or variant.name == FIXED or broken not in HARMS:
+    promise = properties(instance.spec).get(broken)
+    if not is_included or variant.name == FIXED or promise is None or not promise.harm:
         return ()
-    return HARMS[broken], CAUSES.get(variant.name) or f"The cause is this bug: {' '.join(variant.doc.split())}"
+    return promise.harm, CAUSES.get(variant.name) or f"The cause is this bug: {' '.join(variant.doc.split())}"
 
 
 def header(instance: Instance, violated: Violated) -> list[str]:

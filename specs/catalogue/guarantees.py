@@ -72,6 +72,8 @@ class Clause:
     sentence: str
     kinds: str = "EPSH"
     """The letters of the kinds of evidence that can apply. For example, no history shows a change of the ISR."""
+    only_forbids: bool = False
+    """Of a proved clause: it says that a step is refused or changes nothing, so its proof needs no `DroppedEffect`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -144,7 +146,9 @@ _TABLE = (
         "One order in each partition",
         Clause("LOG-2.total", "All readers of a partition see its records in the same order."),
         Clause(
-            "LOG-2.sent", "The records of an idempotent producer are in a partition in the order in which it sent them."
+            "LOG-2.sent",
+            "The records of an idempotent producer are in a partition in the order in which it sent them.",
+            only_forbids=True,
         ),
         needs="ESH",
         source="Lamport, Time, Clocks, and the Ordering of Events; Mattern, Virtual Time and Global States",
@@ -187,8 +191,8 @@ _TABLE = (
     ),
     _guarantee(
         "The log start offset never goes back",
-        Clause("LOG-7.forward", "The log start offset never goes back."),
-        Clause("LOG-7.bound", "The log start offset never passes the high watermark."),
+        Clause("LOG-7.forward", "The log start offset never goes back.", only_forbids=True),
+        Clause("LOG-7.bound", "The log start offset never passes the high watermark.", only_forbids=True),
         needs="ES",
         source="KIP-107; kafka.log.UnifiedLog.deleteOldSegments",
     ),
@@ -393,7 +397,11 @@ _TABLE = (
     ),
     _guarantee(
         "The high watermark is safe",
-        Clause("REP-2.forward", "The high watermark of a leader never goes back within its leader epoch."),
+        Clause(
+            "REP-2.forward",
+            "The high watermark of a leader never goes back within its leader epoch.",
+            only_forbids=True,
+        ),
         Clause(
             "REP-2.safe", "A consumer gets only records below the high watermark, and no such record is lost later."
         ),
@@ -417,11 +425,12 @@ _TABLE = (
     ),
     _guarantee(
         "Stale epochs are fenced",
-        Clause("REP-5.leader", "A broker refuses a request with an outdated leader epoch."),
+        Clause("REP-5.leader", "A broker refuses a request with an outdated leader epoch.", only_forbids=True),
         Clause(
             "REP-5.isr",
             "The controller refuses a change of the ISR with an outdated partition epoch or broker epoch.",
             kinds="EPS",
+            only_forbids=True,
         ),
         Clause("REP-5.fenced", "A fenced broker is not added to an ISR, and does not stay in one.", kinds="EPS"),
         needs="ESH",
@@ -433,6 +442,7 @@ _TABLE = (
             "REP-6.commit",
             "While the ISR is smaller than min.insync.replicas, no write with acks=all is accepted, and no record "
             "is committed.",
+            only_forbids=True,
         ),
         Clause(
             "REP-6.loss",
@@ -519,7 +529,7 @@ _TABLE = (
     _guarantee(
         "One member owns a partition",
         Clause("GRP-1.owner", "At most one member owns a partition in a generation or member epoch."),
-        Clause("GRP-1.fenced", "The request of a fenced member does not change the group."),
+        Clause("GRP-1.fenced", "The request of a fenced member does not change the group.", only_forbids=True),
         needs="EPSH",
         source="KIP-848; org.apache.kafka.coordinator.group; GroupCoordinator",
     ),
@@ -632,7 +642,7 @@ _TABLE = (
     ),
     _guarantee(
         "Producers with old epochs are fenced",
-        Clause("TXN-2.log", "A partition refuses the records of a producer with an outdated epoch."),
+        Clause("TXN-2.log", "A partition refuses the records of a producer with an outdated epoch.", only_forbids=True),
         Clause("TXN-2.end", "A producer with an outdated epoch can't begin, commit or abort a transaction."),
         needs="EPSH",
         source="KIP-98, KIP-588, KIP-890; kafka.coordinator.transaction.TransactionCoordinator",

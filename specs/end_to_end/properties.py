@@ -37,7 +37,10 @@ def is_promised(s: State, offset: int) -> bool:
 
 
 def acknowledged_records_are_processed(s: State) -> bool:
-    """END-1.processed: if members commit last, each acknowledged record below the committed offset is processed."""
+    """END-1.processed: if members commit last, each acknowledged record below the committed offset is processed.
+
+    Harm: A record was acknowledged, and the group's offset has passed it, but nobody has processed it.
+    """
     return s.offsets.commits_first or all(
         s.outcomes[offset].processed == s.outcomes[offset].acknowledged
         for offset in range(offsets.committed_offset(s.offsets))
@@ -62,7 +65,10 @@ def is_step_without_reset(before: State, after: State) -> bool:
 
 
 def records_are_processed_in_order(before: State, after: State) -> bool:
-    """END-1.order: an owner of the partition processes the records one by one in their order, and skips none."""
+    """END-1.order: an owner of the partition processes the records one by one in their order, and skips none.
+
+    Harm: A member skips a record of its partition, or goes back.
+    """
     return all(
         goes_on_in_order(before, after, m)
         for m in range(MEMBERS)
@@ -116,7 +122,10 @@ def is_at_most_once(s: State) -> bool:
 
 
 def records_are_processed_at_most_once(s: State) -> bool:
-    """END-1.once: if members commit before processing, no record is processed twice."""
+    """END-1.once: if members commit before processing, no record is processed twice.
+
+    Harm: A record is processed twice, although members commit before they process.
+    """
     return not is_at_most_once(s) or all(outcome.times_processed <= 1 for outcome in s.outcomes)
 
 

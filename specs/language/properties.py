@@ -13,6 +13,8 @@ FAULTS = ("assertion", "range")
 """Violations that are not properties of a spec: a failed assertion in its code, and a value outside its declared
 range."""
 DEADLOCK = "deadlock"
+HARM = "\n\nHarm: "
+"""Begins the last paragraph of a property's docstring, which says what a user would see if it were violated."""
 
 PropertyKind = Literal["invariant", "step", "liveness", "refinement"]
 
@@ -31,6 +33,13 @@ class Property:
     def first_sentence(self) -> str:
         """The docstring up to its first full stop, on one line."""
         return first_sentence(self.doc)
+
+    @property
+    def harm(self) -> str:
+        """What a user would see if the property were violated, on one line. It is empty unless the docstring says."""
+        if isinstance(self.source, Eventually):
+            return harm_of(self.source.goal)
+        return harm_of(self.source.mapping if isinstance(self.source, Refinement) else self.source)
 
 
 def first_sentence(doc: str) -> str:
@@ -75,5 +84,11 @@ def name_of(function: Callable[..., Any]) -> str:
 
 
 def doc_of(function: Callable[..., Any]) -> str:
-    """The docstring of a function, or an empty string."""
-    return inspect.getdoc(function) or ""
+    """The docstring of a function without its harm, or an empty string."""
+    doc, _, _ = (inspect.getdoc(function) or "").partition(HARM)
+    return doc
+
+
+def harm_of(function: Callable[..., Any]) -> str:
+    _, _, harm = (inspect.getdoc(function) or "").partition(HARM)
+    return " ".join(harm.split())

@@ -128,7 +128,10 @@ def reach_end(s: State, end_offset: int) -> bool:
 
 
 def seen_records_are_final(before: State, after: State) -> bool:
-    """LOG-1: a record that clients have seen at an offset stays there."""
+    """LOG-1: a record that clients have seen at an offset stays there.
+
+    Harm: Clients have seen two different records at the same offset.
+    """
     return all(after.log[offset] == before.log[offset] for offset in range(LOG_SIZE) if before.log[offset] != NONE)
 
 

@@ -210,7 +210,10 @@ def committed_records_are_final(before: State, after: State) -> bool:
 
 
 def acknowledged_record_is_at_its_offset(s: State) -> bool:
-    """LOG-1.final: the record of an acknowledgement is committed at the offset that the producer has heard."""
+    """LOG-1.final: the record of an acknowledgement is committed at the offset that the producer has heard.
+
+    Harm: A producer is told an offset at which the log has another record.
+    """
     offset = s.acknowledged_offset
     return s.acknowledged_record == NONE or (
         offset < s.high_watermark and s.entries[offset].record == s.acknowledged_record
@@ -226,7 +229,10 @@ def next_of_producer(s: State, offset: int) -> int:
 
 
 def producers_keep_their_order(s: State) -> bool:
-    """LOG-2.sent: the acknowledged records of an idempotent producer are in the order in which it has sent them."""
+    """LOG-2.sent: the acknowledged records of an idempotent producer are in the order in which it has sent them.
+
+    Harm: The records of a producer are in another order than it has sent them.
+    """
     return all(
         s.entries[offset].record <= s.entries[next_of_producer(s, offset)].record
         for offset in range(s.high_watermark)
@@ -235,7 +241,10 @@ def producers_keep_their_order(s: State) -> bool:
 
 
 def consumers_see_the_log(s: State) -> bool:
-    """LOG-2.total, REP-2.safe: each consumer has got the record that is committed at its offset, as all others."""
+    """LOG-2.total, REP-2.safe: each consumer has got the record that is committed at its offset, as all others.
+
+    Harm: A consumer gets a record that other consumers never get at that offset.
+    """
     return all(
         0 < reader.position <= s.high_watermark and s.entries[reader.position - 1].record == reader.record
         for reader in s.consumers
@@ -244,12 +253,18 @@ def consumers_see_the_log(s: State) -> bool:
 
 
 def polls_repeat_nothing(s: State) -> bool:
-    """OFF-4.repeat: each record that a consumer gets is after the one before it."""
+    """OFF-4.repeat: each record that a consumer gets is after the one before it.
+
+    Harm: A consumer gets a record twice, without any rebalance.
+    """
     return all(reader.previous_position < reader.position for reader in s.consumers if reader.record != NONE)
 
 
 def polls_skip_nothing(s: State) -> bool:
-    """OFF-4.skip: between two records that a consumer gets, there are only records that it need not get."""
+    """OFF-4.skip: between two records that a consumer gets, there are only records that it need not get.
+
+    Harm: A consumer skips a record.
+    """
     return all(
         skips_nothing(s, reader.previous_position, reader.position - 1)
         for reader in s.consumers
@@ -258,12 +273,18 @@ def polls_skip_nothing(s: State) -> bool:
 
 
 def log_starts_are_committed(s: State) -> bool:
-    """LOG-7.bound: no log starts after the high watermark."""
+    """LOG-7.bound: no log starts after the high watermark.
+
+    Harm: A replica removes records that are not committed yet.
+    """
     return all(start <= s.high_watermark for start in s.log_starts)
 
 
 def log_starts_never_go_back(before: State, after: State) -> bool:
-    """LOG-7.forward: while a replica has its log, the start of that log never goes back."""
+    """LOG-7.forward: while a replica has its log, the start of that log never goes back.
+
+    Harm: A log claims to have records that it has removed.
+    """
     return all(after.log_starts[r] == NONE or after.log_starts[r] >= before.log_starts[r] for r in range(REPLICAS))
 
 

@@ -173,7 +173,10 @@ def elect_leader(s: State, replica: int) -> bool:
 
 
 def start_is_not_above_high_watermark(s: State) -> bool:
-    """LOG-7.bound: on every replica, the log start offset is at most the high watermark, and that at most the end."""
+    """LOG-7.bound: on every replica, the log start offset is at most the high watermark, and that at most the end.
+
+    Harm: The log start offset of a replica has passed its high watermark.
+    """
     return all(
         s.replicas[r].log_start_offset <= s.replicas[r].high_watermark <= s.replicas[r].log_end_offset
         for r in range(REPLICAS)
@@ -181,12 +184,18 @@ def start_is_not_above_high_watermark(s: State) -> bool:
 
 
 def start_never_goes_back(before: State, after: State) -> bool:
-    """LOG-7.forward: the log start offset of a replica never goes back."""
+    """LOG-7.forward: the log start offset of a replica never goes back.
+
+    Harm: The log start offset of a replica has gone back, so deleted records reappear.
+    """
     return all(before.replicas[r].log_start_offset <= after.replicas[r].log_start_offset for r in range(REPLICAS))
 
 
 def deleted_records_stay_deleted(s: State) -> bool:
-    """LOG-7.forward: no leader has a record whose deletion was confirmed."""
+    """LOG-7.forward: no leader has a record whose deletion was confirmed.
+
+    Harm: The deletion of records was confirmed, but a new leader serves them again.
+    """
     return s.confirmed <= s.replicas[s.leader].log_start_offset
 
 

@@ -143,7 +143,10 @@ def reset_offset(s: State, partition: int, offset: int) -> bool:
 
 
 def stale_commits_change_nothing(before: State, after: State) -> bool:
-    """OFF-1: a commit counts only if it is from a generation in which the partition has its latest owner."""
+    """OFF-1: a commit counts only if it is from a generation in which the partition has its latest owner.
+
+    Harm: A commit of a former owner has overwritten the offset of the partition's new owner.
+    """
     return all(
         after.partitions[p].commit_generation >= before.partitions[p].owned_since
         for p in range(PARTITIONS)

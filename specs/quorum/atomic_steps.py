@@ -275,7 +275,10 @@ def leader_commit(s: State, leader: int, end_offset: int) -> bool:
 
 
 def one_leader_per_epoch(before: State, after: State) -> bool:
-    """QUO-1, QUO-4: an epoch has one leader, also while the voters change."""
+    """QUO-1, QUO-4: an epoch has one leader, also while the voters change.
+
+    Harm: Two controllers have been elected in the same epoch.
+    """
     return all(
         before.elections[epoch].leader in (NONE, after.elections[epoch].leader) for epoch in range(MAX_EPOCH + 1)
     )
@@ -287,7 +290,10 @@ def committed_records_are_final(before: State, after: State) -> bool:
 
 
 def log_matching(s: State) -> bool:
-    """QUO-2.same: if two logs have records of the same epoch at an offset, they are equal up to this offset."""
+    """QUO-2.same: if two logs have records of the same epoch at an offset, they are equal up to this offset.
+
+    Harm: Two controllers have different records at the same offset and in the same epoch.
+    """
     return all(
         has_prefix(s.logs[a], s.logs[b], offset + 1)
         for a in range(VOTERS)
@@ -299,7 +305,10 @@ def log_matching(s: State) -> bool:
 
 
 def leader_completeness(s: State) -> bool:
-    """QUO-2.leader, QUO-4: the newest leader has every committed record, also while the voters change."""
+    """QUO-2.leader, QUO-4: the newest leader has every committed record, also while the voters change.
+
+    Harm: A record was committed, but a replica that leads or can be elected does not have it.
+    """
     return all(
         has_prefix(s.logs[v], s.committed, s.committed.end_offset)
         for v in range(VOTERS)
@@ -309,7 +318,10 @@ def leader_completeness(s: State) -> bool:
 
 
 def majorities_share_a_voter(s: State) -> bool:
-    """QUO-4: any majority of the newest leader's voters shares a voter with any majority of the committed voters."""
+    """QUO-4: any majority of the newest leader's voters shares a voter with any majority of the committed voters.
+
+    Harm: Two majorities have no voter in common, so each could elect its own leader.
+    """
     return all(
         share_a_voter(voter_set_of(s.logs[v]), voter_set_of(s.committed))
         for v in range(VOTERS)

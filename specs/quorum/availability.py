@@ -295,12 +295,18 @@ def is_clique(s: State, members: int) -> bool:
 
 
 def majority_has_a_leader(s: State) -> bool:
-    """QUO-6: if the voters of a majority reach each other, a leader can commit records."""
+    """QUO-6: if the voters of a majority reach each other, a leader can commit records.
+
+    Harm: A majority of the controllers is connected, but never gets a leader that can commit.
+    """
     return not is_connected(s) or any(is_working(s, v) for v in range(VOTERS))
 
 
 def leadership_settles(s: State) -> bool:
-    """QUO-3.stays: once the network stays as it is, so does the leader, because nobody else can hold an election."""
+    """QUO-3.stays: once the network stays as it is, so does the leader, because nobody else can hold an election.
+
+    Harm: The controllers hold elections again and again, although the network no longer changes.
+    """
     return not is_connected(s) or any(
         is_working(s, leader)
         and all(v == leader or (s.voters[v].role != LEADER and not can_hold_election(s, v)) for v in range(VOTERS))
@@ -309,12 +315,18 @@ def leadership_settles(s: State) -> bool:
 
 
 def leaders_reach_a_majority(s: State) -> bool:
-    """QUO-3.resigns: a leader that reaches no majority steps down."""
+    """QUO-3.resigns: a leader that reaches no majority steps down.
+
+    Harm: A controller that is cut off from the majority goes on leading for ever.
+    """
     return all(s.voters[v].role != LEADER or is_majority(s.voters[v].links) for v in range(VOTERS))
 
 
 def working_leader_stays(before: State, after: State) -> bool:
-    """QUO-3.stays: no other voter deposes a leader from which a majority fetches."""
+    """QUO-3.stays: no other voter deposes a leader from which a majority fetches.
+
+    Harm: A voter deposes a leader from which a majority still fetches.
+    """
     return all(after.voters[v].role == LEADER for v in range(VOTERS) if is_working(before, v))
 
 

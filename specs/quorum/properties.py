@@ -12,7 +12,10 @@ from logproof.specs.quorum.state import LOG_SIZE, MAX_EPOCH, VOTERS, State
 
 
 def one_leader_per_epoch(before: State, after: State) -> bool:
-    """QUO-1: an epoch has one leader, also if the first one has stopped leading."""
+    """QUO-1: an epoch has one leader, also if the first one has stopped leading.
+
+    Harm: Two controllers have been elected in the same epoch.
+    """
     return all(
         before.leaders[epoch] == NONE or before.leaders[epoch] == after.leaders[epoch] for epoch in range(MAX_EPOCH + 1)
     )
@@ -32,7 +35,10 @@ def has_committed(s: State, voter: int, offset: int) -> bool:
 
 
 def log_matching(s: State) -> bool:
-    """QUO-2.same: if two voters have records of the same epoch at an offset, their logs are equal up to this offset."""
+    """QUO-2.same: if two voters have records of the same epoch at an offset, their logs are equal up to this offset.
+
+    Harm: Two controllers have different records at the same offset and in the same epoch.
+    """
     return all(
         s.voters[a].entries[earlier] == s.voters[b].entries[earlier]
         for a in range(VOTERS)
@@ -47,7 +53,10 @@ def log_matching(s: State) -> bool:
 
 
 def leader_completeness(s: State) -> bool:
-    """QUO-2.leader: the leader of the newest epoch that has one has every committed record."""
+    """QUO-2.leader: the leader of the newest epoch that has one has every committed record.
+
+    Harm: A record was committed, but a replica that leads or can be elected does not have it.
+    """
     return all(
         has_committed(s, leader, offset)
         for leader in range(VOTERS)
@@ -91,7 +100,10 @@ def is_complete(s: State, voter: int, end_offset: int) -> bool:
 
 
 def committed_records_are_durable(s: State) -> bool:
-    """QUO-2.disk: whoever can be elected, even after a power failure at all voters, has every committed record."""
+    """QUO-2.disk: whoever can be elected, even after a power failure at all voters, has every committed record.
+
+    Harm: A record of the metadata log was committed, but a power failure could lose it.
+    """
     dangerous = 0  # the set of voters that can be elected although they lack a committed record
     for v in range(VOTERS):
         log = s.voters[v]
@@ -103,7 +115,10 @@ def committed_records_are_durable(s: State) -> bool:
 
 
 def snapshots_replace_their_prefix(s: State) -> bool:
-    """QUO-5: a snapshot is the state after all records before its offset, no more and no fewer."""
+    """QUO-5: a snapshot is the state after all records before its offset, no more and no fewer.
+
+    Harm: A snapshot does not have the state at the offset by which it is named.
+    """
     return all(
         s.voters[v].snapshot.size == s.voters[v].snapshot.offset
         and s.voters[v].snapshot.offset <= s.committed.log_end_offset
@@ -123,7 +138,10 @@ def majority_has(s: State, leader: int, offset: int) -> bool:
 
 
 def majority_commits(before: State, after: State) -> bool:
-    """QUO-2.disk: a leader commits a record when a majority of its voters has it on disk."""
+    """QUO-2.disk: a leader commits a record when a majority of its voters has it on disk.
+
+    Harm: A record of the metadata log was committed, but no majority of the voters has it on disk.
+    """
     return all(
         any(after.voters[v].role == state.LEADER and majority_has(after, v, offset) for v in range(VOTERS))
         for offset in range(before.committed.log_end_offset, after.committed.log_end_offset)
@@ -131,7 +149,10 @@ def majority_commits(before: State, after: State) -> bool:
 
 
 def committed_records_stay(before: State, after: State) -> bool:
-    """QUO-2.same: no voter removes a record that it has given to its state machine, unless it loses its disk."""
+    """QUO-2.same: no voter removes a record that it has given to its state machine, unless it loses its disk.
+
+    Harm: A controller has applied a record of the metadata log, and then removes it.
+    """
     return before.lost_disks != after.lost_disks or all(
         after.voters[v].log_end_offset >= before.voters[v].high_watermark for v in range(VOTERS)
     )

@@ -128,7 +128,10 @@ log_store_commit = together(coordinator.log_store_commit, note_stored_commit)
 
 
 def late_commits_are_refused(before: State, after: State) -> bool:
-    """OFF-1.fenced: once the partition has gone to another member, no commit of an earlier owner is written."""
+    """OFF-1.fenced: once the partition has gone to another member, no commit of an earlier owner is written.
+
+    Harm: A late commit of a former owner can overwrite the offset of the partition's new owner.
+    """
     return not any(before.handover.is_late[c] and is_being_written(before, after, c) for c in range(MAX_COMMITS))
 
 

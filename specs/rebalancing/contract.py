@@ -143,7 +143,10 @@ def is_only_consumer(s: State, member: int) -> bool:
 
 
 def one_consumer_for_each_partition(s: State) -> bool:
-    """GRP-1: no two members consume the same partition, unless one of them was expelled."""
+    """GRP-1: no two members consume the same partition, unless one of them was expelled.
+
+    Harm: Two members of one group consume the same partition at once, so they process its records twice.
+    """
     return all(
         is_only_consumer(s, member)
         for member in range(MEMBERS)

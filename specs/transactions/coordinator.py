@@ -397,28 +397,43 @@ def delete_partition(s: State, partition: int) -> bool:
 
 
 def other_epochs_change_nothing(s: State) -> bool:
-    """TXN-2.end: the coordinator writes nothing for a request with another id or epoch than the present ones."""
+    """TXN-2.end: the coordinator writes nothing for a request with another id or epoch than the present ones.
+
+    Harm: A request with another producer id or epoch has changed the transaction.
+    """
     return not s.stranger_was_heard
 
 
 def producer_can_be_fenced(s: State) -> bool:
-    """TXN-2: neither a client nor an open transaction has the last epoch, so that markers can have a later one."""
+    """TXN-2: neither a client nor an open transaction has the last epoch, so that markers can have a later one.
+
+    Harm: A producer has the highest possible epoch, so no marker can fence it.
+    """
     m = s.coordinator.current
     return s.client.epoch < rules.MAX_EPOCH and (m.state != ONGOING or m.epoch < rules.MAX_EPOCH)
 
 
 def client_is_not_fenced_by_itself(s: State) -> bool:
-    """TXN-6.served: the only client is fenced only after a timeout or an expiry, whichever responses are lost."""
+    """TXN-6.served: the only client is fenced only after a timeout or an expiry, whichever responses are lost.
+
+    Harm: A producer is fenced by its own retry, although no other producer has its id.
+    """
     return s.client.answer not in (FENCED, UNMAPPED) or s.client.has_cause
 
 
 def no_error_is_fatal(s: State) -> bool:
-    """TXN-6.served: a client that keeps to the protocol is never told that its request is invalid."""
+    """TXN-6.served: a client that keeps to the protocol is never told that its request is invalid.
+
+    Harm: A producer that keeps to the protocol gets a fatal error.
+    """
     return s.client.answer != INVALID
 
 
 def transactions_end_by_markers(before: State, after: State) -> bool:
-    """TXN-5.known: an open transaction gets an outcome, and keeps it until all its partitions have their markers."""
+    """TXN-5.known: an open transaction gets an outcome, and keeps it until all its partitions have their markers.
+
+    Harm: A transaction is forgotten or changes its outcome before all its markers are written.
+    """
     old = before.coordinator.current
     new = after.coordinator.current
     if old.state == ONGOING:
@@ -430,12 +445,18 @@ def transactions_end_by_markers(before: State, after: State) -> bool:
 
 
 def no_transaction_is_open(s: State) -> bool:
-    """TXN-6.ends: each transaction ends, at the latest by its timeout."""
+    """TXN-6.ends: each transaction ends, at the latest by its timeout.
+
+    Harm: A transaction never ends, not even by its timeout.
+    """
     return s.coordinator.current.state != ONGOING and not rules.is_ending(s.coordinator.current)
 
 
 def client_asks_nothing(s: State) -> bool:
-    """TXN-6.served: a client that asks for a producer id, or for anything else, gets its response."""
+    """TXN-6.served: a client that asks for a producer id, or for anything else, gets its response.
+
+    Harm: A producer waits for ever for a response of the transaction coordinator.
+    """
     return s.client.phase in (STOPPED, READY, WRITING)
 
 

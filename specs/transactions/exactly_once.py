@@ -312,7 +312,10 @@ def mark_offset(s: State, member: int) -> bool:
 
 
 def decided(s: State, upper: processed_once.State) -> None:
-    """TXN-4.once, TXN-4.all: counting the markers under way, an input has one output and its offset, or neither."""
+    """TXN-4.once, TXN-4.all: counting the markers under way, an input has one output and its offset, or neither.
+
+    Harm: An input is not processed exactly once: its committed output is missing or repeated.
+    """
     upper.offset = s.committed_offset
     for m in range(MEMBERS):
         if s.transactions[m].state == COMMITTED or s.transactions[m].has_unapplied_commit:

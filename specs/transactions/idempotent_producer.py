@@ -295,17 +295,26 @@ def truncate_replica(s: State, replica: int) -> None:
 
 
 def written_once(s: State) -> bool:
-    """TXN-1.once: no record is in the log twice."""
+    """TXN-1.once: no record is in the log twice.
+
+    Harm: An idempotent producer has sent a batch again, and the batch is in the log twice.
+    """
     return all(s.log[a].record != s.log[b].record for b in range(len(s.log)) for a in range(b))
 
 
 def written_in_order(s: State) -> bool:
-    """TXN-1.order: no record is in the log before one that was sent earlier."""
+    """TXN-1.order: no record is in the log before one that was sent earlier.
+
+    Harm: An idempotent producer's records are in the log in another order than it has sent them.
+    """
     return all(s.log[a].record <= s.log[b].record for b in range(len(s.log)) for a in range(b))
 
 
 def acknowledged_is_written(s: State) -> bool:
-    """REP-1: whoever leads has every acknowledged record."""
+    """REP-1: whoever leads has every acknowledged record.
+
+    Harm: A record was acknowledged, but a leader does not have it, so the record is lost.
+    """
     return all(any(batch.record == record for batch in s.log) for record in range(s.producer.acknowledged))
 
 

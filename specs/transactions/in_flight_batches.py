@@ -181,7 +181,10 @@ def elect_leader(s: State) -> bool:
 
 
 def written_once(s: State) -> bool:
-    """TXN-1.once: the producer writes nothing again that is written."""
+    """TXN-1.once: the producer writes nothing again that is written.
+
+    Harm: An idempotent producer has sent a batch again, and the batch is in the log twice.
+    """
     return not any(contains(s.written_again, record) for record in range(s.written))
 
 

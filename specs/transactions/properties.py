@@ -36,7 +36,10 @@ def outcome_for_readers(partition: Partition, offset: int) -> int:
 
 
 def readers_see_the_outcome(s: State) -> bool:
-    """TXN-3.all, TXN-3.none, TXN-5.apart: readers take a record for committed or aborted only if its transaction is."""
+    """TXN-3.all, TXN-3.none, TXN-5.apart: readers take a record for committed or aborted only if its transaction is.
+
+    Harm: Readers take a committed record for aborted, or an aborted record for committed.
+    """
     return all(
         entry.kind != DATA
         or outcome_for_readers(partition, offset) in (DATA, s.transactions[entry.transaction].outcome)
@@ -55,7 +58,10 @@ def producers_are_told_the_outcome(s: State) -> bool:
 
 
 def commits_are_asked_for(s: State) -> bool:
-    """TXN-3: a transaction is committed only if its producer has asked for that."""
+    """TXN-3: a transaction is committed only if its producer has asked for that.
+
+    Harm: A transaction is committed, although its producer has never asked for that.
+    """
     return all(
         s.transactions[t].outcome != COMMIT or s.transactions[t].asked == COMMIT for t in range(MAX_TRANSACTIONS)
     )
@@ -73,7 +79,10 @@ def committed_is_written(s: State) -> bool:
 
 
 def nothing_hangs(s: State) -> bool:
-    """TXN-5.known: the coordinator knows of every open transaction, so a marker will let readers go on."""
+    """TXN-5.known: the coordinator knows of every open transaction, so a marker will let readers go on.
+
+    Harm: A partition has an open transaction that the coordinator does not know, so consumers wait for ever.
+    """
     return all(
         not has_open_transaction(s.partitions[p])
         or ((s.coordinator.state == ONGOING or is_ending(s.coordinator)) and contains(s.coordinator.partitions, p))
@@ -82,7 +91,10 @@ def nothing_hangs(s: State) -> bool:
 
 
 def fenced_producers_change_nothing(before: State, after: State) -> bool:
-    """TXN-2.log: no record follows an entry of a later epoch, and no old epoch opens or commits a transaction."""
+    """TXN-2.log: no record follows an entry of a later epoch, and no old epoch opens or commits a transaction.
+
+    Harm: A producer that was fenced can still write or end a transaction.
+    """
     for p in range(PARTITIONS):
         end = len(before.partitions[p].log)
         log = after.partitions[p].log

@@ -192,7 +192,10 @@ def end_fetch(s: State, end: int) -> bool:
 
 
 def last_stable_offset_is_exact(s: State) -> bool:
-    """TXN-3.stable: the last stable offset is at the first replicated record without a replicated marker."""
+    """TXN-3.stable: the last stable offset is at the first replicated record without a replicated marker.
+
+    Harm: The last stable offset is wrong, so read_committed consumers wait or read too far.
+    """
     for offset in range(s.high_watermark):
         if s.log[offset].kind == DATA and outcome(s, offset, s.high_watermark) == DATA:
             return last_stable_offset(s) == offset
@@ -200,7 +203,10 @@ def last_stable_offset_is_exact(s: State) -> bool:
 
 
 def consumer_has_the_committed_records(s: State) -> bool:
-    """TXN-3.all, TXN-3.none: up to its position, the consumer got exactly the records of committed transactions."""
+    """TXN-3.all, TXN-3.none: up to its position, the consumer got exactly the records of committed transactions.
+
+    Harm: A consumer with read_committed gets other records than the committed ones.
+    """
     return all(
         contains(s.delivered, offset) == (s.log[offset].kind == DATA and outcome(s, offset, s.high_watermark) == COMMIT)
         for offset in range(s.position)

@@ -136,7 +136,10 @@ def may_remove_marker(s: State, replica: int, offset: int) -> bool:
 
 
 def ended_transactions_have_markers(s: State) -> bool:
-    """TXN-5.known: a replica that has the record of a transaction that has ended also has its marker."""
+    """TXN-5.known: a replica that has the record of a transaction that has ended also has its marker.
+
+    Harm: A replica has the records of a transaction, but not the marker that has ended it.
+    """
     return all(
         s.replicas[r].is_down
         or offset % 2 == 1

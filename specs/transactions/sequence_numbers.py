@@ -211,7 +211,10 @@ def expire_producer(s: State, partition: int) -> bool:
 
 
 def written_once_and_in_order(s: State) -> bool:
-    """TXN-1.once, TXN-1.order: each record of a log was sent after the one before it."""
+    """TXN-1.once, TXN-1.order: each record of a log was sent after the one before it.
+
+    Harm: A record of an idempotent producer is repeated, skipped or overtaken in the log.
+    """
     return all(
         s.partitions[p].log[offset - 1] < s.partitions[p].log[offset]
         for p in range(PARTITIONS)
@@ -220,7 +223,10 @@ def written_once_and_in_order(s: State) -> bool:
 
 
 def oldest_batch_is_accepted(s: State) -> bool:
-    """TXN-1: a partition that knows the producer never refuses its oldest batch as out of sequence."""
+    """TXN-1: a partition that knows the producer never refuses its oldest batch as out of sequence.
+
+    Harm: A broker refuses an idempotent producer's next batch as out of sequence.
+    """
     return all(
         len(s.partitions[p].in_flight) == 0
         or s.partitions[p].known_epoch == NONE

@@ -152,7 +152,10 @@ def elect_leader(s: State, replica: int) -> bool:
 
 
 def written_once_and_in_order(s: State) -> bool:
-    """TXN-1.once, TXN-1.order: record number n is at offset n, so none is repeated, skipped or overtaken."""
+    """TXN-1.once, TXN-1.order: record number n is at offset n, so none is repeated, skipped or overtaken.
+
+    Harm: A record of an idempotent producer is repeated, skipped or overtaken in the log.
+    """
     return all(offset >= s.ends[s.leader] or s.log[offset].record == offset for offset in range(MAX_RECORDS))
 
 

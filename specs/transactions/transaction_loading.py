@@ -233,17 +233,26 @@ def has_marker(s: State, marker: int) -> bool:
 
 
 def partitions_agree(s: State) -> bool:
-    """TXN-3.all: the transaction is not committed in one partition and aborted in another."""
+    """TXN-3.all: the transaction is not committed in one partition and aborted in another.
+
+    Harm: A transaction is committed in one partition, and aborted in another.
+    """
     return not (has_marker(s, COMMIT) and has_marker(s, ABORT))
 
 
 def committed_transaction_is_visible(s: State) -> bool:
-    """TXN-3.all: no partition has aborted a transaction whose producer may be told that it is committed."""
+    """TXN-3.all: no partition has aborted a transaction whose producer may be told that it is committed.
+
+    Harm: A producer is told that its transaction is committed, but it is aborted.
+    """
     return not (s.outcome == COMMIT and has_marker(s, ABORT))
 
 
 def aborted_transaction_is_invisible(s: State) -> bool:
-    """TXN-3.none: no partition has committed a transaction whose producer may be told that it is aborted."""
+    """TXN-3.none: no partition has committed a transaction whose producer may be told that it is aborted.
+
+    Harm: A transaction counts as aborted, but consumers get its records.
+    """
     return not (s.outcome == ABORT and has_marker(s, COMMIT))
 
 

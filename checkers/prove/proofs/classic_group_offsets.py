@@ -12,6 +12,7 @@ from logproof.checkers.prove.every_size.clause_controls import Control
 from logproof.checkers.prove.every_size.dropped_effects import DroppedEffect
 from logproof.checkers.prove.every_size.included import ProtocolProof
 from logproof.checkers.prove.every_size.obligations import Theorem
+from logproof.checkers.prove.proofs.declared_controls import declared_controls
 from logproof.specs.language import insert
 from logproof.specs.language.calls import Function
 from logproof.specs.language.instance import at
@@ -80,13 +81,12 @@ EVERY_SIZE = ProtocolProof(
     classic_theorem,
     sizes=({}, {"members": 3}),
     clauses={
+        **declared_controls(SPEC, without=OFFSETS),
         "GRP-1.owner": Control("assigned_at_once", "one_owner", GROUP_ALONE),
         "GRP-1.fenced": Control("unknown_member_joins", "fenced_requests_change_nothing", GROUP_ALONE),
         "GRP-2.eager": Control("partitions_kept_while_joining", "eager_members_revoke_all", GROUP_ALONE),
-        "GRP-3.back": Control("static_member_expelled_early", "stopped_static_members_stay"),
         "GRP-3.unique": Control("instance_joins_twice", "one_member_per_instance", GROUP_ALONE),
         "GRP-4": Control("replacement_not_logged", "members_are_in_the_log", GROUP_ALONE),
-        "OFF-1.fenced": Control("unfenced_commit", "outdated_commits_are_refused"),
     },
     effects={
         "GRP-2.eager": DroppedEffect(

@@ -17,6 +17,7 @@ from logproof.checkers.prove.every_size.obligations import Theorem
 from logproof.checkers.prove.induction.induction import Invariant
 from logproof.checkers.prove.induction.parallel import Task, prove_sections
 from logproof.checkers.prove.proof import Proof, ProofResult
+from logproof.checkers.prove.proofs.declared_controls import declared_controls
 from logproof.specs.language.calls import Function
 from logproof.specs.language.instance import FIXED, at, variants
 from logproof.specs.offsets.group_offsets.properties import commits_come_in_turn
@@ -135,11 +136,11 @@ EVERY_SIZE = ProtocolProof(
     {variant: Break(*place) for variant, place in BREAKS.items()},
     sizes=({"partitions": 2}, {"members": MEMBERS, "partitions": 2}),
     clauses={
+        **declared_controls(consumer_group_offsets.SPEC, without=OFFSETS),
         "GRP-1.owner": control_of("untaken_partitions_not_named", "one_owner"),
         "GRP-1.fenced": control_of("fenced_heartbeat_counts", "fenced_heartbeats_change_nothing"),
         "GRP-2.moved": control_of("named_partitions_taken_for_all", "consumers_keep_what_is_theirs"),
         "GRP-3.back": control_of("returning_member_is_new", "static_member_keeps_its_partitions"),
-        "GRP-4": Control("answered_before_replication", "consumers_know_what_is_replicated"),
         "OFF-1.fenced": Control("assignment_epoch_ignored", "late_commits_are_refused", WITH_COMMITS),
     },
     effects={

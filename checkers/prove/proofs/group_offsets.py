@@ -6,6 +6,7 @@ from logproof.checkers.prove.every_size.clause_controls import Control
 from logproof.checkers.prove.every_size.dropped_effects import DroppedEffect
 from logproof.checkers.prove.every_size.included import ProtocolProof
 from logproof.checkers.prove.every_size.obligations import Theorem
+from logproof.checkers.prove.proofs.declared_controls import declared_controls
 from logproof.specs.language.instance import at
 from logproof.specs.offsets.group_offsets import coordinator, members, removal
 from logproof.specs.offsets.group_offsets.protocol import SPEC
@@ -39,11 +40,7 @@ EVERY_SIZE = ProtocolProof(
     offsets_theorem,
     sizes=({}, {"max_offset": 2}),
     clauses={
-        "OFF-1.last": Control("offsets_of_lagging_high_watermark", "answers_have_acknowledged_commits"),
-        "OFF-1.kept": Control("answered_before_commit", "acknowledged_commits_are_kept"),
-        "OFF-2.all": Control("commit_of_prefetched_records", "no_record_is_skipped"),
-        "OFF-2.once": Control("processed_before_acknowledgement", "no_record_is_processed_twice"),
-        "OFF-2.next": Control("processing_while_revoking", "next_owner_goes_on"),
+        **declared_controls(SPEC),
         "OFF-3": Control("expiry_by_commit_time", "offsets_expire_when_due"),
         "OFF-5": Control("topic_id_ignored", "new_topics_have_no_offsets"),
     },

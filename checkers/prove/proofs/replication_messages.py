@@ -13,6 +13,7 @@ from logproof.checkers.prove.every_size.clause_controls import Control
 from logproof.checkers.prove.every_size.dropped_effects import DroppedEffect
 from logproof.checkers.prove.every_size.included import Outline, ProtocolProof
 from logproof.checkers.prove.every_size.obligations import Theorem
+from logproof.checkers.prove.proofs.declared_controls import declared_controls
 from logproof.specs.catalogue.hypotheses import OF_ACKNOWLEDGED_RECORDS
 from logproof.specs.language import Variant
 from logproof.specs.language.history import with_history
@@ -113,6 +114,7 @@ EVERY_SIZE = ProtocolProof(
     messages_theorem,
     sizes=({}, {"replicas": 3}),
     clauses={
+        **declared_controls(whole_protocol.SPEC),
         "REP-1": Control("high_watermark_below_min_isr", "leader_completeness"),
         "REP-2.forward": Control("follow_the_slowest_fetch", "high_watermark_never_regresses", NO_RESTARTS),
         "REP-2.safe": Control("high_watermark_below_min_isr", "exposed_records_are_acknowledged", RIVAL_RECORDS),
@@ -120,7 +122,6 @@ EVERY_SIZE = ProtocolProof(
         "REP-4": Control("diverging_fetch_counts", "follower_prefix"),
         "REP-5.leader": Control("unfenced_fetch", "outdated_fetches_are_refused", NO_RESTARTS),
         "REP-5.isr": Control("stale_broker_epoch_joins_isr", "outdated_isr_changes_are_refused", ONE_RESTART),
-        "REP-5.fenced": Control("fenced_replica_rejoins_isr", "isr_is_unfenced"),
         "REP-6.commit": Control("high_watermark_below_min_isr", "small_isrs_commit_nothing"),
         "REP-6.loss": Control("high_watermark_below_min_isr", "no_acknowledged_record_lost"),
         "REP-7": Control("elect_in_the_same_epoch", "one_leader_per_epoch", NO_RESTARTS),
@@ -133,7 +134,6 @@ EVERY_SIZE = ProtocolProof(
             "log_starts_never_go_back",
             NO_FAULTS | {"gaps": 1},
         ),
-        "LOG-7.bound": Control("retention_beyond_high_watermark", "logs_start_below_high_watermark"),
     },
     effects={
         "REP-1": NOT_STORED("leader_completeness"),

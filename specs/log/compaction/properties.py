@@ -11,7 +11,10 @@ from logproof.specs.log.compaction.state import KEYS, LOG_SIZE, REPLICAS, State
 
 
 def latest_committed_value_retained(s: State) -> bool:
-    """LOG-6.last: every member of the ISR has the last committed value of each key at its offset."""
+    """LOG-6.last: every member of the ISR has the last committed value of each key at its offset.
+
+    Harm: Compaction has removed the last committed value of a key.
+    """
     return all(
         s.committed[o].tombstone or s.replicas[r].entries[o].key == k
         for r in range(REPLICAS)
@@ -23,7 +26,10 @@ def latest_committed_value_retained(s: State) -> bool:
 
 
 def no_resurrection(s: State) -> bool:
-    """LOG-6.markers: no ISR member has a value of a key that was deleted later, unless it also has the tombstone."""
+    """LOG-6.markers: no ISR member has a value of a key that was deleted later, unless it also has the tombstone.
+
+    Harm: A key was deleted, but its old value comes back from a replica that never got the tombstone.
+    """
     return all(
         s.replicas[r].entries[o].tombstone
         or s.replicas[r].entries[o].key != k
@@ -36,7 +42,10 @@ def no_resurrection(s: State) -> bool:
 
 
 def survivors_are_as_written(s: State) -> bool:
-    """LOG-1.final, LOG-6.last: the committed records that are left have their original content and offset."""
+    """LOG-1.final, LOG-6.last: the committed records that are left have their original content and offset.
+
+    Harm: After compaction, an offset that was committed has another record than before.
+    """
     return all(
         s.replicas[r].entries[o].key == NONE
         or (
@@ -50,22 +59,34 @@ def survivors_are_as_written(s: State) -> bool:
 
 
 def log_end_offset_preserved(s: State) -> bool:
-    """LOG-6: the log of every ISR member reaches the high watermark, even if its last records were removed."""
+    """LOG-6: the log of every ISR member reaches the high watermark, even if its last records were removed.
+
+    Harm: A replica's log ends below the high watermark after compaction and a restart.
+    """
     return all(s.replicas[r].log_end_offset >= s.high_watermark for r in range(REPLICAS) if contains(s.isr, r))
 
 
 def checkpoint_is_in_the_log(s: State) -> bool:
-    """LOG-6: the cleaner's checkpoint is not past the log end. Otherwise the cleaner would skip later records."""
+    """LOG-6: the cleaner's checkpoint is not past the log end. Otherwise the cleaner would skip later records.
+
+    Harm: The cleaner takes offsets for clean that the log does not have yet, so it will skip them.
+    """
     return all(s.replicas[r].cleaned_to <= s.replicas[r].log_end_offset for r in range(REPLICAS))
 
 
 def cleaned_is_committed(s: State) -> bool:
-    """LOG-6: the cleaner works only below the high watermark."""
+    """LOG-6: the cleaner works only below the high watermark.
+
+    Harm: The cleaner has worked on records that are not committed, and may still be truncated.
+    """
     return all(s.replicas[r].cleaned_to <= s.high_watermark for r in range(REPLICAS))
 
 
 def compacting_twice_changes_nothing(s: State) -> bool:
-    """LOG-6.removes: below the checkpoint every key has one record, so another cleaning would remove nothing."""
+    """LOG-6.removes: below the checkpoint every key has one record, so another cleaning would remove nothing.
+
+    Harm: Old values stay in a part of the log that the cleaner takes for clean.
+    """
     return all(
         s.replicas[r].entries[a].key == NONE or s.replicas[r].entries[a].key != s.replicas[r].entries[b].key
         for r in range(REPLICAS)
@@ -76,7 +97,10 @@ def compacting_twice_changes_nothing(s: State) -> bool:
 
 
 def tombstone_seen_by_full_scan(s: State) -> bool:
-    """LOG-6.markers: a scan that ends within delete.retention.ms has the last committed value of each key."""
+    """LOG-6.markers: a scan that ends within delete.retention.ms has the last committed value of each key.
+
+    Harm: A consumer reads a whole compacted log in time, and still ends with an old value of a key.
+    """
     if s.reader.replica == NONE or s.reader.position < s.high_watermark:
         return True
     return all(

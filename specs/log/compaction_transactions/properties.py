@@ -11,7 +11,10 @@ from logproof.specs.log.compaction_transactions.state import ABORT, COMMIT, DATA
 
 
 def marker_not_before_data(s: State) -> bool:
-    """LOG-6.markers: a replica that has a batch of a transaction, and has fetched past its marker, has the marker."""
+    """LOG-6.markers: a replica that has a batch of a transaction, and has fetched past its marker, has the marker.
+
+    Harm: A replica has the records of a transaction, but not the marker that has ended it.
+    """
     return all(
         not contains(s.replicas[r].batches, o)
         or state.marker_of(s, o) == NONE
@@ -24,7 +27,10 @@ def marker_not_before_data(s: State) -> bool:
 
 
 def no_aborted_read(s: State) -> bool:
-    """LOG-6.markers: no in-sync replica treats an aborted record as committed."""
+    """LOG-6.markers: no in-sync replica treats an aborted record as committed.
+
+    Harm: A consumer with read_committed can get a record of a transaction that was aborted.
+    """
     return all(
         not contains(s.replicas[r].records, o) or state.outcome_at(s, r, o) != COMMIT or state.outcome(s, o) == COMMIT
         for r in range(REPLICAS)
@@ -35,7 +41,10 @@ def no_aborted_read(s: State) -> bool:
 
 
 def no_committed_record_is_hidden(s: State) -> bool:
-    """LOG-6.last: no in-sync replica treats a committed record as aborted."""
+    """LOG-6.last: no in-sync replica treats a committed record as aborted.
+
+    Harm: A consumer with read_committed can miss a record of a committed transaction.
+    """
     return all(
         not contains(s.replicas[r].records, o) or state.outcome_at(s, r, o) != ABORT or state.outcome(s, o) == ABORT
         for r in range(REPLICAS)
@@ -46,7 +55,10 @@ def no_committed_record_is_hidden(s: State) -> bool:
 
 
 def last_stable_offset_is_not_pinned(s: State) -> bool:
-    """LOG-6: the last stable offset of an in-sync replica waits only for transactions that are really open."""
+    """LOG-6: the last stable offset of an in-sync replica waits only for transactions that are really open.
+
+    Harm: Consumers with read_committed wait behind a transaction that has ended long ago.
+    """
     return all(
         state.last_stable_offset_at(s, r) == state.last_stable_offset(s)
         for r in range(REPLICAS)
@@ -55,7 +67,10 @@ def last_stable_offset_is_not_pinned(s: State) -> bool:
 
 
 def latest_committed_value_retained(s: State) -> bool:
-    """LOG-6.last: every in-sync replica has the last committed record of each key."""
+    """LOG-6.last: every in-sync replica has the last committed record of each key.
+
+    Harm: Compaction has removed the last committed value of a key.
+    """
     return all(
         contains(s.replicas[r].records, o)
         for r in range(REPLICAS)
@@ -80,7 +95,10 @@ def is_latest_committed(s: State, key: int, offset: int) -> bool:
 
 
 def last_sequence_retained(s: State) -> bool:
-    """LOG-6: every in-sync replica has a batch, which may be empty, with the last sequence number of each producer."""
+    """LOG-6: every in-sync replica has a batch, which may be empty, with the last sequence number of each producer.
+
+    Harm: A replica no longer knows a producer's last sequence number, so it can't notice a retry.
+    """
     return all(
         contains(s.replicas[r].batches, o)
         for r in range(REPLICAS)
@@ -97,7 +115,10 @@ def cleaned_is_stable(s: State) -> bool:
 
 
 def compacting_twice_changes_nothing(s: State) -> bool:
-    """LOG-6.removes: below the checkpoint there is no aborted record, and one record for each key."""
+    """LOG-6.removes: below the checkpoint there is no aborted record, and one record for each key.
+
+    Harm: Old values stay in a part of the log that the cleaner takes for clean.
+    """
     return all(
         not contains(s.replicas[r].records, a)
         or (

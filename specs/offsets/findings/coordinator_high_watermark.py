@@ -153,12 +153,18 @@ def may_answer(s: State) -> bool:
 
 
 def answers_have_acknowledged_commits(s: State) -> bool:
-    """OFF-1.last: the coordinator's response has every commit that was acknowledged."""
+    """OFF-1.last: the coordinator's response has every commit that was acknowledged.
+
+    Harm: A commit was acknowledged, but the coordinator returns an older offset.
+    """
     return not may_answer(s) or s.committed >= s.acknowledged
 
 
 def active_coordinator_knows_high_watermark(s: State) -> bool:
-    """GRP-5: an active coordinator knows the high watermark. So nobody waits for what is committed already."""
+    """GRP-5: an active coordinator knows the high watermark. So nobody waits for what is committed already.
+
+    Harm: A coordinator does not notice what is committed, so its responses wait.
+    """
     return s.coordinator != ACTIVE or s.committed == s.replicas[s.leader].high_watermark
 
 

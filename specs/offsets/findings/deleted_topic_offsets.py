@@ -94,7 +94,10 @@ def create_topic(s: State) -> bool:
 
 
 def committed_offset_is_of_this_topic(s: State) -> bool:
-    """OFF-5: the coordinator serves no committed offset of another topic that had the same name."""
+    """OFF-5: the coordinator serves no committed offset of another topic that had the same name.
+
+    Harm: A new topic gets the committed offset of a deleted one, so records are skipped.
+    """
     return not s.is_coordinator_active or not s.exists or s.committed_for in (NONE, s.topic)
 
 

@@ -247,6 +247,8 @@ def no_record_is_skipped(s: State) -> bool:
     """OFF-4.skip: the consumer has read every record of the leader before its position, once that is validated.
 
     So the position is within the leader's log, too.
+
+    Harm: A reader goes on beyond a record that it has never got.
     """
     if not s.is_valid:
         return True

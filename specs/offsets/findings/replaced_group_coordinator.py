@@ -154,7 +154,10 @@ def may_answer(s: State) -> bool:
 
 
 def answers_have_earlier_commits(s: State) -> bool:
-    """OFF-1.last: a response has every commit that was acknowledged before the request was sent."""
+    """OFF-1.last: a response has every commit that was acknowledged before the request was sent.
+
+    Harm: A commit was acknowledged, but a coordinator returns an older offset.
+    """
     return not may_answer(s) or s.brokers[s.asked].commits >= s.expected
 
 

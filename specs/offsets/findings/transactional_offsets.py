@@ -206,12 +206,18 @@ def replayed_offset(s: State) -> int:
 
 
 def next_coordinator_knows_the_offset(s: State) -> bool:
-    """GRP-4, OFF-1.kept: the committed offset is the same after a fail-over, whatever the cleaner has removed."""
+    """GRP-4, OFF-1.kept: the committed offset is the same after a fail-over, whatever the cleaner has removed.
+
+    Harm: The committed offset would change if another broker became the coordinator.
+    """
     return replayed_offset(s) == s.committed
 
 
 def committed_transaction_counts(before: State, after: State) -> bool:
-    """TXN-4: the offset of a committed transaction is the committed one."""
+    """TXN-4: the offset of a committed transaction is the committed one.
+
+    Harm: A transaction is committed, but the offset that it has sent is not.
+    """
     ends = before.staged != 0 and after.staged == 0
     return not ends or before.is_overtaken or after.log[-1].kind != MARKER_COMMIT or after.committed == before.staged
 

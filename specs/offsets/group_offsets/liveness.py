@@ -16,6 +16,8 @@ def has_committed_all(s: State, member: int) -> bool:
     """GRP-5.commits: a commit of all that a member has processed is acknowledged.
 
     If the bounds allow no further commit, those that it has sent must at least have got through.
+
+    Harm: A member processes records and never commits them, so the next owner repeats all of them.
     """
     o = s.offsets
     if o.positions[member].processed <= o.positions[member].acknowledged:

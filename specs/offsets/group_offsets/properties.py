@@ -54,7 +54,10 @@ def commits_come_in_turn(s: State) -> bool:
 
 
 def acknowledged_commits_are_kept(s: State) -> bool:
-    """OFF-1.kept: the log has each acknowledged commit, whichever broker is the coordinator by now."""
+    """OFF-1.kept: the log has each acknowledged commit, whichever broker is the coordinator by now.
+
+    Harm: A commit was acknowledged and is lost, so records are processed again.
+    """
     o = s.offsets
     return all(
         0 < commit.version <= o.end and o.log[commit.version].offset == commit.offset
@@ -64,7 +67,10 @@ def acknowledged_commits_are_kept(s: State) -> bool:
 
 
 def answers_have_acknowledged_commits(s: State) -> bool:
-    """OFF-1.last: the coordinator answers with the last acknowledged commit, or with a later write."""
+    """OFF-1.last: the coordinator answers with the last acknowledged commit, or with a later write.
+
+    Harm: A commit was acknowledged, but the coordinator returns an older offset.
+    """
     o = s.offsets
     return o.answered == NONE or all(
         0 < commit.version <= o.answered for commit in o.commits if commit.stage == state.ACKNOWLEDGED
@@ -82,7 +88,10 @@ def is_at_least_once(s: State) -> bool:
 
 
 def no_record_is_skipped(s: State) -> bool:
-    """OFF-2.all: if members commit after processing, neither a commit nor a member passes an unprocessed record."""
+    """OFF-2.all: if members commit after processing, neither a commit nor a member passes an unprocessed record.
+
+    Harm: A reader goes on beyond a record that it has never got.
+    """
     o = s.offsets
     is_passed = state.committed_offset(o) > WATCHED_OFFSET or any(
         position.processed > WATCHED_OFFSET for position in o.positions
@@ -103,7 +112,10 @@ def is_at_most_once(s: State) -> bool:
 
 
 def no_record_is_processed_twice(s: State) -> bool:
-    """OFF-2.once: if members commit before processing, no record is processed twice."""
+    """OFF-2.once: if members commit before processing, no record is processed twice.
+
+    Harm: A record is processed twice, although members commit before they process.
+    """
     return not is_at_most_once(s) or s.offsets.times_processed <= 1
 
 
@@ -112,6 +124,8 @@ def next_owner_goes_on(before: State, after: State) -> bool:
 
     Another write ends the handover. An answer that lacks the last write was given before that write was acknowledged
     (`answers_have_acknowledged_commits`), so its member is not the next owner after an orderly handover.
+
+    Harm: After an orderly handover, the next owner repeats or skips records.
     """
     o = before.offsets
     if o.stop == NONE or not is_answer_current(before, after):
@@ -125,7 +139,10 @@ def next_owner_goes_on(before: State, after: State) -> bool:
 
 
 def offsets_expire_when_due(before: State, after: State) -> bool:
-    """OFF-3: an offset expires only if it is old, and its group has been empty for as long or reads other topics."""
+    """OFF-3: an offset expires only if it is old, and its group has been empty for as long or reads other topics.
+
+    Harm: A group loses its offset too early, and then repeats or skips records.
+    """
     o = before.offsets
     if after.offsets.end == o.end or not after.offsets.log[after.offsets.end].is_expiry:
         return True
@@ -134,12 +151,18 @@ def offsets_expire_when_due(before: State, after: State) -> bool:
 
 
 def deleted_topics_have_no_offsets(s: State) -> bool:
-    """OFF-5: once the coordinator has looked at the offsets after the deletion of a topic, the topic has none."""
+    """OFF-5: once the coordinator has looked at the offsets after the deletion of a topic, the topic has none.
+
+    Harm: A new topic of the same name would begin at an old offset, and skip records.
+    """
     return not s.offsets.is_cleaned or state.committed_offset(s.offsets) == NONE
 
 
 def new_topics_have_no_offsets(s: State) -> bool:
-    """OFF-5: a new topic of the same name begins without a committed offset."""
+    """OFF-5: a new topic of the same name begins without a committed offset.
+
+    Harm: A new topic begins at the offset of a deleted topic, and its group skips records.
+    """
     return s.offsets.offset_of_new_topic == NONE
 
 

@@ -11,13 +11,19 @@ from logproof.specs.offsets.small.state import BROKERS, MAX_RECORDS, MEMBERS, OU
 
 
 def coordinator_serves_the_committed_offset(s: State) -> bool:
-    """OFF-1.last, OFF-1.kept: the coordinator returns the last committed offset, even after a fail-over."""
+    """OFF-1.last, OFF-1.kept: the coordinator returns the last committed offset, even after a fail-over.
+
+    Harm: The coordinator does not return the offset that was committed last.
+    """
     coordinator = state.acting_coordinator(s)
     return coordinator == NONE or s.brokers[coordinator].group.committed == s.log.committed
 
 
 def fenced_commits_change_nothing(before: State, after: State) -> bool:
-    """OFF-1.fenced: the committed offset changes only to a value that the owner in the current generation has sent."""
+    """OFF-1.fenced: the committed offset changes only to a value that the owner in the current generation has sent.
+
+    Harm: A commit of a former owner has changed the committed offset.
+    """
     if after.log.committed in (before.log.committed, NONE):
         return True
     return any(
@@ -29,12 +35,18 @@ def fenced_commits_change_nothing(before: State, after: State) -> bool:
 
 
 def committed_offset_never_regresses(before: State, after: State) -> bool:
-    """OFF-1: the committed offset never goes back, unless it expires."""
+    """OFF-1: the committed offset never goes back, unless it expires.
+
+    Harm: The committed offset goes back, so records are processed again.
+    """
     return after.log.committed == NONE or after.log.committed >= before.log.committed
 
 
 def nothing_is_skipped(s: State) -> bool:
-    """OFF-2.all: at least once: every record below the committed offset or a member's position has been processed."""
+    """OFF-2.all: at least once: every record below the committed offset or a member's position has been processed.
+
+    Harm: An offset is committed beyond a record that nobody has processed, so that record is skipped.
+    """
     return all(
         s.consumed[o].times > 0
         for o in range(MAX_RECORDS)
@@ -43,7 +55,10 @@ def nothing_is_skipped(s: State) -> bool:
 
 
 def nothing_is_seen_twice(s: State) -> bool:
-    """OFF-2.once: at most once: no record is processed twice."""
+    """OFF-2.once: at most once: no record is processed twice.
+
+    Harm: A record is processed twice, although its offset was committed before it was processed.
+    """
     return all(s.consumed[o].times < 2 for o in range(MAX_RECORDS) if s.at_most_once)
 
 
@@ -51,6 +66,8 @@ def handover_is_exact(s: State) -> bool:
     """OFF-2.next: a member that gave up its partition in time has processed exactly what it has committed.
 
     So the next owner repeats no record. Records are repeated only if a member is fenced or loses a commit.
+
+    Harm: A member has processed records beyond its last commit, so the next owner repeats them.
     """
     return all(
         s.members[m].position == s.log.committed
@@ -60,7 +77,10 @@ def handover_is_exact(s: State) -> bool:
 
 
 def offsets_expire_only_when_empty_and_old(before: State, after: State) -> bool:
-    """OFF-3: an offset expires only if the group has been empty for the retention time and nobody is joining it."""
+    """OFF-3: an offset expires only if the group has been empty for the retention time and nobody is joining it.
+
+    Harm: A committed offset expires while its group may still need it.
+    """
     if after.log.committed != NONE or before.log.committed == NONE:
         return True
     coordinator = state.acting_coordinator(before)

@@ -14,7 +14,10 @@ def is_working(s: State, member: int) -> bool:
 
 
 def is_settled(s: State) -> bool:
-    """GRP-5.owned: the group is stable, and each partition that its leader has assigned is owned by that member."""
+    """GRP-5.owned: the group is stable, and each partition that its leader has assigned is owned by that member.
+
+    Harm: The group never settles: some partition stays without the consumer that should read it.
+    """
     if not any(is_working(s, m) for m in range(MEMBERS)):
         return True
     return s.state == state.STABLE and all(
@@ -24,7 +27,10 @@ def is_settled(s: State) -> bool:
 
 
 def has_processed_all(s: State) -> bool:
-    """GRP-5.reads: the group is settled, and the owner of the partition has processed all its records."""
+    """GRP-5.reads: the group is settled, and the owner of the partition has processed all its records.
+
+    Harm: The group never gets to some records of a partition.
+    """
     return is_settled(s) and committed_offsets.has_processed_all(s)
 
 

@@ -10,7 +10,10 @@ from logproof.specs.rebalancing.committed_offsets import is_being_written
 
 
 def outdated_commits_are_refused(before: State, after: State) -> bool:
-    """OFF-1.fenced: the coordinator writes only the commits of the members of the current generation."""
+    """OFF-1.fenced: the coordinator writes only the commits of the members of the current generation.
+
+    Harm: A former member can overwrite the offset of the present owner.
+    """
     return all(
         contains(before.group.members, commit.member) and before.commit_generations[c] == before.group.generation
         for c, commit in enumerate(before.offsets.commits)
@@ -19,7 +22,10 @@ def outdated_commits_are_refused(before: State, after: State) -> bool:
 
 
 def fenced_requests_change_nothing(before: State, after: State) -> bool:
-    """GRP-1.fenced: a removed member does not join, and one of another generation neither assigns nor is assigned."""
+    """GRP-1.fenced: a removed member does not join, and one of another generation neither assigns nor is assigned.
+
+    Harm: A consumer that was removed or has missed a generation still changes the group.
+    """
     return all(
         (not is_removed(before, m) or not has_joined(before, after, m)) and not has_synced(before, after, m)
         for m in range(MEMBERS)
@@ -52,7 +58,10 @@ def has_synced(before: State, after: State, member: int) -> bool:
 
 
 def eager_members_revoke_all(s: State) -> bool:
-    """GRP-2.eager: while the leader of an eager group assigns, no member of the generation consumes a partition."""
+    """GRP-2.eager: while the leader of an eager group assigns, no member of the generation consumes a partition.
+
+    Harm: A member goes on reading a partition while the leader gives it to another one.
+    """
     if s.is_cooperative or s.state != state.COMPLETING_REBALANCE:
         return True
     return all(s.consumers[m].owned == 0 for m in range(MEMBERS) if state.is_in_generation(s, m))
@@ -71,6 +80,8 @@ def stopped_static_members_stay(before: State, after: State) -> bool:
     """GRP-3.back: until its session ends, the instance id of a static member that has stopped has a place in the group.
 
     A fail-over goes back to the last stable group, which may lack a member that has joined since.
+
+    Harm: A static member is back within its session, but its partitions have moved.
     """
     if after.group == before.log:
         return True

@@ -13,7 +13,10 @@ def is_owner(s: State, member: int, partition: int) -> bool:
 
 
 def one_owner(s: State) -> bool:
-    """GRP-1.owner: no two members of a generation consume the same partition."""
+    """GRP-1.owner: no two members of a generation consume the same partition.
+
+    Harm: Two members of one group consume the same partition at once, so they process its records twice.
+    """
     return all(
         a == b or s.consumers[a].owned & s.consumers[b].owned == 0
         for a in range(MEMBERS)
@@ -24,19 +27,28 @@ def one_owner(s: State) -> bool:
 
 
 def partitions_go_to_members(s: State) -> bool:
-    """GRP-5: nobody else is assigned a partition, which no member would consume then."""
+    """GRP-5: nobody else is assigned a partition, which no member would consume then.
+
+    Harm: A partition is assigned to a member id that is gone, so nobody consumes it.
+    """
     return all(contains(s.group.members, m) or s.group.assignment[m] == 0 for m in range(MEMBERS))
 
 
 def members_are_consumers(s: State) -> bool:
-    """GRP-5: as long as nobody has left, every member is a consumer that knows its member id."""
+    """GRP-5: as long as nobody has left, every member is a consumer that knows its member id.
+
+    Harm: The group has a member that no consumer stands for, so its partitions would not be read.
+    """
     return s.disturbances > 0 or all(
         s.consumers[m].state != state.ABSENT for m in range(MEMBERS) if contains(s.group.members, m)
     )
 
 
 def one_member_per_instance(s: State) -> bool:
-    """GRP-3.unique: an instance id belongs to one member at a time."""
+    """GRP-3.unique: an instance id belongs to one member at a time.
+
+    Harm: Two members of the group have the same group.instance.id.
+    """
     return all(
         s.group.instance_ids[a] != s.group.instance_ids[b]
         for a in range(MEMBERS)
@@ -47,7 +59,10 @@ def one_member_per_instance(s: State) -> bool:
 
 
 def static_member_keeps_its_partitions(before: State, after: State) -> bool:
-    """GRP-3.back: a static member that restarts in a stable group gets its partitions again, and nobody rebalances."""
+    """GRP-3.back: a static member that restarts in a stable group gets its partitions again, and nobody rebalances.
+
+    Harm: A static member has restarted in time, and still causes a rebalance.
+    """
     return before.state != state.STABLE or all(
         after.state == state.STABLE and after.group.assignment[new] == before.group.assignment[old]
         for old in range(MEMBERS)
@@ -59,7 +74,10 @@ def static_member_keeps_its_partitions(before: State, after: State) -> bool:
 
 
 def members_are_in_the_log(s: State) -> bool:
-    """GRP-4: a member that has its assignment of the current generation has it after a fail-over, too."""
+    """GRP-4: a member that has its assignment of the current generation has it after a fail-over, too.
+
+    Harm: A member has its assignment, but the next coordinator would not know that member.
+    """
     return all(
         contains(s.log.members, m) and s.log.assignment[m] == s.consumers[m].owned
         for m in range(MEMBERS)
@@ -68,7 +86,10 @@ def members_are_in_the_log(s: State) -> bool:
 
 
 def is_settled(s: State) -> bool:
-    """GRP-5.owned: every partition has an owner, if there are consumers whose application does not hang."""
+    """GRP-5.owned: every partition has an owner, if there are consumers whose application does not hang.
+
+    Harm: The group never settles: some partition stays without the consumer that should read it.
+    """
     return all(s.consumers[m].state in (state.ABSENT, state.STALLED) for m in range(MEMBERS)) or all(
         any(is_owner(s, m, p) for m in range(MEMBERS)) for p in range(PARTITIONS)
     )

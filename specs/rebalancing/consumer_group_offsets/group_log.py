@@ -160,7 +160,10 @@ def coordinator_fail_over(s: State) -> bool:
 
 
 def group_is_in_the_log(s: State) -> bool:
-    """GRP-4: the log has all that the coordinator knows of the group, so the next coordinator has the same group."""
+    """GRP-4: the log has all that the coordinator knows of the group, so the next coordinator has the same group.
+
+    Harm: The next coordinator would have another group than the members were told.
+    """
     return RENUMBERED == 1 or (
         s.log.epoch == s.epoch
         and s.log.joined == s.joined
@@ -172,7 +175,10 @@ def group_is_in_the_log(s: State) -> bool:
 
 
 def consumers_know_what_is_replicated(s: State) -> bool:
-    """GRP-4: the followers have the epoch and the partitions that a consumer was told, unless it was removed since."""
+    """GRP-4: the followers have the epoch and the partitions that a consumer was told, unless it was removed since.
+
+    Harm: A consumer has an assignment that the next coordinator would not know, and could give to another member.
+    """
     kept = s.replicated
     return UNREPLICATED == 0 or all(
         consumer.epoch <= kept.members[m].epoch

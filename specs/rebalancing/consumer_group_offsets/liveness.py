@@ -13,7 +13,10 @@ from logproof.specs.rebalancing.consumer_group_offsets.with_offsets import State
 
 
 def is_settled(s: State) -> bool:
-    """GRP-5.owned: each consumer is a member, and has just the partitions that the finished assignment gives it."""
+    """GRP-5.owned: each consumer is a member, and has just the partitions that the finished assignment gives it.
+
+    Harm: The group never settles: some partition stays without the consumer that should read it.
+    """
     if not any(consumer.is_running for consumer in s.consumers):
         return True
     return (
@@ -28,7 +31,10 @@ def is_settled(s: State) -> bool:
 
 
 def has_processed_all(s: State) -> bool:
-    """GRP-5.reads: the group is settled, and the owner of the partition has processed all its records."""
+    """GRP-5.reads: the group is settled, and the owner of the partition has processed all its records.
+
+    Harm: The group never gets to some records of a partition.
+    """
     return is_settled(s) and committed_offsets.has_processed_all(s)
 
 

@@ -10,7 +10,10 @@ from logproof.specs.rebalancing.consumer_group_offsets.with_offsets import State
 
 
 def outdated_commits_are_refused(before: State, after: State) -> bool:
-    """OFF-1.fenced: a commit is written only if its member has had the partition since the epoch of the commit."""
+    """OFF-1.fenced: a commit is written only if its member has had the partition since the epoch of the commit.
+
+    Harm: A former member can overwrite the offset of the present owner.
+    """
     return all(
         state.is_assigned(before, commit.member, before.partition)
         and before.members[commit.member].assignment_epochs[before.partition] <= before.commit_epochs[c]
@@ -21,7 +24,10 @@ def outdated_commits_are_refused(before: State, after: State) -> bool:
 
 
 def one_member_per_instance(s: State) -> bool:
-    """GRP-3.unique: an instance id belongs to one member at a time."""
+    """GRP-3.unique: an instance id belongs to one member at a time.
+
+    Harm: Two members of the group have the same group.instance.id.
+    """
     return all(
         a == b or s.members[a].instance_id != s.members[b].instance_id
         for a in range(MEMBERS)
@@ -43,21 +49,30 @@ def only_what_moves_is_revoked(before: State, after: State) -> bool:
 
 
 def fenced_heartbeats_change_nothing(before: State, after: State) -> bool:
-    """GRP-1.fenced: the heartbeat of a fenced or refused consumer changes neither the group nor what any member has."""
+    """GRP-1.fenced: the heartbeat of a fenced or refused consumer changes neither the group nor what any member has.
+
+    Harm: A heartbeat was refused, and has changed the group all the same.
+    """
     if ends_unreplicated_records(before, after):
         return True
     return properties.fenced_heartbeats_change_nothing(before, after)
 
 
 def static_member_keeps_its_partitions(before: State, after: State) -> bool:
-    """GRP-3.back: a static member that is back in time has its partitions under its new id, and no epoch begins."""
+    """GRP-3.back: a static member that is back in time has its partitions under its new id, and no epoch begins.
+
+    Harm: A static member has restarted in time, and still causes a rebalance.
+    """
     if ends_unreplicated_records(before, after):
         return True
     return properties.static_member_keeps_its_partitions(before, after)
 
 
 def stopped_static_members_stay(before: State, after: State) -> bool:
-    """GRP-3.back: until its session ends, the instance id of a static member that has stopped keeps its partitions."""
+    """GRP-3.back: until its session ends, the instance id of a static member that has stopped keeps its partitions.
+
+    Harm: A static member is back within its session, but its partitions have moved.
+    """
     if ends_unreplicated_records(before, after):
         return True
     return all(

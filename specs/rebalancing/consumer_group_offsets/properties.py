@@ -13,7 +13,10 @@ def is_owner(s: State, member: int, partition: int) -> bool:
 
 
 def one_owner(s: State) -> bool:
-    """GRP-1.owner: no two members of the group consume the same partition."""
+    """GRP-1.owner: no two members of the group consume the same partition.
+
+    Harm: Two members of one group consume the same partition at once, so they process its records twice.
+    """
     return all(
         not is_owner(s, b, p)
         for a in range(MEMBERS)
@@ -32,7 +35,10 @@ def may_commit_now(s: State, member: int, partition: int) -> bool:
 
 
 def one_committer(s: State) -> bool:
-    """OFF-1.fenced: no two consumers that consume the same partition may both commit its offsets."""
+    """OFF-1.fenced: no two consumers that consume the same partition may both commit its offsets.
+
+    Harm: Two consumers read the same partition, and the coordinator would accept the commits of both.
+    """
     return all(
         not may_commit_now(s, b, p)
         for a in range(MEMBERS)
@@ -45,7 +51,10 @@ def one_committer(s: State) -> bool:
 
 
 def owner_may_commit(s: State) -> bool:
-    """OFF-1: a member may commit a partition that it owns, also if it has not heard of its last epoch yet."""
+    """OFF-1: a member may commit a partition that it owns, also if it has not heard of its last epoch yet.
+
+    Harm: The coordinator would refuse the commit of a member that owns the partition.
+    """
     return all(
         coordinator.may_commit(s, m, s.consumers[m].epoch, p)
         for m in range(MEMBERS)
@@ -58,7 +67,10 @@ def owner_may_commit(s: State) -> bool:
 
 
 def late_commits_are_refused(s: State) -> bool:
-    """OFF-1.fenced: a commit that was sent before the partition was given to somebody changes nothing."""
+    """OFF-1.fenced: a commit that was sent before the partition was given to somebody changes nothing.
+
+    Harm: A late commit of a former owner can overwrite the offset of the partition's new owner.
+    """
     return all(
         s.commits[m].partition != p
         or not s.commits[m].is_late
@@ -80,7 +92,10 @@ def only_what_moves_is_revoked(before: State, after: State) -> bool:
 
 
 def consumers_keep_what_is_theirs(before: State, after: State) -> bool:
-    """GRP-2.moved: a consumer in the group gives up no partition that it was told to have."""
+    """GRP-2.moved: a consumer in the group gives up no partition that it was told to have.
+
+    Harm: A consumer gives up a partition that is still assigned to it.
+    """
     return all(
         after.consumers[m].epoch == 0
         or is_subset(before.consumers[m].owned & before.consumers[m].assigned, after.consumers[m].owned)
@@ -92,6 +107,8 @@ def fenced_heartbeats_change_nothing(before: State, after: State) -> bool:
     """GRP-1.fenced: the heartbeat of a fenced or refused consumer changes neither the group nor what any member has.
 
     That holds whatever the response says, and such a consumer gets no assignment.
+
+    Harm: A heartbeat was refused, and has changed the group all the same.
     """
     return all(
         is_same_group(before, after) and after.responses[m].kind != state.ASSIGNED
@@ -141,6 +158,8 @@ def members_wait_only_for_others(before: State, after: State) -> bool:
     """GRP-5: a member that has given up what it should can get its partitions, but for those that others still have.
 
     With delays=0, it gets them at once. Otherwise they are available, and `group_settles` shows that it gets them.
+
+    Harm: A member does not get a partition, although no other member has that partition.
     """
     return all(
         after.target[p] != m
@@ -156,7 +175,10 @@ def members_wait_only_for_others(before: State, after: State) -> bool:
 
 
 def returning_members_are_admitted(before: State, after: State) -> bool:
-    """GRP-3.back: a static member that is back in time is not refused, even if the group is full."""
+    """GRP-3.back: a static member that is back in time is not refused, even if the group is full.
+
+    Harm: A static member has restarted in time, and is refused because the group is full.
+    """
     return not any(
         after.responses[m].kind == state.REFUSED
         and before.responses[m].kind == state.NOTHING
@@ -167,7 +189,10 @@ def returning_members_are_admitted(before: State, after: State) -> bool:
 
 
 def static_member_keeps_its_partitions(before: State, after: State) -> bool:
-    """GRP-3.back: a static member that is back in time has its partitions under its new id, and no epoch begins."""
+    """GRP-3.back: a static member that is back in time has its partitions under its new id, and no epoch begins.
+
+    Harm: A static member has restarted in time, and still causes a rebalance.
+    """
     return all(
         after.members[new].assigned == before.members[old].assigned
         and after.unassigned == before.unassigned
@@ -181,7 +206,10 @@ def static_member_keeps_its_partitions(before: State, after: State) -> bool:
 
 
 def is_settled(s: State) -> bool:
-    """GRP-5.owned: every partition is consumed by the member that should have it, if there are consumers."""
+    """GRP-5.owned: every partition is consumed by the member that should have it, if there are consumers.
+
+    Harm: The group never settles: some partition stays without the consumer that should read it.
+    """
     return all(not s.consumers[m].is_running for m in range(MEMBERS)) or all(
         s.target[p] != NONE and all((s.target[p] == m) == contains(s.consumers[m].owned, p) for m in range(MEMBERS))
         for p in range(PARTITIONS)

@@ -82,7 +82,10 @@ def finish_load(s: State) -> bool:
 
 
 def active_coordinator_has_loaded(s: State) -> bool:
-    """GRP-4, OFF-1.kept: a coordinator that is active, and so responds to requests, has read the whole log."""
+    """GRP-4, OFF-1.kept: a coordinator that is active, and so responds to requests, has read the whole log.
+
+    Harm: A coordinator responds to requests before it has read its whole log.
+    """
     return s.coordinator != ACTIVE or s.has_loaded
 
 

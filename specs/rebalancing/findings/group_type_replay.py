@@ -221,7 +221,10 @@ def remove_consumer_group(reader: Reader) -> None:
 
 
 def replay_succeeds(s: State) -> bool:
-    """GRP-4: a coordinator can load whatever compaction has left of the log."""
+    """GRP-4: a coordinator can load whatever compaction has left of the log.
+
+    Harm: The coordinator can't load what compaction has left of its log, so it serves no group.
+    """
     return not s.reader.has_failed
 
 

@@ -306,7 +306,10 @@ def complete_rebalance(s: State) -> None:
 
 
 def one_owner(s: State) -> bool:
-    """GRP-1.owner: no two members of the group consume the same partition."""
+    """GRP-1.owner: no two members of the group consume the same partition.
+
+    Harm: Two members of one group consume the same partition at once, so they process its records twice.
+    """
     return all(
         not (contains(s.consumers[a].owned, p) and contains(s.consumers[b].owned, p))
         for p in range(PARTITIONS)
@@ -317,7 +320,10 @@ def one_owner(s: State) -> bool:
 
 
 def is_settled(s: State) -> bool:
-    """GRP-5.owned: every partition is consumed, if there are consumers."""
+    """GRP-5.owned: every partition is consumed, if there are consumers.
+
+    Harm: The group never settles: some partition stays without the consumer that should read it.
+    """
     return all(not s.consumers[m].is_running for m in range(MEMBERS)) or all(
         any(contains(s.consumers[m].owned, p) for m in range(MEMBERS)) for p in range(PARTITIONS)
     )

@@ -287,12 +287,18 @@ def last_member_leaves(s: State, broker: int) -> bool:
 
 
 def acknowledged_is_final(s: State) -> bool:
-    """GRP-6.final: no member gets a record whose acknowledgement was confirmed, unless it asks a replaced leader."""
+    """GRP-6.final: no member gets a record whose acknowledgement was confirmed, unless it asks a replaced leader.
+
+    Harm: A member of a share group gets a record whose acknowledgement was already confirmed.
+    """
     return not s.delivered_again
 
 
 def no_record_is_skipped(s: State) -> bool:
-    """GRP-6.all: no leader begins behind a record that came after the group and that nobody has acknowledged."""
+    """GRP-6.all: no leader begins behind a record that came after the group and that nobody has acknowledged.
+
+    Harm: A reader goes on beyond a record that it has never got.
+    """
     return not s.skipped
 
 

@@ -157,7 +157,10 @@ def restart(s: State, member: int) -> bool:
 
 
 def settled_group_has_all_partitions(s: State) -> bool:
-    """GRP-5.owned: if no member has anything left to do, every partition has an owner."""
+    """GRP-5.owned: if no member has anything left to do, every partition has an owner.
+
+    Harm: The group is stable, but no member consumes one of its partitions.
+    """
     is_settled = not s.is_rebalancing and s.unaware == 0 and s.must_join == 0 and s.group != 0
     return not is_settled or all(
         any(contains(s.members[m].owned, p) for m in range(MEMBERS)) for p in range(PARTITIONS)
@@ -165,7 +168,10 @@ def settled_group_has_all_partitions(s: State) -> bool:
 
 
 def one_owner(s: State) -> bool:
-    """GRP-1.owner: no two members have the same partition."""
+    """GRP-1.owner: no two members have the same partition.
+
+    Harm: Two members of one group consume the same partition at once, so they process its records twice.
+    """
     return all(
         not (contains(s.members[a].owned, p) and contains(s.members[b].owned, p))
         for p in range(PARTITIONS)

@@ -135,7 +135,10 @@ def assign(s: State, member: int) -> bool:
 
 
 def settled_group_has_an_owner(s: State) -> bool:
-    """GRP-5.owned: if no assignment is due, the partition has an owner."""
+    """GRP-5.owned: if no assignment is due, the partition has an owner.
+
+    Harm: The group is stable, but no member consumes one of its partitions.
+    """
     return s.is_rebalancing or s.group == 0 or s.owner != NONE
 
 

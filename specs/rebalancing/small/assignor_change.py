@@ -227,7 +227,10 @@ def assign(s: State, partition: int, member: int) -> bool:
 
 
 def one_owner(s: State) -> bool:
-    """GRP-1.owner: no two members consume the same partition."""
+    """GRP-1.owner: no two members consume the same partition.
+
+    Harm: Two members of one group consume the same partition at once, so they process its records twice.
+    """
     return all(
         not (contains(s.consumers[a].owned, p) and contains(s.consumers[b].owned, p))
         for p in range(PARTITIONS)
@@ -238,12 +241,18 @@ def one_owner(s: State) -> bool:
 
 
 def nothing_is_owned_before_eager_assignments(s: State) -> bool:
-    """GRP-2.eager: when an eager leader assigns the partitions, all members have given up theirs."""
+    """GRP-2.eager: when an eager leader assigns the partitions, all members have given up theirs.
+
+    Harm: An eager leader gives away a partition that a member still reads.
+    """
     return s.unassigned == 0 or s.is_cooperative or all(s.consumers[m].owned == 0 for m in range(MEMBERS))
 
 
 def members_consume_what_they_are_assigned(s: State) -> bool:
-    """GRP-1: who has taken its assignment and has not joined again consumes nothing else."""
+    """GRP-1: who has taken its assignment and has not joined again consumes nothing else.
+
+    Harm: A member consumes a partition that its assignment does not have.
+    """
     return s.is_rebalancing or all(
         contains(s.waiting, m) or is_subset(s.consumers[m].owned, s.assignment[m]) for m in range(MEMBERS)
     )

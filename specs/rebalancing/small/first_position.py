@@ -132,12 +132,18 @@ def handle_answer(s: State) -> bool:
 
 
 def members_begin_at_the_committed_offset(s: State) -> bool:
-    """OFF-2.next: the next owner of a partition goes on where the last one has committed."""
+    """OFF-2.next: the next owner of a partition goes on where the last one has committed.
+
+    Harm: A new owner ignores the committed offset, so it skips or repeats records.
+    """
     return s.position == NONE or s.committed in (NONE, s.position)
 
 
 def has_position(s: State) -> bool:
-    """OFF-2: a member that has a partition gets to read it."""
+    """OFF-2: a member that has a partition gets to read it.
+
+    Harm: A member owns a partition, but never learns where to begin reading it.
+    """
     return s.position != NONE
 
 

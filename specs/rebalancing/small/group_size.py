@@ -206,12 +206,18 @@ def fail_over(s: State, is_limited: bool) -> bool:
 
 
 def group_is_within_its_limit(s: State) -> bool:
-    """GRP-4: a generation has no more members than `group.max.size` allows."""
+    """GRP-4: a generation has no more members than `group.max.size` allows.
+
+    Harm: The group has more members than group.max.size allows.
+    """
     return s.is_rebalancing or not s.is_limited or count(s.members) <= MAX_SIZE
 
 
 def group_is_full(s: State) -> bool:
-    """GRP-5: if a consumer was refused, the group has as many members as it may have."""
+    """GRP-5: if a consumer was refused, the group has as many members as it may have.
+
+    Harm: A consumer was refused, although the group has fewer members than group.max.size.
+    """
     return all(s.consumers[c] != REFUSED for c in range(CONSUMERS)) or count(s.members) == MAX_SIZE
 
 

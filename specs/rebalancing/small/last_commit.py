@@ -150,12 +150,18 @@ def start_next_owner(s: State) -> bool:
 
 
 def next_owner_continues(s: State) -> bool:
-    """GRP-2: the next owner begins where the last one has stopped, unless there was no time for the commit."""
+    """GRP-2: the next owner begins where the last one has stopped, unless there was no time for the commit.
+
+    Harm: The new owner of a partition does not begin where the last owner has stopped.
+    """
     return s.next_start == NONE or s.is_late or s.next_start == s.processed
 
 
 def member_joins(s: State) -> bool:
-    """GRP-5: a member whose application polls takes part in the rebalance."""
+    """GRP-5: a member whose application polls takes part in the rebalance.
+
+    Harm: A member never takes part in the rebalance, although its application keeps polling.
+    """
     return s.has_joined
 
 

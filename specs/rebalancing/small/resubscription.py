@@ -138,7 +138,10 @@ def lose_connection(s: State) -> bool:
 
 
 def consumers_join_with_epoch_0(s: State) -> bool:
-    """GRP-5: a consumer that is not in the group yet asks to join, since it would stay out of it otherwise."""
+    """GRP-5: a consumer that is not in the group yet asks to join, since it would stay out of it otherwise.
+
+    Harm: A consumer that has subscribed again never asks to join, so it gets no partitions.
+    """
     return s.phase != JOINING or s.epoch == 0
 
 

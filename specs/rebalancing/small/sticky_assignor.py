@@ -226,7 +226,10 @@ def complete_assignment(s: State) -> bool:
 
 
 def one_owner(s: State) -> bool:
-    """GRP-1.owner: no two members of the group consume the same partition."""
+    """GRP-1.owner: no two members of the group consume the same partition.
+
+    Harm: Two members of one group consume the same partition at once, so they process its records twice.
+    """
     return all(
         not (contains(s.consumers[a].owned, p) and contains(s.consumers[b].owned, p))
         for p in range(PARTITIONS)

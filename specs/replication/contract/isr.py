@@ -121,7 +121,10 @@ def load_snapshot(s: State, replica: int, end_offset: int, digest: int) -> bool:
 
 
 def isr_has_all_committed_records(s: State) -> bool:
-    """REP-3: every member of the ISR has all committed records, except for those that it has lost in a crash."""
+    """REP-3: every member of the ISR has all committed records, except for those that it has lost in a crash.
+
+    Harm: A record was committed, but a member of the ISR, which may be elected, lacks it.
+    """
     return all(
         max(s.replicas[member].committed_prefix, s.replicas[member].lost_end) >= s.committed_end
         for member in members_of(s.isr)

@@ -306,7 +306,10 @@ def commit(s: State, leader: int, end_offset: int) -> None:
 
 
 def leaders_have_all_committed_records(s: State) -> bool:
-    """REP-1: a leader has all committed records, unless a later leader has committed some."""
+    """REP-1: a leader has all committed records, unless a later leader has committed some.
+
+    Harm: A record was committed, but a new leader does not have it, so the record is lost.
+    """
     return all(
         s.replicas[r].committed_prefix == s.committed_end
         for r in range(REPLICAS)
@@ -315,7 +318,10 @@ def leaders_have_all_committed_records(s: State) -> bool:
 
 
 def prefixes_are_committed(s: State) -> bool:
-    """The first `committed_prefix` records of a replica are those of the committed log."""
+    """The first `committed_prefix` records of a replica are those of the committed log.
+
+    Harm: A replica has skipped records that were not committed, and acts as if it had them.
+    """
     return all(
         s.replicas[r].records[offset] == s.committed[offset] != NONE
         for r in range(REPLICAS)
@@ -334,7 +340,10 @@ def committed_records_are_final(before: State, after: State) -> bool:
 
 
 def epochs_never_go_back(s: State) -> bool:
-    """Within a log, no record has a lower epoch than the one before it."""
+    """Within a log, no record has a lower epoch than the one before it.
+
+    Harm: A log has a record of an earlier epoch after a later one, so elections compare wrongly.
+    """
     return all(
         s.replicas[r].epochs[offset - 1] <= s.replicas[r].epochs[offset]
         for r in range(REPLICAS)
@@ -344,24 +353,36 @@ def epochs_never_go_back(s: State) -> bool:
 
 
 def states_are_of_committed_records(s: State) -> bool:
-    """No state includes a record that is not committed."""
+    """No state includes a record that is not committed.
+
+    Harm: A replica's state includes a record that may still be lost.
+    """
     return all(end <= s.committed_end for end in range(LOG_SIZE + 1) if s.digests[end] != NONE)
 
 
 def states_are_final(before: State, after: State) -> bool:
-    """Committed records lead to one state, in each replica and in each snapshot."""
+    """Committed records lead to one state, in each replica and in each snapshot.
+
+    Harm: The same committed records lead to different states in two replicas.
+    """
     return all(after.digests[end] == before.digests[end] for end in range(LOG_SIZE + 1) if before.digests[end] != NONE)
 
 
 def late_leaders_commit_nothing(before: State, after: State) -> bool:
-    """Records are committed only while there is a leader that began before any later epoch had committed some."""
+    """Records are committed only while there is a leader that began before any later epoch had committed some.
+
+    Harm: A leader of an epoch that is over commits a record that the next one may lack.
+    """
     return after.committed_end == before.committed_end or any(
         after.replicas[r].leader_epoch != NONE and not after.replicas[r].is_late for r in range(REPLICAS)
     )
 
 
 def only_copy_takes_current_records(before: State, after: State) -> bool:
-    """If a log has one copy, each new record that is not committed yet has at least the epoch of its leader."""
+    """If a log has one copy, each new record that is not committed yet has at least the epoch of its leader.
+
+    Harm: A store has taken a record from a writer that was already replaced.
+    """
     return REPLICAS > 1 or all(
         is_current(after.replicas[r], before.replicas[r].log_end_offset)
         for r in range(REPLICAS)

@@ -183,7 +183,10 @@ def load_snapshot(s: State, replica: int, end_offset: int, digest: int) -> bool:
 
 
 def majority_has_all_committed_records(s: State) -> bool:
-    """More than half of the voters have all committed records, or at least half if the voters have just changed."""
+    """More than half of the voters have all committed records, or at least half if the voters have just changed.
+
+    Harm: A record was committed, but most voters lack it, so a replica without it can be elected.
+    """
     are_new = s.has_new_voters
     return keep_committed(s, s.current.voters, are_new) or keep_committed(s, s.current.old_voters, are_new)
 

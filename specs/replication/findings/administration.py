@@ -343,27 +343,42 @@ def delete_topic(s: State) -> bool:
 
 
 def leader_is_complete(s: State) -> bool:
-    """REP-1: the leader has all acknowledged records."""
+    """REP-1: the leader has all acknowledged records.
+
+    Harm: A record was acknowledged, but a leader does not have it, so the record is lost.
+    """
     return s.leader == NONE or contains(s.complete, s.leader)
 
 
 def election_loses_nothing_that_is_left(s: State) -> bool:
-    """REP-9.only: without an unclean election, no leader lacks acknowledged records that another replica still has."""
+    """REP-9.only: without an unclean election, no leader lacks acknowledged records that another replica still has.
+
+    Harm: A leader lacks acknowledged records that another replica still has.
+    """
     return s.complete == 0 or leader_is_complete(s)
 
 
 def few_crashes_leave_a_candidate(s: State) -> bool:
-    """REP-6.loss: after fewer crashes than min.insync.replicas, some replica can still be elected."""
+    """REP-6.loss: after fewer crashes than min.insync.replicas, some replica can still be elected.
+
+    Harm: Fewer brokers than min.insync.replicas have crashed, but no replica can be elected.
+    """
     return s.promised_copies == 0 or s.isr | s.elr != 0
 
 
 def reassignment_reaches_its_target(s: State) -> bool:
-    """REP-8: a reassignment that has ended, and was not cancelled, has given the replicas that it asked for."""
+    """REP-8: a reassignment that has ended, and was not cancelled, has given the replicas that it asked for.
+
+    Harm: A reassignment has ended with other replicas than the operator asked for.
+    """
     return s.target == 0 or s.adding | s.removing != 0 or s.replicas == s.target
 
 
 def indexes_forget_a_deleted_partition(s: State) -> bool:
-    """REP-8: no index names a deleted partition. The controller would throw at a crash, or at a failed disk."""
+    """REP-8: no index names a deleted partition. The controller would throw at a crash, or at a failed disk.
+
+    Harm: The controller still lists a deleted partition for a broker.
+    """
     return s.replicas != 0 or (s.elr_index == 0 and not s.is_in_directory_index)
 
 

@@ -219,7 +219,10 @@ def follower_replicate(s: State, follower: int) -> bool:
 
 
 def valid_high_watermark(s: State) -> bool:
-    """REP-3: every member of the controller's ISR, any of which may be elected, has reached the high watermark."""
+    """REP-3: every member of the controller's ISR, any of which may be elected, has reached the high watermark.
+
+    Harm: The high watermark has passed a record that a member of the controller's ISR lacks.
+    """
     return all(s.follower_offsets[f] >= high_watermark(s) for f in range(REPLICAS - 1) if contains(s.controller.isr, f))
 
 
@@ -238,7 +241,10 @@ def leader_knows_a_true_version(s: State) -> bool:
 
 
 def high_watermark_never_regresses(before: State, after: State) -> bool:
-    """REP-2.forward: the leader's high watermark never goes back, even when the leader learns of an old ISR."""
+    """REP-2.forward: the leader's high watermark never goes back, even when the leader learns of an old ISR.
+
+    Harm: A record that consumers could read is hidden again.
+    """
     return high_watermark(after) >= high_watermark(before)
 
 

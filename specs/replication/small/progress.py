@@ -55,7 +55,10 @@ def is_out_of_epochs(s: State) -> bool:
 
 
 def no_write_waits(s: State) -> bool:
-    """REP-8.writes: the leader acknowledges all its records, and a former leader learns that it must reject its own."""
+    """REP-8.writes: the leader acknowledges all its records, and a former leader learns that it must reject its own.
+
+    Harm: A producer waits for ever for the response to a write, although all faults have ended.
+    """
     leader = state.current(s).leader
     if any(state.leads(s, r) and r != leader for r in range(REPLICAS)):
         return False
@@ -65,7 +68,10 @@ def no_write_waits(s: State) -> bool:
 
 
 def isr_is_full(s: State) -> bool:
-    """REP-8.isr: all replicas are in sync again."""
+    """REP-8.isr: all replicas are in sync again.
+
+    Harm: A replica stays outside of the ISR for ever, although all faults have ended.
+    """
     return count(state.current(s).isr) == REPLICAS or is_out_of_epochs(s)
 
 

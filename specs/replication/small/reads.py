@@ -76,7 +76,10 @@ def read(s: State, replica: int) -> bool:
 
 
 def leader_reads_are_linearizable(s: State) -> bool:
-    """LOG-9.leader: the leader returns every record that was acknowledged so far."""
+    """LOG-9.leader: the leader returns every record that was acknowledged so far.
+
+    Harm: A consumer reads from a leader, and does not get a record that was acknowledged before.
+    """
     return all(
         s.acknowledged[offset] == NONE or offset < readable_end(s, r)
         for r in range(REPLICAS)
@@ -86,7 +89,10 @@ def leader_reads_are_linearizable(s: State) -> bool:
 
 
 def reads_are_a_prefix(s: State) -> bool:
-    """LOG-9.prefix: every replica returns a prefix of the acknowledged records."""
+    """LOG-9.prefix: every replica returns a prefix of the acknowledged records.
+
+    Harm: A consumer can read a record that is not committed, and that may still be lost.
+    """
     return all(
         state.holds(s.replicas[r], offset, s.acknowledged[offset])
         for r in range(REPLICAS)
@@ -95,7 +101,10 @@ def reads_are_a_prefix(s: State) -> bool:
 
 
 def session_is_monotonic(before: State, after: State) -> bool:
-    """LOG-9.session: a session never reads less than it has read before."""
+    """LOG-9.session: a session never reads less than it has read before.
+
+    Harm: A consumer has read a record, and a later read of the same consumer does not have it.
+    """
     return after.position >= before.position
 
 

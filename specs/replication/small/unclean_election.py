@@ -34,12 +34,18 @@ LEFT_OUT = reassignment.controller_readd_replica, broker.broker_restart
 
 
 def leader_completeness(s: State) -> bool:
-    """REP-9.rest: every replica that can be elected cleanly has every acknowledged record that was not lost."""
+    """REP-9.rest: every replica that can be elected cleanly has every acknowledged record that was not lost.
+
+    Harm: A record was committed, but a replica that leads or can be elected does not have it.
+    """
     return properties.leader_completeness(s)
 
 
 def no_acknowledged_record_lost(s: State) -> bool:
-    """REP-9.rest: an unclean election loses no record that the new leader has."""
+    """REP-9.rest: an unclean election loses no record that the new leader has.
+
+    Harm: A record was acknowledged, and now no replica has it any more.
+    """
     return properties.no_acknowledged_record_lost(s)
 
 

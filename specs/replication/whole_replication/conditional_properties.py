@@ -11,12 +11,18 @@ from logproof.specs.replication.whole_replication.state import LOG_SIZE, State, 
 
 
 def leader_completeness(s: State) -> bool:
-    """REP-1, REP-9.rest: each replica that can be elected cleanly has each acknowledged record that was not lost."""
+    """REP-1, REP-9.rest: each replica that can be elected cleanly has each acknowledged record that was not lost.
+
+    Harm: A record was committed, but a replica that leads or can be elected does not have it.
+    """
     return properties.leader_completeness(s)
 
 
 def no_acknowledged_record_lost(s: State) -> bool:
-    """REP-6.loss: fewer lossy restarts than min.insync.replicas since the ISR had that size lose no record."""
+    """REP-6.loss: fewer lossy restarts than min.insync.replicas since the ISR had that size lose no record.
+
+    Harm: A record was acknowledged, and now no replica has it any more.
+    """
     return not are_elections_clean(s) or properties.no_acknowledged_record_lost(s)
 
 
@@ -26,7 +32,10 @@ def exposed_records_are_acknowledged(s: State) -> bool:
 
 
 def isr_has_what_leaders_expose(s: State) -> bool:
-    """REP-3: with clean elections, the controller's ISR has every record below the high watermark of any leader."""
+    """REP-3: with clean elections, the controller's ISR has every record below the high watermark of any leader.
+
+    Harm: A replica that can be elected lacks a record that consumers may have read.
+    """
     return not are_elections_clean(s) or properties.isr_has_what_leaders_expose(s)
 
 
@@ -36,7 +45,10 @@ def logs_agree_below_high_watermark(s: State) -> bool:
 
 
 def only_acknowledged_records_are_removed(s: State) -> bool:
-    """LOG-7.bound: with clean elections, a log starts, and has gaps, only where its records are acknowledged."""
+    """LOG-7.bound: with clean elections, a log starts, and has gaps, only where its records are acknowledged.
+
+    Harm: A replica removes a record that may still be replaced by another one.
+    """
     return not are_elections_clean(s) or all(
         log.log_start_offset <= log.intact_offset
         and all(state.holds(log, offset, s.acknowledged[offset]) for offset in range(log.intact_offset))
@@ -70,6 +82,8 @@ def log_starts_never_go_back(before: State, after: State) -> bool:
 
     There are two exceptions. A crash may undo a removal, and the broker is then fenced. And a replica that can't be
     elected may delete its whole log.
+
+    Harm: A log claims to have records that it has removed.
     """
     return not are_elections_clean(after) or all(
         log.log_start_offset >= before.replicas[r].log_start_offset

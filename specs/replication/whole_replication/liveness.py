@@ -21,13 +21,19 @@ def is_out_of_epochs(s: State) -> bool:
 
 
 def has_leader(s: State) -> bool:
-    """REP-8.leader: the partition has a leader, which knows that it leads."""
+    """REP-8.leader: the partition has a leader, which knows that it leads.
+
+    Harm: The partition never gets a leader again, although a replica that could lead is back.
+    """
     elected = state.current(s).leader
     return is_out_of_epochs(s) if elected == NONE else state.leads(s, elected)
 
 
 def no_write_waits(s: State) -> bool:
-    """REP-8.writes: the leader acknowledges all its records, and a former leader learns that it must reject its own."""
+    """REP-8.writes: the leader acknowledges all its records, and a former leader learns that it must reject its own.
+
+    Harm: A producer waits for ever for the response to a write, although all faults have ended.
+    """
     elected = state.current(s).leader
     if any(state.leads(s, r) and r != elected for r in range(REPLICAS)):
         return False
@@ -37,7 +43,10 @@ def no_write_waits(s: State) -> bool:
 
 
 def isr_is_full(s: State) -> bool:
-    """REP-8.isr: each replica that no reassignment has removed is in sync again."""
+    """REP-8.isr: each replica that no reassignment has removed is in sync again.
+
+    Harm: A replica stays outside of the ISR for ever, although all faults have ended.
+    """
     partition = state.current(s)
     return is_out_of_epochs(s) or all(contains(partition.isr | partition.unassigned, r) for r in range(REPLICAS))
 

@@ -26,7 +26,10 @@ def is_electable(s: State, replica: int) -> bool:
 
 
 def leader_completeness(s: State) -> bool:
-    """REP-1: every replica that can be elected cleanly has every acknowledged record."""
+    """REP-1: every replica that can be elected cleanly has every acknowledged record.
+
+    Harm: A record was committed, but a replica that leads or can be elected does not have it.
+    """
     return all(
         state.holds(s.replicas[r], offset, s.acknowledged[offset])
         for offset in range(LOG_SIZE)
@@ -46,7 +49,10 @@ def has_kept_enough_replicas(s: State) -> bool:
 
 
 def no_acknowledged_record_lost(s: State) -> bool:
-    """REP-6.loss: fewer lossy restarts than min.insync.replicas since the ISR had that size lose no record."""
+    """REP-6.loss: fewer lossy restarts than min.insync.replicas since the ISR had that size lose no record.
+
+    Harm: A record was acknowledged, and now no replica has it any more.
+    """
     return not has_kept_enough_replicas(s) or all(
         s.acknowledged[offset] == NONE
         or any(state.holds(s.replicas[r], offset, s.acknowledged[offset]) for r in range(REPLICAS))
@@ -65,7 +71,10 @@ def exposed_records_are_acknowledged(s: State) -> bool:
 
 
 def isr_has_what_leaders_expose(s: State) -> bool:
-    """REP-3: if a broker believes that it leads, the controller's ISR has every record below its high watermark."""
+    """REP-3: if a broker believes that it leads, the controller's ISR has every record below its high watermark.
+
+    Harm: A replica that can be elected lacks a record that consumers may have read.
+    """
     return all(
         state.holds(s.replicas[r], offset, s.replicas[leader].entries[offset].id)
         for leader in range(REPLICAS)
@@ -88,7 +97,10 @@ def logs_agree_below_high_watermark(s: State) -> bool:
 
 
 def logs_start_below_high_watermark(s: State) -> bool:
-    """LOG-7.bound: the log start offset of a replica is at most its high watermark."""
+    """LOG-7.bound: the log start offset of a replica is at most its high watermark.
+
+    Harm: A replica removes records that it does not know to be committed.
+    """
     return all(log.log_start_offset <= log.high_watermark for log in s.replicas)
 
 
@@ -96,6 +108,8 @@ def log_matching(s: State) -> bool:
     """LOG-3.epoch: if two replicas have records of the same epoch at an offset, their logs are equal up to there.
 
     It is enough that they have the same record there and just before, since the rule then applies to that offset.
+
+    Harm: Two controllers have different records at the same offset and in the same epoch.
     """
     return all(
         same_entry(s.replicas[a], s.replicas[b], offset)
@@ -109,7 +123,10 @@ def log_matching(s: State) -> bool:
 
 
 def epochs_never_decrease(s: State) -> bool:
-    """LOG-3: leader epochs never decrease along a log. Every lookup of where two logs part relies on this."""
+    """LOG-3: leader epochs never decrease along a log. Every lookup of where two logs part relies on this.
+
+    Harm: A follower has appended a record of an old leader after one of a newer leader.
+    """
     return all(
         s.replicas[r].entries[offset - 1].epoch <= s.replicas[r].entries[offset].epoch
         for r in range(REPLICAS)
@@ -118,7 +135,10 @@ def epochs_never_decrease(s: State) -> bool:
 
 
 def follower_prefix(s: State) -> bool:
-    """REP-4: a follower's log equals the leader's up to the offset that the leader has recorded for it."""
+    """REP-4: a follower's log equals the leader's up to the offset that the leader has recorded for it.
+
+    Harm: A follower does not have the records that its leader takes it to have, so their logs diverge.
+    """
     return all(
         same_entry(s.replicas[leader], s.replicas[follower], offset)
         for leader in range(REPLICAS)
@@ -135,6 +155,8 @@ def replication_quorum_covers_election_quorum(s: State) -> bool:
 
     It may commit while the ISR that it knows has at least min.insync.replicas members. With a smaller ISR, the ELR may
     hold a replica that is not in the maximal ISR, and leaders don't know the ELR.
+
+    Harm: A leader may commit records without a replica that can be elected.
     """
     return all(
         is_subset(state.current(s).isr | s.controller.elr, state.maximal_isr(s, leader))
@@ -153,7 +175,10 @@ def isr_and_elr_are_valid(s: State) -> bool:
 
 
 def isr_is_unfenced(s: State) -> bool:
-    """REP-5.fenced: no fenced replica is in the ISR, so any member that is elected is available."""
+    """REP-5.fenced: no fenced replica is in the ISR, so any member that is elected is available.
+
+    Harm: A fenced broker is in the ISR, so the controller may elect a broker that is down.
+    """
     return state.current(s).isr & s.controller.fenced == 0
 
 
@@ -163,7 +188,10 @@ def leader_is_in_isr(s: State) -> bool:
 
 
 def one_leader_per_epoch(s: State) -> bool:
-    """REP-7: no two brokers believe that they lead in the same epoch."""
+    """REP-7: no two brokers believe that they lead in the same epoch.
+
+    Harm: Two controllers have been elected in the same epoch.
+    """
     return all(
         state.view(s, a).leader_epoch != state.view(s, b).leader_epoch
         for a in range(REPLICAS)
@@ -174,7 +202,10 @@ def one_leader_per_epoch(s: State) -> bool:
 
 
 def high_watermark_never_regresses(before: State, after: State) -> bool:
-    """REP-2.forward: the high watermark of a leader does not go back within an epoch."""
+    """REP-2.forward: the high watermark of a leader does not go back within an epoch.
+
+    Harm: A record that consumers could read is hidden again.
+    """
     return all(
         after.replicas[r].high_watermark >= before.replicas[r].high_watermark
         for r in range(REPLICAS)
@@ -195,7 +226,10 @@ def small_isrs_commit_nothing(before: State, after: State) -> bool:
 
 
 def outdated_fetches_are_refused(before: State, after: State) -> bool:
-    """REP-5.leader: a fetch is served only if a broker leads in the leader epoch of the fetch."""
+    """REP-5.leader: a fetch is served only if a broker leads in the leader epoch of the fetch.
+
+    Harm: A follower copies records from a leader whose epoch it does not know.
+    """
     return all(
         any(
             state.leads(before, r) and state.view(before, r).leader_epoch == fetch.leader_epoch for r in range(REPLICAS)
@@ -207,7 +241,10 @@ def outdated_fetches_are_refused(before: State, after: State) -> bool:
 
 
 def outdated_isr_changes_are_refused(before: State, after: State) -> bool:
-    """REP-5.isr: the controller accepts a change only at its partition epoch, and at a new member's broker epoch."""
+    """REP-5.isr: the controller accepts a change only at its partition epoch, and at a new member's broker epoch.
+
+    Harm: A replica joins the ISR because of what it had before a restart.
+    """
     return all(
         request.partition_epoch == before.controller.partition_epoch
         and all(
@@ -265,7 +302,10 @@ def isr_change_is_refused(s: State) -> bool:
 
 
 def committed_log(s: State, log: log_order.State) -> None:
-    """LOG-1.final, LOG-2.total: at each offset, users see the record that was acknowledged there."""
+    """LOG-1.final, LOG-2.total: at each offset, users see the record that was acknowledged there.
+
+    Harm: Consumers could read a record, and then that record disappears from the log.
+    """
     log.produced = s.next_record_id
     for offset in range(LOG_SIZE):
         log.committed[offset] = s.acknowledged[offset]

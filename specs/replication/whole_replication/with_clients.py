@@ -85,6 +85,8 @@ def log_of_the_clients(s: State, log: partition_log.State) -> None:
     """LOG-1.final, LOG-2.total, LOG-7.bound, LOG-7.forward, REP-2.safe: all see one log of acknowledged records.
 
     A replica without any record has no log start. Nor has that of a fenced broker, since a crash may move it back.
+
+    Harm: A client is told of a record that is not committed, or a replica removes such a record.
     """
     for offset in range(LOG_SIZE):
         log.entries[offset].record = s.acknowledged[offset]

@@ -200,7 +200,10 @@ def leader_assign(s: State, partition: int, member: int) -> bool:
 
 
 def one_owner(s: State) -> bool:
-    """ASSIGN-5.protocol: no two members own the same partition."""
+    """ASSIGN-5.protocol: no two members own the same partition.
+
+    Harm: Two members of one group consume the same partition at once, so they process its records twice.
+    """
     return all(
         not (contains(s.owned[a], p) and contains(s.owned[b], p))
         for p in range(PARTITIONS)

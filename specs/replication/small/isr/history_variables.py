@@ -43,7 +43,10 @@ def leader_advance_high_watermark(s: State, leader: int) -> bool:
 
 
 def exposed_log(s: State, log: log_order.State) -> None:
-    """LOG-1.final, LOG-2.total, REP-2.safe: users see one append-only log."""
+    """LOG-1.final, LOG-2.total, REP-2.safe: users see one append-only log.
+
+    Harm: Consumers could read a record, and then that record disappears from the log.
+    """
     log.produced = s.next_record_id
     log.high_watermark = s.seen_end
     for offset in range(LOG_SIZE):

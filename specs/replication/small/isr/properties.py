@@ -12,7 +12,10 @@ from logproof.specs.replication.small.isr.state import LOG_SIZE, REPLICAS, State
 
 
 def strong_isr(s: State) -> bool:
-    """REP-3: if a broker believes that it leads, the controller's ISR has every record below its high watermark."""
+    """REP-3: if a broker believes that it leads, the controller's ISR has every record below its high watermark.
+
+    Harm: A leader has exposed a record to consumers, but a member of the ISR, which may be elected, lacks it.
+    """
     return all(
         same_entry(s.replicas[leader], s.replicas[member], offset)
         for leader in range(REPLICAS)
@@ -25,7 +28,10 @@ def strong_isr(s: State) -> bool:
 
 
 def weak_isr(s: State) -> bool:
-    """REP-3: every record below a leader's high watermark is on every member of the ISR that the leader knows."""
+    """REP-3: every record below a leader's high watermark is on every member of the ISR that the leader knows.
+
+    Harm: A leader has exposed a record to consumers, but a member of its own ISR lacks that record.
+    """
     return all(
         same_entry(s.replicas[leader], s.replicas[member], offset)
         for leader in range(REPLICAS)
@@ -38,7 +44,10 @@ def weak_isr(s: State) -> bool:
 
 
 def replicas_agree_below_high_watermark(s: State) -> bool:
-    """LOG-3.agree: two replicas agree on every record that is below both of their high watermarks."""
+    """LOG-3.agree: two replicas agree on every record that is below both of their high watermarks.
+
+    Harm: Two replicas show consumers different records at the same offset.
+    """
     return all(
         same_entry(s.replicas[a], s.replicas[b], offset)
         for a in range(REPLICAS)
@@ -50,7 +59,10 @@ def replicas_agree_below_high_watermark(s: State) -> bool:
 
 
 def follower_prefix(s: State) -> bool:
-    """REP-4: a follower in the same epoch as its leader agrees with it on every record that both have."""
+    """REP-4: a follower in the same epoch as its leader agrees with it on every record that both have.
+
+    Harm: A follower does not have the records that its leader takes it to have, so their logs diverge.
+    """
     return all(
         same_entry(s.replicas[leader], s.replicas[follower], offset)
         for leader in range(REPLICAS)
@@ -62,7 +74,10 @@ def follower_prefix(s: State) -> bool:
 
 
 def leader_completeness(s: State) -> bool:
-    """REP-1: every record below any high watermark is on all of the controller's ISR, so on every future leader."""
+    """REP-1: every record below any high watermark is on all of the controller's ISR, so on every future leader.
+
+    Harm: A record was committed, but a replica that leads or can be elected does not have it.
+    """
     return all(
         same_entry(s.replicas[r], s.replicas[member], offset)
         for r in range(REPLICAS)
@@ -74,7 +89,10 @@ def leader_completeness(s: State) -> bool:
 
 
 def one_leader_per_epoch(s: State) -> bool:
-    """REP-7: no two replicas believe that they are the leader in the same epoch."""
+    """REP-7: no two replicas believe that they are the leader in the same epoch.
+
+    Harm: Two controllers have been elected in the same epoch.
+    """
     return all(
         s.replicas[a].leader_epoch != s.replicas[b].leader_epoch
         for a in range(REPLICAS)
@@ -88,6 +106,8 @@ def high_watermark_never_regresses(before: State, after: State) -> bool:
     """REP-2.forward: the high watermark of a leader does not go back within an epoch.
 
     That of a follower may go back, because it adopts the high watermark of a new leader, which can be lower.
+
+    Harm: A record that consumers could read is hidden again.
     """
     return all(
         after.replicas[r].high_watermark >= before.replicas[r].high_watermark

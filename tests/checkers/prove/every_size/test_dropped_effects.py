@@ -5,21 +5,11 @@ import pytest
 from logproof.checkers.prove.catalogue import proofs
 from logproof.checkers.prove.every_size.included import ProtocolProof
 from logproof.checkers.prove.proofs import committed_offsets, replication_messages
+from logproof.specs.catalogue.guarantees import CLAUSES
 from logproof.specs.replication.whole_replication import spec as whole_protocol
 
 PROTOCOL_PROOFS = [proof.run for proof in proofs().values() if isinstance(proof.run, ProtocolProof)]
-ONLY_FORBID = {
-    "GRP-1.fenced",
-    "LOG-2.sent",
-    "LOG-7.bound",
-    "LOG-7.forward",
-    "REP-2.forward",
-    "REP-5.isr",
-    "REP-5.leader",
-    "REP-6.commit",
-    "TXN-2.log",
-}
-"""These clauses say that a step is refused or changes nothing, so there is no effect to leave out."""
+ONLY_FORBID = {clause.id for clause in CLAUSES.values() if clause.only_forbids}
 
 
 def test_each_clause_that_promises_an_effect_has_a_control_without_it():

@@ -1,0 +1,29 @@
+"""Derives the controls of a proof from the ablations of its spec. A proof names only those that differ."""
+
+from __future__ import annotations
+
+from logproof.checkers.prove.every_size.clause_controls import Control
+from logproof.specs.catalogue.guarantees import CLAUSES
+from logproof.specs.language import Spec
+from logproof.specs.language.properties import properties
+
+
+def declared_controls(spec: Spec, without: Spec | None = None) -> dict[str, Control]:
+    """The controls that the ablations of a spec declare, by their clauses.
+
+    The first `Expect` of an ablation names a property, whose docstring begins with a clause. The first such ablation
+    is the control of that clause. `without` is an included spec, whose properties have a proof of their own.
+    """
+    of_the_part = () if without is None else properties(without)
+    clauses = {
+        name: promise.doc.partition(":")[0].partition(", ")[0]
+        for name, promise in properties(spec).items()
+        if promise.kind in ("invariant", "step") and name not in of_the_part
+    }
+    controls: dict[str, Control] = {}
+    for bug in spec.ablations:
+        broken = bug.expects[0].breaks if bug.expects else ""
+        clause = CLAUSES.get(clauses.get(broken, ""))
+        if clause is not None and "P" in clause.kinds:
+            controls.setdefault(clause.id, Control(bug.name, broken))
+    return controls
