@@ -78,22 +78,27 @@ def definitions_in(body: Sequence[ast.stmt]) -> Iterator[tuple[str, ast.stmt, st
 
 def find_definition(module: str, name: str) -> tuple[ast.stmt, str]:
     """Follows imports. Of overloads, the last one counts."""
-    if found := [it[1:] for it in definitions_in(source_of(module).body) if it[0] == name]:
+    if found := [definition[1:] for definition in definitions_in(source_of(module).body) if definition[0] == name]:
         return found[-1]
-    imports = (it for it in ast.walk(source_of(module)) if isinstance(it, ast.ImportFrom))
+    imports = (node for node in ast.walk(source_of(module)) if isinstance(node, ast.ImportFrom))
     return next(
-        find_definition(str(it.module), one.name)
-        for it in imports
-        for one in it.names
+        find_definition(str(statement.module), one.name)
+        for statement in imports
+        for one in statement.names
         if name == (one.asname or one.name)
     )
 
 
 def declaration_of(node: ast.stmt) -> str:
-    """A variable or a field, with its plain default in place of `field(...)`."""
+    """A variable or a field, with its plain default in place of `field(...)` or `setting(...)`."""
+    declaration, is_setting, _ = ast.unparse(node).partition(" = setting(")
+    if is_setting and isinstance(node, ast.AnnAssign) and isinstance(node.value, ast.Call):
+        return f"{declaration} = {ast.unparse(node.value.args[0])}"
     declaration, is_field, _ = ast.unparse(node).partition(" = field(")
     call = node.value if is_field and isinstance(node, ast.AnnAssign) else None
-    options = {it.arg: ast.unparse(it.value) for it in call.keywords} if isinstance(call, ast.Call) else {}
+    options = (
+        {keyword.arg: ast.unparse(keyword.value) for keyword in call.keywords} if isinstance(call, ast.Call) else {}
+    )
     if "default_factory" in options:
         return f"{declaration} = {options['default_factory']}()"
     return f"{declaration} = {options['default']}" if "default" in options else declaration
@@ -113,9 +118,9 @@ def signature_of(node: ast.stmt) -> str:
     if not isinstance(node, ast.FunctionDef):
         return declaration_of(node)
     parameters = re.sub(r"^(self|cls)(, )?", "", ast.unparse(node.args))
-    is_property = any("property" in ast.unparse(it) for it in node.decorator_list)
+    is_property = any("property" in ast.unparse(decorator) for decorator in node.decorator_list)
     returns = f"{': ' if is_property else ' -> '}{ast.unparse(node.returns)}" if node.returns else ""
-    return node.name + f"({parameters})" * (not is_property) + returns
+    return node.name + returns if is_property else f"{node.name}({parameters}){returns}"
 
 
 def constructor_of(node: ast.ClassDef) -> str:
@@ -152,7 +157,7 @@ def describe_name(module: str, name: str) -> Iterator[str]:
     yield f"### {name}\n\n    {wrap_signature(signature_of(node))}"
     prose, *sections = re.split(r"\n\n(?=(?:Args|Returns|Raises|Example):\n)", text)
     yield prose
-    yield from (it.replace(":\n", ":\n\n", 1) for it in sections)
+    yield from (section.replace(":\n", ":\n\n", 1) for section in sections)
     if isinstance(node, ast.ClassDef) and (members := list(describe_members(node))):
         yield "\n".join(members)
 
@@ -164,7 +169,7 @@ def example_of(name: str) -> str:
     example = nodes.get(f"test_{snake_case}") or nodes[f"show_{snake_case}"]
     parts = []
     for node in (*(nodes[shown] for shown in SHOWN_BEFORE.get(name, ())), example):
-        first = min(it.lineno for it in (node, *getattr(node, "decorator_list", ())))
+        first = min(part.lineno for part in (node, *getattr(node, "decorator_list", ())))
         parts.append("\n".join(source.splitlines()[first - 1 : node.end_lineno]))
     code = "\n\n\n".join(parts).replace("def show_", "def test_")
     return f"Example:\n\n```python\n{code}\n```"
@@ -201,7 +206,7 @@ def describe_api() -> Iterator[str]:
         for name in entry_points.split():
             paragraphs = list(describe_name(MODULES.get(name, "logproof"), name))
             yield from paragraphs
-            if not any(it.startswith("Example:") for it in paragraphs):
+            if not any(paragraph.startswith("Example:") for paragraph in paragraphs):
                 yield example_of(name)
     for title, module, names in further_names():
         yield f"## {title}"

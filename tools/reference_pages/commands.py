@@ -14,7 +14,7 @@ from .tables import table
 
 def exit_codes() -> str:
     rows = [
-        (name, ", ".join(f"`{it}`" for it in role.commands), *(it or "never" for it in role.meanings))
+        (name, ", ".join(f"`{command}`" for command in role.commands), *(text or "never" for text in role.meanings))
         for name, role in ROLES.items()
     ]
     return table(("it", "commands", "0", "1", "2"), rows)
@@ -50,15 +50,17 @@ def describe_command(name: str, parser: ArgumentParser) -> Iterator[str]:
     for group in parser._action_groups[1:]:
         is_first = group is parser._optionals
         actions = [*(parser._positionals._group_actions if is_first else ()), *group._group_actions]
-        shown = [it for it in actions if it.help != SUPPRESS and it.dest not in ("help", "json")]
+        shown = [action for action in actions if action.help != SUPPRESS and action.dest not in ("help", "json")]
         yield from filter(None, [group.description])
         if shown:
             yield table(
                 ("argument" if is_first else str(group.title), ""),
-                [(f"`{usage_of(it)}`", it.help or "") for it in shown],
+                [(f"`{usage_of(action)}`", action.help or "") for action in shown],
             )
+    if name == "explore":  # the bounds of all specs are too many
+        return
     for option, lists in values_of(name).items():
-        for argument, values in lists.items() if name != "explore" else ():  # the bounds of all specs are too many
+        for argument, values in lists.items():
             yield f"Values of `{option}`{argument and f' for {argument}'}: `{'`, `'.join(values.split())}`."
 
 
