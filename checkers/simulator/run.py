@@ -13,6 +13,7 @@ from logproof.checkers.reference.log.mapping.log_states import LogStates
 from logproof.checkers.reference.rebalancing.mapping.follower import GroupFollower
 from logproof.checkers.results.scope import NotExamined
 from logproof.checkers.results.violation import Violation
+from logproof.checkers.simulator.history.groups import GroupHistory
 from logproof.checkers.simulator.history.ledger import Ledger
 from logproof.checkers.simulator.history.recorder import Recorder
 from logproof.checkers.simulator.network.links import Links
@@ -44,7 +45,15 @@ class Role(Enum):
 
 
 class Run:
-    """A system, its scheduler, and what is known of its past."""
+    """A system, its scheduler, and what is known of its past.
+
+    Actions change the system through this object, and checks read it and call `report`. All chance comes from
+    `choices`, and all time from `scheduler`, so a seed decides the whole run. A check must draw nothing, or the same
+    seed would give another run with that check than without it.
+
+    `Simulation` first creates the run, then the checks, and then the system, which notifies the checks from its first
+    step on. So `deployment`, `cluster` and `quorum` do not exist yet in the constructor of a check; use `Check.begin`.
+    """
 
     deployment: Deployment
     cluster: Cluster
@@ -63,6 +72,8 @@ class Run:
         self.rare_states = RareStates()
         self.group_followers: dict[str, GroupFollower] = {}
         """What lets the main spec of each group follow it. The check of offsets adds its steps to these journals."""
+        self.group_histories: dict[str, GroupHistory] = {}
+        """What the members of each group have seen, if a check records that."""
         self.log_journals: dict[int, LogStates] = {}
         """The journal of each partition's log, from which the spec `end_to_end` gets its records."""
         self.notes = Recorder()

@@ -1,4 +1,7 @@
-"""A run as a value: what exists, what its users do, what goes wrong, and what must hold."""
+"""A run as a value: what exists, what its users do, what goes wrong, and what must hold.
+
+The simulator knows no check of its own. A scenario hands them over, and this module has the usual ones.
+"""
 
 from __future__ import annotations
 
@@ -29,7 +32,9 @@ from logproof.checkers.reference.transactions.checks.transactions import Transac
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.simulator.actions import Action
 from logproof.checkers.simulator.check import Check
+from logproof.checkers.simulator.healing import Advance, ClusterHealing, QuorumHealing
 from logproof.checkers.simulator.options import EVENTS
+from logproof.checkers.simulator.run import Run
 from logproof.model.deployment import System
 from logproof.model.quorum.node import Settings as QuorumSettings
 
@@ -74,6 +79,10 @@ class Scenario:
 
     If so, its actions need not happen, and each larger group loses a member in the end.
     """
+
+    def healing_of(self, run: Run, checks: Sequence[Check], advance: Advance) -> ClusterHealing | QuorumHealing:
+        """What checks that a run converges after its faults."""
+        return ClusterHealing(run, checks, advance) if run.has_cluster else QuorumHealing(run, advance)
 
     def describe(self) -> Iterator[tuple[str, str]]:
         """The system, the workload and the faults, for people."""

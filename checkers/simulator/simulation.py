@@ -6,13 +6,12 @@ from collections import Counter
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 from functools import partial
-from typing import Final, TypeVar
+from typing import TYPE_CHECKING, Final, TypeVar
 
 from logproof.checkers.environment.choices import choices_from_seed
 from logproof.checkers.history.events.history import History
 from logproof.checkers.oracle.oracle import WrongStep
 from logproof.checkers.oracle.spec_checker import SpecChecker
-from logproof.checkers.reference.rebalancing.checks.groups import Groups
 from logproof.checkers.results.scope import NotExamined
 from logproof.checkers.results.verdict import VerdictName
 from logproof.checkers.results.violation import Violation
@@ -20,7 +19,6 @@ from logproof.checkers.simulator.actions import Action, At
 from logproof.checkers.simulator.check import Check, combine
 from logproof.checkers.simulator.exceptions import violation_from
 from logproof.checkers.simulator.faults.disks import storage_of
-from logproof.checkers.simulator.healing import ClusterHealing, QuorumHealing
 from logproof.checkers.simulator.history.clients import client_entries, read_all
 from logproof.checkers.simulator.history.recorder import Recorder
 from logproof.checkers.simulator.history.transactions import transaction_entries
@@ -28,7 +26,6 @@ from logproof.checkers.simulator.network.scheduler import PROMPT
 from logproof.checkers.simulator.plan import Plan
 from logproof.checkers.simulator.result import Result
 from logproof.checkers.simulator.run import Run
-from logproof.checkers.simulator.scenario import Scenario
 from logproof.checkers.simulator.statistics.coverage import coverage_of_run
 from logproof.checkers.simulator.statistics.messages import Messages, messages_of
 from logproof.model.cluster.cluster import Cluster
@@ -38,6 +35,9 @@ from logproof.model.events import Event
 from logproof.model.protocol import ACKS_ALL
 from logproof.model.quorum.quorum import Quorum
 
+if TYPE_CHECKING:
+    from logproof.checkers.simulator.scenario import Scenario
+
 C = TypeVar("C", bound=Check)
 EVENTS_AT_ONCE: Final = 50
 """How many events a run performs between two checks of whether it is over."""
@@ -46,7 +46,14 @@ UNCHECKED_NUMBERS_MAX: Final = 4000
 
 
 class Simulation:
-    """A scenario and a seed. The same two give the same run, byte for byte."""
+    """A scenario and a seed. The same two give the same run, byte for byte.
+
+    A run has two phases. Under faults, the scenario's checks watch each event for harm. Then `heal` ends the faults,
+    the system must converge, and the histories of the clients are checked. The verdict is "holds" only after both
+    phases, since a record that is lost shows only when a healthy system fails to deliver it.
+
+    `run` does all of that. To steer a run, call `run_for`, `run_until` and `apply`, and then `heal`.
+    """
 
     def __init__(self, scenario: Scenario, seed: int = 0) -> None:
         """Begin at time 0, when no partition has a leader. Raises ValueError if the system contradicts itself."""
@@ -68,9 +75,7 @@ class Simulation:
         run.ledger.is_running = True
         for check in self.checks:
             check.begin()
-        self.healing = (
-            ClusterHealing(run, self.checks, self._advance) if run.has_cluster else QuorumHealing(run, self._advance)
-        )
+        self.healing = scenario.healing_of(run, self.checks, self._advance)
         self._actions = (*scenario.workload, *scenario.faults)
         self._counts = [0] * len(self._actions)
         """How often each action has happened."""
@@ -409,7 +414,7 @@ class Simulation:
     @property
     def messages(self) -> Messages:
         """What was sent, acknowledged, stored and read so far."""
-        return messages_of(self.state, self.checks)
+        return messages_of(self.state)
 
     @property
     def recorder(self) -> Recorder:
@@ -430,10 +435,10 @@ class Simulation:
 
         Raises ValueError if there is no such group, or if the scenario lacks the check that records it.
         """
-        groups = {name: rules for one in self.checks if isinstance(one, Groups) for name, rules in one.groups.items()}
+        groups = self.state.group_histories
         if group_id not in groups:
             raise ValueError(f"no group {group_id!r} is recorded; this run records {', '.join(groups) or 'none'}")
-        history = groups[group_id].history
+        history = groups[group_id]
         history.write_records()
         return history.recorder.build()
 

@@ -5,13 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import dataclass
 
-from logproof.checkers.reference.cluster.checks.clients import acknowledged
-from logproof.checkers.reference.rebalancing.checks.groups import Groups
-from logproof.checkers.simulator.check import Check
 from logproof.checkers.simulator.history.ledger import read_log
 from logproof.checkers.simulator.run import Run
-from logproof.model.client.applications import Polled
+from logproof.model.client.applications import Delivered, Polled
 from logproof.model.client.fetcher import ConsumedRecord
+from logproof.model.client.producer_batch import SendOutcome
 
 
 @dataclass(frozen=True, slots=True)
@@ -37,20 +35,27 @@ class Messages:
         return sorted(set(self.acknowledged) - set(self.stored))
 
 
-def messages_of(run: Run, checks: Iterable[Check]) -> Messages:
+def messages_of(run: Run) -> Messages:
     """The messages of a cluster so far. What groups have processed is known only to the check `Groups`."""
     system = run.deployment
     ledger = run.ledger
     logs = (read_log(run.cluster.partitions[number]) for number in ledger.keys if number not in ledger.deleted)
-    groups = (rules.history for check in checks if isinstance(check, Groups) for rules in check.groups.values())
+    groups = run.group_histories.values()
     return Messages(
         sent=list(range(system.applications.tickets)),
-        acknowledged=list(acknowledged(system.seen)),
+        acknowledged=acknowledged_numbers(run),
         stored=numbers_of(record for log in logs for record in log),
         consumed=numbers_of(record for item in system.seen if isinstance(item, Polled) for record in item.records),
         processed=numbers_of(record for group in groups for _, record in group.processed),
         transformed=numbers_of(inputs_of_outputs(run)),
     )
+
+
+def acknowledged_numbers(run: Run) -> list[int]:
+    """Each message once, in the order of the acknowledgements."""
+    deliveries = (item.delivery for item in run.deployment.seen if isinstance(item, Delivered))
+    acknowledged = (delivery for delivery in deliveries if delivery.outcome is SendOutcome.ACKNOWLEDGED)
+    return list(dict.fromkeys(number for delivery in acknowledged for number in delivery.tickets))
 
 
 def numbers_of(records: Iterable[ConsumedRecord]) -> list[int]:

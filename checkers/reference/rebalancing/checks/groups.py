@@ -282,6 +282,7 @@ class Groups(Check):
         super().__init__(run)
         histories = (GroupHistory(run.ledger, settings, lambda: run.now) for settings in run.system.cluster.groups)
         self.groups = {history.settings.group_id: GroupRules(run, history) for history in histories}
+        run.group_histories = {group_id: rules.history for group_id, rules in self.groups.items()}
 
     @classmethod
     def applies_to(cls, run: Run) -> bool:
