@@ -5,7 +5,7 @@ from tools.reference_pages import REFERENCE, with_details
 
 
 def texts_with_commands():
-    """The details of the specs are left out: they show no command, and would import all specs at collection."""
+    """The other generated details are left out: they show no command, and would import all specs at collection."""
     for page in ROOT / "README.md", *(ROOT / "docs").rglob("*.md"):
         text = page.read_text(encoding="utf-8")
-        yield text if page == REFERENCE / "specs.md" else with_details(text, page)
+        yield with_details(text, page) if page in (REFERENCE / "api.md", REFERENCE / "commands.md") else text
