@@ -120,7 +120,7 @@ class LiveCluster:
         self.cut = set[int]()
         """The brokers that are cut off from the other nodes."""
         self.delays_on_link: Callable[[], Sequence[float]] | None = None
-        """Draws the fate of a message between two nodes: the seconds after which each of its copies arrives.
+        """Draws how a message between two nodes is delivered: the seconds after which each of its copies arrives.
 
         So a message can be late, lost or repeated, as in the simulator.
         """

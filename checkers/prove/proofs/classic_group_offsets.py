@@ -80,14 +80,17 @@ EVERY_SIZE = ProtocolProof(
     "classic_group_offsets",
     classic_theorem,
     sizes=({}, {"members": 3}),
-    clauses={
-        **declared_controls(SPEC, without=OFFSETS),
-        "GRP-1.owner": Control("assigned_at_once", "one_owner", GROUP_ALONE),
-        "GRP-1.fenced": Control("unknown_member_joins", "fenced_requests_change_nothing", GROUP_ALONE),
-        "GRP-2.eager": Control("partitions_kept_while_joining", "eager_members_revoke_all", GROUP_ALONE),
-        "GRP-3.unique": Control("instance_joins_twice", "one_member_per_instance", GROUP_ALONE),
-        "GRP-4": Control("replacement_not_logged", "members_are_in_the_log", GROUP_ALONE),
-    },
+    clauses=declared_controls(
+        SPEC,
+        without=OFFSETS,
+        chosen={
+            "GRP-1.owner": Control("assigned_at_once", "one_owner", GROUP_ALONE),
+            "GRP-1.fenced": Control("unknown_member_joins", "fenced_requests_change_nothing", GROUP_ALONE),
+            "GRP-2.eager": Control("partitions_kept_while_joining", "eager_members_revoke_all", GROUP_ALONE),
+            "GRP-3.unique": Control("instance_joins_twice", "one_member_per_instance", GROUP_ALONE),
+            "GRP-4": Control("replacement_not_logged", "members_are_in_the_log", GROUP_ALONE),
+        },
+    ),
     effects={
         "GRP-2.eager": DroppedEffect(
             consumers.consumer_join, nothing_is_revoked, "eager_members_revoke_all", GROUP_ALONE

@@ -135,14 +135,17 @@ EVERY_SIZE = ProtocolProof(
     ownership_theorem,
     {variant: Break(*place) for variant, place in BREAKS.items()},
     sizes=({"partitions": 2}, {"members": MEMBERS, "partitions": 2}),
-    clauses={
-        **declared_controls(consumer_group_offsets.SPEC, without=OFFSETS),
-        "GRP-1.owner": control_of("untaken_partitions_not_named", "one_owner"),
-        "GRP-1.fenced": control_of("fenced_heartbeat_counts", "fenced_heartbeats_change_nothing"),
-        "GRP-2.moved": control_of("named_partitions_taken_for_all", "consumers_keep_what_is_theirs"),
-        "GRP-3.back": control_of("returning_member_is_new", "static_member_keeps_its_partitions"),
-        "OFF-1.fenced": Control("assignment_epoch_ignored", "late_commits_are_refused", WITH_COMMITS),
-    },
+    clauses=declared_controls(
+        consumer_group_offsets.SPEC,
+        without=OFFSETS,
+        chosen={
+            "GRP-1.owner": control_of("untaken_partitions_not_named", "one_owner"),
+            "GRP-1.fenced": control_of("fenced_heartbeat_counts", "fenced_heartbeats_change_nothing"),
+            "GRP-2.moved": control_of("named_partitions_taken_for_all", "consumers_keep_what_is_theirs"),
+            "GRP-3.back": control_of("returning_member_is_new", "static_member_keeps_its_partitions"),
+            "OFF-1.fenced": Control("assignment_epoch_ignored", "late_commits_are_refused", WITH_COMMITS),
+        },
+    ),
     effects={
         "GRP-1.owner": DroppedEffect(HEARTBEAT, revocation_is_not_noted, "one_owner", GROUP_ALONE),
         "GRP-2.moved": DroppedEffect(

@@ -39,11 +39,13 @@ EVERY_SIZE = ProtocolProof(
     "group_offsets",
     offsets_theorem,
     sizes=({}, {"max_offset": 2}),
-    clauses={
-        **declared_controls(SPEC),
-        "OFF-3": Control("expiry_by_commit_time", "offsets_expire_when_due"),
-        "OFF-5": Control("topic_id_ignored", "new_topics_have_no_offsets"),
-    },
+    clauses=declared_controls(
+        SPEC,
+        chosen={
+            "OFF-3": Control("expiry_by_commit_time", "offsets_expire_when_due"),
+            "OFF-5": Control("topic_id_ignored", "new_topics_have_no_offsets"),
+        },
+    ),
     effects={
         "OFF-1.last": DroppedEffect(
             coordinator.coordinator_acknowledge, answers_may_lag, "answers_have_acknowledged_commits"

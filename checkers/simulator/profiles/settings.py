@@ -132,7 +132,7 @@ def with_independent_settings(system: T, seed: int, *, is_wide: bool = False) ->
 
     All parts of one class get the same value. So a topic that the system names twice stays one topic.
     """
-    if type(system) is tuple:
+    if isinstance(system, tuple):
         return cast("T", tuple(with_independent_settings(part, seed, is_wide=is_wide) for part in system))
     if not is_dataclass(system) or isinstance(system, type):
         return system
