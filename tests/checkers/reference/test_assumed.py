@@ -49,13 +49,13 @@ def test_the_checks_of_the_reference_declare_no_property_outside_the_areas():
 
 
 def test_the_controls_are_the_bugs_whose_saved_runs_violate_the_properties():
-    """`verify` replays these runs."""
+    """`verify` replays these runs. A rule whose control is a mutant need not name a bug that violates it, too."""
     bugs_by_property = {}
     for bug in (*all_bugs(), *further_runs()):
         violation = bug.read_violation()
         bugs_by_property.setdefault((violation.guarantee, violation.property, violation.expected), []).append(bug.name)
-    for rule in declared_rules():
-        assert rule.control in bugs_by_property.get((rule.guarantee, rule.name, rule.expected), [""]), rule.name
+    for rule in [rule for rule in declared_rules() if rule.control]:
+        assert rule.control in bugs_by_property.get((rule.guarantee, rule.name, rule.expected), []), rule.name
 
 
 def test_each_rule_names_the_clause_or_the_settings_that_a_user_would_call_broken():
