@@ -49,7 +49,9 @@ class Mutant(NamedTuple):
 
 def model_files():
     files = (path.relative_to(ROOT).as_posix() for path in ROOT.rglob("*.py"))
-    return sorted(file for file in files if not file.startswith("theory/") and not file.endswith("__init__.py"))
+    return sorted(
+        file for file in files if not file.startswith(("theory/", "declarations/")) and not file.endswith("__init__.py")
+    )
 
 
 def functions_of(tree):
