@@ -222,7 +222,7 @@ class SpecChecker:
     def count_steps(self) -> None:
         """Count each step so far as a case of the clauses of its action. Call this once, at the end of a run."""
         for action, steps in zip(self.oracle.instance.actions, self.trace_check.counts.tolist(), strict=True):
-            for clause in clauses_of(action.source).ids if steps else ():
+            for clause in clauses_of(action.source).ids:
                 self.property_of(action, clause).count(steps)
 
     def spec_run(self) -> SpecRun:

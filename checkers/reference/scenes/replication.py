@@ -96,7 +96,7 @@ def change_of_a_topic() -> None:
 
 def overtaking_response() -> None:
     """A leader knows a change of the ISR from the response. It reads it in the log while it asks for the next one."""
-    with start_brokers(ORDERS, consumers=0, broker_settings={"takes_isr_from_response": True}) as cluster:
+    with start_brokers(ORDERS, producers=2, consumers=0, broker_settings={"takes_isr_from_response": True}) as cluster:
         with cluster.without_faults():
             cluster.apply(Isolate(1, from_=0))
             cluster.apply(Isolate(2, from_=0))

@@ -39,6 +39,9 @@ RESPONSES: Final = {
 }
 """What the spec calls the responses to heartbeats. All others are `FENCED`."""
 ACCEPT_HEARTBEAT: Final = "coordinator_accept_heartbeat"
+BEGIN_AN_EPOCH: Final = frozenset(
+    {"coordinator_add_member", "coordinator_fence", "coordinator_begin_epoch", "coordinator_notice_topics"}
+)
 
 # How many columns the records of the spec take. A group and a member have another one for each partition.
 GROUP_COLUMNS: Final = 4
@@ -128,7 +131,7 @@ class ConsumerGroupStates(GroupStates):
     def assign(self, group: ConsumerGroup) -> None:
         """The assignor has chosen a member for each partition, one after the other.
 
-        Each epoch that the last heartbeat has begun without a new member is for a subscription or for the topics.
+        Each new epoch that no step has reported yet is for a subscription or for the topics.
         """
         all_partitions = (1 << self.partitions) - 1
         subscriptions = [member.topics for member in group.members.values()]
@@ -136,7 +139,8 @@ class ConsumerGroupStates(GroupStates):
         unassigned = set_of(partition for name in names for partition in group.topics.get(name, ()))
 
         new_epochs = sum(record.key.kind is Kind.GROUP_EPOCH for record in group.outbox.records)
-        new_epochs -= sum(step[0] == self.oracle.numbers["coordinator_add_member"] for step in self.new_steps)
+        actions = self.oracle.instance.actions
+        new_epochs -= sum(actions[step[0]].name in BEGIN_AN_EPOCH for step in self.new_steps)
         for epoch in range(group.epoch - new_epochs + 1, group.epoch + 1):
             parts = (self.epoch_column, 1, epoch), (self.unassigned, 1, all_partitions)
             if any(topics is not None for topics in subscriptions):
