@@ -22,17 +22,26 @@ from logproof.testing.kept_files import name_of_file, shorten_path
 
 SECTION: Final = "logproof scenario"
 KAFKA: Final = "logproof_kafka"
+HELP: Final = "--help", "-h"
 RUNS_SAVED_MAX: Final = 5
 """Of a test that starts more clusters, as one of Hypothesis does, the last ones are saved."""
 
 
 def add_kafka_option(parser: pytest.Parser, arguments: Sequence[str]) -> None:
     """Call this after the first conftest.py files are loaded. A project that has its own `--kafka` keeps it."""
-    is_wanted = any(argument.partition("=")[0] in ("--kafka", "--help", "-h") for argument in arguments)
-    options = (option for group in (*parser._groups, parser._anonymous) for option in group.options)
-    if is_wanted and not any("--kafka" in option.names() for option in options):
+    is_wanted = any(argument.partition("=")[0] in ("--kafka", *HELP) for argument in arguments)
+    if is_wanted and lacks_kafka_option(parser, arguments):
         text = "run them on the servers of Apache Kafka: an installed version, or the folder of a build"
         parser.getgroup("logproof-scenarios").addoption("--kafka", dest=KAFKA, metavar="VERSION", help=text)
+
+
+def lacks_kafka_option(parser: pytest.Parser, arguments: Sequence[str]) -> bool:
+    probe = "--kafka=0"
+    try:
+        _, unknown = parser.parse_known_and_unknown_args([probe, *(one for one in arguments if one not in HELP)])
+    except pytest.UsageError:  # the project's option refuses this value, or pytest is about to refuse the arguments
+        return False
+    return probe in unknown
 
 
 class ScenarioHooks:

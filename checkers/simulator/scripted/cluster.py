@@ -463,6 +463,7 @@ class Setup(NamedTuple):
     seed: int
     late_members: int
     is_by_hand: bool
+    kafka: str | Path | None
 
 
 class Director(Protocol):
@@ -495,9 +496,20 @@ def start_cluster(  # noqa: PLR0913 - each is one feature
     producer_settings: Mapping[str, object] | None = None,
     consumer_settings: Mapping[str, object] | None = None,
     group_settings: Mapping[str, object] | None = None,
+    kafka: str | Path | None = None,
     **options: Any,
 ) -> ScriptedCluster:
-    """Start the reference, or the `OTHER_SYSTEM`. `logproof.simulator.start_cluster` explains the arguments."""
+    """A cluster whose partitions have leaders, and whose group is stable. Raises ValueError for what it can't have.
+
+    Use it in a `with` statement, whose end heals the run and raises AssertionError unless it holds. The specs follow
+    each step. The topics and the further options are those of `cluster_with`. With `instance_ids`, the members are
+    static. The last `late_members` of the members wait for `start_member`. With `by_hand`, consumers and members
+    get records only through `poll`. The settings replace those of `cluster_with`, and may have Kafka's names, as in
+    `consumer_settings={"session.timeout.ms": 1000}`.
+
+    With `kafka`, which is an installed version such as "4.4.0" or the folder of a build, the cluster consists of Apache
+    Kafka's own servers and Java clients in virtual time. What they can't do raises `unittest.SkipTest` with the reason.
+    """
     director = DIRECTOR.get()
     if director is not None:
         options.setdefault("bug", director.bug)
@@ -506,14 +518,16 @@ def start_cluster(  # noqa: PLR0913 - each is one feature
     system = with_instance_ids(with_settings(cluster_with(*topics, **options), settings), instance_ids)
     require("late_members", late_members, range(sum(one.group_id is not None for one in system.consumers) + 1))
     start = OTHER_SYSTEM.get() or start_reference
-    cluster: ScriptedCluster = start(Setup(system, seed, late_members, by_hand))
+    cluster: ScriptedCluster = start(Setup(system, seed, late_members, by_hand, kafka))
     if (on_start := ON_START.get()) is not None:
         on_start(cluster)
     return cluster
 
 
 def start_reference(setup: Setup) -> ScriptedCluster:
-    system, seed, late_members, is_by_hand = setup
+    system, seed, late_members, is_by_hand, kafka = setup
+    if kafka is not None:
+        raise ValueError(f"kafka={kafka!r}: import start_cluster from logproof.simulator")
     director = DIRECTOR.get()
     cluster = ScriptedCluster(system, seed) if director is None else director.create(system, seed)
     cluster._hold_back_members(late_members)

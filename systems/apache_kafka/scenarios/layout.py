@@ -73,7 +73,7 @@ class Layout:
 
     def __init__(self, setup: Setup, release: tuple[int, ...]) -> None:
         """Raises NotOnKafka."""
-        system, seed, _, self.is_by_hand = setup
+        system, seed, _, self.is_by_hand, _ = setup
         of_servers = settings.of_servers(system.cluster)
         self.system = system
         self.reference = Simulation(Scenario(system, checks=()), seed).state

@@ -89,7 +89,8 @@ def test_the_option_refuses_what_is_no_build(tmp_path):
 
 
 @pytest.mark.slow
-def test_a_project_keeps_its_own_option_of_that_name(tmp_path):
-    (tmp_path / "conftest.py").write_text("def pytest_addoption(parser):\n    parser.addoption('--kafka')\n")
+@pytest.mark.parametrize(("action", "values"), [("", ["mine"]), ("action='store_const', const='mine'", [])])
+def test_a_project_keeps_its_own_option_of_that_name(action, values, tmp_path):
+    (tmp_path / "conftest.py").write_text(f"def pytest_addoption(parser):\n    parser.addoption('--kafka', {action})\n")
     (tmp_path / "test_own.py").write_text("def test_own(request):\n    assert request.config.option.kafka == 'mine'\n")
-    assert run_pytest(tmp_path, "--kafka", "mine").returncode == pytest.ExitCode.OK
+    assert run_pytest(tmp_path, "--kafka", *values).returncode == pytest.ExitCode.OK
