@@ -9,14 +9,16 @@ from logproof.checkers.host.files.atomic_write import write_atomically
 from logproof.checkers.simulator.saved.scripted_run import save_scripted_run
 from logproof.checkers.simulator.scripted.argument_types import checks_types
 from logproof.checkers.simulator.scripted.cluster import ScriptedCluster
+from logproof.checkers.simulator.scripted.real_cluster import RealCluster
 from logproof.checkers.simulator.story.whole_run import tell_whole_run
 
 
 @checks_types
-def save_run(cluster: ScriptedCluster, path: str | Path) -> Path:
+def save_run(cluster: ScriptedCluster | RealCluster, path: str | Path) -> Path:
     """Save a run so far as PATH.json for `logproof replay`, and draw it as PATH.html. Returns the path of that page.
 
     `path` may have one of these two endings. Its directory is created. Raises ValueError for a wrong argument.
+    A run on Apache Kafka has PATH.log, with the logs of its servers, in place of PATH.json: only its test repeats it.
     """
     from logproof.reports.pages.scripted_run_page import scripted_run_page  # noqa: PLC0415 - few need pages
 
@@ -26,6 +28,10 @@ def save_run(cluster: ScriptedCluster, path: str | Path) -> Path:
     file = stem.with_name(f"{stem.name}.json")
     page = stem.with_name(f"{stem.name}.html")
     stem.parent.mkdir(parents=True, exist_ok=True)
+    if isinstance(cluster, RealCluster):
+        cluster.save_log(file.with_suffix(".log"))
+        write_atomically(page, scripted_run_page(cluster.tell_whole_run(), cluster.failure, cluster.command).encode())
+        return page
     run = cluster.scripted_run
     save_scripted_run(run, file)
     told = tell_whole_run(run.plan, run.calls)

@@ -8,7 +8,8 @@ from functools import partial
 from typing import Final, NamedTuple
 
 from logproof.checkers.reference.cluster.checks.anomalies import checking_each_history_once
-from logproof.checkers.reference.scenes.catalogue import CONTROLS, SCENES, SUBJECT, seed_of
+from logproof.checkers.reference.scenes import transactions
+from logproof.checkers.reference.scenes.catalogue import ALL_SCENES, CONTROLS, SCENES, SUBJECT, seed_of
 from logproof.checkers.results.spec_runs import merge_runs
 from logproof.checkers.search.fault_sequences import ALL, Enumeration, describe_bounds, enumerate_faults
 from logproof.checkers.verify.check import CheckOutcome, Effort, GuaranteeCheck
@@ -33,6 +34,7 @@ PAIRS: Final = Budget("-pairs", "default", (ALL, SOME_PAIRS), QUICK.sequences)
 ALL_PAIRS: Final = Budget("-all-pairs", "default", (ALL, ALL), PAIRS.sequences)
 TRIPLES: Final = Budget("-triples", "deep", (ALL, SOME_PAIRS, 500), PAIRS.sequences)
 OPTIONS: Final = {QUICK: " --quick", PAIRS: "", ALL_PAIRS: " --pairs all", TRIPLES: " --deep"}
+OPTIONS_OF_TRANSACTIONS: Final = {Budget("", "default", (8,)): "", Budget("-pairs", "deep", PAIRS.sequences): " --deep"}
 
 
 def checks() -> Iterator[GuaranteeCheck]:
@@ -55,13 +57,30 @@ def checks() -> Iterator[GuaranteeCheck]:
             yield check
             if budget is QUICK and name in CONTROLS:
                 yield replace(check, name=f"{check_name}-control", run=partial(find_control, name), scene=None)
+    yield from checks_of_transactions()
+
+
+def checks_of_transactions() -> Iterator[GuaranteeCheck]:
+    """Their budgets are smaller, so each states its own bound, and is no part of the bound of the core's scenes."""
+    for budget, option in OPTIONS_OF_TRANSACTIONS.items():
+        for scene in transactions.SCENES:
+            yield GuaranteeCheck(
+                name=f"{PREFIX}{scene.name}{budget.suffix}",
+                group=f"{PREFIX}{scene.step}{budget.suffix}",
+                command=f"logproof verify {min(scene.guarantees)}{option}",
+                evidence=(),
+                run=partial(search_scene, scene.name, budget.sequences),
+                effort=budget.effort,
+                may_examine=scene.guarantees,
+                family=FAMILY,
+            )
 
 
 def enumerate_scene(
     name: str, budgets: Sequence[int], judged_before: Sequence[int] = (), bug: str | None = None
 ) -> Enumeration:
     with checking_each_history_once():
-        return enumerate_faults(partial(SCENES[name].play, bug=bug), budgets, judged_before)
+        return enumerate_faults(partial(ALL_SCENES[name].play, bug=bug), budgets, judged_before)
 
 
 def search_scene(
@@ -72,7 +91,7 @@ def search_scene(
     Its runs don't count for the share of runs that an assumption may excuse. There are so many of them that they would
     hide it if most random runs were excused.
     """
-    scene = SCENES[name]
+    scene = ALL_SCENES[name]
     enumeration = enumerate_scene(name, budgets, judged_before, bug)
     totals = enumeration.totals
     if totals.failure is not None:

@@ -15,6 +15,7 @@ from logproof.checkers.host.clock import now
 from logproof.checkers.host.files.atomic_write import explained_errors, write_atomically
 from logproof.checkers.results.verdict import UserError
 from logproof.checkers.results.violation import Violation
+from logproof.checkers.search.fault_sequences import describe_bounds
 from logproof.checkers.search.saved import SavedChoices, to_json
 from logproof.checkers.search.shrinking import SavableCase, shrink_case
 from logproof.checkers.search.story import describe_violation, end_of_story
@@ -33,8 +34,19 @@ from logproof.systems.apache_kafka.classes.build import VERSION_PATTERN, find_bu
 from logproof.systems.apache_kafka.classes.expected import knows_the_clients, read_expected
 from logproof.systems.apache_kafka.classes.jvm import DriverError
 from logproof.systems.apache_kafka.classes.outcomes import Run
-from logproof.systems.apache_kafka.classes.parts import CLIENTS, ON_WHOLE_SERVERS, Part, list_parts
+from logproof.systems.apache_kafka.classes.parts import (
+    CLIENTS,
+    ON_WHOLE_SERVERS,
+    SCENES,
+    SCENES_BESIDE_SERVERS,
+    SERVERS,
+    Part,
+    list_parts,
+)
 from logproof.systems.apache_kafka.classes.search import PREFIX, Fault, Search, subject_of
+from logproof.systems.apache_kafka.scenarios.scene_results import key_of_runs
+from logproof.systems.apache_kafka.scenarios.scene_search import SceneSearch
+from logproof.systems.apache_kafka.scenarios.scenes import ScenePlayer
 from logproof.systems.brokers.kafka_install import java
 
 OPTIONS_OF_OTHER_TARGETS: Final = "start bootstrap nodes in_memory patience command_config strict fresh jobs executor"
@@ -63,6 +75,7 @@ def verify_kafka(arguments: Namespace, ids: frozenset[str]) -> int:
     verdicts.is_whole = ids == set(GUARANTEES) and not arguments.part and arguments.effort != "quick"
     if arguments.expected_failures and not arguments.part and not knows_the_clients(expected):
         parts = without_clients(parts, verdicts)
+    parts = with_scenes(parts, arguments.effort, ids)
     searcher = Searcher(verdicts, arguments)
     for part in parts:
         searcher.search(part)
@@ -81,6 +94,12 @@ def select_parts(parts: dict[str, Part], names: Sequence[str], ids: frozenset[st
         return selected
     examinable = sorted({name for part in named for name in part.guarantees})
     raise UserError(f"--kafka does not examine {', '.join(sorted(ids))}; it examines {', '.join(examinable)}")
+
+
+def with_scenes(parts: list[Part], effort: str, ids: frozenset[str]) -> list[Part]:
+    """The random runs of whole servers come with some runs of the scenes, unless those are named themselves."""
+    is_due = effort in SCENES_BESIDE_SERVERS.budgets and ids.intersection(SCENES.guarantees)
+    return [*parts, SCENES_BESIDE_SERVERS] if is_due and SERVERS in parts and SCENES not in parts else parts
 
 
 def without_clients(parts: list[Part], verdicts: KafkaVerdicts) -> list[Part]:
@@ -115,7 +134,10 @@ class Searcher:
         if search.problem is None:
             try:
                 with part.start(self.verdicts.build) as run:
-                    self.run_seeds(search, run)
+                    if isinstance(run, ScenePlayer):
+                        self.run_scenes(search, run)
+                    else:
+                        self.run_seeds(search, run)
                     self.tell_faults(search, run)
             except DriverError as error:
                 search.problem = str(error)
@@ -133,6 +155,20 @@ class Searcher:
 
         with status_line() as show:
             search.run_seeds(run, range(first, first + count), must_stop)
+
+    def run_scenes(self, search: Search, player: ScenePlayer) -> None:
+        budgets = search.part.budgets[self.arguments.effort]
+        scenes = SceneSearch(player.play, key_of_runs(self.verdicts.build), budgets, self.arguments.seed or 0)
+        search.scenes = scenes
+
+        def must_stop() -> bool:
+            show(f"{search.part.name}: {describe_bounds(scenes.bounds)}")
+            search.problem = self.reason_to_stop()
+            return search.problem is not None
+
+        with status_line() as show:
+            search.run_seeds(scenes.report, scenes.seeds(), must_stop)
+        search.problem = search.problem or scenes.problem
 
     def tell_faults(self, search: Search, run: Run) -> None:
         """Shrink and save a run for each fault that is not expected. After the deadline, a run is saved as it is."""

@@ -12,6 +12,7 @@ import pytest
 
 from logproof.checkers.simulator.scripted.surroundings import (
     DEFAULT_KAFKA,
+    DRAW_RUN,
     FILE_OF_FAILED_RUN,
     ON_RESULT,
     ON_START,
@@ -71,6 +72,7 @@ class ScenarioHooks:
             with (
                 setting(FILE_OF_FAILED_RUN, partial(file_in_cache, item) if has_cache else None),
                 setting(ON_START, None if folder is None else clusters.append),
+                setting(DRAW_RUN, draw_run),
                 setting(ON_RESULT, lines.append),
             ):
                 yield
@@ -107,17 +109,20 @@ def file_in_cache(item: pytest.Item) -> Path:
     return item.config.cache.mkdir("logproof") / name_of_file(item.nodeid, ".run.json")
 
 
-def save_runs(clusters: Sequence[Any], folder: Path, test: str) -> list[str]:
-    """Returns a line for each page."""
+def draw_run(cluster: Any, path: Path) -> Path:
     from logproof.reports.saved_test_run import save_run  # noqa: PLC0415 - see the class
 
+    return save_run(cluster, path)
+
+
+def save_runs(clusters: Sequence[Any], folder: Path, test: str) -> list[str]:
+    """Returns a line for each page."""
     lines = []
     for number, cluster in enumerate(clusters, 1):
         ending = ".json" if len(clusters) == 1 else f"-{number}.json"
         path = folder / name_of_file(test, ending)
-        if not hasattr(cluster, "save_log"):
-            lines.append(f"drew {shorten_path(save_run(cluster, path))}")
-        elif cluster is clusters[-1]:  # on Kafka, an earlier cluster is gone
-            cluster.save_log(path.with_suffix(".log"))
-            lines.append(f"saved {shorten_path(path.with_suffix('.log'))}")
+        try:
+            lines.append(f"drew {shorten_path(draw_run(cluster, path))}")
+        except NotOnKafka as skip:
+            lines.append(f"did not draw cluster {number}: {skip.reason}")
     return lines

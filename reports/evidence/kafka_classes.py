@@ -186,6 +186,8 @@ class KafkaVerdicts:
 
     def remarks_on(self, search: Search) -> Iterator[str]:
         """How Kafka has differed from the reference, and what the runs have left out."""
+        if search.scenes is not None:
+            yield from map(printable, search.scenes.remarks())
         for difference, runs in search.reference_differences.most_common():
             yield f"differs from the reference in {quantity(runs, 'run')}, as the specs allow: {difference}"
         for name, (excused, runs) in search.excused_runs().items():
@@ -269,6 +271,7 @@ class KafkaVerdicts:
             "guarantees": guarantees,
             "not_examined": self.unexamined_ids,
             "scenarios": list(map(scenario_as_json, self.scenario_lines(*self.ids))),
+            "scenes": next((search.scenes.as_json() for search in self.searches if search.scenes), None),
             "parts": [
                 {
                     "name": search.part.name,
@@ -316,7 +319,8 @@ class KafkaVerdicts:
         )
 
     def result_of_part(self, search: Search) -> Result:
-        outcome = CheckOutcome("holds", quantity(search.totals.runs, "run"))
+        extent = search.scenes.describe_progress() if search.scenes else quantity(search.totals.runs, "run")
+        outcome = CheckOutcome("holds", extent)
         if search.problem is not None:
             problem = search.problem if self.has_gap(search) else None
             outcome = CheckOutcome("unknown", search.problem, problem, figures={"is_skipped": problem is None})

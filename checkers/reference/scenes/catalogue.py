@@ -7,7 +7,7 @@ from functools import partial
 from typing import Final
 
 from logproof.checkers.environment.choices import Choices
-from logproof.checkers.reference.scenes import groups, replication
+from logproof.checkers.reference.scenes import groups, replication, transactions
 from logproof.checkers.reference.scenes.scene import Scene
 from logproof.checkers.results.scope import NotExamined
 from logproof.checkers.search.fault_sequences import faults_of
@@ -16,8 +16,10 @@ from logproof.checkers.search.table import Entry, Seeds
 from logproof.checkers.simulator.bugs import PARTS
 from logproof.checkers.simulator.clusters import MissingPart
 
-IN_ORDER: Final = *replication.SCENES, *groups.SCENES
-SCENES: Final[Mapping[str, Scene]] = {scene.name: scene for scene in IN_ORDER}
+SCENES: Final[Mapping[str, Scene]] = {scene.name: scene for scene in (*replication.SCENES, *groups.SCENES)}
+"""The scenes of the core."""
+IN_ORDER: Final = *SCENES.values(), *transactions.SCENES
+ALL_SCENES: Final[Mapping[str, Scene]] = {scene.name: scene for scene in IN_ORDER}
 CONTROLS: Final = {"produce": "stale_fetch_response", "commit-consumer": "unfenced_commit"}
 """For a scene of each area, a bug that it shows with one fault, and not without."""
 

@@ -229,7 +229,7 @@ def compacted_records(protocol: GroupProtocol) -> None:
         with cluster.without_faults():
             for _ in range(3):
                 cluster.send(key=0)
-            cluster.perform(CleanLog(broker=2, partition=cluster.cluster.metadata.topics[topic.name][0]))
+            cluster.perform(CleanLog(broker=2, partition=0))
             cluster.start_member(cluster.members[0])
         cluster.run_until(cluster.fetch_offsets)
 

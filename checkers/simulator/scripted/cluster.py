@@ -70,6 +70,10 @@ class RunDoesNotHold(AssertionError):
     """The statements of a test have passed, but the specs or the history checkers have not found that its run holds."""
 
 
+def summary_of_failure(failure: str) -> str:
+    return printable(failure.partition("\n")[0])[:FAILURE_CHARACTERS_MAX]
+
+
 def wait_ms_for(system: System) -> int:
     """How long a step of a test waits: some times the longest timeout that ends the absence of a node."""
     cluster = system.cluster
@@ -132,7 +136,7 @@ class ScriptedCluster(Simulation):
 
     def keep_failed_run(self, failure: str) -> str:
         """Save the run, in pytest's cache or else in that of logproof. Returns the line that says how to look at it."""
-        self._failure = printable(failure.partition("\n")[0])[:FAILURE_CHARACTERS_MAX]
+        self._failure = summary_of_failure(failure)
         find_file = FILE_OF_FAILED_RUN.get()
         try:
             path = cache_folder() / "failed-run.json" if find_file is None else find_file()
@@ -258,6 +262,13 @@ class ScriptedCluster(Simulation):
         self.perform(client_events.DeleteRecords(operator, partition.id, before_offset, partition.state.leader))
 
     @checks_types
+    def cancel_reassignment(self, topic: str | None = None, index: int = 0) -> None:
+        """Let the operator ask to take a `MoveReplicas` back. The controller may refuse that."""
+        partition = self._find_partition(topic, index)
+        self.note("the test: cancel_reassignment()")
+        self.perform(client_events.MoveReplicas(self.deployment.operator, partition.id, None))
+
+    @checks_types
     def hold(
         self,
         api: str,
@@ -339,6 +350,11 @@ class ScriptedCluster(Simulation):
     def members(self) -> list[int]:
         """The nodes of the consumers in the group."""
         return list(self._members())
+
+    @property
+    def processors(self) -> list[int]:
+        """The nodes of the applications with transactions. The first one works, and the second waits for `TakeOver`."""
+        return [processor.number for processor in self.deployment.processors]
 
     @property
     def coordinator(self) -> int | None:

@@ -19,6 +19,7 @@ from logproof.checkers.reference.harness import Harness
 from logproof.checkers.reference.replication.fuzzers.controller.causes import find_cause
 from logproof.checkers.reference.replication.fuzzers.controller.driver import ElectionsDriver
 from logproof.checkers.reference.replication.fuzzers.controller.world import Decision
+from logproof.checkers.search.fault_sequences import ALL
 from logproof.checkers.search.story import number_steps
 from logproof.checkers.search.subject import Outcome
 from logproof.systems.apache_kafka.classes.brokers.cluster import KafkaBrokers
@@ -92,6 +93,8 @@ class Part:
     """Starts a JVM. Raises DriverError, as do its runs."""
     compared_runs: Mapping[str, int] = field(default_factory=dict)
     """How many seeds each effort has if two builds are compared. It is empty if they can't be."""
+    budgets: Mapping[str, tuple[int, ...]] = field(default_factory=dict)
+    """For the scenes, the most single faults and pairs that each effort adds to the run of each scene."""
 
 
 CLIENTS: Final = Part(
@@ -109,7 +112,7 @@ SERVERS: Final = Part(
         "LOG-1", "LOG-2", "LOG-3", "LOG-6", "REP-1", "REP-2", "REP-8", "OFF-1", "OFF-2", "OFF-4", "GRP-1", "GRP-5",
         "TXN-1", "TXN-3", "TXN-4", "TXN-5", "CLI-3",
     ),
-    runs={"quick": 7, "default": 35, "deep": 1_400},
+    runs={"quick": 7, "default": 24, "deep": 934},
     shrinking_runs=20,
     start=start_servers,
 )  # fmt: skip
@@ -122,11 +125,16 @@ SCENARIOS: Final = Part(
 )
 SCENES: Final = Part(
     "scenes",
-    guarantees=("LOG-1", "LOG-2", "LOG-3", "REP-8", "OFF-1", "OFF-2", "OFF-4", "GRP-1", "GRP-5", "TXN-1"),
-    runs={"quick": len(scenes.SCENES), "default": 5 * len(scenes.SCENES), "deep": 200 * len(scenes.SCENES)},
+    guarantees=(
+        "LOG-1", "LOG-2", "LOG-3", "REP-8", "OFF-1", "OFF-2", "OFF-4", "GRP-1", "GRP-5", "TXN-1", "TXN-4", "TXN-5",
+    ),
+    runs=dict.fromkeys(("quick", "default", "deep"), len(scenes.SCENES)),
     shrinking_runs=0,
     start=scenes.start_scenes,
-)
+    budgets={"quick": (), "default": (ALL,), "deep": (ALL, ALL)},
+)  # fmt: skip
+SCENES_BESIDE_SERVERS: Final = replace(SCENES, budgets={"default": (2,), "deep": (ALL, 20)})
+"""The part `servers` brings these runs with it, in place of a third of its seeds."""
 ON_WHOLE_SERVERS: Final = SERVERS.name, SCENARIOS.name, SCENES.name
 """These parts run only if they are named."""
 

@@ -25,6 +25,7 @@ from logproof.systems.apache_kafka.classes.outcomes import Run
 from logproof.systems.apache_kafka.classes.parts import Part
 from logproof.systems.apache_kafka.classes.reference_differences import collect_differences
 from logproof.systems.apache_kafka.group_coordinator.search import UNDISCLOSED
+from logproof.systems.apache_kafka.scenarios.scene_search import SceneSearch
 
 PREFIX: Final = "kafka-"
 """Begins the name of a part in a saved run."""
@@ -97,6 +98,8 @@ class Search:
     """Why it has no verdict."""
     reference_differences: Counter[str] = field(default_factory=Counter)
     """In how many runs Kafka has differed from the reference in each way that the specs allow."""
+    scenes: SceneSearch | None = None
+    """For the part `scenes`, how far its sequences of faults have come."""
 
     @property
     def totals(self) -> Totals:

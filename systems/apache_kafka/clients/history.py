@@ -92,7 +92,8 @@ def history_of(events: Sequence[Event], logs: Mapping[str, Log], *, ends_transac
     writer = HistoryWriter()
     copiers = {event.process for event in events if event.kind == "sends" and event.words[1] == OUTPUT}
     for event in events:
-        if event.process not in copiers:
+        is_of_copy = event.process in copiers or (event.kind == "gets" and event.words[0] == OUTPUT)
+        if not is_of_copy:
             writer.add(event)
     if ends_transactions:
         writer.end_open_transactions()

@@ -19,7 +19,8 @@ from logproof.systems.apache_kafka.jvm.compiler import QUICK_START
 from logproof.systems.apache_kafka.jvm.host import describe_end, encode_settings
 
 MEMORY: Final = (
-    "-Xms512m",
+    "-Xms1g",
+    "-Xmn680m",  # the buffers of a short run then die young, and are never copied
     "-Xmx2g",
     "-XX:MetaspaceSize=256m",
     "-XX:ReservedCodeCacheSize=200m",
@@ -44,8 +45,8 @@ class Notice(NamedTuple):
     """Something that has happened at a host.
 
     The kinds are `output`, `exit`, `killed` (at a write), `uncaught`, `doubt`, `request`, `abandoned` (a request whose
-    sender has closed the connection), `thread`, `message` and `intercepted` (see Tap.java), and `match`, which has the
-    name of a watch in place of a host.
+    sender has closed the connection), `thread`, `message`, `arrived` and `intercepted` (see Tap.java), and `match`,
+    which has the name of a watch in place of a host.
     """
 
     ms: int

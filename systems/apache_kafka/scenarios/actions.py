@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from logproof.checkers.simulator.actions import Action, Target, nodes_among
-from logproof.checkers.simulator.faults.clients import CloseConsumer, Stall
+from logproof.checkers.simulator.faults.clients import AbortTransaction, CloseConsumer, Stall, TakeOver
 from logproof.checkers.simulator.faults.network import Isolate
 from logproof.checkers.simulator.faults.nodes import Kill, Pause, Stop
 from logproof.checkers.simulator.faults.operations import ElectLeader
@@ -29,7 +29,7 @@ from logproof.checkers.simulator.workload import (
 )
 from logproof.model.client.partitioner import partition_of
 from logproof.model.events import CLIENT, CONTROLLER
-from logproof.model.protocol import OFFSETS_TOPIC
+from logproof.model.protocol import OFFSETS_TOPIC, OUTPUT_TOPIC
 from logproof.systems.apache_kafka.clients.record import Event
 from logproof.systems.apache_kafka.scenarios.applications import Sent
 from logproof.systems.apache_kafka.scenarios.hold_thread import HoldThread
@@ -107,7 +107,7 @@ def take_down(run: KafkaRun, action: Action, target: Target, duration_ms: Amount
     nodes = run.running_nodes_of(target)
     for node in nodes:
         name = run.reference.name_of(node)
-        if node >= CLIENT and node not in run.layout.members:
+        if node >= CLIENT and node not in run.reference.roles[Role.MEMBERS]:
             raise ValueError(f"{name} can't restart: only brokers, members and controllers can")
         if node < CONTROLLER:
             run.views.remember(node)
@@ -145,12 +145,35 @@ def members_among(run: KafkaRun, target: Target) -> tuple[int, ...]:
 
 def stall(run: KafkaRun, action: Stall) -> bool:
     members = run.running_nodes_of(members_among(run, action.target))
+    if action.phase is not None and run.layout.processors:
+        raise NotOnKafka("a Java producer does not show its phase; hold one of its requests, and then stall it")
     if not members or action.phase is not None:
         return False
     for member in members:
         run.tell(member, "stall", scaled(run.reference.draw(action.duration_ms, "time of a poll in ms")))
     run.sleep(POLL_MS)  # the current poll ends
     return True
+
+
+def processors_in(run: KafkaRun, phase: str) -> list[int]:
+    return [node for node, current in run.applications.phases.items() if current == phase]
+
+
+def abort_transaction(run: KafkaRun, _action: AbortTransaction) -> bool:
+    """The processor completes its writes, and then aborts in place of the commit."""
+    busy = processors_in(run, "begins")
+    if busy:
+        run.tell(run.reference.choices.pick(busy, "processor"), "abort")
+        run.cluster.settle()
+    return bool(busy)
+
+
+def take_over(run: KafkaRun, _action: TakeOver) -> bool:
+    idle = run.running_nodes_of(tuple(processors_in(run, "closed")))
+    if idle:
+        run.activate(run.reference.choices.pick(idle, "processor"))
+        run.sleep(POLL_MS)
+    return bool(idle)
 
 
 def hold_thread(run: KafkaRun, action: HoldThread) -> bool:
@@ -243,14 +266,16 @@ def create_topic(run: KafkaRun, action: CreateTopic) -> bool:
 
 
 def delete_topic(run: KafkaRun, action: DeleteTopic) -> bool:
-    if action.topic == OFFSETS_TOPIC:
-        raise NotOnKafka(f"the judge expects that {OFFSETS_TOPIC} stays")
+    if action.topic == OFFSETS_TOPIC or run.layout.processors:
+        raise NotOnKafka(f"the judge expects that {action.topic} stays")
     return run.admin.delete(run.reference.find_topic(action.topic).name)
 
 
 def grow_topic(run: KafkaRun, action: GrowTopic) -> bool:
     if run.layout.consumers:
         raise NotOnKafka("a consumer without a group does not notice new partitions; add consumers=0")
+    if run.layout.processors and action.topic == OUTPUT_TOPIC:
+        raise NotOnKafka(f"the judge expects one partition of {OUTPUT_TOPIC}")
     count_max = run.reference.find_topic(action.topic).partitions + action.more_max
     count = len(run.partitions(action.topic))
     return 0 < count < count_max and run.admin.grow(action.topic, count + 1)
@@ -296,6 +321,8 @@ ACTIONS: Final[Mapping[type, Callable[[KafkaRun, Any], bool]]] = {
     Pause: pause,
     Stall: stall,
     CloseConsumer: close_consumer,
+    AbortTransaction: abort_transaction,
+    TakeOver: take_over,
     HoldThread: hold_thread,
     Isolate: isolate,
     ElectLeader: elect_leader,

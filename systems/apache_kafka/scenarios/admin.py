@@ -64,7 +64,8 @@ class Admin:
         resource = {"ResourceType": TOPIC_RESOURCE, "ResourceName": topic, "Configs": configs}
         return self._succeeds("IncrementalAlterConfigs", {"Resources": [resource]})
 
-    def reassign(self, partition: str, replicas: Sequence[int]) -> bool:
+    def reassign(self, partition: str, replicas: Sequence[int] | None) -> bool:
+        """Without replicas, the current reassignment is cancelled."""
         topic, index = split_name(partition)
         wanted = {"Name": topic, "Partitions": [{"PartitionIndex": index, "Replicas": replicas}]}
         return self._succeeds("AlterPartitionReassignments", {"Topics": [wanted]})

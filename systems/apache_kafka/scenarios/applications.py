@@ -4,13 +4,15 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from collections.abc import Sequence
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from logproof.checkers.simulator.scripted.views import Revocation
 from logproof.model.events import CLIENT
 from logproof.systems.apache_kafka.clients.record import Event
 from logproof.systems.apache_kafka.scenarios.layout import node_of
 from logproof.systems.apache_kafka.scenarios.views import number_of
+
+PHASES: Final = "opens", "ready", "begins", "commits", "committed", "aborted", "closes", "closed"
 
 
 class Polled(NamedTuple):
@@ -33,7 +35,7 @@ class Sent(NamedTuple):
 class Applications:
     """Call `catch_up` before reading an attribute."""
 
-    def __init__(self, events: Sequence[Event]) -> None:
+    def __init__(self, events: Sequence[Event], processors: Sequence[int]) -> None:
         self._events = events
         self._read = 0
         self.sent = list[Sent]()
@@ -50,14 +52,24 @@ class Applications:
         self.owned = defaultdict[int, set[str]](set)
         self.generations: dict[int, int] = {}
         self.revocations = list[Revocation]()
+        self.phases = dict.fromkeys(processors, "closed")
+        """For each processor, the last of the `PHASES` that it has printed."""
 
     def catch_up(self) -> None:
         for _, process, kind, words in self._events[self._read :]:
             node = node_of(process)
-            if node is not None and node >= CLIENT:
+            if node in self.phases:
+                self._follow_processor(node, kind)
+            elif node is not None and node >= CLIENT:
                 self._follow_producer(node, kind, words)
                 self._follow_consumer(node, kind, words)
         self._read = len(self._events)
+
+    def _follow_processor(self, node: int, kind: str) -> None:
+        if kind in ("starts", "exit", "killed"):
+            self.phases[node] = "closed"
+        elif kind in PHASES:
+            self.phases[node] = kind
 
     def _follow_producer(self, node: int, kind: str, words: Sequence[str]) -> None:
         if kind in ("acknowledged", "failed"):

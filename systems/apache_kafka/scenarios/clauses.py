@@ -25,6 +25,7 @@ from logproof.systems.apache_kafka.classes.outcomes import Run
 from logproof.systems.apache_kafka.scenarios.known_outcomes import failed_statement, find_known_outcome
 from logproof.systems.apache_kafka.scenarios.limits import NotOnKafka
 from logproof.systems.apache_kafka.scenarios.stage import Stage
+from logproof.systems.apache_kafka.scenarios.story import tell_run
 
 CHECKOUT: Final = Path(__file__).resolve().parents[3]
 WITH_SCENARIOS: Final = tuple(name for name in GUARANTEES if name in CORE_GUARANTEES and not name.startswith("ASSIGN"))
@@ -62,12 +63,12 @@ def run_scenario(stage: Stage, clause: str, test: Callable[[], None]) -> Outcome
     except NoVerdict as reason:
         raise DriverError(f"the scenario of {clause} has no verdict: {reason}") from reason
     except FAILURES as error:
-        return outcome_of_failure(rule, error)
+        return outcome_of_failure(rule, error, [] if stage.cluster is None else tell_run(stage.cluster.kafka_run))
     return Outcome(examined={rule: 1}, counts={": ".join((f"{clause} passes", *remarks)): 1})
 
 
-def outcome_of_failure(rule: Property, error: Exception) -> Outcome:
-    known = find_known_outcome(rule.clause, error)
+def outcome_of_failure(rule: Property, error: Exception, events: list[str]) -> Outcome:
+    known = find_known_outcome(rule.clause, error, events)
     if known is not None and known.finding is None:
         return Outcome(counts={f"{rule.clause} differs: {known}": 1})
     is_of_judge = isinstance(error, RunDoesNotHold)

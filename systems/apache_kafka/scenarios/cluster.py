@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+import os
+import shlex
+import sys
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import replace
@@ -27,24 +30,29 @@ from logproof.checkers.simulator.scripted.cluster import (
     RETRY_MS,
     RunDoesNotHold,
     ScriptedCluster,
+    summary_of_failure,
     wait_ms_for,
 )
 from logproof.checkers.simulator.scripted.held_requests import Wanted
-from logproof.checkers.simulator.scripted.surroundings import FILE_OF_FAILED_RUN, ON_RESULT
+from logproof.checkers.simulator.scripted.real_cluster import RealCluster
+from logproof.checkers.simulator.scripted.surroundings import DRAW_RUN, FILE_OF_FAILED_RUN, ON_RESULT
 from logproof.checkers.simulator.scripted.views import GroupView, PartitionView, ReplicaView, Revocation
 from logproof.checkers.simulator.statistics.messages import Messages
+from logproof.checkers.simulator.story.whole_run import WholeRun
 from logproof.checkers.simulator.workload import Send
+from logproof.model.cluster.events import CleanLog
 from logproof.model.protocol import Error
-from logproof.systems.apache_kafka.classes.build import KafkaBuild
+from logproof.systems.apache_kafka.clients.producers import OUTPUT
 from logproof.systems.apache_kafka.clients.record import Symptom
 from logproof.systems.apache_kafka.scenarios.actions import apply_action
 from logproof.systems.apache_kafka.scenarios.application_calls import ApplicationCalls
 from logproof.systems.apache_kafka.scenarios.held_messages import HeldMessage, hold_message
-from logproof.systems.apache_kafka.scenarios.layout import host_of_node, split_name
+from logproof.systems.apache_kafka.scenarios.layout import FREQUENT_CLEANUP_MS, host_of_node, split_name
 from logproof.systems.apache_kafka.scenarios.limits import NotOnKafka
 from logproof.systems.apache_kafka.scenarios.run import KafkaRun
-from logproof.systems.apache_kafka.scenarios.story import STARTED, in_words_of_test, lines_of, tell_run
+from logproof.systems.apache_kafka.scenarios.story import STARTED, in_words_of_test, lines_of
 from logproof.systems.apache_kafka.scenarios.verdict import ScenarioRecord, expired_below, judge_scenario
+from logproof.systems.apache_kafka.scenarios.whole_run import describe_run, tell_whole_run
 from logproof.systems.apache_kafka.servers.cluster import OPERATOR
 from logproof.systems.apache_kafka.servers.files import NO_LEADER, PartitionState
 from logproof.systems.apache_kafka.servers.recovery import Recovery
@@ -53,16 +61,14 @@ from logproof.systems.apache_kafka.servers.runner import end_run
 T = TypeVar("T")
 WARM_UP_MS: Final = 30
 """The producers get their ids, and the consumers their positions."""
-LINES_TOLD: Final = 60
 INSIDE_THE_REFERENCE: Final = frozenset({"state", "scheduler", "checks", "scenario", "healing", "violations", "events"})
 
 
-class ClusterOnKafka:
+class ClusterOnKafka(RealCluster):
     """One test's controllers, brokers and Java clients."""
 
-    def __init__(self, run: KafkaRun, build: KafkaBuild) -> None:
+    def __init__(self, run: KafkaRun) -> None:
         self._current: KafkaRun | None = run
-        self._build = build
         self._calls = ApplicationCalls(run)
         self._late_members = list[int]()
         self._record = ScenarioRecord(
@@ -71,6 +77,7 @@ class ClusterOnKafka:
         self.producers = run.layout.producers
         self.consumers = run.layout.consumers
         self.members = run.layout.members
+        self.processors = run.layout.processors
         self.wait_ms = wait_ms_for(run.layout.system)
         self.is_directed = False
         self.takes_faults = True
@@ -103,13 +110,16 @@ class ClusterOnKafka:
         run.create_topics()
         self.run_until(lambda: all(run.views.replica(state.leader, state.name).leads for state in run.partitions()))
         self._late_members = self.members[len(self.members) - late_members :]
-        for node in (*self.producers, *self.consumers, *self.members):
+        for node in (*self.producers, *self.consumers, *self.members, *self.processors, *run.layout.output_readers):
             if node not in self._late_members:
                 run.cluster.start(host_of_node(node))
                 run.sleep(1)
         self.run_until(lambda: not run.cluster.idle_programs(0))
         if len(self.members) > late_members:
             self.wait_for_rebalance()
+        if self.processors:
+            run.activate(self.processors[0])
+            self.run_until(lambda: "ready" in run.applications.phases.values())
         run.sleep(WARM_UP_MS)
         run.note(STARTED)
 
@@ -143,6 +153,7 @@ class ClusterOnKafka:
             if excuses := [name for name, has_excused in self.excuses.items() if has_excused]:
                 ON_RESULT.get()(f"the judge has left out what breaks the assumption {', '.join(excuses)}")
         elif isinstance(error, AssertionError | TimeoutError) and self._current is not None:
+            self.failure = summary_of_failure(str(error) or type(error).__name__)
             error.add_note(self.describe_run())
             self.heal()
             if self.symptoms:
@@ -187,24 +198,31 @@ class ClusterOnKafka:
         return "\n".join((*self._describe_symptoms(), self.describe_run()))
 
     def describe_run(self) -> str:
-        lines = tell_run(self.kafka_run)
-        part = "the run" if len(lines) <= LINES_TOLD else f"the last {LINES_TOLD} of {len(lines)} events"
-        return "\n".join((f"{part} on {self._build}:", *map(printable, lines[-LINES_TOLD:])))
+        return "\n".join(describe_run(self.kafka_run))
+
+    def tell_whole_run(self) -> WholeRun:
+        return tell_whole_run(self.kafka_run, self.symptoms[0].violation if self.symptoms else None)
+
+    @property
+    def command(self) -> str:
+        test, _, _phase = os.environ.get("PYTEST_CURRENT_TEST", "").rpartition(" ")
+        return shlex.join(["pytest", test, f"--kafka={self.kafka_run.build.argument}"] if test else sys.orig_argv)
 
     def save_log(self, path: Path) -> None:
-        """Write all events, with the log lines of the servers. Raises OSError and UserError."""
         run = self.kafka_run
         path.parent.mkdir(parents=True, exist_ok=True)
         write_atomically(path, "".join(f"{line}\n" for line in lines_of(run, run.cluster.events)).encode())
 
     def _keep_log(self) -> str:
+        draw = DRAW_RUN.get()
         find_file = FILE_OF_FAILED_RUN.get()
         try:
             path = (cache_folder() / "failed-run.json" if find_file is None else find_file()).with_suffix(".log")
             self.save_log(path)
+            page = "call save_run(cluster, PATH)" if draw is None else draw(self, path.with_suffix(".html"))
         except (OSError, UserError) as error:
-            return f"the log could not be saved: {error}"
-        return f"all events, with the logs of the servers: {path}"
+            return f"the run could not be saved: {error}"
+        return f"for a picture of the run: {page}\nall events, with the logs of the servers: {path}"
 
     # -- what a test does
 
@@ -302,6 +320,20 @@ class ClusterOnKafka:
             raise NotOnKafka("delete_records needs an offset that is not negative")
         self.note(f"the test: delete_records({before_offset}) in {state.name}")
         self._unhealed_run().admin.delete_records(state, before_offset)
+
+    @checks_types
+    def cancel_reassignment(self, topic: str | None = None, index: int = 0) -> None:
+        state = self._find_partition(topic, index)
+        self.note("the test: cancel_reassignment()")
+        self._unhealed_run().admin.reassign(state.name, None)
+
+    def perform(self, event: object) -> bool:
+        """No request starts Kafka's cleaner. If it runs often, a scene can wait for its next round."""
+        if not isinstance(event, CleanLog) or not self.kafka_run.layout.cleans_often:
+            raise NotOnKafka("`perform` is only for the reference cluster")
+        self.note("the test waits for the cleaner")
+        self.run_for(2 * FREQUENT_CLEANUP_MS)
+        return True
 
     @checks_types
     def hold(
@@ -407,7 +439,8 @@ class ClusterOnKafka:
     @property
     def messages(self) -> Messages:
         run = self.kafka_run
-        stored = [number for state in run.partitions() for number in run.views.committed_messages(state.name)]
+        inputs = [state.name for state in run.partitions() if not (self.processors and state.name == OUTPUT)]
+        stored = [number for name in inputs for number in run.views.committed_messages(name)]
         applications = run.applications
         return Messages(
             sent=list(range(len(applications.sent))),
@@ -415,7 +448,7 @@ class ClusterOnKafka:
             stored=stored,
             consumed=[one.message for one in applications.polled if one.consumer in self.consumers],
             processed=list(applications.processed),
-            transformed=[],
+            transformed=[one.message for one in applications.polled if one.consumer in run.layout.output_readers],
         )
 
     def _find_partition(self, topic: str | None, index: int) -> PartitionState:

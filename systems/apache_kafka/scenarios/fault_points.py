@@ -7,7 +7,7 @@ fault holds a thread of the broker that receives the message.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Callable, Collection, Iterator, Mapping
 from functools import partial
 from typing import Final
 
@@ -18,6 +18,7 @@ from logproof.checkers.simulator.faults.operations import ElectLeader
 from logproof.checkers.simulator.scripted import fault_points as reference
 from logproof.checkers.simulator.scripted.packets import METADATA_RECORDS
 from logproof.model.events import CONTROLLER
+from logproof.systems.apache_kafka.clients.producers import OUTPUT
 from logproof.systems.apache_kafka.scenarios.actions import apply_action, begin_hold
 from logproof.systems.apache_kafka.scenarios.cluster import ClusterOnKafka
 from logproof.systems.apache_kafka.scenarios.held_messages import HELD_APIS, brings_metadata, describe
@@ -26,15 +27,28 @@ from logproof.systems.apache_kafka.scenarios.layout import split_name
 from logproof.systems.apache_kafka.scenarios.network import Message
 from logproof.systems.apache_kafka.scenarios.settings import scaled
 from logproof.systems.apache_kafka.scenarios.story import in_words_of_test
+from logproof.systems.apache_kafka.servers.coordinator_faults import TRANSACTION_STATES
 from logproof.systems.apache_kafka.servers.former_coordinators import OFFSETS
+from logproof.systems.apache_kafka.servers.settings import FIRST_WITH_FEATURES
 
 THREADS: Final = "metadata-loader", "kafka-scheduler", "ReplicaFetcherThread"
-"""The first publishes metadata. The schedulers load coordinators, shrink ISRs, and delete segments."""
+"""The first publishes metadata. The schedulers load the group coordinator, shrink ISRs, and delete segments."""
 THREAD_OF_GROUPS: Final = "group-coordinator-event-processor"
+OLD_LOADER_OF_GROUPS: Final = "group-metadata-manager"
+"""Before release 4.0, the group coordinator has only this thread."""
+THREADS_OF_TRANSACTIONS: Final = "transaction-log-manager", "TxnMarkerSenderThread"
+"""The first loads the coordinator, and aborts transactions after their timeouts."""
+CLEANER: Final = "kafka-log-cleaner-thread"
 HOLD_MS: Final = 40
 OF_GROUPS: Final = frozenset({
     "JoinGroup", "SyncGroup", "Heartbeat", "LeaveGroup", "ConsumerGroupHeartbeat", "OffsetCommit", "OffsetFetch",
 })  # fmt: skip
+PARTITIONS_OF_APIS: Final[Mapping[str, Collection[str]]] = {
+    **dict.fromkeys((*OF_GROUPS, "TxnOffsetCommit"), (OFFSETS,)),
+    **dict.fromkeys(("InitProducerId", "AddPartitionsToTxn", "AddOffsetsToTxn", "EndTxn"), (TRANSACTION_STATES,)),
+    "WriteTxnMarkers": (TRANSACTION_STATES, OFFSETS, OUTPUT),
+}
+"""The partitions whose leaders move at a message. For another API, they are those that the message names."""
 Strike = Callable[[], object]
 
 
@@ -133,7 +147,7 @@ class FaultPoints:
         if node < CONTROLLER:
             session_ms = layout.system.cluster.broker_session_timeout_ms
             yield reference.POWER_OFF, name, Kill(node, reference.DOWNTIME_MS, loses="unflushed")
-        elif node in layout.members and layout.group is not None:
+        elif node in (*layout.members, *layout.processors) and layout.group is not None:
             session_ms = layout.group.session_timeout_ms
         else:
             return
@@ -142,16 +156,25 @@ class FaultPoints:
 
     def _actions_at_broker(self, message: Message) -> Iterator[tuple[str, str, Action]]:
         states = self._run.cluster.metadata.partitions()
-        for name in [OFFSETS] if message.api in OF_GROUPS else message.partitions:
+        for name in PARTITIONS_OF_APIS.get(message.api, message.partitions):
             if name in states and len(states[name].isr) > 1 and not states[name].is_moving:
                 leader = Leader(*split_name(name))
                 yield reference.MOVE, str(leader), ElectLeader(leader)
                 yield reference.MOVE_UNNOTICED, str(leader), ElectLeader(leader, unnoticed_ms=reference.UNNOTICED_MS)
         broker = message.receiver
         if broker < CONTROLLER:
-            threads = THREADS if self._run.layout.group is None else (*THREADS, THREAD_OF_GROUPS)
-            for thread in threads:
+            for thread in self._threads():
                 yield f"hold {thread}", f"in broker {broker}", HoldThread(broker, thread, HOLD_MS)
+
+    def _threads(self) -> Iterator[str]:
+        layout = self._run.layout
+        yield from THREADS
+        if layout.group is not None:
+            yield THREAD_OF_GROUPS if self._run.cluster.release >= FIRST_WITH_FEATURES else OLD_LOADER_OF_GROUPS
+        if layout.processors:
+            yield from THREADS_OF_TRANSACTIONS
+        if layout.cleans_often and layout.script.is_compacted:
+            yield CLEANER
 
     def _strike(self, action: Action) -> None:
         run = self._run

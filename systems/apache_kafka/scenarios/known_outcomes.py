@@ -7,6 +7,7 @@ explains each entry.
 from __future__ import annotations
 
 import re
+from collections.abc import Sequence
 from traceback import extract_tb
 from typing import Final, NamedTuple
 
@@ -16,7 +17,7 @@ class KnownOutcome(NamedTuple):
 
     statement: str
     cause: str
-    """A pattern for the failure's notes, which have the story and what the judge has found."""
+    """A pattern for the lines of `tell_run` and the failure's notes, which have what the judge has found."""
     reason: str
     finding: str | None = None
 
@@ -70,11 +71,11 @@ def failed_statement(error: BaseException) -> str:
     return next((frame.line or "" for frame in frames), "")
 
 
-def find_known_outcome(clause: str, error: BaseException) -> KnownOutcome | None:
+def find_known_outcome(clause: str, error: BaseException, story: Sequence[str] = ()) -> KnownOutcome | None:
     """None also if the judge has found a violation that the entry's finding does not explain."""
     known = KNOWN_OUTCOMES.get(clause)
     if known is None or known.statement not in failed_statement(error):
         return None
-    notes = "\n".join(getattr(error, "__notes__", ()))
+    notes = "\n".join((*story, *getattr(error, "__notes__", ())))
     has_other_violation = any(name != known.finding for name in re.findall(r"finding: +(\S+)", notes))
     return known if re.search(known.cause, notes, re.DOTALL) and not has_other_violation else None

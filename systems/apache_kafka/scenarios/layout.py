@@ -3,22 +3,25 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Collection
-from typing import Any, Final
+from collections.abc import Collection, Iterator
+from typing import Any, Final, Literal
 
 from logproof.checkers.simulator.run import Role
 from logproof.checkers.simulator.scenario import Scenario
 from logproof.checkers.simulator.scripted.cluster import Setup
 from logproof.checkers.simulator.simulation import Simulation
 from logproof.model.client.fetcher import ConsumerSettings
+from logproof.model.client.processor import Reader
 from logproof.model.events import CLIENT, CONTROLLER
 from logproof.model.group.settings import Protocol
+from logproof.model.protocol import OFFSETS_TOPIC, OUTPUT_TOPIC, TRANSACTIONS_TOPIC, Topic
 from logproof.systems.apache_kafka.scenarios import settings
 from logproof.systems.apache_kafka.scenarios.limits import NotOnKafka
 from logproof.systems.apache_kafka.servers.script import Program, Script
 from logproof.systems.apache_kafka.servers.settings import FIRST_WITH_FEATURES
 
 LEGAL_TOPIC: Final = re.compile(r"(?!__)[A-Za-z0-9._-]{1,249}")
+FREQUENT_CLEANUP_MS: Final = 5
 PROCESS: Final = re.compile(r"[np](\d+)(?:r\d+)?")
 
 
@@ -30,6 +33,8 @@ class ScenarioProgram(Program, frozen=True):
 
     @property
     def role(self) -> str:
+        if self.has_transactions:
+            return "scenario processor"
         return "scenario producer" if self.is_scripted else "scenario consumer"
 
 
@@ -78,27 +83,38 @@ class Layout:
         self.system = system
         self.reference = Simulation(Scenario(system, checks=()), seed).state
         """A reference cluster that never runs. It resolves roles and names, and draws what an action leaves open."""
-        self.group = next(iter(system.cluster.groups), None)
+        self.group = next(iter(system.cluster.all_groups), None)
+        """The group of the members, or that of the processors."""
         self.has_kip_848 = self.group is not None and self.group.protocol is Protocol.CONSUMER
         if self.has_kip_848 and release < FIRST_WITH_FEATURES:
             raise NotOnKafka('protocol="consumer" needs release 4.0 or newer')
         deployment = self.reference.deployment
         self.producers = [sender.number for sender in deployment.senders]
-        self.members = list(self.reference.roles[Role.MEMBERS])
+        self.processors = [processor.number for processor in deployment.processors]
+        self.members = [node for node in self.reference.roles[Role.MEMBERS] if node not in self.processors]
+        readers = [client for client in deployment.clients.values() if isinstance(client, Reader)]
+        self.output_readers = [reader.number for reader in readers]
+        self.internal_topics = self._find_internal_topics()
         self.consumers = [one.number for one in deployment.consumers if one.number not in self.members]
-        self.placement = {topic.name: self._place(topic.name) for topic in system.cluster.topics}
+        ordinary = [topic for topic in system.cluster.topics if topic not in self.internal_topics]
+        self.placement = {topic.name: self._place(topic.name) for topic in ordinary}
         """The replicas of each partition of each topic."""
         topics: Any = self.placement
-        consumers = (self._consumer(one.number, one.settings) for one in deployment.consumers)
+        consumers = (self._consumer(one.number, one.settings) for one in (*deployment.consumers, *readers))
         self.script = ScenarioScript(
             brokers=system.cluster.brokers,
             controllers=3 if system.cluster.quorum else 1,
             settings=of_servers,
             topics=topics,
-            is_compacted=any(topic.is_compacted for topic in system.cluster.topics),
+            is_compacted=any(topic.is_compacted for topic in ordinary),
+            transaction_version=self._choose_transaction_version(release),
             timing=seed % (1 << 63),
-            programs=(*self._producers(), *consumers),
+            programs=(*self._producers(), *consumers, *self._processors()),
         )
+
+    @property
+    def cleans_often(self) -> bool:
+        return self.system.cluster.log_cleanup_interval_ms <= FREQUENT_CLEANUP_MS
 
     def seats_for(self, members: Collection[int]) -> int:
         """How many of some members can be in the group at once. Those with the same instance id share a seat."""
@@ -106,6 +122,37 @@ class Layout:
         consumers = self.reference.deployment.consumers
         instances = [one.settings.group_instance_id for one in consumers if one.number in members]
         return min(len(set(instances) - {None}) + instances.count(None), self.group.group_max_size)
+
+    def _find_internal_topics(self) -> list[Topic]:
+        names = [OFFSETS_TOPIC] if self.group is not None else []
+        if self.processors:
+            names.append(TRANSACTIONS_TOPIC)
+        cluster = self.system.cluster
+        topics = {topic.name: topic for topic in (cluster.offsets_topic, *cluster.topics)}
+        for name in (*names, OUTPUT_TOPIC) if self.processors else names:
+            if name not in topics or topics[name].partitions > 1:
+                raise NotOnKafka(f"the judge expects one partition of {name}")
+        return [topics[name] for name in names]
+
+    def _choose_transaction_version(self, release: tuple[int, ...]) -> Literal[1, 2]:
+        transactions = self.system.cluster.transactions
+        if transactions is None:
+            return 2
+        if self.members:
+            raise NotOnKafka("the judge follows one group, so a cluster has either members or transactions")
+        if transactions.version == 1:
+            return 1
+        if release < FIRST_WITH_FEATURES:
+            raise NotOnKafka("transactions=2 needs release 4.0 or newer")
+        return 2
+
+    def _processors(self) -> Iterator[ScenarioProgram]:
+        for processor in self.reference.deployment.processors:
+            properties = settings.of_consumer(processor.settings) | settings.of_processor(
+                processor.transaction_settings
+            )
+            properties["transactional.id"] = processor.transactional_id
+            yield ScenarioProgram(host_of_node(processor.number), "pipeline", properties)
 
     def _place(self, topic: str) -> tuple[tuple[int, ...], ...]:
         if not LEGAL_TOPIC.fullmatch(topic):
@@ -122,7 +169,7 @@ class Layout:
 
     def _consumer(self, node: int, consumer: ConsumerSettings) -> ScenarioProgram:
         properties = settings.of_consumer(consumer)
-        properties["workload.by.hand"] = settings.text_of(self.is_by_hand)
+        properties["workload.by.hand"] = settings.text_of(self.is_by_hand and node not in self.output_readers)
         if self.group is None or consumer.group_id is None:
             names = (f"{topic}-{index}" for topic in consumer.topics for index in range(len(self.placement[topic])))
             return ScenarioProgram(host_of_node(node), "reader", properties | {"workload.partitions": ",".join(names)})

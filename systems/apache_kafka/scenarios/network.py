@@ -16,6 +16,7 @@ from logproof.systems.apache_kafka.scenarios.protocol import Body, codec_of
 from logproof.systems.apache_kafka.servers.cluster import API_NAMES, Cluster
 from logproof.systems.apache_kafka.servers.script import API_KEYS
 
+TOLD_APIS: Final = "OffsetCommit", "Produce", FETCH
 SIZE_BYTES: Final = 4
 LISTS_OF_TOPICS: Final = "Topics", "TopicData", "Responses"
 LISTS_OF_PARTITIONS: Final = "Partitions", "PartitionData", "PartitionResponses"
@@ -70,6 +71,9 @@ class Network:
         """Those that `await_response` has asked for, by their exchanges."""
         self.kept: dict[int, Message] = {}
         self.on_commit: Callable[[Message, Message], None] = lambda _request, _response: None
+        self.traffic = list[Event]()
+        """The reports for the story of the run. Most are decoded only if that is told."""
+        cluster.listeners["arrived"] = self.traffic.append
         cluster.listeners["message"] = self._take_report
         # An interceptor may cause a fault that lets the world run, so it is called after the other notices.
         cluster.listeners["intercepted"] = lambda event: cluster.after(0, partial(self._offer, event))
@@ -78,7 +82,7 @@ class Network:
             self._world.lift_rate_limit(API_KEYS[api])
         self._choose_reports()
 
-    def _read(self, event: Event) -> Message | None:
+    def read(self, event: Event) -> Message | None:
         """None for a message of the operator, who reads the logs after the test."""
         other, kind, exchange, key, version, frame = event.words[0].split()
         sender = node_of(event.process)
@@ -101,14 +105,17 @@ class Network:
     # -- messages that are only watched
 
     def _choose_reports(self) -> None:
-        self._world.tap("report", map(key_of, ("OffsetCommit", *self._awaited.values())))
+        self._world.tap("report", map(key_of, (*TOLD_APIS, *self._awaited.values())))
 
     def await_response(self, request: Message) -> None:
         self._awaited[request.exchange] = request.api
         self._choose_reports()
 
     def _take_report(self, event: Event) -> None:
-        message = self._read(event)
+        self.traffic.append(event)
+        _, _, exchange, key, _ = event.words[0].split(maxsplit=4)
+        is_needed = API_NAMES[key] == "OffsetCommit" or int(exchange) in self._awaited
+        message = self.read(event) if is_needed else None
         if message is None:
             return
         if message.is_response and message.exchange in self._awaited:
@@ -143,11 +150,13 @@ class Network:
         self._world.tap("intercept", (key_of(api) for apis in self._interceptors.values() for api in apis))
 
     def _offer(self, event: Event) -> None:
-        message = self._read(event)
+        message = self.read(event)
         assert message is not None, "nothing is intercepted while the operator runs"
         self.kept[message.exchange] = message
         interceptors = [one for one, apis in reversed(self._interceptors.items()) if message.api in apis]
-        if not any(interceptor(message) for interceptor in interceptors):
+        if any(interceptor(message) for interceptor in interceptors):
+            self.traffic.append(event)
+        else:
             self.admit(message)
 
     def is_kept(self, message: Message) -> bool:

@@ -2,17 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator, Sequence
+from itertools import chain, pairwise
 from typing import Final
 
 from logproof.checkers.simulator.actions import ActiveController, Coordinator, Leader, Target, nodes_of
 from logproof.checkers.simulator.run import Amount
 from logproof.systems.apache_kafka.classes.build import CLIENTS_JAR
 from logproof.systems.apache_kafka.classes.jvm import DriverError
+from logproof.systems.apache_kafka.clients.record import Event
 from logproof.systems.apache_kafka.scenarios.admin import Admin
 from logproof.systems.apache_kafka.scenarios.applications import Applications
 from logproof.systems.apache_kafka.scenarios.layout import Layout, host_of_node, split_name
-from logproof.systems.apache_kafka.scenarios.limits import NotOnKafka
+from logproof.systems.apache_kafka.scenarios.log_history import LogChange, LogHistory
 from logproof.systems.apache_kafka.scenarios.network import Network
 from logproof.systems.apache_kafka.scenarios.observer import Observer
 from logproof.systems.apache_kafka.scenarios.settings import SCALE
@@ -24,6 +26,11 @@ from logproof.systems.apache_kafka.servers.runner import Servers
 
 NOTE: Final = "note:"
 """The kind of the events that tell what the test does."""
+Happening = Event | LogChange | PartitionState
+
+
+def seconds_of(happening: Happening) -> float:
+    return happening.ms / 1000 if isinstance(happening, PartitionState) else happening.seconds
 
 
 class KafkaRun:
@@ -32,6 +39,7 @@ class KafkaRun:
     def __init__(self, servers: Servers, layout: Layout) -> None:
         """Start the servers."""
         clients_jar = next(jar for jar in servers.build.jars if CLIENTS_JAR.fullmatch(jar.name))
+        self.build = servers.build
         self.layout = layout
         self.reference = layout.reference
         self.world = servers.empty_world()
@@ -41,7 +49,10 @@ class KafkaRun:
         self.admin = Admin(self.cluster, self.observer)
         self.network = Network(self.cluster, clients_jar, self.admin.topic_names)
         self.views = Views(self.cluster, self.observer, has_kip_848=layout.has_kip_848)
-        self._applications = Applications(self.cluster.events)
+        self.logs = LogHistory(self.cluster, layout.placement)
+        self.cluster.on_standstill = self.logs.look
+        self._sizes_at_notes = list[list[int]]()
+        self._applications = Applications(self.cluster.events, layout.processors)
         self._lasting: dict[Callable[[], None], bool] = {}
         """What ends each fault that lasts, and whether it is only the downtime of a closed consumer."""
         self.retentions_ms = {topic.name: topic.retention_ms for topic in layout.system.cluster.topics}
@@ -51,13 +62,10 @@ class KafkaRun:
 
     def create_topics(self) -> None:
         """Raises DriverError and NotOnKafka."""
-        settings = self.layout.system.cluster
-        created = [self.admin.create(topic, self.layout.placement[topic.name]) for topic in settings.topics]
-        if self.layout.group is not None:
-            topic = settings.offsets_topic
-            if topic.partitions > 1:
-                raise NotOnKafka(f"the judge expects one partition of {topic.name}")
-            created.append(self.admin.create(topic, [topic.replicas] if topic.replicas else []))
+        placements = self.layout.placement.items()
+        created = [self.admin.create(self.reference.find_topic(name), replicas) for name, replicas in placements]
+        internal = self.layout.internal_topics
+        created += (self.admin.create(topic, [topic.replicas] if topic.replicas else []) for topic in internal)
         if not all(created):
             raise DriverError("the controller does not respond to CreateTopics")
 
@@ -67,11 +75,31 @@ class KafkaRun:
         return self._applications
 
     def note(self, text: str) -> None:
+        self._sizes_at_notes.append([len(source) for source in self._sources()])
         self.cluster.note("", NOTE, text)
+
+    def _sources(self) -> list[Sequence[Happening]]:
+        """Within one of Kafka's milliseconds, a decision comes before a write, and a write before its response."""
+        return [self.cluster.metadata.changes(), self.logs.changes, self.network.traffic, self.cluster.events]
+
+    def happenings(self) -> Iterator[Happening]:
+        """All that has happened, in its order. A note comes before what follows from it in the same millisecond."""
+        sources = self._sources()
+        sizes = [[0] * len(sources), *self._sizes_at_notes, [len(source) for source in sources]]
+        for starts, ends in pairwise(sizes):
+            *parts, events = (source[start:end] for source, start, end in zip(sources, starts, ends, strict=True))
+            yield from events[:1]
+            yield from sorted(chain(*parts, events[1:]), key=seconds_of)
 
     def tell(self, node: int, *words: object) -> None:
         """Give an application a command."""
         self.world.send("input", host_of_node(node), " ".join(map(str, words)))
+
+    def activate(self, processor: int) -> None:
+        """Give a processor the transactional id, also after its restarts. The other one ends when it is fenced."""
+        self.cluster.first_inputs = {host_of_node(processor): "take-over"}
+        for node in self.layout.processors:
+            self.tell(node, "take-over" if node == processor else "retire")
 
     # -- time
 
@@ -90,10 +118,8 @@ class KafkaRun:
         return self.cluster.wait(look, within_ms * SCALE, SCALE)
 
     def sleep(self, duration_ms: int) -> None:
-        if self.watchers:
-            self.wait(lambda: False, duration_ms)
-        else:
-            self.cluster.sleep(duration_ms * SCALE)
+        """The story needs a look at the logs after each millisecond."""
+        self.wait(lambda: False, duration_ms)
 
     def begin_fault(
         self, text: str, duration_ms: Amount | None, end: Callable[[], object], *, is_downtime: bool = False
@@ -124,7 +150,9 @@ class KafkaRun:
 
     def require_partition(self, name: str) -> None:
         """Raises ValueError unless the run has had a partition with a name such as "orders-0"."""
-        names = dict.fromkeys(state.name for state in self.cluster.metadata.changes() if state.name != OFFSETS)
+        names = dict.fromkeys(
+            state.name for state in self.cluster.metadata.changes() if not state.name.startswith("__")
+        )
         if name not in names:
             raise ValueError(f"there is no partition {name!r}; this system has {', '.join(names)}")
 

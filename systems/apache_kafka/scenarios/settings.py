@@ -6,7 +6,7 @@ If a test changes a field of the model that has no translation, the test is skip
 from __future__ import annotations
 
 from collections.abc import Collection
-from dataclasses import fields
+from dataclasses import fields, replace
 from typing import Any, Final
 
 from logproof.checkers.simulator.clusters import cluster_with
@@ -17,6 +17,7 @@ from logproof.model.cluster.settings import Settings as ClusterSettings
 from logproof.model.group.settings import Protocol
 from logproof.model.group.settings import Settings as GroupSettings
 from logproof.model.protocol import Topic
+from logproof.model.transactions.settings import TransactionSettings
 from logproof.systems.apache_kafka.scenarios.limits import NotOnKafka
 
 Properties = dict[str, int | str]
@@ -31,7 +32,7 @@ PATIENT_MS: Final = 3_600_000
 """A server of the reference has no timer for its requests. It waits until it learns that one is lost."""
 POLL_MS: Final = 2
 """The timeout of a poll. An application carries out the test's commands between two polls."""
-USUAL: Final = cluster_with(members=1, controllers=3)
+USUAL: Final = cluster_with(members=1, controllers=3, transactions=2)
 CLIENT_ASSIGNORS: Final = {
     "range": "Range",
     "roundrobin": "RoundRobin",
@@ -43,7 +44,6 @@ AS_IN_KAFKA: Final = "takes_isr_from_response", "restarts_before_fencing", "disk
 LACKING: Final = {
     "switches": "an injected bug is one of the reference",
     "producer_switches": "an injected bug is one of the reference",
-    "transactions": "there is no program for the transactional processors",
     "share": "there is no program for the members of a share group",
 }
 
@@ -79,7 +79,7 @@ def of_servers(cluster: ClusterSettings) -> Properties:
     names = "replica_lag_time_max_ms", "replica_fetch_backoff_ms", "replica_fetch_wait_max_ms"
     sessions = "broker_heartbeat_interval_ms", "broker_session_timeout_ms"
     others = "brokers", "topics", "groups", "offsets_topic", "quorum", "log_cleanup_interval_ms", *AS_IN_KAFKA
-    require_usual(cluster, USUAL.cluster, (*names, *sessions, *others))
+    require_usual(cluster, USUAL.cluster, (*names, *sessions, *others, "transactions"))
     cleanup = "log.cleaner.backoff.ms", "log.retention.check.interval.ms", "log.initial.task.delay.ms"
     patient = "replica.socket.timeout.ms", "initial.broker.registration.timeout.ms"
     properties = same_names(cluster, (*names, *sessions)) | of_quorum(cluster)
@@ -87,7 +87,7 @@ def of_servers(cluster: ClusterSettings) -> Properties:
     properties |= dict.fromkeys(patient, PATIENT_MS)
     properties |= {"controlled.shutdown.enable": "false", "controller.quorum.append.linger.ms": 0}
     properties["max.incremental.fetch.session.cache.slots"] = 0  # so each fetch names its partitions
-    for group in cluster.groups:
+    for group in cluster.all_groups:
         properties |= of_coordinators(group)
     return properties
 
@@ -168,7 +168,10 @@ def of_consumer(consumer: ConsumerSettings) -> Properties:
     if consumer.auto_offset_reset == "none":
         raise NotOnKafka("auto.offset.reset=none: the applications do not handle the exception of such a poll")
     connections = of_connections(consumer.retry_backoff_ms, consumer.retry_backoff_ms)
-    return {**same_names(consumer, names), **connections, "workload.poll.ms": scaled(POLL_MS)}
+    properties = {**same_names(consumer, names), **connections, "workload.poll.ms": scaled(POLL_MS)}
+    if consumer.fetch_max_wait_ms == consumer.request_timeout_ms:  # as for processors; an idle fetch would time out
+        properties["fetch.max.wait.ms"] = scaled(consumer.fetch_max_wait_ms) // 2
+    return properties
 
 
 def of_member(group: GroupSettings) -> Properties:
@@ -187,6 +190,20 @@ def of_member(group: GroupSettings) -> Properties:
         "workload.processing.ms": scaled(group.processing_ms),
     }
     return properties | of_protocol(group)
+
+
+def of_processor(transactions: TransactionSettings) -> Properties:
+    """The settings of its membership and of its producer."""
+    names = "transaction_timeout_ms", "request_timeout_ms", "retry_backoff_ms"
+    require_usual(transactions, USUAL.cluster.transactions, (*names, "version", "topic", "output_topic", "group"))
+    group = transactions.group
+    return {
+        **of_member(replace(group, group_id=USUAL.cluster.groups[0].group_id)),
+        **same_names(transactions, names),
+        "linger.ms": 0,
+        "group.id": group.group_id,
+        "workload.topics": ",".join(group.topics),
+    }
 
 
 def of_protocol(group: GroupSettings) -> Properties:

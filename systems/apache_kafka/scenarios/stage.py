@@ -34,7 +34,7 @@ class Stage:
         layout = Layout(setup, self.servers.release)
         self._clear()
         try:
-            self.cluster = ClusterOnKafka(KafkaRun(self.servers, layout), self.servers.build)
+            self.cluster = ClusterOnKafka(KafkaRun(self.servers, layout))
             self.cluster.start(setup.late_members)
         except (NoVerdict, TimeoutError) as reason:
             story = "" if self.cluster is None else f"\n{self.cluster.describe_run()}"

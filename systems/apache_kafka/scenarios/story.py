@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Iterator
+from itertools import takewhile
 from typing import Final
 
 from logproof.systems.apache_kafka.clients.record import Event
@@ -20,9 +21,15 @@ PHRASES: Final = {
     "handles": "processes {0}",
     "commit-accepted": "commits offset {1} of {0}",
     "commit-refused": "fails to commit offset {1} of {0}",
+    "exit": "exits with code {0}",
+    "killed": "is killed",
+    "begins": "begins a transaction",
+    "commits": "asks to commit its transaction",
+    "committed": "learns that its transaction is committed",
+    "aborted": "learns that its transaction is aborted",
     "seeks": "seeks to offset {1} of {0}",
 }
-TOLD_KINDS: Final = (NOTE, CALM, "failed", "assigned", "revoked", "lost", "error", "exit", "uncaught", *PHRASES)
+TOLD_KINDS: Final = (NOTE, CALM, "failed", "assigned", "revoked", "lost", "error", "uncaught", *PHRASES)
 VALUE: Final = re.compile(r"\bp2\d\d\.(\d+)")
 PROCESS: Final = re.compile(r"(?<![\w/-])[np]\d+(r\d+)?(?![\w/-])")
 
@@ -70,9 +77,13 @@ def told_events(events: Iterable[Event]) -> Iterator[Event]:
             yield event
 
 
+def shortened(line: str) -> str:
+    return re.sub(r" with topic id \S+|, dir=[^\]]+", "", line)[:CHARACTERS_MAX]
+
+
 def tell_run(run: KafkaRun) -> list[str]:
-    """What the test has done, what its applications have seen, and how the partitions have changed."""
+    """One line for each thing that the test has done or its applications have seen, until the faults are over."""
     events = run.cluster.events
     since = next((event.seconds for event in events if event.kind == NOTE and event.words[0] == STARTED), 0)
-    lines = (re.sub(r" with topic id \S+|, dir=[^\]]+", "", line) for line in lines_of(run, told_events(events), since))
-    return [line[:CHARACTERS_MAX] for line in lines]
+    lines = map(shortened, lines_of(run, told_events(events), since))
+    return list(takewhile(lambda line: CALM not in line, lines))

@@ -16,6 +16,7 @@ from typing import Any, Final
 from msgspec import structs
 
 from logproof.checkers.results.excuses import excuses
+from logproof.checkers.results.violation import Property
 from logproof.model.events import NEVER
 from logproof.model.protocol import ACKS_ALL as ALL_REPLICAS
 from logproof.specs.catalogue.assumptions import (
@@ -29,16 +30,20 @@ from logproof.specs.catalogue.assumptions import (
 )
 from logproof.systems.apache_kafka.clients.exceptions import OF_CONSUMERS, named_after
 from logproof.systems.apache_kafka.clients.partitions import without_partitions
+from logproof.systems.apache_kafka.clients.producers import COPIED, OUTPUT
 from logproof.systems.apache_kafka.clients.record import Event, Symptom
 from logproof.systems.apache_kafka.scenarios.layout import node_of, split_name
 from logproof.systems.apache_kafka.scenarios.run import KafkaRun
 from logproof.systems.apache_kafka.scenarios.views import number_of
 from logproof.systems.apache_kafka.servers.files import NO_LEADER
-from logproof.systems.apache_kafka.servers.judge import judge
+from logproof.systems.apache_kafka.servers.judge import judge, whole_logs
 from logproof.systems.apache_kafka.servers.known_faults import OF_SECOND_WRITES, explain
 from logproof.systems.apache_kafka.servers.record import ServersRecord
 
 GROUP_IS_FULL: Final = named_after(OF_CONSUMERS, "GroupMaxSizeReached", "poll").name
+HAS_OUTPUT: Final = Property(
+    COPIED.clause, COPIED.name, "each input below the committed offset has an output", "clients"
+)
 NAME: Final = re.compile(r"[\w.-]+-\d+")
 
 
@@ -72,9 +77,12 @@ def judge_scenario(run: KafkaRun, record: ServersRecord) -> list[Symptom]:
     events = without_chosen_positions(run, without_partitions(record.events, excused))
     events = [without_removed_record(run, record, event) for event in events]
     names = dict.fromkeys(state.name for state in record.changes if not state.name.startswith("__"))
-    aliases = {name: f"a-{number}" for number, name in enumerate(names)}
+    outputs = {OUTPUT: OUTPUT} if run.layout.processors else {}
+    inputs = (name for name in names if name not in outputs)
+    aliases = {name: f"a-{number}" for number, name in enumerate(inputs)} | outputs
     judged = renamed_record(replace(record, events=events), aliases, excused)
     judge(judged)
+    check_committed_inputs(judged)
     may_repeat = not all(producer.enable_idempotence for producer in run.layout.system.producers)
     judged.symptoms = [
         symptom
@@ -84,6 +92,19 @@ def judge_scenario(run: KafkaRun, record: ServersRecord) -> list[Symptom]:
     ]
     originals = {alias: name for name, alias in aliases.items()}
     return [renamed_symptom(originals, symptom) for symptom in explain(judged)]
+
+
+def check_committed_inputs(record: ServersRecord) -> None:
+    """The judge misses an output only if a later input has one. A scenario may have a single input."""
+    if OUTPUT not in record.stored:
+        return
+    logs = whole_logs(record)
+    outputs = set(logs[OUTPUT].values())
+    for name, end in (event.words for event in record.events if event.kind == "finds-committed"):
+        for entry in record.stored.get(name, ()):
+            if entry.offset < int(end):
+                found = f"the processors have committed offset {end} of {name}, but {OUTPUT} lacks {entry.value}"
+                record.require(HAS_OUTPUT, entry.value in outputs, found)
 
 
 def is_refusal_of_full_group(run: KafkaRun, symptom: Symptom) -> bool:
@@ -122,6 +143,8 @@ def excused_partitions(run: KafkaRun, record: ServersRecord) -> set[str]:
 
 def without_removed_record(run: KafkaRun, record: ServersRecord, event: Event) -> Event:
     """If a record has rightly gone, its send has an unknown outcome, and getting it shows only a position."""
+    if node_of(event.process) in (*run.layout.processors, *run.layout.output_readers):
+        return event
     if event.kind == "gets" and is_removed(run, record, event.words[2], int(event.words[1])):
         return event._replace(kind="position", words=event.words[:2])
     if event.kind != "acknowledged":
@@ -161,7 +184,7 @@ def renamed_symptom(names: Mapping[str, str], symptom: Symptom) -> Symptom:
 
 def renamed_record(record: ServersRecord, aliases: Mapping[str, str], left_out: Collection[str]) -> ScenarioRecord:
     with_aliases = partial(rename, aliases)
-    topics: Any = {"a": tuple(record.states_of(name)[0].replicas for name in aliases)}
+    topics: Any = {"a": tuple(record.states_of(name)[0].replicas for name in aliases if aliases[name] != OUTPUT)}
     deleted = {alias: record.deleted_below(name) for name, alias in aliases.items()}
     return ScenarioRecord(
         script=structs.replace(record.script, topics=topics),

@@ -60,7 +60,7 @@ class Views:
     def remember(self, broker: int) -> None:
         """Look at a broker just before a fault makes that impossible."""
         for name, state in self._cluster.metadata.partitions().items():
-            if broker in state.replicas and name != OFFSETS:
+            if broker in state.replicas and not name.startswith("__"):
                 self.replica(broker, name)
         if broker == self.leader_of(OFFSETS):
             self.group()
@@ -75,7 +75,7 @@ class Views:
         return read_whole_batches(self._cluster.world.folder / host_of_node(broker) / partition)
 
     def _records(self, broker: int, partition: str) -> list[tuple[int, Record]]:
-        batches = self._batches(broker, partition)
+        batches = (batch for batch in self._batches(broker, partition) if not read_header(batch).is_control)
         return [(read_header(batch).leader_epoch, record) for batch in batches for record in records_in(batch)]
 
     def replica(self, broker: int, partition: str) -> ReplicaView:

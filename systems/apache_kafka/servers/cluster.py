@@ -71,6 +71,10 @@ class Cluster:
         self.open_operations = 0
         self.listeners: dict[str, Callable[[Event], None]] = {}
         """What takes the events of a kind, in place of `events`."""
+        self.first_inputs: dict[str, str] = {}
+        """The command that each new process of a program gets."""
+        self.on_standstill: Callable[[], None] = lambda: None
+        """It is called whenever the world has run, and must not let it run again."""
         self._findings: list[Sequence[str]] = []
         self._last_result: Sequence[str] = ()
         self._starts = Counter[str]()
@@ -109,6 +113,7 @@ class Cluster:
     def _run_until(self, ms: int) -> None:
         for notice in self.world.run_until(ms):
             self._take(notice)
+        self.on_standstill()
         while self._timers and self._timers[0][0] <= self.world.now_ms:
             *_, action = heapq.heappop(self._timers)
             action()
@@ -173,6 +178,8 @@ class Cluster:
         else:
             program = self.programs[host]
             self._start_client(host, program.role, settings.program_settings(self.script, program))
+            if host in self.first_inputs:
+                self.world.send("input", host, self.first_inputs[host])
             if self.is_calm:
                 self.world.send("input", host, "calm")
 

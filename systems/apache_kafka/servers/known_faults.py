@@ -298,7 +298,7 @@ def is_fatal_late_commit(record: ServersRecord, symptom: Symptom) -> bool:
         return False
     *earlier, error = record.events[: symptom.events]
     begins = [event.seconds for event in earlier if (event.process, event.kind) == (error.process, "begins")]
-    refusals = record.log_lines(f"TransactionalId: {host_of(error.process)}'s state is ")
+    refusals = record.log_lines(f"TransactionalId: {transactional_ids(record).get(host_of(error.process))}'s state is ")
     program = next(program for program in record.script.programs if program.name == host_of(error.process))
     due = max(begins, default=0) + int(program.settings.get("transaction.timeout.ms", 60_000)) / 1000
     return any(due <= event.seconds <= error.seconds and "ABORT," in event.words[0].upper() for event in refusals)

@@ -168,7 +168,8 @@ class Recovery:
         return []
 
     def _committed_offsets(self) -> Mapping[str, int] | None:
-        found = self._cluster.ask("committed", {"group": GROUP})
+        member = next(program for program in self._cluster.script.programs if program.has_group)
+        found = self._cluster.ask("committed", {"group": member.settings.get("group.id", GROUP)})
         return None if found is None else {name: int(offset) for name, offset in found}
 
     def _uncommitted_partitions(self) -> list[str]:

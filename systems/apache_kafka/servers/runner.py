@@ -26,7 +26,7 @@ from logproof.systems.brokers.kafka_install import java
 
 SOURCES: Final = Path(__file__).with_name("java"), Path(__file__).parent.with_name("clients") / "java"
 FIRST_RELEASE: Final = (3, 5)
-RUNS_PER_JVM: Final = 200
+RUNS_PER_JVM: Final = 400
 """Each run leaves memory behind. The heap is full after about 900 runs."""
 OTHER_LOGGERS: Final = re.compile(r"slf4j-(?!api)|log4j-slf4j|logback-classic")
 STATEFUL_FIELDS: Final = (

@@ -14,7 +14,7 @@ import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.serialization.StringDeserializer;
 
 /** Copies each record to the topic `out` exactly once (KIP-447). After an abort, it goes back to the batch's start. */
-final class Pipeline extends TransactionalWriter implements ConsumerRebalanceListener {
+class Pipeline extends TransactionalWriter implements ConsumerRebalanceListener {
     private static final TopicPartition OUTPUT = new TopicPartition("out", 0);
 
     @Override
@@ -22,10 +22,11 @@ final class Pipeline extends TransactionalWriter implements ConsumerRebalanceLis
         settings.put("enable.auto.commit", "false");
         var consumer = new KafkaConsumer<>(settings, new StringDeserializer(), new StringDeserializer());
         try {
-            consumer.subscribe(List.of("a", "b"), this);
+            consumer.subscribe(topics(), this);
             while (!isStopping) {
                 List<ConsumerRecord<String, String>> records = new ArrayList<>();
-                call("poll", () -> consumer.poll(Duration.ofSeconds(1)).forEach(records::add));
+                Duration timeout = awaitNextPoll();
+                call("poll", () -> consumer.poll(timeout).forEach(records::add));
                 if (!records.isEmpty()) {
                     copy(records, consumer);
                 }
@@ -33,6 +34,19 @@ final class Pipeline extends TransactionalWriter implements ConsumerRebalanceLis
         } finally {
             call("close", consumer::close);
         }
+    }
+
+    List<String> topics() {
+        return List.of("a", "b");
+    }
+
+    /** Returns the timeout of that poll. */
+    Duration awaitNextPoll() throws InterruptedException {
+        return Duration.ofSeconds(1);
+    }
+
+    void awaitOutputs() throws InterruptedException {
+        pause();
     }
 
     /** With a listener, the consumer gives up partitions only in `poll`. No transaction is open then. */
@@ -55,7 +69,7 @@ final class Pipeline extends TransactionalWriter implements ConsumerRebalanceLis
             for (var record : records) {
                 send(OUTPUT, record.value());
             }
-            pause();
+            awaitOutputs();
             callUntilDone(
                 "sendOffsetsToTransaction", () -> producer.sendOffsetsToTransaction(ends, consumer.groupMetadata()));
         });

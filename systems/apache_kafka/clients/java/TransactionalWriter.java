@@ -12,15 +12,19 @@ class TransactionalWriter extends Writer {
     @Override
     void run() throws InterruptedException {
         while (!isStopping) {
-            openProducer();
-            try {
-                callUntilDone("initTransactions", producer::initTransactions);
-                work();
-            } catch (Failure fatal) {
-                pause();
-            }
-            closeProducer();
+            workWithNewProducer();
         }
+    }
+
+    void workWithNewProducer() throws InterruptedException {
+        openProducer();
+        try {
+            callUntilDone("initTransactions", producer::initTransactions);
+            work();
+        } catch (Failure fatal) {
+            pause();
+        }
+        closeProducer();
     }
 
     void work() throws InterruptedException {

@@ -20,6 +20,7 @@ public final class Programs {
             case "observer" -> Workload.start(new Observer(), arguments);
             case "scenario producer" -> Workload.start(new ScenarioProducer(), arguments);
             case "scenario consumer" -> Workload.start(new ScenarioConsumer(), arguments);
+            case "scenario processor" -> Workload.start(new ScenarioProcessor(), arguments);
             default -> Workload.main(arguments);
         }
     }

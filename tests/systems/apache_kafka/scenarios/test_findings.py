@@ -1,13 +1,29 @@
-"""Findings as scenarios. Each loses an acknowledged record on Apache Kafka 4.4.0, and its control does not."""
+"""Findings as scenarios. Each loses or repeats a record on Apache Kafka 4.4.0, and its control does not."""
 
 import pytest
 
 from logproof.checkers.simulator.scripted.cluster import RunDoesNotHold
-from logproof.simulator import ElectLeader, Isolate, Kill, Leader, MoveReplicas, Pause, explain, start_cluster
+from logproof.simulator import (
+    AbortTransaction,
+    Coordinator,
+    ElectLeader,
+    Isolate,
+    Kill,
+    Leader,
+    MoveReplicas,
+    Pause,
+    Stop,
+    Topic,
+    explain,
+    start_cluster,
+)
 from logproof.systems.apache_kafka.scenarios.stage import stage_for
 
 pytestmark = [pytest.mark.real, pytest.mark.usefixtures("on_kafka")]
 LEADER = Leader("orders")
+OUTPUTS = Leader("out")
+STATES = Leader("__transaction_state")
+SHORT_SESSIONS = {"broker_session_timeout_ms": 100}
 
 
 def returning_leader(*, is_control):
@@ -69,14 +85,100 @@ def deleted_divergence(*, is_control):
         cluster.apply(ElectLeader(LEADER, broker=0))  # it takes the retry of message 1 for a duplicate
 
 
-FINDINGS = returning_leader, forgotten_expansion, deleted_divergence
+def removed_replica(*, is_control):
+    """In the control, broker 1 stops only after the cancellation."""
+    with start_cluster(Topic("orders", replicas=(0, 1), replication_factor=2), brokers=4, consumers=0) as cluster:
+        cluster.send()
+        cluster.apply(Isolate(3, from_=0))
+        cluster.apply(MoveReplicas(LEADER, replicas=(0, 2, 3)))
+        cluster.run_until(lambda: cluster.partition().isr == {0, 1, 2})
+        if is_control:
+            cluster.cancel_reassignment()
+        cluster.apply(Stop(1))
+        cluster.run_until(lambda: 1 not in cluster.partition().isr)
+        if not is_control:
+            cluster.cancel_reassignment()  # broker 2 enters the ELR, and deletes its log
+        cluster.run_for(20)
+        cluster.apply(Isolate(2, from_=0))
+        cluster.apply(MoveReplicas(LEADER, replicas=(0, 2)))
+        cluster.apply(Stop(0))
+        cluster.run_until(lambda: cluster.partition().leader != 0)
+        cluster.run_for(20)
+
+
+def skipped_marker(*, is_control):
+    """In the control, the outputs have a leader when the transaction commits."""
+    with start_cluster(brokers=4, consumers=0, transactions=2, broker_settings=SHORT_SESSIONS) as cluster:
+        cluster.apply(MoveReplicas(OUTPUTS, replicas=(3,)))
+        cluster.run_until(lambda: cluster.partition("out").isr == {3})
+        cluster.send()
+        commit = cluster.hold("EndTxn")
+        if is_control:
+            commit.deliver()
+            cluster.run_for(10)
+        cluster.apply(Stop(3, duration_ms=200))
+        cluster.run_until(lambda: cluster.partition("out").leader is None)
+        cluster.run_for(5)
+        if not is_control:
+            commit.deliver()  # the coordinator sends no marker to the outputs
+        cluster.run_until(lambda: cluster.partition("out").leader == 3)
+        cluster.send()
+        offsets = cluster.hold("TxnOffsetCommit")
+        cluster.apply(AbortTransaction())  # its marker also ends the output of message 0
+        offsets.deliver()
+
+
+def delayed_marker(*, is_control):
+    """The control has version 2 of transactions."""
+    with start_cluster(consumers=0, transactions=2 if is_control else 1) as cluster:
+        cluster.apply(ElectLeader(OUTPUTS, broker=1))
+        cluster.send()
+        offsets = cluster.hold("TxnOffsetCommit")
+        cluster.apply(AbortTransaction())
+        offsets.deliver(within_ms=0)
+        abort_marker = cluster.hold("WriteTxnMarkers", receiver=1)  # the coordinator sends it again
+        cluster.hold("TxnOffsetCommit").deliver(within_ms=0)
+        commit = cluster.hold("EndTxn")
+        abort_marker.deliver()  # it aborts the output of the second transaction
+        commit.deliver()
+
+
+def uncommitted_decision(*, is_control):
+    """In the control, broker 2 copies the decision."""
+    with start_cluster(brokers=4, consumers=0, transactions=2) as cluster:
+        cluster.apply(MoveReplicas(OUTPUTS, replicas=(3,)))
+        cluster.run_until(lambda: cluster.partition("out").isr == {3})
+        cluster.send()
+        commit = cluster.hold("EndTxn")
+        if not is_control:
+            cluster.apply(Isolate(2, from_=(0, 1)))
+        commit.deliver(within_ms=5)
+        cluster.apply(Kill(cluster.processors[0]))
+        cluster.apply(ElectLeader(STATES, broker=1))  # it loads the decision, and sends the markers
+        cluster.run_until(lambda: cluster.messages.transformed == [0])
+        cluster.apply(ElectLeader(STATES, broker=2))  # for it, the transaction is still open
+        cluster.apply(ElectLeader(Coordinator("processors"), broker=2))  # it lacks the marker of the offset
+
+
+LOST_RECORD = "leaders_have_acknowledged_records", "orders-0 has message 1 at the offsets [], and not at 1"
+FINDINGS = {
+    returning_leader: LOST_RECORD,
+    forgotten_expansion: LOST_RECORD,
+    deleted_divergence: LOST_RECORD,
+    removed_replica: ("leaders_have_acknowledged_records", "orders-0 has message 0 at the offsets [], and not at 0"),
+    skipped_marker: ("inputs_are_not_passed_over", "message 1 of orders-0 is copied, but not message 0"),
+    delayed_marker: ("inputs_are_not_passed_over", "committed offset 1 of orders-0, but out-0 lacks message 0"),
+    uncommitted_decision: ("inputs_are_copied_once", "out-0 has message 0 2 times"),
+}
 
 
 @pytest.mark.parametrize("scenario", FINDINGS)
 def test_the_judge_finds_the_loss_and_names_its_finding(scenario, on_kafka):
-    with pytest.raises(RunDoesNotHold, match="leaders_have_acknowledged_records") as failure:
+    rule, harm = FINDINGS[scenario]
+    with pytest.raises(RunDoesNotHold, match=rule) as failure:
         scenario(is_control=False)
-    assert "orders-0 has message 1 at the offsets [], and not at 1" in str(failure.value)
+    assert harm in str(failure.value)
+    assert "finding:    none" not in str(failure.value)
     assert f"finding:    {scenario.__name__.replace('_', '-')}" in str(failure.value)
     with pytest.raises(RunDoesNotHold):  # and no skip, although only the reference can shrink a run
         explain(stage_for(on_kafka.argument).cluster)

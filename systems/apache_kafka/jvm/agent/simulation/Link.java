@@ -106,6 +106,8 @@ final class Link extends Connection {
         Packet packet = inFlight.poll();
         if (packet.message != null && !isAccepted && !peer.isDown) {
             world.tap.report(packet.message);
+        } else if (packet.message != null && !peer.isDown) {
+            world.tap.reportArrival(packet.message);
         }
         packet.arrival.run();
         otherHost.wake();

@@ -32,6 +32,12 @@ final class Tap {
         }
     }
 
+    void reportArrival(Message response) {
+        if (reportedKeys.contains(response.exchange.apiKey)) {
+            world.report("arrived " + response.to.name + " " + response.exchange.number);
+        }
+    }
+
     boolean intercept(Message message, Link link) {
         if (!interceptedKeys.contains(message.exchange.apiKey)) {
             return false;
