@@ -204,7 +204,9 @@ class KafkaVerdicts:
         """Whether the gate has passed, and what is new."""
         if self.verdict == "holds":
             expected = " Each violation is expected." if self.faults else ""
-            return f"The gate has passed, and nothing is new.{expected}"
+            is_sample = any(search.scenes and search.scenes.is_sample for search in self.searches)
+            sample = " The scenes have had only a sample of their faults." if is_sample else ""
+            return f"The gate has passed, and nothing is new.{expected}{sample}"
         if self.verdict == "unknown":
             gaps = ", ".join(search.part.name for search in self.searches if self.has_gap(search))
             reason = f"there is no verdict on {gaps}" if gaps else "the runs have not examined each guarantee"

@@ -112,7 +112,7 @@ SERVERS: Final = Part(
         "LOG-1", "LOG-2", "LOG-3", "LOG-6", "REP-1", "REP-2", "REP-8", "OFF-1", "OFF-2", "OFF-4", "GRP-1", "GRP-5",
         "TXN-1", "TXN-3", "TXN-4", "TXN-5", "CLI-3",
     ),
-    runs={"quick": 7, "default": 24, "deep": 934},
+    runs={"quick": 7, "default": 27, "deep": 934},  # fewer default seeds would not take each action
     shrinking_runs=20,
     start=start_servers,
 )  # fmt: skip
@@ -134,7 +134,7 @@ SCENES: Final = Part(
     budgets={"quick": (), "default": (ALL,), "deep": (ALL, ALL)},
 )  # fmt: skip
 SCENES_BESIDE_SERVERS: Final = replace(SCENES, budgets={"default": (2,), "deep": (ALL, 20)})
-"""The part `servers` brings these runs with it, in place of a third of its seeds."""
+"""The part `servers` brings these runs with it, in place of further seeds."""
 ON_WHOLE_SERVERS: Final = SERVERS.name, SCENARIOS.name, SCENES.name
 """These parts run only if they are named."""
 

@@ -59,7 +59,10 @@ def partitions_in(body: Body, topic_names: Mapping[bytes, str]) -> Iterator[tupl
 class Network:
     """It also tells the judge of each commit that reaches a coordinator, and of each one that succeeds."""
 
-    def __init__(self, cluster: Cluster, clients_jar: Path, topic_names: Mapping[bytes, str]) -> None:
+    def __init__(
+        self, cluster: Cluster, clients_jar: Path, topic_names: Mapping[bytes, str], paused: Collection[int]
+    ) -> None:
+        self._paused = paused
         self._cluster = cluster
         self._world = cluster.world
         self._jar = clients_jar
@@ -73,7 +76,7 @@ class Network:
         self.on_commit: Callable[[Message, Message], None] = lambda _request, _response: None
         self.traffic = list[Event]()
         """The reports for the story of the run. Most are decoded only if that is told."""
-        cluster.listeners["arrived"] = self.traffic.append
+        cluster.listeners["arrived"] = self._take_arrival
         cluster.listeners["message"] = self._take_report
         # An interceptor may cause a fault that lets the world run, so it is called after the other notices.
         cluster.listeners["intercepted"] = lambda event: cluster.after(0, partial(self._offer, event))
@@ -110,6 +113,11 @@ class Network:
     def await_response(self, request: Message) -> None:
         self._awaited[request.exchange] = request.api
         self._choose_reports()
+
+    def _take_arrival(self, event: Event) -> None:
+        """A paused process does not read the response."""
+        if node_of(event.process) not in self._paused:
+            self.traffic.append(event)
 
     def _take_report(self, event: Event) -> None:
         self.traffic.append(event)

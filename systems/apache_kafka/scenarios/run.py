@@ -47,7 +47,7 @@ class KafkaRun:
         self.cluster.start_servers()
         self.observer = Observer(self.cluster, clients_jar)
         self.admin = Admin(self.cluster, self.observer)
-        self.network = Network(self.cluster, clients_jar, self.admin.topic_names)
+        self.network = Network(self.cluster, clients_jar, self.admin.topic_names, self.observer.paused)
         self.views = Views(self.cluster, self.observer, has_kip_848=layout.has_kip_848)
         self.logs = LogHistory(self.cluster, layout.placement)
         self.cluster.on_standstill = self.logs.look

@@ -34,6 +34,10 @@ class Cases(msgspec.Struct, array_like=True):
     spec: str
     count: int
 
+    @classmethod
+    def of(cls, rule: Property, count: int) -> Cases:
+        return cls(rule.clause, rule.name, rule.expected, rule.check, spec=rule.spec, count=count)
+
 
 class SceneResult(msgspec.Struct):
     """All that a search needs of a run."""

@@ -99,8 +99,12 @@ class SceneSearch:
             bounds.append(Bound(length, self._tried[length], self._known[length], 0, are_all_known))
         return bounds[1:]
 
+    @property
+    def is_sample(self) -> bool:
+        return not all(bound.is_complete for bound in self.bounds)
+
     def describe_progress(self) -> str:
-        sample = "" if all(bound.is_complete for bound in self.bounds) else "only a sample: "
+        sample = "only a sample: " if self.is_sample else ""
         return f"{sample}{quantity(self._tried[0], 'scene')} under {describe_bounds(self.bounds)}"
 
     def remarks(self) -> Iterator[str]:

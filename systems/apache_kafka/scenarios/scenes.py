@@ -94,14 +94,12 @@ class ScenePlayer:
             cluster.heal()
         del examined[LOST]  # see `start_servers`
         del examined[WRITE]  # the producers of a scene send nothing after it
-        story = (
-            [*describe_run(cluster.kafka_run, ALL), f"in {describe_faults(scene, faults)}"] if cluster.symptoms else []
-        )
+        story = []
+        if cluster.symptoms:
+            story = [*describe_run(cluster.kafka_run, ALL), f"in {describe_faults(scene, faults)}"]
         return SceneResult(
             next_faults=tuple(offer.fault for offer in points.offers if len(faults) < LENGTH_MAX),
-            cases=[
-                Cases(one.clause, one.name, one.expected, one.check, one.spec, count) for one, count in examined.items()
-            ],
+            cases=[Cases.of(rule, count) for rule, count in examined.items()],
             excused={assumption.name: False for assumption in OF_SCENARIOS} | cluster.excuses,  # for the shares
             violations=[(symptom.violation, symptom.finding) for symptom in cluster.symptoms],
             story=story,

@@ -54,7 +54,8 @@ class ShownGroup:
         self._generation = max(self._generation, self.members[member].generation or 0)
 
     def take_commit(self, request: Message, *, has_arrived: bool) -> None:
-        generation = request.body.get("GenerationIdOrMemberEpoch", request.body.get("GenerationId"))
+        field = "GenerationId" if "GenerationId" in request.body else "GenerationIdOrMemberEpoch"
+        generation = request.body[field]
         offsets = {name: entry["CommittedOffset"] for name, entry in request.partitions.items()}
         parts = (f"offset {offset} of {name}" for name, offset in offsets.items())
         objection = f"it is of generation {generation}, and the group is in generation {self._generation}"

@@ -102,6 +102,7 @@ class ShownReplicas:
         for (owner, _), replica in self.replicas.items():
             if owner == broker:
                 replica.role = NO_ROLE
+                replica.leader_epoch = None
 
     def take_fetch_response(self, broker: int, response: Message) -> None:
         """The broker has sent it, or has got it as a follower. An outdated response changes nothing."""

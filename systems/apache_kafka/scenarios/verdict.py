@@ -100,7 +100,8 @@ def check_committed_inputs(record: ServersRecord) -> None:
         return
     logs = whole_logs(record)
     outputs = set(logs[OUTPUT].values())
-    for name, end in (event.words for event in record.events if event.kind == "finds-committed"):
+    commits = [event.words for event in record.events if event.kind == "finds-committed"]
+    for name, end in commits:
         for entry in record.stored.get(name, ()):
             if entry.offset < int(end):
                 found = f"the processors have committed offset {end} of {name}, but {OUTPUT} lacks {entry.value}"

@@ -5,7 +5,7 @@ from functools import partial
 import pytest
 
 from logproof.checkers.host.files.json_input import read_json
-from logproof.checkers.reference.scenes.catalogue import CONTROLS, SCENES, SUBJECT
+from logproof.checkers.reference.scenes.catalogue import ALL_SCENES, CONTROLS, SCENES, SUBJECT
 from logproof.checkers.reference.scenes.scene import Scene
 from logproof.checkers.search.fault_sequences import ALL, enumerate_faults
 from logproof.checkers.search.report import report_failure
@@ -43,9 +43,9 @@ def count_arrivals(run, kind):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", SCENES)
+@pytest.mark.parametrize("name", ALL_SCENES)
 def test_without_faults_a_scene_reaches_its_end_and_has_points(name):
-    played = SCENES[name].play((), is_judged=True)
+    played = ALL_SCENES[name].play((), is_judged=True)
     assert played.outcome.account.verdict == "holds"
     assert [gap for gap in played.outcome.not_examined if not gap.rule] == []
     assert played.offers

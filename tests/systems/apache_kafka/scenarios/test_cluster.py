@@ -1,6 +1,7 @@
 """Tests on `start_cluster` drive Apache Kafka's servers as they drive the reference."""
 
 import os
+import re
 import subprocess
 from contextlib import closing
 from pathlib import Path
@@ -14,12 +15,16 @@ from logproof.simulator import (
     Error,
     GrowTopic,
     HoldThread,
+    Isolate,
     Kill,
     Leader,
+    MoveReplicas,
     Pause,
     ShutDown,
     Stop,
+    TakeOver,
     Topic,
+    save_run,
     start_cluster,
     under_all_faults,
 )
@@ -75,7 +80,56 @@ def test_the_scenario_fails_on_a_fork_that_does_not_fence_commits(on_kafka, tmp_
         outdated_member(kafka=tmp_path)
     story = failure.value.__notes__[0]
     assert str(find_build(str(tmp_path))) in story
-    assert "consumer 202 commits offset 0 of orders-0" in story.partition("the test delivers")[2]
+    assert "(generation 1, offset 0 of orders-0) is accepted" in story.partition("the test delivers")[2]
+    page = Path(re.search("for a picture of the run: (.*)", failure.value.__notes__[-1])[1])
+    assert "The coordinator accepts the OffsetCommit" in page.read_text(encoding="utf-8")
+
+
+def test_a_run_is_saved_with_its_pictures_and_the_logs_of_its_servers(tmp_path):
+    page = save_run(outdated_member(), tmp_path / "zombie")
+    assert "The coordinator refuses the OffsetCommit" in page.read_text(encoding="utf-8")
+    assert "Kafka Server started" in page.with_suffix(".log").read_text(encoding="utf-8")
+
+
+def test_the_picture_shows_what_the_brokers_answer():
+    with start_cluster("orders") as cluster:
+        cluster.send(3)
+        cluster.apply(ElectLeader(Leader("orders"), broker=1))
+        cluster.run_for(60)
+        cluster.apply(Pause(2))
+        cluster.send(wait=False)
+        cluster.run_for(60)
+        (view,) = cluster.tell_whole_run().views[-1].values()
+        drawn = [(one.leads, one.leader_epoch, one.end_offset, one.high_watermark) for one in view.replicas]
+        asked = [
+            (one.leads, one.leader_epoch, len(one.log), one.high_watermark) for one in map(cluster.replica, range(3))
+        ]
+        assert drawn == asked
+        assert drawn[1] == (True, 1, 4, 3)
+
+
+def zombie_processor(protocol):
+    with start_cluster(consumers=0, transactions=2, protocol=protocol) as cluster:
+        cluster.send()
+        late_commit = cluster.hold("EndTxn", sender=cluster.processors[0])
+        cluster.apply(TakeOver())
+        cluster.run_for(100)
+        error = late_commit.deliver().error
+        cluster.send()
+        cluster.run_until(lambda: 1 in cluster.messages.transformed)
+    return error, cluster.messages
+
+
+@pytest.mark.parametrize("is_on_kafka", [False, True])
+def test_a_cancelled_reassignment_does_not_complete(on_kafka, is_on_kafka):
+    with setting(DEFAULT_KAFKA, on_kafka.argument if is_on_kafka else None), start_cluster(brokers=4) as cluster:
+        cluster.apply(Isolate(3, duration_ms=100, from_=0))
+        cluster.apply(MoveReplicas(Leader("orders"), replicas=(0, 1, 3)))
+        cluster.run_for(20)
+        assert cluster.replica(3).log == []
+        cluster.cancel_reassignment()
+        cluster.run_for(400)
+        assert cluster.partition().isr == {0, 1, 2}
 
 
 def calls_by_hand(protocol):
@@ -110,7 +164,12 @@ def views_across_a_restart(protocol):
 
 @pytest.mark.parametrize(
     ("scenario", "protocol"),
-    [(calls_by_hand, "eager"), (calls_by_hand, "consumer"), (views_across_a_restart, "cooperative")],
+    [
+        (calls_by_hand, "eager"),
+        (calls_by_hand, "consumer"),
+        (views_across_a_restart, "cooperative"),
+        (zombie_processor, "eager"),
+    ],
 )
 def test_a_test_sees_the_same_as_on_the_reference(scenario, protocol):
     with setting(DEFAULT_KAFKA, None):

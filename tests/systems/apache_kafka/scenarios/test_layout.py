@@ -27,6 +27,15 @@ def test_nodes_and_replicas_are_those_of_the_reference():
     assert [replicas[0] for replicas in layout.placement["orders"]] == leaders
 
 
+def test_processors_share_their_transactional_id_and_have_a_reader():
+    layout = layout_of(consumers=0, transactions=1)
+    _, reader, *processors = layout.script.programs
+    assert layout.processors == start_cluster(consumers=0, transactions=1).processors == [202, 203]
+    assert [program.settings["transactional.id"] for program in processors] == ["a", "a"]
+    assert [reader.settings[name] for name in ("workload.partitions", "isolation.level")] == ["out-0", "read_committed"]
+    assert layout.script.transaction_version == 1
+
+
 def test_times_are_scaled_and_counts_are_not():
     settings = {"session.timeout.ms": 700, "max.poll.records": 7}
     member = layout_of(members=1, protocol="eager", consumer_settings=settings).script.programs[-1]
@@ -38,7 +47,9 @@ def test_times_are_scaled_and_counts_are_not():
     ("options", "reason"),
     [
         ({"acks": 0}, "acks=0"),
-        ({"transactions": 2}, "transactional processors"),
+        ({"transactions": 2, "members": 1}, "either members or transactions"),
+        ({"transactions": 2, "protocol": "eager", "release": (3, 9)}, "transactions=2 needs release 4.0"),
+        ({"transactions": 2, "bug": "any_epoch_fences"}, "an injected bug"),
         ({"share_members": 1}, "share group"),
         ({"bug": "high_watermark_is_furthest"}, "an injected bug"),
         ({"bug": "unfenced_commit", "members": 1}, "an injected bug"),

@@ -4,7 +4,7 @@ from collections import Counter
 
 import pytest
 
-from logproof.checkers.reference.scenes.catalogue import SCENES
+from logproof.checkers.reference.scenes.catalogue import ALL_SCENES as SCENES
 from logproof.checkers.search.subject import Outcome
 from logproof.checkers.simulator.scripted.surroundings import DEFAULT_KAFKA, setting
 from logproof.reports.evidence.kafka_classes import KafkaVerdicts
@@ -14,7 +14,12 @@ from logproof.systems.apache_kafka.classes.parts import SCENARIOS
 from logproof.systems.apache_kafka.classes.search import Search
 from logproof.systems.apache_kafka.scenarios import clauses, scenes
 from logproof.systems.apache_kafka.scenarios.actions import threads_of
-from logproof.systems.apache_kafka.scenarios.fault_points import THREAD_OF_GROUPS, THREADS
+from logproof.systems.apache_kafka.scenarios.fault_points import (
+    CLEANER,
+    THREAD_OF_GROUPS,
+    THREADS,
+    THREADS_OF_TRANSACTIONS,
+)
 from logproof.systems.apache_kafka.scenarios.known_outcomes import KNOWN_OUTCOMES, find_known_outcome
 from logproof.systems.apache_kafka.scenarios.stage import stage_for
 from logproof.systems.apache_kafka.scenarios.story import tell_run
@@ -75,13 +80,10 @@ def test_each_kind_of_fault_begins_at_its_point_and_the_run_holds(on_kafka):
     stage = stage_for(on_kafka.argument)
     player = scenes.ScenePlayer(stage)
     scene = SCENES["commit-eager"]
-    offers = player.play(scene, (), is_judged=False).offers
-    names = " ".join(name for host in ("n0", "n1") for name in threads_of(stage.cluster.kafka_run, host))
-    assert [thread for thread in (*THREADS, THREAD_OF_GROUPS) if thread not in names] == []
-    kinds = {offer.fault.what: offer.fault for offer in offers}
+    kinds = {fault.what: fault for fault in player.play(scene, ()).next_faults}
     assert len(kinds) == 12
     for fault in kinds.values():
-        outcome = player.play(scene, (fault,), is_judged=True).outcome
+        outcome = player.play(scene, (fault,)).report()
         assert f"the fault: {fault}" in "\n".join(tell_run(stage.cluster.kafka_run))
         assert outcome.violation is None, stage.cluster.explain()
         assert "OFF-2.all" in {rule.clause for rule in outcome.examined}
@@ -90,6 +92,19 @@ def test_each_kind_of_fault_begins_at_its_point_and_the_run_holds(on_kafka):
 @pytest.mark.real
 def test_a_scene_reports_a_violation_with_its_finding(on_kafka):
     player = scenes.ScenePlayer(stage_for(on_kafka.argument))
-    outcome = player.play(SCENES["former-coordinator-consumer"], (), is_judged=True).outcome
+    outcome = player.play(SCENES["former-coordinator-consumer"], ()).report()
     assert outcome.reached == {"leaked-member-error"}
-    assert outcome.story()[-1] == "in the scene former-coordinator-consumer"
+    assert outcome.story()[-1] == "in the scene former-coordinator-consumer (no fault)"
+
+
+@pytest.mark.real
+@pytest.mark.parametrize(
+    ("name", "further"),
+    [("txn-fail-over-v2", (THREAD_OF_GROUPS, *THREADS_OF_TRANSACTIONS)), ("compacted-divergence", (CLEANER,))],
+)
+def test_the_threads_that_a_scene_holds_exist(on_kafka, name, further):
+    stage = stage_for(on_kafka.argument)
+    faults = scenes.ScenePlayer(stage).play(SCENES[name], ()).next_faults
+    held = {fault.what.removeprefix("hold ") for fault in faults if fault.what.startswith("hold ")}
+    names = " ".join(threads_of(stage.cluster.kafka_run, "n0"))
+    assert {thread for thread in held if thread in names} == {*THREADS, *further}
