@@ -77,8 +77,11 @@ def definitions_in(body: Sequence[ast.stmt]) -> Iterator[tuple[str, ast.stmt, st
 
 
 def find_definition(module: str, name: str) -> tuple[ast.stmt, str]:
-    """Follows imports. Of overloads, the last one counts."""
+    """Follows imports, and `name = decorator(function)`. Of overloads, the last one counts."""
     if found := [definition[1:] for definition in definitions_in(source_of(module).body) if definition[0] == name]:
+        match found[-1]:
+            case ast.Assign(value=ast.Call(args=[ast.Name(id=decorated)])), "":
+                return find_definition(module, decorated)
         return found[-1]
     imports = (node for node in ast.walk(source_of(module)) if isinstance(node, ast.ImportFrom))
     return next(

@@ -6,8 +6,8 @@ from collections.abc import Callable
 from functools import partial, wraps
 from typing import ParamSpec, TypeVar
 
-from logproof.checkers.simulator.scripted import cluster as scripted
-from logproof.checkers.simulator.scripted.cluster import Setup
+from logproof.checkers.simulator.scripted.cluster import Setup, start_reference
+from logproof.checkers.simulator.scripted.cluster import start_cluster as start_scripted_cluster
 from logproof.checkers.simulator.scripted.surroundings import DEFAULT_KAFKA, OTHER_SYSTEM, setting
 
 P = ParamSpec("P")
@@ -28,10 +28,10 @@ def with_kafka(start: Callable[P, T]) -> Callable[P, T]:
 
     @wraps(start)
     def start_either(*arguments: P.args, **keywords: P.kwargs) -> T:
-        with setting(OTHER_SYSTEM, partial(start_chosen_system, OTHER_SYSTEM.get() or scripted.start_reference)):
+        with setting(OTHER_SYSTEM, partial(start_chosen_system, OTHER_SYSTEM.get() or start_reference)):
             return start(*arguments, **keywords)
 
     return start_either
 
 
-start_cluster = with_kafka(scripted.start_cluster)
+start_cluster = with_kafka(start_scripted_cluster)
