@@ -21,6 +21,7 @@ from logproof.systems.apache_kafka.servers.script import Program, Script
 from logproof.systems.apache_kafka.servers.settings import FIRST_WITH_FEATURES
 
 LEGAL_TOPIC: Final = re.compile(r"(?!__)[A-Za-z0-9._-]{1,249}")
+FIRST_WITH_UNCLEAN_ELECTIONS: Final = (3, 9)
 FREQUENT_CLEANUP_MS: Final = 5
 PROCESS: Final = re.compile(r"[np](\d+)(?:r\d+)?")
 
@@ -88,6 +89,9 @@ class Layout:
         self.has_kip_848 = self.group is not None and self.group.protocol is Protocol.CONSUMER
         if self.has_kip_848 and release < FIRST_WITH_FEATURES:
             raise NotOnKafka('protocol="consumer" needs release 4.0 or newer')
+        has_unclean_elections = any(topic.unclean_leader_election_enable for topic in system.cluster.topics)
+        if has_unclean_elections and release < FIRST_WITH_UNCLEAN_ELECTIONS:
+            raise NotOnKafka("before release 3.9, a KRaft controller ignores unclean.leader.election.enable")
         deployment = self.reference.deployment
         self.producers = [sender.number for sender in deployment.senders]
         self.processors = [processor.number for processor in deployment.processors]

@@ -50,6 +50,7 @@ def test_times_are_scaled_and_counts_are_not():
         ({"transactions": 2, "members": 1}, "either members or transactions"),
         ({"transactions": 2, "protocol": "eager", "release": (3, 9)}, "transactions=2 needs release 4.0"),
         ({"transactions": 2, "bug": "any_epoch_fences"}, "an injected bug"),
+        ({"topic_settings": {"unclean.leader.election.enable": True}, "release": (3, 8)}, "before release 3.9"),
         ({"share_members": 1}, "share group"),
         ({"bug": "high_watermark_is_furthest"}, "an injected bug"),
         ({"bug": "unfenced_commit", "members": 1}, "an injected bug"),
