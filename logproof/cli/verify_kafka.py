@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import shlex
 from argparse import Namespace
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import replace
 from math import inf
@@ -36,10 +36,12 @@ from logproof.systems.apache_kafka.classes.jvm import DriverError
 from logproof.systems.apache_kafka.classes.outcomes import Run
 from logproof.systems.apache_kafka.classes.parts import (
     CLIENTS,
+    KNOWN_CAUSES,
     ON_WHOLE_SERVERS,
     SCENES,
     SCENES_BESIDE_SERVERS,
     SERVERS,
+    SERVERS_WITHOUT_SCENES,
     Part,
     list_parts,
 )
@@ -75,7 +77,7 @@ def verify_kafka(arguments: Namespace, ids: frozenset[str]) -> int:
     verdicts.is_whole = ids == set(GUARANTEES) and not arguments.part and arguments.effort != "quick"
     if arguments.expected_failures and not arguments.part and not knows_the_clients(expected):
         parts = without_clients(parts, verdicts)
-    parts = with_scenes(parts, arguments.effort, ids)
+    parts = with_scenes(parts, arguments.effort, ids, expected if arguments.expected_failures else KNOWN_CAUSES)
     searcher = Searcher(verdicts, arguments)
     for part in parts:
         searcher.search(part)
@@ -96,8 +98,13 @@ def select_parts(parts: dict[str, Part], names: Sequence[str], ids: frozenset[st
     raise UserError(f"--kafka does not examine {', '.join(sorted(ids))}; it examines {', '.join(examinable)}")
 
 
-def with_scenes(parts: list[Part], effort: str, ids: frozenset[str]) -> list[Part]:
-    """The random runs of whole servers come with some runs of the scenes, unless those are named themselves."""
+def with_scenes(parts: list[Part], effort: str, ids: frozenset[str], expected: Collection[str]) -> list[Part]:
+    """The random runs of whole servers come with some runs of the scenes, unless those are named themselves.
+
+    A list of some findings may have been written for the seeds alone, so it keeps the runs that it was written for.
+    """
+    if not set(KNOWN_CAUSES).issubset(expected):
+        return [SERVERS_WITHOUT_SCENES if part is SERVERS else part for part in parts]
     is_due = effort in SCENES_BESIDE_SERVERS.budgets and ids.intersection(SCENES.guarantees)
     return [*parts, SCENES_BESIDE_SERVERS] if is_due and SERVERS in parts and SCENES not in parts else parts
 
