@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import gc
 import traceback
+from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from concurrent.futures import FIRST_COMPLETED, Future, wait
 from dataclasses import dataclass
@@ -173,8 +174,8 @@ class Rank(NamedTuple):
     is_proof: bool
     is_unchanged: bool
     effort: int
-    is_no_search: bool
-    """The searches of an area are done within seconds, and so give the first verdicts."""
+    seconds_of_area: float
+    """Searches come first, and give the first verdicts. So they begin with the area whose searches are the shortest."""
     has_no_runs: bool
     """Runs of the reference show most edits of it within seconds."""
     is_short: bool
@@ -194,6 +195,11 @@ def groups_of(checks: Sequence[GuaranteeCheck], kept: KeptResults | None) -> lis
     def seconds_of(check: GuaranteeCheck) -> float:
         return (kept.seconds(check.name) if kept else 0.0) or expected_seconds(check.name)
 
+    seconds_by_area = defaultdict[str, float](float)
+    for group in groups.values():
+        for area in searched_areas(group):
+            seconds_by_area[area] += sum(map(seconds_of, group))
+
     def rank(group: Group) -> Rank:
         has_changed = kept is not None and any(kept.has_changed(check) for check in group)
         return Rank(
@@ -201,7 +207,7 @@ def groups_of(checks: Sequence[GuaranteeCheck], kept: KeptResults | None) -> lis
             tries_all_pairs=group[0].tries_all_pairs,
             is_unchanged=not has_changed,
             effort=min(EFFORTS.index(check.effort) for check in group),
-            is_no_search=not any(evidence.kind == "E" for evidence in group[0].evidence),
+            seconds_of_area=min((seconds_by_area[area] for area in searched_areas(group)), default=inf),
             has_no_runs=not group[0].may_examine,
             is_short=not group[0].is_long,
             is_proof=any(evidence.kind == "P" for evidence in group[0].evidence),
@@ -209,6 +215,11 @@ def groups_of(checks: Sequence[GuaranteeCheck], kept: KeptResults | None) -> lis
         )
 
     return sorted(groups.values(), key=rank)
+
+
+def searched_areas(group: Group) -> set[str]:
+    """The areas, such as REP, for which a group explores a spec."""
+    return {piece.clause.partition("-")[0] for check in group for piece in check.evidence if piece.kind == "E"}
 
 
 def task_of(group: Group, *, stops_at_violation: bool = False) -> FamilyTask[GroupOutcome]:

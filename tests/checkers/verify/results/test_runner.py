@@ -92,6 +92,14 @@ def test_searches_and_runs_come_first_and_proofs_last_however_long_they_take():
     assert [first.name for first, *_ in groups_of([proof, runs, search], kept=None)] == ["search", "runs", "proof"]
 
 
+def test_the_area_with_the_shortest_searches_comes_first():
+    searches = [
+        replace(check(clause, clause, hold, "x"), evidence=(Evidence(clause, "E", "spec", "invariant"),))
+        for clause in ("REP-1", "REP-3", "OFF-3")
+    ]
+    assert [first.name for first, *_ in groups_of(searches, kept=None)] == ["OFF-3", "REP-1", "REP-3"]
+
+
 def test_a_group_stops_at_its_first_violation_if_that_is_asked():
     checks = [check("fails", "1", fail, "wrong"), check("never ends", "1", sleep_for_ever)]
     failed, stopped = run_checks(checks, Resources(workers=1, seconds_max=60, stops_at_violation=True))
