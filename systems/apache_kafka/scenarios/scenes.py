@@ -39,7 +39,6 @@ KEEPS_OLD_LISTS: Final = (
     "its second reassignment keeps a replica of the first one, as in the finding second-reassignment"
 )
 LEFT_OUT: Final = {
-    "isr-response": "its first send has no outcome yet when its second one is due",
     "late-reassignment": KEEPS_OLD_LISTS,
     "quick-reassignment": KEEPS_OLD_LISTS,
     "controller-fail-over": "no request makes a controller resign",
