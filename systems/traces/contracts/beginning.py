@@ -75,6 +75,8 @@ class Beginning:
                 raise UserError(
                     f"{line.place}: voters is empty; list all voters, or leave out the step if there are none"
                 )
+            if line.action == "load_snapshot" and line.state and "replica" in line.parameters:
+                self.logged_ends.setdefault(name_of(line.parameters["replica"]), 0)  # logged fields count from 0
             if line.action != "reject_commit":  # it may name what the group does not have
                 self._read(line.action, line.parameters)
         self.first_ends = {name: self.logged_ends.get(name) or 0 for name in in_natural_order(self.names["replica"])}
