@@ -4,7 +4,6 @@ import asyncio
 import random  # noqa: TID251 - seeded
 from contextlib import suppress
 from dataclasses import replace
-from functools import partial
 
 import pytest
 
@@ -15,7 +14,7 @@ from logproof.model.events import NEVER
 from logproof.model.group.coordinator.classic_group import ClassicGroup
 from logproof.model.group.coordinator.generations import Generations
 from logproof.model.group.partitions import set_of
-from logproof.model.transactions.settings import TransactionSettings, TransactionSwitches
+from logproof.model.transactions.settings import TransactionSwitches
 from logproof.systems.wire import live_cluster
 from logproof.systems.wire.control import Control, until
 from logproof.systems.wire.settings import topic_of
@@ -158,8 +157,14 @@ def test_the_spec_allows_all_that_the_transaction_coordinator_decides(version, s
 
 @pytest.mark.slow
 def test_a_known_bug_of_the_transaction_coordinator_is_refused(monkeypatch):
-    with_bug = partial(TransactionSettings, switches=TransactionSwitches(any_epoch_fences=True))
-    monkeypatch.setattr(live_cluster, "TransactionSettings", with_bug)
+    correct = live_cluster.settings_of_model
+
+    def with_bug(*given):
+        settings = correct(*given)
+        switches = TransactionSwitches(any_epoch_fences=True)
+        return replace(settings, transactions=replace(settings.transactions, switches=switches))
+
+    monkeypatch.setattr(live_cluster, "settings_of_model", with_bug)
     assert any(asyncio.run(checkers_of_transactions(1, seed)).wrong for seed in range(10))
 
 
