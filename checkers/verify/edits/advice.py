@@ -1,4 +1,4 @@
-"""Says what the runs have not tested of an edit, and what fails when one of its limits is small. It is no verdict."""
+"""Says which new code of an edit no run reaches, and what fails when one of its limits is small. It is no verdict."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from logproof.checkers.host.clock import now
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.verify.edits.edit import Edit, Span
 from logproof.checkers.verify.edits.limits import Limit, limits_of
-from logproof.checkers.verify.edits.probes import REACHED, Mark, missing_marks, probes_of
+from logproof.checkers.verify.edits.probes import first_unreached, probes_of
 from logproof.checkers.verify.edits.runs import Failure, Findings, Task, run_in_new_process
 
 Kind = Literal["fails", "untested", "not_tried"]
@@ -26,15 +26,15 @@ PROBLEM_LENGTH_MAX: Final = 300
 class Budget:
     """How many runs the advice takes, in the units of `cost_of_a_run`."""
 
-    for_outcomes: int
+    for_coverage: int
     for_a_small_value: int
     limits_max: int
 
 
 BUDGETS: Final = {
-    "quick": Budget(for_outcomes=8_000, for_a_small_value=2_000, limits_max=3),
-    "default": Budget(for_outcomes=30_000, for_a_small_value=6_000, limits_max=6),
-    "deep": Budget(for_outcomes=300_000, for_a_small_value=30_000, limits_max=50),
+    "quick": Budget(for_coverage=8_000, for_a_small_value=2_000, limits_max=3),
+    "default": Budget(for_coverage=30_000, for_a_small_value=6_000, limits_max=6),
+    "deep": Budget(for_coverage=300_000, for_a_small_value=30_000, limits_max=50),
 }
 
 
@@ -82,21 +82,20 @@ class Adviser:
         plain = Findings(shares=shares)
         if self.probes:
             sources = {probe.span.file: self.edit.new.sources[probe.span.file] for probe in self.probes}
-            plain = self.run(Task(sources, probes=self.probes, shares=shares, budget=self.budget.for_outcomes))
+            plain = self.run(Task(sources, probes=self.probes, shares=shares, budget=self.budget.for_coverage))
         if plain.error:
             note = note_at(self.probes[0].span, "not_tried", f"the runs for this advice have ended: {plain.error}")
             return Advice([note], is_complete=False)
 
-        missing = missing_marks(self.probes, plain.marks)
-        lines_with_gaps = {self.probes[probe].span[:2] for probe, _ in missing}
-        limits.sort(key=lambda limit: (limit.span[:2] not in lines_with_gaps, -limit.value))
+        unreached = first_unreached(self.probes, plain.reached)
+        limits.sort(key=lambda limit: -limit.value)
         tried = limits[: self.budget.limits_max]
         with ThreadPoolExecutor(processes) as threads:
-            notes_on_limits = list(threads.map(lambda limit: self.shrink(limit, plain.shares, missing), tried))
+            notes_on_limits = list(threads.map(lambda limit: self.shrink(limit, plain.shares), tried))
 
         notes = [self.note_on_failure(failure) for failure in plain.failures[:1]]
         notes += chain.from_iterable(notes_on_limits)
-        notes += (self.note_on_gap(mark) for mark in missing)
+        notes += (note_at(probe.span, "untested", f"`{probe.text}` is never reached") for probe in unreached)
         for limit in limits[len(tried) :]:
             message = f"`{limit.text}` was not made small, since this budget tries {quantity(len(tried), 'constant')}"
             notes.append(note_at(limit.span, "not_tried", message))
@@ -112,12 +111,7 @@ class Adviser:
         remark = ". The old code fails that run too" if old.failures else ""
         return note_at(self.probes[0].span, "fails", describe(failure) + remark)
 
-    def note_on_gap(self, mark: Mark) -> Note:
-        probe = self.probes[mark[0]]
-        gap = "is never reached" if mark[1] == REACHED else probe.outcomes[mark[1]]
-        return note_at(probe.span, "untested", f"`{probe.text}` {gap}")
-
-    def shrink(self, limit: Limit, shares: dict[str, float], missing: list[Mark]) -> list[Note]:
+    def shrink(self, limit: Limit, shares: dict[str, float]) -> list[Note]:
         """Try the small values of a limit, up to the first with which the edit fails and the old code passes."""
         notes = list[Note]()
         has_passed = False
@@ -129,7 +123,7 @@ class Adviser:
             files = {span.file for span in (*limit.new_sources, *(probe.span for probe in self.probes))}
             sources = {file: self.edit.new.sources[file] for file in files}
             constants = [(span, small) for span in limit.new_sources]
-            found = self.run(Task(sources, constants, self.probes, shares, self.budget.for_a_small_value, missing))
+            found = self.run(Task(sources, constants, self.probes, shares, self.budget.for_a_small_value))
             if not (found.error or found.failures):
                 has_passed = True
             elif failure := next(self.failures_of_the_edit(limit, small, found.failures), None):

@@ -17,14 +17,14 @@ from logproof.checkers.search.seeds import run_seed
 from logproof.checkers.search.table import Entry
 from logproof.checkers.search.turns import Candidate, Turns
 from logproof.checkers.verify.edits.edit import Span
-from logproof.checkers.verify.edits.probes import REACHED, Mark, Probe, missing_marks
+from logproof.checkers.verify.edits.probes import Probe
 from logproof.checkers.verify.edits.rewriting import RewrittenModel
 
 SECONDS_OF_A_RUN_MAX: Final = 60
 FAILURES_MAX: Final = 4
 """Each is of another fuzzer."""
 WORTH_OF_A_CALL: Final = 0.1
-"""For the share of a fuzzer: a run that only calls a changed function, beside one that reaches a wanted probe."""
+"""For the share of a fuzzer: a run that only calls a changed function, beside one that reaches a new statement."""
 
 
 class Failure(NamedTuple):
@@ -41,12 +41,11 @@ class Task(msgspec.Struct, frozen=True):
     sources: dict[str, bytes]
     """The files to rewrite, and those that differ from the files on the disk."""
     constants: list[tuple[Span, int]] = []
+    """If they are given, the runs are of the small scale. Otherwise they end when all probes are reached."""
     probes: list[Probe] = []
     shares: dict[str, float] = {}
     """The fuzzers, each with the expected share of its runs that reach the edit."""
     budget: int = 0
-    wanted: list[Mark] | None = None
-    """If they are given, the runs are of the small scale. Otherwise they end when all outcomes have been seen."""
     repeated: list[Failure] = []
     """Runs to take in place of a search."""
 
@@ -54,7 +53,8 @@ class Task(msgspec.Struct, frozen=True):
 class Findings(msgspec.Struct):
     """What the runs of a task have shown."""
 
-    marks: set[Mark] = set()
+    reached: set[int] = set()
+    """The indexes of the probes."""
     failures: list[Failure] = []
     shares: dict[str, float] = {}
     """Those of the task, corrected by its runs."""
@@ -91,29 +91,27 @@ def run_task(task: Task) -> Findings:
 
     if task.repeated:
         return Findings(failures=[new for old in task.repeated for new in failures_of(FUZZERS[old.fuzzer], old.seed)])
-    step = 1 if task.wanted is None else 2  # even seeds have the small scale
+    step = 2 if task.constants else 1  # even seeds have the small scale
     candidates = [Candidate(FUZZERS[name], count(0, step), share) for name, share in task.shares.items()]
-    return search(task, candidates, model.recorder.marks)
+    return search(task, candidates, model.reached)
 
 
-def search(task: Task, candidates: list[Candidate], marks: set[Mark]) -> Findings:
-    """Take runs, mostly of the fuzzers that come near the outcomes which are wanted. The model fills `marks`."""
-    findings = Findings(marks=set(marks))  # what has run during the imports
+def search(task: Task, candidates: list[Candidate], reached: set[int]) -> Findings:
+    """Take runs, mostly of the fuzzers that reach the new statements. The model adds its probes to `reached`."""
+    findings = Findings(reached=set(reached))  # what has run during the imports
     turns = Turns(list(candidates), task.budget)
     worths = dict(task.shares)
-    missing = missing_marks(task.probes, findings.marks)
     for candidate, seed in turns:
-        marks.clear()
+        reached.clear()
         if failures := list(failures_of(candidate.entry, seed)):
             findings.failures += failures
             turns.candidates.remove(candidate)
-        if not marks <= findings.marks:
-            findings.marks |= marks
-            missing = missing_marks(task.probes, findings.marks)
-        is_near = any((probe, REACHED) in marks for probe, _ in task.wanted or missing)
-        worths[candidate.entry.name] += 1 if is_near else WORTH_OF_A_CALL * bool(marks)
+        findings.reached |= reached
+        has_reached_statement = any(not task.probes[index].is_function for index in reached)
+        worths[candidate.entry.name] += 1 if has_reached_statement else WORTH_OF_A_CALL * bool(reached)
         candidate.share = worths[candidate.entry.name] / (candidate.runs + 1)
-        if len(findings.failures) == FAILURES_MAX or (task.wanted is None and not missing):
+        is_done = not task.constants and len(findings.reached) == len(task.probes)
+        if is_done or len(findings.failures) == FAILURES_MAX:
             break
     findings.shares = {candidate.entry.name: candidate.share for candidate in candidates}
     return findings

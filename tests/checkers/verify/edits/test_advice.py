@@ -21,7 +21,7 @@ FILE = "model/share/coordinator.py"
 CONDITION = "if offset > start)"
 MODEL = {name: path.read_bytes() for name, path in paths_by_name().items() if name.startswith("model/")}
 MODEL = {name: source for name, source in MODEL.items() if name.endswith(".py")}
-BUDGET = Budget(for_outcomes=400, for_a_small_value=400, limits_max=1)
+BUDGET = Budget(for_coverage=400, for_a_small_value=400, limits_max=1)
 
 
 def with_condition(text):
@@ -34,20 +34,24 @@ def advice_after(new, old=CONDITION):
 
 
 @pytest.mark.slow
-def test_a_wrong_limit_that_no_run_reaches_is_named_and_fails_when_it_is_small():
-    fails, untested = advice_after("if start < offset < start + 10**9)").notes
+def test_a_wrong_limit_that_no_run_reaches_fails_when_it_is_small():
+    (fails,) = advice_after("if start < offset < start + 10**9)").notes
     line = MODEL[FILE].partition(CONDITION.encode())[0].count(b"\n") + 1
     assert (fails.kind, fails.file, fails.line) == ("fails", FILE, line)
     assert fails.message.startswith("with 2 in place of `10 ** 9`, `logproof simulate fuzzer share-state --seed")
     assert "violates GRP-6" in fails.message
-    assert untested == Note("untested", FILE, line, "`offset < start + 10 ** 9` is never false")
 
 
 @pytest.mark.slow
 def test_a_right_limit_passes_when_it_is_small():
-    found = advice_after("if offset > start + 10**9 or offset > start)")
-    assert [note.kind for note in found.notes] == ["untested"]
-    assert found.notes[0].message == "`offset > start + 10 ** 9` is never true"
+    assert advice_after("if offset > start + 10**9 or offset > start)").notes == []
+
+
+@pytest.mark.slow
+def test_a_function_that_no_run_calls_is_named():
+    edit = Edit(MODEL, MODEL | {FILE: MODEL[FILE] + b"def unused(x):\n    return x\n"})
+    found = Adviser(edit, BUDGET).advise({"share-state": 1.0})
+    assert found.notes == [Note("untested", FILE, MODEL[FILE].count(b"\n") + 1, "`unused` is never reached")]
 
 
 @pytest.mark.slow
@@ -58,12 +62,12 @@ def test_a_failure_does_not_count_if_the_old_code_has_it_too():
 
 
 @pytest.mark.slow
-def test_the_whole_model_passes_with_a_probe_at_each_place():
+def test_the_whole_model_passes_with_a_probe_at_each_statement():
     probes = probes_of(Edit({}, MODEL))
     shares = dict.fromkeys(("log-limits", "classic-group", "producer", "elections", "brokers"), 1.0)
     found = run_in_new_process(Task(MODEL, probes=probes, shares=shares, budget=300), None)
     assert (found.error, found.failures) == ("", [])
-    assert {probes[number].kind for number, _ in found.marks} == {probe.kind for probe in probes}
+    assert {probes[index].is_function for index in found.reached} == {True, False}
 
 
 @pytest.mark.slow
