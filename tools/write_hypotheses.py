@@ -11,7 +11,7 @@ import sys
 
 from logproof.checkers.assignors.proofs.any_group import proofs as assignors
 from logproof.checkers.prove.catalogue import find_proofs
-from logproof.checkers.prove.every_size.included import ProtocolProof
+from logproof.checkers.prove.included import ProtocolProof
 
 
 def main(names: list[str]) -> int:

@@ -2,7 +2,7 @@
 
 Run it after a main spec is changed on purpose. It keeps the stored witnesses that still fit, so one may be added
 by hand. It prints the parts for which it finds no witness. Such a part should go if it follows from the others, or
-have a reason in `WITHOUT_WITNESS` of `checkers/prove/every_size/weakening.py`.
+have a reason in `WITHOUT_WITNESS` of `checkers/prove/weakening.py`.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ from logproof.checkers.explore.property_parts.witnesses import (
     state_with,
 )
 from logproof.checkers.prove.every_size.stored_claims import Claims
-from logproof.checkers.prove.every_size.weakening import (
+from logproof.checkers.prove.weakening import (
     SEARCHED_BOUNDS,
     claims_file,
     own_properties,

@@ -15,14 +15,11 @@ from logproof.specs.language.nearest_names import hint_for
 MODULES = (
     "logproof.checkers.prove.proofs.quorums",
     "logproof.checkers.prove.proofs.controller_quorum",
-    "logproof.checkers.prove.proofs.log_order",
     "logproof.checkers.prove.proofs.main_specs",
     "logproof.checkers.prove.proofs.group_offsets",
     "logproof.checkers.prove.proofs.classic_group_offsets",
-    "logproof.checkers.prove.proofs.replication",
     "logproof.checkers.prove.proofs.replication_messages",
     "logproof.checkers.prove.proofs.replication_refines_log",
-    "logproof.checkers.prove.proofs.committed_offsets",
     "logproof.checkers.prove.proofs.coordinator_fail_over",
     "logproof.checkers.prove.proofs.idempotent_producer",
     "logproof.checkers.prove.proofs.transactions",
@@ -42,7 +39,13 @@ MODULES = (
 )
 """Each module has a tuple PROOFS."""
 COVERED_BY = {
-    "replication_elections": "replication",
+    "log_order": "partition_log",
+    "log_order_small": "partition_log",
+    "replication": "replication_messages",
+    "replication_elections": "replication_messages",
+    "replication_log_of_3": "replication_messages",
+    "committed_offsets": "group_offsets",
+    "committed_offsets_small": "group_offsets",
     "range_any_size": "range_any_group",
     "range_any_subscriptions": "range_any_group",
     "assignor_server_range": "range_any_group",
@@ -52,7 +55,7 @@ COVERED_BY = {
     "sticky_moves": "sticky_any_group",
     "partition_owners": "consumer_group_offsets",
 }
-"""The names of proofs and lemmas in earlier releases. Each now runs the proof of the whole."""
+"""The names of proofs and lemmas in earlier releases. Each now runs the proof that has replaced it."""
 OF_MAIN_SPECS = {"whole_replication": "replication_messages"}
 """The proofs of the main specs that have another name than their spec. Either name runs them."""
 
@@ -75,6 +78,11 @@ def module_of(proof: Proof) -> str:
     return next(module for module in MODULES if proof.name in (one.name for one in import_module(module).PROOFS))
 
 
+def under_old_name(proof: Proof, name: str) -> Proof:
+    """The statement says which proof runs, since a name such as `log_order` is also that of another spec."""
+    return replace(proof, name=name, statement=f"This name runs the proof `{proof.name}`. {proof.statement}")
+
+
 def find_proofs(names: list[str], *, deep: bool) -> list[Proof]:
     """The proofs with the given names. Without names: all, but those that are `deep_only` only if `deep`.
 
@@ -82,7 +90,8 @@ def find_proofs(names: list[str], *, deep: bool) -> list[Proof]:
     """
     by_name = dict(proofs())
     if names:
-        by_name |= {old: replace(by_name[new], name=old) for old, new in (COVERED_BY | OF_MAIN_SPECS).items()}
+        by_name |= {old: under_old_name(by_name[new], old) for old, new in COVERED_BY.items()}
+        by_name |= {spec: replace(by_name[name], name=spec) for spec, name in OF_MAIN_SPECS.items()}
     for name in names:
         if name not in by_name:
             hint = hint_for(name, by_name, f"choose from {', '.join(by_name)}")

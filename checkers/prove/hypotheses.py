@@ -12,8 +12,8 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Mapping
 
-from logproof.checkers.prove.every_size.included import ProtocolProof
 from logproof.checkers.prove.every_size.obligations import Theorem
+from logproof.checkers.prove.included import ProtocolProof
 from logproof.checkers.prove.proof import Proof
 from logproof.checkers.prove.translation.system import Function
 from logproof.specs.catalogue.guarantees import CLAUSES, ID_PATTERN, guarantee_id

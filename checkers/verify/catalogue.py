@@ -33,7 +33,7 @@ SLOW: Final = frozenset({
     "proof-assignor_sticky", "proof-assignor_cooperative_sticky", "reference_log-crashes_leave_a_prefix",
     "durability-chain_agrees_with_weaker_settings",
     "proof-sticky_any_group", "proof-transaction_loading",
-    "proof-range_any_group", "proof-round_robin_any_group", "proof-bounded_loads", "proof-committed_offsets",
+    "proof-range_any_group", "proof-round_robin_any_group", "proof-bounded_loads",
     "proof-old_coordinator", "proof-new_coordinator", "proof-placement", "proof-placement_striped",
     "isr_contract", "majority_contract", "log_contract", "quorum", "replication_messages", "replication_history",
     "replication_with_clients",

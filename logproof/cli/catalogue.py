@@ -69,7 +69,7 @@ explore replication --set replicas=2 --set log_size=3
 explore replication --bug kip_279 --set log_size=1 --property strong_isr --save lost.json
 explore lease.py:SPEC
 prove
-prove log_order
+prove partition_log
 prove lease.py:SPEC --bug unfenced --max-steps 5
 simulate cluster --seeds 20
 simulate cluster --seeds 20 --recipe one-node-cut-off

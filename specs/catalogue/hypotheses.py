@@ -100,7 +100,6 @@ OF_ACKNOWLEDGED_RECORDS: Final = (
 OF_THE_LOG: Final = (
     "LOG-1.final", "LOG-2.total", "LOG-2.sent", "LOG-7.bound", "LOG-7.forward", "OFF-4.skip", "OFF-4.repeat",
 )  # fmt: skip
-OF_COMMITS: Final = "OFF-1.last", "OFF-1.fenced", "OFF-1.kept", "OFF-2.all", "OFF-2.once", "OFF-2.next", "OFF-3"
 WITHOUT_RACKS: Final = "ASSIGN-1.simple", "ASSIGN-2.simple", "ASSIGN-3.simple", "ASSIGN-3.stale", "ASSIGN-5.simple"
 WITH_RACKS: Final = (
     "ASSIGN-1.racks", "ASSIGN-1.stale", "ASSIGN-2.racks", "ASSIGN-2.stale", "ASSIGN-5.racks", "ASSIGN-5.stale",
@@ -161,8 +160,6 @@ CONDITIONS: Final[Mapping[str, Condition]] = {
         ("OFF-2.once",), Basis(proofs=("classic_group_offsets", "consumer_group_offsets"))
     ),
     # The small specs of offsets.
-    "the group has the classic protocol and one partition": Condition(OF_COMMITS),
-    "a write to its log is durable at once": Condition(OF_COMMITS),
     "all replicas of the coordinator's log are in sync": Condition(("OFF-1.last",)),
     # Transactions.
     "transactions have version 2 (KIP-890)": Condition(

@@ -12,8 +12,8 @@ from functools import partial
 from logproof.checkers.host.clock import now
 from logproof.checkers.prove.every_size.clause_controls import Control
 from logproof.checkers.prove.every_size.dropped_effects import DroppedEffect
-from logproof.checkers.prove.every_size.included import Break, ProtocolProof
 from logproof.checkers.prove.every_size.obligations import Theorem
+from logproof.checkers.prove.included import Break, ProtocolProof
 from logproof.checkers.prove.induction.induction import Invariant
 from logproof.checkers.prove.induction.parallel import Task, prove_sections
 from logproof.checkers.prove.proof import Proof, ProofResult

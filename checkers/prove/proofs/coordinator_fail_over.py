@@ -1,6 +1,6 @@
 """The proofs that acknowledged commits survive a fail-over of the coordinator whose log is replicated.
 
-`committed_offsets` takes the coordinator's log for one durable value. These proofs cover what that leaves out. Their
+They are about the specs of two findings: a coordinator that has just loaded, and one that has been replaced. Their
 invariants are those of `specs.offsets.small.fail_over_invariants`.
 """
 
@@ -8,8 +8,8 @@ from __future__ import annotations
 
 from logproof.checkers.prove.every_size.clause_controls import Control
 from logproof.checkers.prove.every_size.dropped_effects import DroppedEffect
-from logproof.checkers.prove.every_size.included import ProtocolProof
 from logproof.checkers.prove.every_size.obligations import Theorem
+from logproof.checkers.prove.included import ProtocolProof
 from logproof.specs.language.instance import at
 from logproof.specs.offsets.findings import coordinator_high_watermark as new
 from logproof.specs.offsets.findings import replaced_group_coordinator as old

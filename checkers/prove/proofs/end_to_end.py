@@ -11,8 +11,8 @@ from dataclasses import replace
 
 from logproof.checkers.prove.every_size.clause_controls import Control
 from logproof.checkers.prove.every_size.dropped_effects import DroppedEffect
-from logproof.checkers.prove.every_size.included import ProtocolProof
 from logproof.checkers.prove.every_size.obligations import Theorem
+from logproof.checkers.prove.included import ProtocolProof
 from logproof.checkers.prove.proofs.classic_group_offsets import classic_theorem
 from logproof.checkers.prove.proofs.consumer_group_offsets import ownership_theorem
 from logproof.checkers.prove.proofs.group_offsets import offsets_theorem

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from logproof.checkers.prove.every_size.clause_controls import Control
 from logproof.checkers.prove.every_size.dropped_effects import DroppedEffect
-from logproof.checkers.prove.every_size.included import ProtocolProof
 from logproof.checkers.prove.every_size.obligations import Theorem
+from logproof.checkers.prove.included import ProtocolProof
 from logproof.checkers.prove.proofs.declared_controls import declared_controls
 from logproof.specs.language.instance import at
 from logproof.specs.offsets.group_offsets import coordinator, members, removal

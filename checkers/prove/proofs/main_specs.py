@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from logproof.checkers.prove.every_size.included import ProtocolProof
 from logproof.checkers.prove.every_size.obligations import Theorem
+from logproof.checkers.prove.included import ProtocolProof
 from logproof.checkers.prove.proofs import main_spec_effects
 from logproof.checkers.prove.proofs.declared_controls import declared_controls
 from logproof.specs.language.instance import at

@@ -11,8 +11,8 @@ from functools import partial
 
 from logproof.checkers.prove.every_size.clause_controls import Control
 from logproof.checkers.prove.every_size.dropped_effects import DroppedEffect
-from logproof.checkers.prove.every_size.included import Outline, ProtocolProof
 from logproof.checkers.prove.every_size.obligations import Theorem
+from logproof.checkers.prove.included import Outline, ProtocolProof
 from logproof.checkers.prove.proofs.declared_controls import declared_controls
 from logproof.specs.catalogue.hypotheses import OF_ACKNOWLEDGED_RECORDS
 from logproof.specs.language import Variant

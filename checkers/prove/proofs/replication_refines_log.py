@@ -6,8 +6,8 @@ from dataclasses import replace
 from typing import Any
 
 from logproof.checkers.prove.every_size.clause_controls import Control
-from logproof.checkers.prove.every_size.included import ProtocolProof
 from logproof.checkers.prove.every_size.obligations import Theorem
+from logproof.checkers.prove.included import ProtocolProof
 from logproof.specs.language.instance import at
 from logproof.specs.log import partition_log
 from logproof.specs.replication.whole_replication import with_clients

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from logproof.checkers.prove.every_size.clause_controls import Control
-from logproof.checkers.prove.every_size.included import ProtocolProof
 from logproof.checkers.prove.every_size.obligations import Theorem
+from logproof.checkers.prove.included import ProtocolProof
 from logproof.specs.language.instance import at
 from logproof.specs.transactions.transaction_loading import SPEC
 

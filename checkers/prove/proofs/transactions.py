@@ -9,8 +9,8 @@ from functools import partial
 
 from logproof.checkers.prove.every_size.clause_controls import Control
 from logproof.checkers.prove.every_size.dropped_effects import DroppedEffect
-from logproof.checkers.prove.every_size.included import Break, ProtocolProof
 from logproof.checkers.prove.every_size.obligations import Theorem
+from logproof.checkers.prove.included import Break, ProtocolProof
 from logproof.specs.language.instance import at
 from logproof.specs.transactions import protocol
 from logproof.specs.transactions.inductive_invariant import CONJUNCTS, SAFETY, SPEC

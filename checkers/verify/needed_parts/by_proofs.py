@@ -8,9 +8,9 @@ from __future__ import annotations
 from dataclasses import replace
 
 from logproof.checkers.explore.omissions import Omission
-from logproof.checkers.prove.every_size.included import ProtocolProof, read_table
 from logproof.checkers.prove.every_size.obligations import Obligation, Obligations
 from logproof.checkers.prove.every_size.prover import Prover
+from logproof.checkers.prove.included import ProtocolProof, read_table
 from logproof.checkers.prove.logic.digests import name_of_query
 from logproof.checkers.prove.logic.hints import Hints
 from logproof.checkers.prove.logic.solving import USUAL

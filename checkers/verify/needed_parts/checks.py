@@ -12,8 +12,7 @@ from pathlib import Path
 from typing import Final
 
 from logproof.checkers.explore.omissions import Omission, omissions_of
-from logproof.checkers.prove.every_size.included import ProtocolProof
-from logproof.checkers.prove.every_size.weakening import lost_claims
+from logproof.checkers.prove.included import ProtocolProof
 from logproof.checkers.prove.proof import Share, shares_for
 from logproof.checkers.prove.proofs import (
     classic_group_offsets,
@@ -23,6 +22,7 @@ from logproof.checkers.prove.proofs import (
     main_specs,
     replication_messages,
 )
+from logproof.checkers.prove.weakening import lost_claims
 from logproof.checkers.verify.check import LEMMA, CheckOutcome, Evidence, GuaranteeCheck
 from logproof.checkers.verify.needed_parts.by_proofs import ProofNeeds
 from logproof.checkers.verify.needed_parts.by_runs import RunNeeds, recorded_runs

@@ -12,8 +12,8 @@ from dataclasses import dataclass
 from functools import cache
 
 from logproof.checkers.prove.catalogue import proofs
-from logproof.checkers.prove.every_size.included import ProtocolProof
 from logproof.checkers.prove.every_size.obligations import Theorem
+from logproof.checkers.prove.included import ProtocolProof
 from logproof.checkers.results.spec_runs import SpecRun
 from logproof.checkers.verify.results.runner import Result
 from logproof.specs.catalogue.followed import FOLLOWED_SPECS, MAIN_SPECS

@@ -130,8 +130,10 @@ def test_a_name_that_is_no_proof_is_refused_with_those_there_are() -> None:
 def test_deep_proofs_are_left_out_unless_they_are_asked_for() -> None:
     default, deep = (catalogue.find_proofs([], deep=deep) for deep in (False, True))
     assert default == [proof for proof in deep if not proof.deep_only]
-    assert {"controller_quorum_of_five", "replication_log_of_3"} <= {proof.name for proof in deep if proof.deep_only}
-    assert ["replication_log_of_3"] == [p.name for p in catalogue.find_proofs(["replication_log_of_3"], deep=False)]
+    assert {"controller_quorum_of_five", "controller_quorum_small"} <= {proof.name for proof in deep if proof.deep_only}
+    assert ["controller_quorum_small"] == [
+        p.name for p in catalogue.find_proofs(["controller_quorum_small"], deep=False)
+    ]
 
 
 @pytest.mark.parametrize(
@@ -152,9 +154,11 @@ def test_a_proof_says_for_which_sizes_it_holds(bounds, assumptions, scope) -> No
     assert run_proof(proof).figures["for_every_size"] == ("only" not in scope)
 
 
-def test_the_name_of_a_removed_lemma_runs_the_proof_that_covers_it() -> None:
-    (proof,) = catalogue.find_proofs(["sticky_moves"], deep=False)
-    assert proof == replace(catalogue.proofs()["sticky_any_group"], name="sticky_moves")
+@pytest.mark.parametrize(("old", "new"), catalogue.COVERED_BY.items())
+def test_the_name_of_a_removed_proof_runs_the_proof_that_covers_it_and_says_so(old: str, new: str) -> None:
+    (proof,) = catalogue.find_proofs([old], deep=False)
+    assert proof.statement.startswith(f"This name runs the proof `{new}`. ")
+    assert proof == replace(catalogue.proofs()[new], name=old, statement=proof.statement)
 
 
 @pytest.mark.slow

@@ -25,7 +25,7 @@ from logproof.checkers.assignors.proofs.any_group.controls import (
 from logproof.checkers.assignors.proofs.any_group.subjects import LEMMAS, SUBJECTS, Subject
 from logproof.checkers.host.clock import now
 from logproof.checkers.prove.every_size.hypotheses_file import write_table
-from logproof.checkers.prove.every_size.included import CORES, read_table
+from logproof.checkers.prove.included import CORES, read_table
 from logproof.checkers.prove.logic.hints import Hints
 from logproof.checkers.prove.logic.solving import THOROUGH, Solver
 from logproof.checkers.prove.programs.containers import FIXED_ORDER

@@ -7,7 +7,7 @@ import pytest
 from logproof.checkers.explore.property_parts.parts import parts_of
 from logproof.checkers.explore.property_parts.witnesses import read_witnesses, state_with, unneeded_parts
 from logproof.checkers.prove.catalogue import find_proofs
-from logproof.checkers.prove.every_size.weakening import SEARCHED_BOUNDS, weakened_properties, witness_file
+from logproof.checkers.prove.weakening import SEARCHED_BOUNDS, weakened_properties, witness_file
 from logproof.specs.language.instance import at
 from logproof.specs.log import partition_log
 from tests.checkers.explore.property_parts import counter

@@ -3,8 +3,8 @@
 import pytest
 
 from logproof.checkers.prove.catalogue import proofs
-from logproof.checkers.prove.every_size.included import ProtocolProof
-from logproof.checkers.prove.proofs import committed_offsets, replication_messages
+from logproof.checkers.prove.included import ProtocolProof
+from logproof.checkers.prove.proofs import replication_messages
 from logproof.specs.catalogue.guarantees import CLAUSES
 from logproof.specs.replication.whole_replication import spec as whole_protocol
 
@@ -28,7 +28,7 @@ def test_an_effect_is_of_a_clause_of_its_proof_and_its_name_says_of_which_action
 @pytest.mark.parametrize(
     ("proof", "clause", "bug"),
     [
-        (committed_offsets.EVERY_SIZE, "OFF-1.last", "commit_is_not_stored"),
+        (proofs()["group_offsets"].run, "OFF-1.kept", "nothing_is_written"),
         (replication_messages.EVERY_SIZE, "REP-4", "log_is_not_truncated"),
     ],
 )

@@ -3,7 +3,7 @@
 import pytest
 
 from logproof.checkers.prove.catalogue import proofs
-from logproof.checkers.prove.every_size.included import read_table
+from logproof.checkers.prove.included import read_table
 from logproof.checkers.prove.translation.system import System
 from logproof.checkers.verify.model_checking import expected_violations
 from logproof.specs.catalogue.followed import MAIN_SPECS, ONLY_GUARDS

@@ -6,18 +6,19 @@ from dataclasses import replace
 
 import pytest
 
+from logproof.checkers.prove import included
 from logproof.checkers.prove.catalogue import proofs
-from logproof.checkers.prove.every_size import included
 from logproof.checkers.prove.every_size.clause_controls import BrokenTheorem, Control, StoredTrace
-from logproof.checkers.prove.every_size.included import ProtocolProof
-from logproof.checkers.prove.every_size.obligations import AFTER_STEP, Obligations
+from logproof.checkers.prove.every_size.obligations import AFTER_STEP, Obligations, Theorem
 from logproof.checkers.prove.every_size.prover import Prover
+from logproof.checkers.prove.included import ProtocolProof
 from logproof.checkers.prove.logic.digests import name_of_query
 from logproof.checkers.prove.proof import carry_out
 from logproof.checkers.prove.translation.comparison import compare_on_walks
 from logproof.specs.catalogue.guarantees import CLAUSES, GUARANTEES, guarantee_id
 from logproof.specs.language.history import without_update
-from logproof.specs.language.instance import FIXED, Instance
+from logproof.specs.language.instance import FIXED, Instance, at
+from logproof.specs.log import log_order
 from logproof.specs.replication.small import messages as protocol
 from logproof.specs.replication.whole_replication import spec as whole_protocol
 
@@ -28,16 +29,16 @@ def test_each_protocol_is_proved_for_every_size_by_default():
     names = {name for name, proof in proofs().items() if not proof.deep_only and not proof.limits_of(deep=False)}
     protocols = {
         "replication_messages",
-        "committed_offsets",
+        "group_offsets",
         "cooperative_rebalance",
         "consumer_group_offsets",
-        "log_order",
+        "partition_log",
     }
     assert protocols | {"idempotent_producer", "transactions", "controller_quorum"} <= names & PROOFS.keys()
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", ["group_offsets", "committed_offsets"])
+@pytest.mark.parametrize("name", ["group_offsets", "partition_log"])
 def test_the_smaller_query_of_a_control_is_that_of_the_whole_theorem(name):
     def query(obligation, names):
         return name_of_query([*obligation.assumptions((*names, obligation.name)), obligation.goal], "")
@@ -108,12 +109,10 @@ def test_hypotheses_that_no_longer_suffice_are_searched_again(monkeypatch, tmp_p
 
 @pytest.mark.slow
 def test_a_proof_without_a_conjunct_is_violated_by_a_counterexample():
-    proof = PROOFS["log_order"]
+    def without_auxiliary_invariants(variant):
+        return Theorem(at(log_order.SPEC, variant), log_order.SPEC.invariants)
 
-    def weaker(variant):
-        return replace(proof.theorem(variant), conjuncts=proof.theorem(variant).conjuncts[:-1])
-
-    result = replace(proof, theorem=weaker, clauses={}, breaks={})(deep=False)
+    result = ProtocolProof("log_order", without_auxiliary_invariants)(deep=False)
     assert result.verdict == "violated"
     assert result.detail.startswith("produce: log_has_no_gaps: violated\n  at log_size=3")
 

@@ -4,9 +4,9 @@ from dataclasses import replace
 
 import pytest
 
-from logproof.checkers.prove.every_size.included import read_table
 from logproof.checkers.prove.every_size.obligations import Obligations
 from logproof.checkers.prove.every_size.prover import Prover
+from logproof.checkers.prove.included import read_table
 from logproof.checkers.prove.logic.solving import USUAL
 from logproof.checkers.prove.proofs.replication_messages import messages_theorem
 from logproof.checkers.prove.proofs.replication_refines_log import EVERY_SIZE, refinement_theorem

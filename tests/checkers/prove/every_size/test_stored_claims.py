@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from logproof.checkers.prove.every_size.weakening import lost_claims
+from logproof.checkers.prove.weakening import lost_claims
 from logproof.specs.catalogue import find_spec
 from logproof.specs.language import action
 from logproof.specs.log import partition_log

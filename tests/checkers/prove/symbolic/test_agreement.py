@@ -9,7 +9,6 @@ from typing import Any
 import pytest
 import z3
 
-from logproof.checkers.prove.proofs import replication
 from logproof.checkers.prove.symbolic import merging, state
 from logproof.checkers.prove.symbolic import operators as operations
 from logproof.checkers.prove.symbolic.paths import PathResult, Paths
@@ -64,7 +63,7 @@ class Form:
 
 
 FORMS = {
-    "replication": Form(replication_induction.SPEC, replication.UNBOUNDED, SMALL),
+    "replication": Form(replication_induction.SPEC, ("max_records", "max_leader_epoch"), SMALL),
     "offsets": Form(offsets_induction.SPEC, tuple(offsets_induction.UNBOUNDED)),
     "cooperative_rebalance": Form(
         cooperative_rebalance_induction.SPEC, tuple(cooperative_rebalance_induction.UNBOUNDED)

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import operator
 from collections.abc import Callable
-from functools import partial
 from itertools import product
 from typing import Any
 
@@ -13,7 +12,6 @@ import z3
 
 from logproof.checkers.prove.induction.bounded import SafetyProperties, k_induction
 from logproof.checkers.prove.induction.induction import Induction, Invariant, SectionResult
-from logproof.checkers.prove.proofs import replication
 from logproof.checkers.prove.proofs.cooperative_rebalance import handover_invariant
 from logproof.checkers.prove.symbolic.arithmetic import Numbers, using_sort
 from logproof.checkers.prove.symbolic.instance import SymbolicInstance
@@ -26,6 +24,7 @@ from logproof.specs.catalogue import find_spec
 from logproof.specs.language import Int, OutOfRange, Spec, SpecError
 from logproof.specs.language.instance import FIXED, at
 from logproof.specs.rebalancing.small.cooperative import protocol as cooperative_rebalance
+from logproof.specs.replication.small.isr import inductive_invariant
 from logproof.specs.replication.small.isr.properties import strong_isr
 from tests.checkers.prove import deceptive, injected
 from tests.checkers.prove.agreement import agreement
@@ -173,8 +172,11 @@ def test_k_induction_is_the_same_in_bit_vectors(numbers: Numbers) -> None:
 
 @pytest.mark.deep
 def test_replication_is_proved_in_bit_vectors_too() -> None:
-    build = partial(replication.replication_invariant, FIXED, 2, 1)
-    found = [sections(in_numbers(build(), numbers)) for numbers in NUMBERS]
+    instance = at(inductive_invariant.SPEC, replicas=2, log_size=1)
+    invariant = Invariant(
+        instance, inductive_invariant.CONJUNCTS, (strong_isr,), (), ("max_records", "max_leader_epoch")
+    )
+    found = [sections(in_numbers(invariant, numbers)) for numbers in NUMBERS]
     assert found[0] == found[1]
     assert [] == [failure for section in found[1] for failure in section.failures]
 

@@ -16,18 +16,18 @@ from logproof.checkers.prove.every_size.hypotheses_file import write_table
 from logproof.checkers.prove.every_size.obligations import Obligations, Theorem
 from logproof.checkers.prove.every_size.prover import Outcome, Prover
 from logproof.checkers.prove.every_size.small_sizes import small_proofs
-from logproof.checkers.prove.every_size.weakening import weakened_properties
 from logproof.checkers.prove.logic.hints import Hints
 from logproof.checkers.prove.logic.solving import GLANCE, THOROUGH
 from logproof.checkers.prove.proof import WHOLE, NegativeControl, Proof, ProofResult, Share
 from logproof.checkers.prove.translation.comparison import compare_on_walks
 from logproof.checkers.prove.translation.shapes import is_switch
+from logproof.checkers.prove.weakening import weakened_properties
 from logproof.checkers.results.verdict import VerdictName
 from logproof.specs.catalogue.guarantees import guarantee_id
 from logproof.specs.language import Spec
 from logproof.specs.language.instance import FIXED, Instance
 
-HYPOTHESES: Final = Path(__file__).parent.with_name("proofs") / "hypotheses"
+HYPOTHESES: Final = Path(__file__).with_name("proofs") / "hypotheses"
 """A file for each proof has the conjuncts that its obligations need. They are only hints: Z3 checks each again."""
 CONTROLS: Final = HYPOTHESES.with_name("controls")
 """A file for each proof has the traces of its controls. They are hints too: each is replayed, or searched again."""

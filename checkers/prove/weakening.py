@@ -18,7 +18,7 @@ from logproof.specs.catalogue import find_spec
 from logproof.specs.language import Spec
 
 ClaimKind = Literal["properties", "steps"]
-WITNESSES: Final = Path(__file__).parent.with_name("proofs") / "witnesses"
+WITNESSES: Final = Path(__file__).with_name("proofs") / "witnesses"
 SEARCHED_BOUNDS: Final[Mapping[str, Mapping[str, int]]] = {
     "partition_log": {"log_size": 3, "max_records": 3, "keys": 2, "producers": 2},
     "whole_replication": {"log_size": 2, "max_records": 2},
