@@ -18,7 +18,7 @@ from numpy.typing import NDArray
 
 from logproof.checkers.environment.domains import Domains
 from logproof.checkers.results.scope import Examined
-from logproof.checkers.search.trial import TrialRun
+from logproof.checkers.search.property_tests import SeededRun
 from logproof.model.client.partitioner import StickyBytes
 from logproof.model.client.producer import NO_ID, Producer
 from logproof.model.client.producer_batch import size_of
@@ -78,7 +78,7 @@ def partition_of_key(key: bytes, partitions: int) -> int:
     return partition_chosen_by(Producer(NO_ID, ProducerSettings()), 0, Record(0, 0, key, b""), partitions)
 
 
-def wrong_partitions(run: TrialRun, partition_of: Callable[[bytes, int], int] = partition_of_key) -> str:
+def wrong_partitions(run: SeededRun, partition_of: Callable[[bytes, int], int] = partition_of_key) -> str:
     """PART-1: a random key that goes to another partition than its murmur2 hash says."""
     domains = Domains(run.choices, lambda line: run.note(str(line)))
     length_max = domains.number(KEY_BYTES_MAX, "length of long keys", high=1 << 12)
@@ -102,7 +102,7 @@ def uneven_partitions(partition_of: Callable[[bytes, int], int], keys: int, part
     return "" if p_value > P_VALUE_MIN else f"{keys:,} keys over {partitions} partitions: p = {p_value:.2g}"
 
 
-def uneven_turns(run: TrialRun, create: type[StickyBytes] = StickyBytes) -> str:
+def uneven_turns(run: SeededRun, create: type[StickyBytes] = StickyBytes) -> str:
     """PART-2: a partition has received too few or too many bytes for its number of turns (KIP-794).
 
     Each turn has at least one batch and about two at most. Records have 1 to 100 bytes, and half of the time the
@@ -132,7 +132,7 @@ def uneven_turns(run: TrialRun, create: type[StickyBytes] = StickyBytes) -> str:
     return ""
 
 
-def uneven_turns_of_producer(run: TrialRun, create: Callable[[int, ProducerSettings], Producer] = Producer) -> str:
+def uneven_turns_of_producer(run: SeededRun, create: Callable[[int, ProducerSettings], Producer] = Producer) -> str:
     """PART-2: a producer has given a partition too few or too many bytes in one turn (KIP-794).
 
     Each turn has at least one batch and about two at most. Each draw names the next partition, so that turns show.
@@ -176,7 +176,7 @@ def wrong_moves(balance: Balance) -> str:
     return ""
 
 
-def wrong_placement(run: TrialRun, place: Callable[[StripedPlacer, int], list[int]] = StripedPlacer.place) -> str:
+def wrong_placement(run: SeededRun, place: Callable[[StripedPlacer, int], list[int]] = StripedPlacer.place) -> str:
     """PART-4: a broker that is twice in a list, or racks or leaders that are not evenly distributed."""
     racks, brokers = run.choices.pick(CLUSTERS, "cluster")
     rack_of = {rack * 100 + broker: str(rack) for rack in range(racks) for broker in range(brokers)}
@@ -200,7 +200,7 @@ def wrong_placement(run: TrialRun, place: Callable[[StripedPlacer, int], list[in
     return ""
 
 
-def uneven_topic(run: TrialRun, create: Callable[[Metadata], Controller] = Controller) -> str:
+def uneven_topic(run: SeededRun, create: Callable[[Metadata], Controller] = Controller) -> str:
     """PART-4: a controller has given some broker more leaders of a new topic than another one."""
     brokers = run.choices.between(2, 6, "brokers")
     replication_factor = run.choices.between(1, brokers, "replication factor")

@@ -63,17 +63,17 @@ INT32_MAX: Final = (1 << 31) - 1
 
 
 class Domains:
-    """Draws the values of one run, and announces those that are not the usual ones."""
+    """Draws the values of one run, and logs those that are not the usual ones."""
 
-    def __init__(self, choices: Choices, announce: Callable[[object], object], *, may_be_wide: bool = True) -> None:
+    def __init__(self, choices: Choices, log_step: Callable[[object], object], *, may_be_wide: bool = True) -> None:
         self.choices = choices
-        self.announce = announce
+        self.log_step = log_step
         self.is_wide = may_be_wide and bool(choices.in_turn(WIDE_BY_SEED, "values from their whole domains"))
 
     @classmethod
-    def wide(cls, choices: Choices, announce: Callable[[object], object]) -> Domains:
+    def wide(cls, choices: Choices, log_step: Callable[[object], object]) -> Domains:
         """For a fuzzer of which each seed is wide."""
-        domains = cls(choices, announce, may_be_wide=False)
+        domains = cls(choices, log_step, may_be_wide=False)
         domains.is_wide = True
         return domains
 
@@ -84,7 +84,7 @@ class Domains:
         bits = self.choices.between(0, (high - low).bit_length(), f"bits of any {what}")
         largest = min((1 << bits) - 1, high - low)
         value = low + self.choices.between((1 << bits) // 2, largest, f"value of any {what}")
-        self.announce(f"{what}: {value}")
+        self.log_step(f"{what}: {value}")
         return value
 
     def signed(self, usual: int, what: str, bits: int) -> int:
@@ -94,7 +94,7 @@ class Domains:
             return usual
         if self.choices.flag(f"negative {what}"):
             value = ~value
-            self.announce(f"{what}, with all bits inverted: {value}")
+            self.log_step(f"{what}, with all bits inverted: {value}")
         return value
 
     def pick(self, usual: Sequence[T], what: str, low: int = 1, high: int = INT32_MAX) -> T | int:

@@ -33,11 +33,11 @@ ID_STRIDES: Final = 1, 1 << 8, 1 << 16, 1 << 32
 
 
 class Scale:
-    """Draws the sizes of one run, announces those that are not small, and keeps the largest of each name."""
+    """Draws the sizes of one run, logs those that are not small, and keeps the largest of each name."""
 
-    def __init__(self, choices: Choices, announce: Callable[[object], object] = str, level: int | None = None) -> None:
+    def __init__(self, choices: Choices, log_step: Callable[[object], object] = str, level: int | None = None) -> None:
         self.choices = choices
-        self.announce = announce
+        self.log_step = log_step
         self.level = choices.in_turn(SCALES_BY_SEED, "scale") if level is None else level
         self.sizes = Counter[str]()
 
@@ -58,7 +58,7 @@ class Scale:
         boundary = self.choices.pick(boundaries, f"boundary of the {name}")
         first = max(boundary - self.choices.between(1, approach, f"distance of the {name}"), 0)
         if first:
-            self.announce(f"the {name} begins at {first}")
+            self.log_step(f"the {name} begins at {first}")
             self.note(name, first)
         return first
 
@@ -70,7 +70,7 @@ class Scale:
         if not self.is_aged or not self.choices.flag("long durations"):
             return 1
         unit_ms = (3 << 30) // longest
-        self.announce(f"all durations are {unit_ms} times as long")
+        self.log_step(f"all durations are {unit_ms} times as long")
         self.note("duration in ms", unit_ms * longest)
         return unit_ms
 
@@ -92,7 +92,7 @@ class Scale:
         if not self.is_crowded:
             return small
         count = above + self.choices.between(2, 5, f"further {name}")
-        self.announce(f"there are {count} {name}")
+        self.log_step(f"there are {count} {name}")
         self.note(name, count)
         return count
 
@@ -100,7 +100,7 @@ class Scale:
         """Mostly nothing. In a crowded run, now and then as many bytes as a batch may have."""
         if not self.is_crowded or not self.choices.happens("a large value", once_in=once_in):
             return b""
-        self.announce(f"the next value has {LARGE_VALUE_BYTES} more bytes")
+        self.log_step(f"the next value has {LARGE_VALUE_BYTES} more bytes")
         self.note("bytes of a batch", LARGE_VALUE_BYTES)
         return bytes(LARGE_VALUE_BYTES)
 

@@ -1,4 +1,4 @@
-"""A journal whose steps have only arguments, and whose spec gets more room when the run needs it.
+"""A journal whose steps have only arguments, and whose spec gets more capacity when the run needs it.
 
 The spec keeps the whole state by itself, and its guards compare the arguments with that state.
 """
@@ -26,7 +26,7 @@ class GrowingJournal(Journal):
             write_count = 0
             self.add((self.oracle.numbers[action], *arguments, write_count))
 
-    def make_room(self, bound: str, needed: int) -> None:
+    def ensure_capacity(self, bound: str, needed: int) -> None:
         """Go on with the large oracle if a bound is too small. If that is too small as well, stop."""
         if needed <= self.bounds[bound]:
             return
@@ -43,7 +43,7 @@ class GrowingJournal(Journal):
         """The id that a client or a broker has in the spec, which counts them from 0."""
         if node not in numbers:
             numbers[node] = len(numbers)
-            self.make_room(bound, len(numbers))
+            self.ensure_capacity(bound, len(numbers))
         return numbers[node]
 
     def full_row(self, _reported: Array) -> None:

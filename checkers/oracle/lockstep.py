@@ -18,7 +18,7 @@ from typing import Protocol
 from logproof.checkers.counterexample.file_format import changes, fields_of
 from logproof.checkers.environment.choices import Choices
 from logproof.checkers.results.scope import Examined
-from logproof.checkers.search.trial import TrialRun
+from logproof.checkers.search.property_tests import SeededRun
 from logproof.specs.language import Record
 from logproof.specs.language.instance import Instance, Step
 
@@ -107,8 +107,8 @@ def walk(subject: Implementation, choices: Choices, steps: int) -> Walk:
     return Walk(tuple(operation_names))
 
 
-def wrong_step(run: TrialRun, subject: Implementation, steps: int) -> str:
-    """A walk as the run of a trial. Returns its first difference from the spec, or an empty text."""
+def wrong_step(run: SeededRun, subject: Implementation, steps: int) -> str:
+    """A walk as the run of a test. Returns its first difference from the spec, or an empty text."""
     result = walk(subject, run.choices, steps)
     for operation in result.operations:
         run.note(operation)

@@ -79,13 +79,13 @@ class Oracle:
         bits = self.instance.storage_bits
         self.dtype = dtype_of(self.instance.struct, bits)
         self.number_dtype = np.dtype(f"i{bits // 8}")
-        self.places = dict(zip(paths_in_memory(self.instance.struct), count()))
+        self.column_of = dict(zip(paths_in_memory(self.instance.struct), count()))
         """The column of each field of the state."""
         self.compared = min(
-            (column for path, column in self.places.items() if path[0] in history), default=len(self.places)
+            (column for path, column in self.column_of.items() if path[0] in history), default=len(self.column_of)
         )
         """The columns before this one are compared; the others belong to the history."""
-        assert all(path[0] in history for path, column in self.places.items() if column >= self.compared)
+        assert all(path[0] in history for path, column in self.column_of.items() if column >= self.compared)
         self.numbers = {action.name: number for number, action in enumerate(self.instance.actions)}
         self.expected = frozenset(self.numbers)
         """The actions that enough runs of any kind must take."""
@@ -109,7 +109,7 @@ class Oracle:
     def state(self, row: Array) -> Record:
         """A row of columns as a state of the spec."""
         state = self.instance.struct.default()
-        for path, column in self.places.items():
+        for path, column in self.column_of.items():
             write_field(state, path, int(row[column]))
         return state
 
@@ -119,7 +119,7 @@ class Oracle:
 
     def columns_in(self, wider: Oracle) -> list[int]:
         """The column that each field has in the same spec at larger bounds."""
-        return [wider.places[path] for path in self.places]
+        return [wider.column_of[path] for path in self.column_of]
 
     def row_in(self, wider: Oracle, row: Array, rest: Array) -> Array:
         """A state as the same spec has it at larger bounds. The new fields are as in `rest`."""

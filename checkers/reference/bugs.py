@@ -26,7 +26,7 @@ from logproof.checkers.search.shrinking import SavableCase
 from logproof.checkers.search.subject import Outcome, Subject
 from logproof.checkers.simulator.bugs import FURTHER_RUNS, KNOWN_RUNS, PARTS, PROFILES, bugs_of
 from logproof.checkers.simulator.options import RunOptions
-from logproof.checkers.simulator.reproduce import Stage
+from logproof.checkers.simulator.reproduce import Phase
 from logproof.checkers.simulator.saved.file import read_run
 from logproof.checkers.simulator.shrinking.repair import CRASHES, repairs, without_bug
 from logproof.checkers.simulator.shrinking.shrink import EventsCase
@@ -149,8 +149,8 @@ class SavedBugRun:
     def is_cause_of(self, case: EventsCase) -> bool:
         """Whether the same events pass without the bug."""
         plan = replace(case.plan, system=without_bug(case.plan.system, self.name))
-        stages = tuple(stage for stage in Stage if stage <= case.stage)
-        return replace(case.search, name="", stages=stages).reproduce(plan) is None
+        phases = tuple(phase for phase in Phase if phase <= case.phase)
+        return replace(case.search, name="", phases=phases).reproduce(plan) is None
 
     def search_seeds(self, *, takes_any_property: bool = False) -> Rediscovery | None:
         """A run that fails with the bug, and whose seed passes without it.

@@ -29,18 +29,18 @@ class Harness:
 
     choices: Choices
     bug: str | None
-    announce: Callable[[object], None]
+    log_step: Callable[[object], None]
     """Takes the next step for the story, just before the component does it."""
     may_be_wide: bool = False
     """Whether values may come from their whole domains. Those of the reference may not be legal for other code."""
 
     @cached_property
     def scale(self) -> Scale:
-        return Scale(self.choices, self.announce)
+        return Scale(self.choices, self.log_step)
 
     @cached_property
     def domains(self) -> Domains:
-        return Domains(self.choices, self.announce, may_be_wide=self.may_be_wide)
+        return Domains(self.choices, self.log_step, may_be_wide=self.may_be_wide)
 
 
 class Driver(Protocol):

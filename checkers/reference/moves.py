@@ -119,6 +119,6 @@ def move_client(run: Run, choices: Choices) -> Event:
         moves += [client_events.Poll(client), client_events.SendMemberHeartbeat(client)] * 2
         moves += [client_events.RestartClient(client), client_events.KeepBusy(client, BUSY_MS)]
     else:
-        topic = choices.pick(list(run.ledger.topics.values()), "topic")
+        topic = choices.pick(list(run.log_tracker.topics.values()), "topic")
         moves += [client_events.Send(client, choices.between(1, 9, "records"), topic.name)] * 4
     return choices.pick(moves, "move")

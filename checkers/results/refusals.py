@@ -20,14 +20,14 @@ class RefusedStep(NamedTuple):
 class FirstRefusal:
     """Keeps the first refusal of a run until the run has ended without another violation."""
 
-    def __init__(self, announce: Callable[[object], None]) -> None:
-        self.announce = announce
+    def __init__(self, log_step: Callable[[object], None]) -> None:
+        self.log_step = log_step
         self.violation: Violation | None = None
 
     def note(self, violation: Violation) -> None:
         if self.violation is None:
             self.violation = violation
-            self.announce(RefusedStep(violation))
+            self.log_step(RefusedStep(violation))
 
     def raise_if_any(self) -> None:
         if self.violation is not None:

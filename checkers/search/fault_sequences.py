@@ -188,8 +188,8 @@ def enumerate_faults(play: Play, budgets: Sequence[int], judged_before: Sequence
         is_extended = length < len(budgets)
         longer = list[FaultSequence]()
         skipped = 0
-        for place, sequence in enumerate(waiting[:limit]):
-            if place >= earlier_limit:
+        for index, sequence in enumerate(waiting[:limit]):
+            if index >= earlier_limit:
                 offers = enumeration.judge(play, sequence)
             else:
                 offers = play(sequence.faults, is_judged=False).offers if is_extended else ()
@@ -224,5 +224,5 @@ def spread(sequences: Sequence[FaultSequence]) -> list[FaultSequence]:
         kind = tuple(fault.what for fault in sequence.faults)
         earlier_of_kind[kind] += 1
         ranks.append(earlier_of_kind[kind] / sequence.weight)
-    places = sorted(range(len(shuffled)), key=ranks.__getitem__)
-    return [shuffled[place] for place in places]
+    indexes = sorted(range(len(shuffled)), key=ranks.__getitem__)
+    return [shuffled[index] for index in indexes]

@@ -182,7 +182,7 @@ class OnState:
                     times_left -= 1
                 run.affected = None
 
-        run.rare_states.listeners[self.state].append(lambda *place: run.scheduler.after(0, partial(strike, *place)))
+        run.rare_states.listeners[self.state].append(lambda *where: run.scheduler.after(0, partial(strike, *where)))
 
 
 # -------------------------------------------------------------------------------------------------------------- targets

@@ -165,7 +165,7 @@ class ClusterHealing:
     def find_expected_stalls(self) -> dict[str, str]:
         """What has not converged and need not, with the faults that explain it."""
         stalled = convergence.find_stalled(self.run)
-        return {f"the convergence of {self.run.ledger.places[number]}": why for number, why in stalled.items()}
+        return {f"the convergence of {self.run.log_tracker.places[number]}": why for number, why in stalled.items()}
 
 
 # ---------------------------------------------------------------------------------------------------- controllers alone

@@ -180,19 +180,19 @@ class RareStates(Observer):
         for listener in self.listeners.get(state, ()):
             listener(broker, partition)
 
-    def partition_for(self, request: Any, place: int = 0) -> int | None:
-        """The partition behind a request, or behind its part with the index `place`."""
+    def partition_for(self, request: Any, index: int = 0) -> int | None:
+        """The partition behind a request, or behind its part with the index `index`."""
         if isinstance(request, protocol.GroupRequest):
             return partition_of_key(self.cluster.metadata, OFFSETS_TOPIC, request.group_id)
         if isinstance(request, protocol.TransactionRequest):
             return partition_of_key(self.cluster.metadata, TRANSACTIONS_TOPIC, request.transactional_id)
         if isinstance(request, protocol.ProduceRequest):
-            partition, _ = request.batches[place]
+            partition, _ = request.batches[index]
             return partition
         if isinstance(request, protocol.ShareGroupStateRequest):
             return partition_of_key(self.cluster.metadata, SHARE_STATE_TOPIC, key_of(request))
         if isinstance(request, protocol.FetchRequest | protocol.ListOffsetsRequest):
-            return int(request.partitions[place].partition)
+            return int(request.partitions[index].partition)
         return int(request.partition)
 
     def receive_request(self, broker: int, request_id: RequestId, request: Request, _now: int) -> None:
@@ -213,22 +213,22 @@ class RareStates(Observer):
         if (request := self.waiting.pop(request_id, None)) is None:
             return
         parts = response.partitions if type(response) in RESPONSES_WITH_PARTS else (response,)
-        for place, result in enumerate(parts):
+        for index, result in enumerate(parts):
             if result.error:
                 key = type(request), result.error
                 state = STATES_BY_ERROR.get(key)
                 if state is None and request_id != self.handling:
                     state = STATES_BY_LATE_ERROR.get(key)
             else:
-                state = self.state_of_success(broker, request, result, place)
+                state = self.state_of_success(broker, request, result, index)
             if state is not None:
-                self.reach(state, broker, self.partition_for(request, place))
+                self.reach(state, broker, self.partition_for(request, index))
 
-    def state_of_success(self, broker: int, request: Request, result: Response, place: int) -> RareState | None:
+    def state_of_success(self, broker: int, request: Request, result: Response, index: int) -> RareState | None:
         """The state that a part of a response without an error shows."""
         if not isinstance(result, protocol.Produced | protocol.Fetched):
             return None
-        replica = self.cluster.brokers[broker].replicas.get(self.partition_for(request, place) or 0)
+        replica = self.cluster.brokers[broker].replicas.get(self.partition_for(request, index) or 0)
         if replica is None or not replica.leads:
             return None
         if isinstance(result, protocol.Produced):

@@ -19,7 +19,7 @@ HEALING_EVENTS_AT_ONCE: Final = 200
 """The events between two checks of convergence. This decides where healing ends, so saved runs depend on it."""
 
 
-class Stage(IntEnum):
+class Phase(IntEnum):
     """When a violation shows."""
 
     AT_AN_EVENT = 0
@@ -35,7 +35,7 @@ class Failure:
 
     plan: Plan
     violation: Violation
-    stage: Stage
+    phase: Phase
     simulation: Simulation
 
     def explain(self) -> Violation:
@@ -57,7 +57,7 @@ class Search:
     name: str = ""
     missing: tuple[int, ...] = ()
     """The nodes without which the system must converge first."""
-    stages: tuple[Stage, ...] = tuple(Stage)
+    phases: tuple[Phase, ...] = tuple(Phase)
     checks: Checks = ALL_CHECKS
     healing_events: int | None = None
     origin: str = ""
@@ -74,27 +74,27 @@ class Search:
         for step in plan.steps:
             if replay.take(step) and self.name in violations:
                 break
-        for stage in self.stages:
-            found = self.violations_at(simulation, replay, stage)
+        for phase in self.phases:
+            found = self.violations_at(simulation, replay, phase)
             if violation := next(filter(self.is_wanted, found), None):
                 steps = replay.steps
-                if stage is Stage.AT_AN_EVENT:
+                if phase is Phase.AT_AN_EVENT:
                     failing_step = bisect_left(replay.ends, violation.event)
                     steps = steps[: failing_step + 1]
-                return Failure(replace(plan, steps=tuple(steps)), violation, stage, simulation)
+                return Failure(replace(plan, steps=tuple(steps)), violation, phase, simulation)
         return None
 
     def is_wanted(self, violation: Violation) -> bool:
         is_same_rule = self.name in ("", violation.property) and self.clause in ("", violation.clause)
         return is_same_rule and self.origin in ("", origin_of(violation))
 
-    def violations_at(self, simulation: Simulation, replay: Replay, stage: Stage) -> list[Violation]:
-        """All violations that show at a stage."""
-        if simulation.scheduler.error is not None and (stage is not Stage.AT_AN_EVENT or simulation.error_of_check):
+    def violations_at(self, simulation: Simulation, replay: Replay, phase: Phase) -> list[Violation]:
+        """All violations that show at a phase."""
+        if simulation.scheduler.error is not None and (phase is not Phase.AT_AN_EVENT or simulation.error_of_check):
             return []
-        if stage is Stage.IN_HISTORIES:
+        if phase is Phase.IN_HISTORIES:
             return list(simulation.find_in_histories(is_drained=False))
-        if stage is Stage.AFTER_HEALING:
+        if phase is Phase.AFTER_HEALING:
             replay.resume()
             simulation.events_at_once = HEALING_EVENTS_AT_ONCE
             simulation.heal(self.missing, loses_members=True, events_max=self.healing_events)

@@ -14,7 +14,7 @@ from logproof.checkers.reference.rebalancing.mapping.follower import GroupFollow
 from logproof.checkers.results.scope import NotExamined
 from logproof.checkers.results.violation import Violation
 from logproof.checkers.simulator.history.groups import GroupHistory
-from logproof.checkers.simulator.history.ledger import Ledger
+from logproof.checkers.simulator.history.log_tracker import LogTracker
 from logproof.checkers.simulator.history.recorder import Recorder
 from logproof.checkers.simulator.network.links import Links
 from logproof.checkers.simulator.network.scheduler import Scheduler
@@ -68,7 +68,7 @@ class Run:
         self.has_cluster = isinstance(description, System)
         self.events = self.scheduler.events
         has_transactions = isinstance(description, System) and description.cluster.transactions is not None
-        self.ledger = Ledger(has_transactions=has_transactions)
+        self.log_tracker = LogTracker(has_transactions=has_transactions)
         self.rare_states = RareStates()
         self.group_followers: dict[str, GroupFollower] = {}
         """What lets the main spec of each group follow it. The check of offsets adds its steps to these journals."""
@@ -210,7 +210,7 @@ class Run:
     def note(self, function: str, text: str) -> None:
         """Add an event about faults to the history, after what the clients have seen so far."""
         seen = len(self.deployment.seen) if self.has_cluster else 0
-        self.notes.note_fault(function, text, self.now, place=seen - 0.25)  # before the next item that is seen
+        self.notes.note_fault(function, text, self.now, position=seen - 0.25)  # before the next item that is seen
 
     def cut(self, links: Links) -> None:
         """Let some more links lose every message."""

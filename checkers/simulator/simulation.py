@@ -63,7 +63,7 @@ class Simulation:
         self.scheduler = run.scheduler
         self.events = run.events
         self.checks = [kind(run) for kind in scenario.checks if kind.applies_to(run)]
-        observer = combine(Observer, [run.ledger, run.rare_states, *self.checks])
+        observer = combine(Observer, [run.log_tracker, run.rare_states, *self.checks])
         if isinstance(scenario.system, System):
             run.deployment = Deployment(scenario.system, observer, storage_of(scenario.system.cluster.disk))
             run.cluster = run.deployment.cluster
@@ -72,7 +72,7 @@ class Simulation:
         else:
             run.quorum = Quorum(scenario.system, observer.observe_quorum())
             run.scheduler.shell = run.quorum
-        run.ledger.is_running = True
+        run.log_tracker.is_running = True
         for check in self.checks:
             check.begin()
         self.healing = scenario.healing_of(run, self.checks, self._advance)
@@ -217,7 +217,7 @@ class Simulation:
         healing = self.healing
         run.is_healed = True
         run.is_unconverged = False
-        self.scheduler.fates = PROMPT
+        self.scheduler.delivery_outcomes = PROMPT
         self.end_faults()
         stuck = healing.converge(missing, events_max) if missing else None
         if stuck is None and not self._check_journals(is_last=False):
@@ -292,8 +292,8 @@ class Simulation:
 
     def _has_no_records(self) -> bool:
         """Whether a cluster has committed nothing in the topics that its users write to."""
-        ledger = self.state.ledger
-        return self.state.has_cluster and not any(ledger.ends[number] for number in ledger.keys)
+        log_tracker = self.state.log_tracker
+        return self.state.has_cluster and not any(log_tracker.ends[number] for number in log_tracker.keys)
 
     def find_in_histories(self, *, is_drained: bool) -> Iterator[Violation]:
         """What is wrong with what the clients have seen so far. `is_drained`: they could read everything."""
@@ -367,7 +367,7 @@ class Simulation:
             runs=1,
             events=count,
             steps=sum(checker.trace_check.steps for checker in spec_checkers),
-            batches=self.state.ledger.batches,
+            batches=self.state.log_tracker.batches,
             watched=count * len(spec_checkers),
             followed=count * len(spec_checkers) - unfollowed,
             followed_in_part=sum(count - narrowed_at for narrowed_at, _ in narrowings),
@@ -395,14 +395,16 @@ class Simulation:
 
     def _find_unpromised(self) -> Iterator[NotExamined]:
         """What the author of a scenario may take for checked, although no check had anything to say of it."""
-        ledger = self.state.ledger
+        log_tracker = self.state.log_tracker
         rule = "Apache Kafka does not promise it"
         if self._has_no_records():
             yield NotExamined("the guarantees about records", "no record was committed")
         if any(producer.acks != ACKS_ALL for producer in self.state.system.producers):
             yield NotExamined("that acknowledged records are kept, and once", "a producer has no acks=all", rule)
-        for number in sorted(ledger.unclean):
-            yield NotExamined(f"that {ledger.places[number]} keeps its records", "it had an unclean election", rule)
+        for number in sorted(log_tracker.unclean):
+            yield NotExamined(
+                f"that {log_tracker.places[number]} keeps its records", "it had an unclean election", rule
+            )
 
     @property
     def unapplied(self) -> list[Action]:
@@ -424,11 +426,13 @@ class Simulation:
         """
         run = self.state
         if run.deployment.processors:
-            return Recorder((*transaction_entries(run.deployment, run.ledger, run.ledger.keys), *run.notes.entries))
+            return Recorder(
+                (*transaction_entries(run.deployment, run.log_tracker, run.log_tracker.keys), *run.notes.entries)
+            )
         seen = list(run.deployment.seen)
         if run.is_healed:
-            seen.extend(read_all(run.deployment, run.ledger, self.now))
-        return Recorder((*client_entries(seen, run.ledger.keys), *run.notes.entries))
+            seen.extend(read_all(run.deployment, run.log_tracker, self.now))
+        return Recorder((*client_entries(seen, run.log_tracker.keys), *run.notes.entries))
 
     def group_history(self, group_id: str = "g") -> History:
         """The polls, commits, fetches of offsets and assignments of a group's members, for `logproof.check_history`.

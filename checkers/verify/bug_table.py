@@ -18,7 +18,7 @@ from logproof.checkers.assignors.injected_bugs import BUGS as ASSIGNOR_BUGS
 from logproof.checkers.reference.bugs import SavedBugRun, all_bugs, further_runs, fuzzers_for
 from logproof.checkers.reference.faulty_parts import DRIVER_BUGS
 from logproof.checkers.simulator.bugs import NO_BUGS, PARTS
-from logproof.checkers.verify.subjects import SEEDED_TRIALS, SUBJECTS
+from logproof.checkers.verify.subjects import SEEDED_TESTS, SUBJECTS
 from logproof.model.cluster.controller_switches import ControllerSwitches
 from logproof.model.log.config import LogSwitches
 from logproof.specs.catalogue import all_specs
@@ -58,7 +58,7 @@ DEFINITIONS: Final[tuple[Callable[[], Mapping[str, str]], ...]] = (
     partial(of_switches, ControllerSwitches),
     lambda: DRIVER_BUGS,
     partial(of_functions, *(bug.wrapper for bug in ASSIGNOR_BUGS)),
-    partial(of_functions, *(trial.control for trial in SEEDED_TRIALS)),
+    partial(of_functions, *(test.control for test in SEEDED_TESTS)),
 )
 """Each gives the descriptions of some bugs by their names."""
 

@@ -8,14 +8,14 @@ from typing import Final
 
 from logproof.checkers.reference.transactions.mapping.idempotent_writes import wrong_write
 from logproof.checkers.results.violation import Property
-from logproof.checkers.search.trial import SeededTrial, TrialRun
+from logproof.checkers.search.property_tests import SeededRun, SeededTest
 from logproof.checkers.simulator.scenarios.experiments.producer_rules import (
     wrong_backpressure,
     wrong_batches,
     wrong_retries,
 )
 from logproof.checkers.verify.check import GuaranteeCheck
-from logproof.checkers.verify.seeded_trial import seeded_checks
+from logproof.checkers.verify.seeded_tests import seeded_checks
 from logproof.model.client.producer import Producer
 from logproof.model.client.settings import ProducerSettings
 from logproof.model.cluster.producer_state import ProducerStateSwitches
@@ -23,7 +23,7 @@ from logproof.model.cluster.producer_state import ProducerStateSwitches
 SUBJECT: Final = "clients"
 
 
-def linger_is_a_ms_too_long(run: TrialRun) -> str:
+def linger_is_a_ms_too_long(run: SeededRun) -> str:
     """A producer that waits for a ms more than it should."""
 
     def make(settings: ProducerSettings) -> Producer:
@@ -33,7 +33,7 @@ def linger_is_a_ms_too_long(run: TrialRun) -> str:
     return wrong_batches(run, make)
 
 
-def backoff_starts_too_long(run: TrialRun) -> str:
+def backoff_starts_too_long(run: SeededRun) -> str:
     """A producer whose first backoff is too long."""
 
     def make(settings: ProducerSettings) -> Producer:
@@ -42,7 +42,7 @@ def backoff_starts_too_long(run: TrialRun) -> str:
     return wrong_retries(run, make)
 
 
-def buffer_is_twice_as_large(run: TrialRun) -> str:
+def buffer_is_twice_as_large(run: SeededRun) -> str:
     """A producer that holds more than it should."""
 
     def make(settings: ProducerSettings) -> Producer:
@@ -51,34 +51,34 @@ def buffer_is_twice_as_large(run: TrialRun) -> str:
     return wrong_backpressure(run, make)
 
 
-def replica_that_accepts_any_first_batch(run: TrialRun) -> str:
+def replica_that_accepts_any_first_batch(run: SeededRun) -> str:
     """A replica that takes any sequence number from an unknown producer (KAFKA-15591)."""
     return wrong_write(run, ProducerStateSwitches(any_first_sequence=True))
 
 
-SEEDED_TRIALS: Final = (
-    SeededTrial(
+SEEDED_TESTS: Final = (
+    SeededTest(
         "producer-batches",
         Property("CLI-1.due", "batches_are_sent_when_they_are_due", "a batch is sent when it is full or has lingered"),
         seeds=100,
         play=wrong_batches,
         control=linger_is_a_ms_too_long,
     ),
-    SeededTrial(
+    SeededTest(
         "producer-retries",
         Property("CLI-2", "retries_keep_to_their_times", "retries keep to the backoff and to delivery.timeout.ms"),
         seeds=100,
         play=wrong_retries,
         control=backoff_starts_too_long,
     ),
-    SeededTrial(
+    SeededTest(
         "producer-buffer",
         Property("CLI-3.buffer", "a_full_buffer_blocks_but_not_for_long", "buffer.memory and max.block.ms are kept"),
         seeds=100,
         play=wrong_backpressure,
         control=buffer_is_twice_as_large,
     ),
-    SeededTrial(
+    SeededTest(
         "idempotent-writes",
         Property("TXN-1", "producer_keeps_to_the_spec", "a producer and its state on replicas keep to their spec"),
         seeds=20,
@@ -90,4 +90,4 @@ SEEDED_TRIALS: Final = (
 
 def checks() -> Iterator[GuaranteeCheck]:
     """The checks of this module."""
-    return seeded_checks(SUBJECT, *SEEDED_TRIALS)
+    return seeded_checks(SUBJECT, *SEEDED_TESTS)

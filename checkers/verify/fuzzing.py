@@ -35,7 +35,7 @@ from logproof.checkers.verify.check import (
     Reach,
     simulated,
 )
-from logproof.checkers.verify.seeded_trial import outcome_of_failure
+from logproof.checkers.verify.seeded_tests import outcome_of_failure
 from logproof.specs.catalogue.action_clauses import guarantees_of
 from logproof.specs.catalogue.followed import FOLLOWED_SPECS
 

@@ -11,7 +11,7 @@ from typing import Final
 
 from logproof.checkers.environment.disk.disk import SimulatedDisk
 from logproof.checkers.verify.check import GuaranteeCheck
-from logproof.checkers.verify.trial import TrialResult, trial_checks, tries
+from logproof.checkers.verify.property_tests import PropertyTestResult, property_test_checks, tries
 from logproof.model.group.coordinator.encoding.group_log_reader import GroupLogReader
 from logproof.model.group.coordinator.encoding.messages import decode_record, encode_record
 from logproof.model.group.coordinator.encoding.names import GroupNames
@@ -40,17 +40,17 @@ def open_segments() -> tuple[PartitionLog, SimulatedDisk]:
 
 
 @tries("LOG-5.rebuilt")
-def rebuilt_indexes_are_kafkas() -> TrialResult:
+def rebuilt_indexes_are_kafkas() -> PropertyTestResult:
     log, disk = open_segments()
     log.close()
     rebuilt = dict(disk.image)
     expected = {path: data for path, data in files_of_log().items() if path.endswith(("index", "checkpoint"))}
     problems = [f"{path} is rebuilt with other bytes" for path in expected if rebuilt.get(path) != expected[path]]
-    return TrialResult(f"{len(expected)} files of Apache Kafka 4.1.0", "; ".join(problems))
+    return PropertyTestResult(f"{len(expected)} files of Apache Kafka 4.1.0", "; ".join(problems))
 
 
 @tries("LOG-8.format")
-def batches_and_snapshots_are_written_as_by_kafka() -> TrialResult:
+def batches_and_snapshots_are_written_as_by_kafka() -> PropertyTestResult:
     log, _ = open_segments()
     batches = [bytes(stored.data) for segment in log.segments for stored in segment.batches()]
     snapshots = {path: data for path, data in files_of_log().items() if path.endswith(SNAPSHOT)}
@@ -58,11 +58,11 @@ def batches_and_snapshots_are_written_as_by_kafka() -> TrialResult:
     for data in batches:
         batch = decode(data)
         if batch.compression is Compression.NONE and encode(batch) != data:
-            return TrialResult(inputs, f"{data.hex()} is written as {encode(batch).hex()}")
+            return PropertyTestResult(inputs, f"{data.hex()} is written as {encode(batch).hex()}")
     for path, data in snapshots.items():
         if encode_snapshot(decode_snapshot(data, path)) != data:
-            return TrialResult(inputs, f"{path} is written with other bytes")
-    return TrialResult(inputs)
+            return PropertyTestResult(inputs, f"{path} is written with other bytes")
+    return PropertyTestResult(inputs)
 
 
 def read_group_log() -> list[tuple[bytes, bytes | None]]:
@@ -72,7 +72,7 @@ def read_group_log() -> list[tuple[bytes, bytes | None]]:
 
 
 @tries("GRP-4")
-def group_records_are_written_as_by_kafka() -> TrialResult:
+def group_records_are_written_as_by_kafka() -> PropertyTestResult:
     log = read_group_log()
     inputs = f"{len(log)} records of Apache Kafka 4.4.0"
     reader = GroupLogReader(GroupNames("g", topic_ids={}, partitions=[], members=[], instances=[]))
@@ -80,14 +80,14 @@ def group_records_are_written_as_by_kafka() -> TrialResult:
     for key, value in log:
         stored = decode_record(key, value)
         if encode_record(stored) != (key, value):
-            return TrialResult(inputs, f"{stored} is written with other bytes")
+            return PropertyTestResult(inputs, f"{stored} is written with other bytes")
         if (record := reader.translate(stored)) is not None:
             values[record.key] = record.value
     problems = [f"{key} outlives its tombstone" for key, value in values.items() if value is not None]
-    return TrialResult(inputs, "; ".join(problems))
+    return PropertyTestResult(inputs, "; ".join(problems))
 
 
 def checks() -> Iterator[GuaranteeCheck]:
-    yield from trial_checks("S", SUBJECT, rebuilt_indexes_are_kafkas)
-    yield from trial_checks("S", SUBJECT, batches_and_snapshots_are_written_as_by_kafka)
-    yield from trial_checks("S", SUBJECT, group_records_are_written_as_by_kafka)
+    yield from property_test_checks("S", SUBJECT, rebuilt_indexes_are_kafkas)
+    yield from property_test_checks("S", SUBJECT, batches_and_snapshots_are_written_as_by_kafka)
+    yield from property_test_checks("S", SUBJECT, group_records_are_written_as_by_kafka)

@@ -16,7 +16,7 @@ from logproof.checkers.reference.log.crash_consistency.crash_points import LARGE
 from logproof.checkers.verify import proofs, storage
 from logproof.checkers.verify.check import Effort, GuaranteeCheck
 from logproof.checkers.verify.model_checking import evidence_of, explore_fixed, fixed_check
-from logproof.checkers.verify.trial import TrialResult, trial_checks, tries
+from logproof.checkers.verify.property_tests import PropertyTestResult, property_test_checks, tries
 from logproof.specs.catalogue import find_spec
 from logproof.specs.language.instance import at
 
@@ -122,7 +122,7 @@ def checks() -> Iterator[GuaranteeCheck]:
     for name, bounds in (*paired_bounds(), *LARGER_BOUNDS):
         yield deep(larger_check(name, bounds))
     yield from map(deep, proofs.checks(is_deep=True))
-    yield from map(deep, trial_checks("S", storage.SUBJECT, crashes_of_longer_programs_leave_a_prefix))
+    yield from map(deep, property_test_checks("S", storage.SUBJECT, crashes_of_longer_programs_leave_a_prefix))
 
 
 def paired_bounds() -> Iterator[tuple[str, Mapping[str, int]]]:
@@ -155,6 +155,6 @@ def larger_check(name: str, bounds: Mapping[str, int]) -> GuaranteeCheck:
 
 
 @tries("LOG-4.prefix")
-def crashes_of_longer_programs_leave_a_prefix() -> TrialResult:
+def crashes_of_longer_programs_leave_a_prefix() -> PropertyTestResult:
     """Power fails at every point of all programs of up to three or four operations."""
     return storage.crash_programs(LONGER_PROGRAMS)

@@ -15,10 +15,10 @@ from logproof.checkers.assignors.partitioning import (
     wrong_placement,
 )
 from logproof.checkers.results.violation import Property
-from logproof.checkers.search.trial import SeededTrial, TrialRun
+from logproof.checkers.search.property_tests import SeededRun, SeededTest
 from logproof.checkers.verify.check import GuaranteeCheck
-from logproof.checkers.verify.seeded_trial import seeded_checks
-from logproof.checkers.verify.trial import TrialResult, trial_checks, tries
+from logproof.checkers.verify.property_tests import PropertyTestResult, property_test_checks, tries
+from logproof.checkers.verify.seeded_tests import seeded_checks
 from logproof.model.client.partitioner import Draw, StickyBytes
 from logproof.model.client.producer import Producer
 from logproof.model.client.settings import ProducerSettings
@@ -33,25 +33,27 @@ UNBOUNDED_SCHEMES = ("rendezvous", "jump", "ring, 64 points")
 
 
 @tries("PART-2.keys")
-def keys_are_spread() -> TrialResult:
+def keys_are_spread() -> PropertyTestResult:
     """Numbered keys."""
-    return TrialResult("4,000 keys over 12 partitions", uneven_partitions(partition_of_key, keys=4_000, partitions=12))
+    return PropertyTestResult(
+        "4,000 keys over 12 partitions", uneven_partitions(partition_of_key, keys=4_000, partitions=12)
+    )
 
 
-def hash_of_the_last_byte() -> TrialResult:
+def hash_of_the_last_byte() -> PropertyTestResult:
     """A control: only the end of a key decides."""
     problem = uneven_partitions(lambda key, count: partition_of_key(key[-1:], count), keys=4_000, partitions=12)
-    return TrialResult("4,000 keys over 12 partitions", problem)
+    return PropertyTestResult("4,000 keys over 12 partitions", problem)
 
 
 @tries("PART-3")
-def keys_move_only_to_the_new_node() -> TrialResult:
+def keys_move_only_to_the_new_node() -> PropertyTestResult:
     """One node more."""
     problems = (wrong_moves(balance_of(scheme, KEYS, NODES)) for scheme in UNBOUNDED_SCHEMES)
-    return TrialResult(f"{KEYS:,} keys on {NODES} nodes", "; ".join(filter(None, problems)))
+    return PropertyTestResult(f"{KEYS:,} keys on {NODES} nodes", "; ".join(filter(None, problems)))
 
 
-def last_byte_not_hashed(run: TrialRun) -> str:
+def last_byte_not_hashed(run: SeededRun) -> str:
     """A hash that leaves out the end of a key."""
     return wrong_partitions(run, lambda key, partitions: partition_of_key(key[:-1], partitions))
 
@@ -63,12 +65,12 @@ class ImpatientStickyBytes(StickyBytes):
         return super().after_append(2 * size, available, draw, may_switch=may_switch)
 
 
-def bytes_counted_twice(run: TrialRun) -> str:
+def bytes_counted_twice(run: SeededRun) -> str:
     """A partitioner that switches too early."""
     return uneven_turns(run, ImpatientStickyBytes)
 
 
-def producer_counts_bytes_twice(run: TrialRun) -> str:
+def producer_counts_bytes_twice(run: SeededRun) -> str:
     """A producer with that partitioner."""
 
     def create(producer_id: int, settings: ProducerSettings) -> Producer:
@@ -79,13 +81,13 @@ def producer_counts_bytes_twice(run: TrialRun) -> str:
     return uneven_turns_of_producer(run, create)
 
 
-def hash_modulo_nodes() -> TrialResult:
+def hash_modulo_nodes() -> PropertyTestResult:
     """Kafka's own partitioner, which is no consistent hash."""
     balance = balance_of("modulo", KEYS, NODES, lambda hashes, nodes: [value % nodes for value in hashes])
-    return TrialResult("keys", wrong_moves(balance))
+    return PropertyTestResult("keys", wrong_moves(balance))
 
 
-def lowest_broker_leads(run: TrialRun) -> str:
+def lowest_broker_leads(run: SeededRun) -> str:
     """A placement that sorts the replicas."""
     return wrong_placement(run, lambda placer, count: sorted(placer.place(count)))
 
@@ -100,20 +102,20 @@ class ForgetfulController(Controller):
         )
 
 
-def last_broker_never_leads(run: TrialRun) -> str:
+def last_broker_never_leads(run: SeededRun) -> str:
     """A controller that gives its placer a wrong list of brokers."""
     return uneven_topic(run, ForgetfulController)
 
 
-SEEDED_TRIALS = (
-    SeededTrial(
+SEEDED_TESTS = (
+    SeededTest(
         "key-hashes",
         Property("PART-1", "keys_hash_as_kafkas", "a producer sends a key where its murmur2 hash says"),
         seeds=41,
         play=wrong_partitions,
         control=last_byte_not_hashed,
     ),
-    SeededTrial(
+    SeededTest(
         "sticky-partitions",
         Property(
             "PART-2.sticky", "sticky_bytes_are_bounded", "each turn of a partition has one or two batches of records"
@@ -122,21 +124,21 @@ SEEDED_TRIALS = (
         play=uneven_turns,
         control=bytes_counted_twice,
     ),
-    SeededTrial(
+    SeededTest(
         "sticky-producer",
         Property("PART-2.sticky", "producers_take_turns", "a producer gives a partition one or two batches in a turn"),
         seeds=10,
         play=uneven_turns_of_producer,
         control=producer_counts_bytes_twice,
     ),
-    SeededTrial(
+    SeededTest(
         "striped-placement",
         Property("PART-4.even", "replicas_are_spread", "replicas are spread over racks, and leaders over brokers"),
         seeds=40,
         play=wrong_placement,
         control=lowest_broker_leads,
     ),
-    SeededTrial(
+    SeededTest(
         "topic-placement",
         Property("PART-4.even", "topics_have_even_leaders", "the brokers lead equally many partitions of a new topic"),
         seeds=20,
@@ -148,6 +150,6 @@ SEEDED_TRIALS = (
 
 def checks() -> Iterator[GuaranteeCheck]:
     """The checks of this module."""
-    yield from trial_checks("M", "partitioning", keys_are_spread, hash_of_the_last_byte)
-    yield from trial_checks("S", "partitioning", keys_move_only_to_the_new_node, hash_modulo_nodes)
-    yield from seeded_checks("partitioning", *SEEDED_TRIALS)
+    yield from property_test_checks("M", "partitioning", keys_are_spread, hash_of_the_last_byte)
+    yield from property_test_checks("S", "partitioning", keys_move_only_to_the_new_node, hash_modulo_nodes)
+    yield from seeded_checks("partitioning", *SEEDED_TESTS)

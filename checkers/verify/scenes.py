@@ -14,7 +14,7 @@ from logproof.checkers.results.spec_runs import merge_runs
 from logproof.checkers.search.fault_sequences import ALL, Enumeration, describe_bounds, enumerate_faults
 from logproof.checkers.verify.check import CheckOutcome, Effort, GuaranteeCheck
 from logproof.checkers.verify.fuzzing import FAMILY, list_examinations
-from logproof.checkers.verify.seeded_trial import outcome_of_failure
+from logproof.checkers.verify.seeded_tests import outcome_of_failure
 
 PREFIX: Final = "scene-"
 SOME_PAIRS: Final = 80

@@ -24,10 +24,10 @@ from logproof.checkers.reference.log.crash_consistency.plain_batches import comp
 from logproof.checkers.reference.log.crash_consistency.random_damage import wrong_recovery
 from logproof.checkers.reference.log.mapping.compaction import wrong_cleaning, wrong_cleaning_of_transactions
 from logproof.checkers.results.violation import Property
-from logproof.checkers.search.trial import SeededTrial, TrialRun
+from logproof.checkers.search.property_tests import SeededRun, SeededTest
 from logproof.checkers.verify.check import GuaranteeCheck
-from logproof.checkers.verify.seeded_trial import seeded_checks
-from logproof.checkers.verify.trial import TrialResult, trial_checks, tries
+from logproof.checkers.verify.property_tests import PropertyTestResult, property_test_checks, tries
+from logproof.checkers.verify.seeded_tests import seeded_checks
 from logproof.model.log.config import LogConfig, LogSwitches
 from logproof.model.log.partition_log import PartitionLog
 from logproof.model.log.records.batch import Batch, decode
@@ -77,12 +77,12 @@ SKEWED = (0.6, 0.2, 0.1, 0.05, 0.05)
 
 
 @tries("LOG-4.prefix")
-def crashes_leave_a_prefix() -> TrialResult:
+def crashes_leave_a_prefix() -> PropertyTestResult:
     """Power fails at every point of short programs."""
     return crash_programs(CRASHES)
 
 
-def crash_programs(all_bounds: Sequence[CrashBounds]) -> TrialResult:
+def crash_programs(all_bounds: Sequence[CrashBounds]) -> PropertyTestResult:
     """Let power fail at every point of all programs within some bounds."""
     programs = 0
     points = 0
@@ -96,28 +96,30 @@ def crash_programs(all_bounds: Sequence[CrashBounds]) -> TrialResult:
         images += result.images
         summary = f"{programs:,} short programs: {points:,} crash points, {outcomes:,} outcomes, {images:,} disks"
         if result.verdict != "holds":
-            return TrialResult(summary, str(result.finding or result.reason), result.verdict)
-    return TrialResult(summary)
+            return PropertyTestResult(summary, str(result.finding or result.reason), result.verdict)
+    return PropertyTestResult(summary)
 
 
 @tries("LOG-4.prefix")
-def disk_errors_lose_nothing() -> TrialResult:
+def disk_errors_lose_nothing() -> PropertyTestResult:
     """The disk fails in every operation of short programs; what the log acknowledged is kept."""
     return fail_disks(ERRORS)
 
 
 @tries("LOG-4.damage")
-def misdirected_writes_are_noticed() -> TrialResult:
+def misdirected_writes_are_noticed() -> PropertyTestResult:
     """Writes land in other places of the disk, after all earlier batches were flushed."""
     return misdirect_writes()
 
 
-def recovery_that_cuts_whatever_is_wrong() -> TrialResult:
+def recovery_that_cuts_whatever_is_wrong() -> PropertyTestResult:
     """A recovery that takes every fault at the end of a log for the trace of a crash."""
     return misdirect_writes((APPEND,), replace(CONFIG, switches=LogSwitches(recovery_cuts_any_damage=True)))
 
 
-def misdirect_writes(operations: tuple[Operation, ...] = tuple(Operation), config: LogConfig = CONFIG) -> TrialResult:
+def misdirect_writes(
+    operations: tuple[Operation, ...] = tuple(Operation), config: LogConfig = CONFIG
+) -> PropertyTestResult:
     """Misdirect each write of each operation to each place."""
     result = misdirected_writes(
         length_max=1,
@@ -127,15 +129,15 @@ def misdirect_writes(operations: tuple[Operation, ...] = tuple(Operation), confi
         config=config,
     )
     summary = f"{result.noticed + result.intact} misdirected writes: {result.noticed} noticed, {result.intact} harmless"
-    return TrialResult(summary, result.findings[0] if result.findings else "")
+    return PropertyTestResult(summary, result.findings[0] if result.findings else "")
 
 
-def log_that_does_not_stop() -> TrialResult:
+def log_that_does_not_stop() -> PropertyTestResult:
     """A log that accepts changes after its disk has failed."""
     return fail_disks([replace(ERRORS_AT_FLUSH, switches=LogSwitches(failed_log_goes_on=True))])
 
 
-def fail_disks(all_bounds: Sequence[ErrorBounds]) -> TrialResult:
+def fail_disks(all_bounds: Sequence[ErrorBounds]) -> PropertyTestResult:
     """Run programs on failing disks."""
     results = [error_points(bounds) for bounds in all_bounds]
     programs = sum(result.programs for result in results)
@@ -143,21 +145,21 @@ def fail_disks(all_bounds: Sequence[ErrorBounds]) -> TrialResult:
     outcomes = sum(result.outcomes for result in results)
     findings = [finding for result in results for finding in result.findings]
     summary = f"{programs} programs on failing disks: {errors:,} errors, {outcomes:,} outcomes"
-    return TrialResult(summary, findings[0] if findings else "")
+    return PropertyTestResult(summary, findings[0] if findings else "")
 
 
 @tries("LOG-5.lookup")
-def indexes_find_what_a_scan_finds() -> TrialResult:
+def indexes_find_what_a_scan_finds() -> PropertyTestResult:
     """All small segments."""
     result = check_indexes()
-    return TrialResult(f"{result.lookups:,} lookups in {result.layouts} layouts", str(result.finding or ""))
+    return PropertyTestResult(f"{result.lookups:,} lookups in {result.layouts} layouts", str(result.finding or ""))
 
 
 @tries("LOG-8.format")
-def batches_are_read_as_by_a_plain_reader() -> TrialResult:
+def batches_are_read_as_by_a_plain_reader() -> PropertyTestResult:
     """Each byte is changed, and the CRC put right."""
     result = compare_readers(count=1)
-    return TrialResult(f"{result.variants:,} variants of {result.batches} batches", result.finding)
+    return PropertyTestResult(f"{result.variants:,} variants of {result.batches} batches", result.finding)
 
 
 def decode_without_headers(data: bytes) -> Batch:
@@ -166,23 +168,23 @@ def decode_without_headers(data: bytes) -> Batch:
     return replace(batch, records=tuple(bare))
 
 
-def reader_that_drops_headers() -> TrialResult:
+def reader_that_drops_headers() -> PropertyTestResult:
     """A reader that leaves out the headers of records."""
-    return TrialResult("batches", compare_readers(count=1, read=decode_without_headers).finding)
+    return PropertyTestResult("batches", compare_readers(count=1, read=decode_without_headers).finding)
 
 
 @tries("INF-1.entropy")
-def no_codec_beats_entropy() -> TrialResult:
+def no_codec_beats_entropy() -> PropertyTestResult:
     """Symbols of a known distribution, and of the uniform one."""
     return compare_with_entropy((SKEWED, SKEWED), (UNIFORM, UNIFORM))
 
 
-def entropy_of_another_source() -> TrialResult:
+def entropy_of_another_source() -> PropertyTestResult:
     """A control: skewed symbols are held to the entropy of uniform ones, which any codec beats."""
     return compare_with_entropy((SKEWED, UNIFORM))
 
 
-def compare_with_entropy(*sources: tuple[Sequence[float], Sequence[float]]) -> TrialResult:
+def compare_with_entropy(*sources: tuple[Sequence[float], Sequence[float]]) -> PropertyTestResult:
     """Each source has its true probabilities, and the assumed ones."""
     problems = []
     for probabilities, assumed in sources:
@@ -191,23 +193,23 @@ def compare_with_entropy(*sources: tuple[Sequence[float], Sequence[float]]) -> T
             f"{refutation.compression.name} takes {refutation.bits:,} bits"
             for refutation in refutations(symbols, assumed)
         ]
-    return TrialResult(f"{SYMBOLS:,} symbols of each of two sources, five codecs", "; ".join(problems))
+    return PropertyTestResult(f"{SYMBOLS:,} symbols of each of two sources, five codecs", "; ".join(problems))
 
 
-# ------------------------------------------------------------------------------------------------------- seeded trials
+# ------------------------------------------------------------------------------------------------------- seeded tests
 
 
-def recovery_that_cuts_any_damage(run: TrialRun) -> str:
+def recovery_that_cuts_any_damage(run: SeededRun) -> str:
     """A recovery that takes every fault at the end of a log for the trace of a crash."""
     return wrong_recovery(run, replace(CONFIG, switches=LogSwitches(recovery_cuts_any_damage=True)))
 
 
-def cleaner_that_removes_tombstones_at_once(run: TrialRun) -> str:
+def cleaner_that_removes_tombstones_at_once(run: SeededRun) -> str:
     """A cleaner that does not wait for delete.retention.ms."""
     return wrong_cleaning(run, LogSwitches(tombstones_removed_at_once=True))
 
 
-def log_that_shows_open_transactions(run: TrialRun) -> str:
+def log_that_shows_open_transactions(run: SeededRun) -> str:
     """A log whose readers get records beyond the last stable offset."""
     return wrong_cleaning_of_transactions(run, LogSwitches(reads_without_a_limit=True))
 
@@ -219,17 +221,17 @@ class LogThatKeepsOneRecord(PartitionLog):
         super().delete_records_before(max(offset - 1, 0))
 
 
-def deletion_that_keeps_a_record(run: TrialRun) -> str:
+def deletion_that_keeps_a_record(run: SeededRun) -> str:
     """A log whose start is one too low after DeleteRecords."""
     return wrong_log_start(run, LogThatKeepsOneRecord)
 
 
-def headers_are_not_read(run: TrialRun) -> str:
+def headers_are_not_read(run: SeededRun) -> str:
     """A reader that leaves out the headers of records."""
     return wrong_round_trip(run, decoder=decode_without_headers)
 
 
-def crc_is_not_checked(run: TrialRun) -> str:
+def crc_is_not_checked(run: SeededRun) -> str:
     """A reader that takes any CRC for the right one."""
     return accepted_flip(run, decoder=decode_with_any_crc)
 
@@ -239,29 +241,29 @@ def decode_with_any_crc(data: bytes) -> Batch:
     return decode(data[:CRC_AT] + google_crc32c.value(covered).to_bytes(CRC_BYTES) + covered)
 
 
-SEEDED_TRIALS = (
-    SeededTrial(
+SEEDED_TESTS = (
+    SeededTest(
         "file-damage",
         Property("LOG-4.damage", "damage_is_repaired_or_refused", "a log with any damaged file is repaired or refused"),
         seeds=100,
         play=wrong_recovery,
         control=recovery_that_cuts_any_damage,
     ),
-    SeededTrial(
+    SeededTest(
         "cleaned-logs",
         Property("LOG-6.markers", "cleaned_logs_keep_to_the_spec", "replicated logs with cleaners keep to their spec"),
         seeds=20,
         play=wrong_cleaning,
         control=cleaner_that_removes_tombstones_at_once,
     ),
-    SeededTrial(
+    SeededTest(
         "cleaned-transactions",
         Property("LOG-6.markers", "cleaned_transactions_keep_to_the_spec", "cleaned transactions keep to their spec"),
         seeds=20,
         play=wrong_cleaning_of_transactions,
         control=log_that_shows_open_transactions,
     ),
-    SeededTrial(
+    SeededTest(
         "log-start",
         Property(
             "LOG-7.forward", "the_start_never_goes_back", "the start of a log never goes back, even after a crash"
@@ -270,14 +272,14 @@ SEEDED_TRIALS = (
         play=wrong_log_start,
         control=deletion_that_keeps_a_record,
     ),
-    SeededTrial(
+    SeededTest(
         "batch-round-trips",
         Property("LOG-8.format", "random_batches_round_trip", "a batch is read as it was written"),
         seeds=20,
         play=wrong_round_trip,
         control=headers_are_not_read,
     ),
-    SeededTrial(
+    SeededTest(
         "batch-flips",
         Property("LOG-8.damage", "flipped_bits_are_refused", "a batch whose CRC does not fit is refused"),
         seeds=20,
@@ -289,10 +291,10 @@ SEEDED_TRIALS = (
 
 def checks() -> Iterator[GuaranteeCheck]:
     """The checks of this module."""
-    yield from trial_checks("S", SUBJECT, crashes_leave_a_prefix)
-    yield from trial_checks("S", SUBJECT, disk_errors_lose_nothing, log_that_does_not_stop)
-    yield from trial_checks("S", SUBJECT, misdirected_writes_are_noticed, recovery_that_cuts_whatever_is_wrong)
-    yield from trial_checks("S", SUBJECT, indexes_find_what_a_scan_finds)
-    yield from trial_checks("S", SUBJECT, batches_are_read_as_by_a_plain_reader, reader_that_drops_headers)
-    yield from trial_checks("M", SUBJECT, no_codec_beats_entropy, entropy_of_another_source)
-    yield from seeded_checks(SUBJECT, *SEEDED_TRIALS)
+    yield from property_test_checks("S", SUBJECT, crashes_leave_a_prefix)
+    yield from property_test_checks("S", SUBJECT, disk_errors_lose_nothing, log_that_does_not_stop)
+    yield from property_test_checks("S", SUBJECT, misdirected_writes_are_noticed, recovery_that_cuts_whatever_is_wrong)
+    yield from property_test_checks("S", SUBJECT, indexes_find_what_a_scan_finds)
+    yield from property_test_checks("S", SUBJECT, batches_are_read_as_by_a_plain_reader, reader_that_drops_headers)
+    yield from property_test_checks("M", SUBJECT, no_codec_beats_entropy, entropy_of_another_source)
+    yield from seeded_checks(SUBJECT, *SEEDED_TESTS)

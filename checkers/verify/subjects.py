@@ -11,12 +11,12 @@ from logproof.checkers.search.table import Entry, by_name
 from logproof.checkers.verify import clients, partitioning, storage
 from logproof.checkers.verify.theory import queues
 
-SEEDED_TRIALS: Final = (
-    *clients.SEEDED_TRIALS,
-    *partitioning.SEEDED_TRIALS,
-    *queues.SEEDED_TRIALS,
-    *storage.SEEDED_TRIALS,
+SEEDED_TESTS: Final = (
+    *clients.SEEDED_TESTS,
+    *partitioning.SEEDED_TESTS,
+    *queues.SEEDED_TESTS,
+    *storage.SEEDED_TESTS,
 )
 SUBJECTS: Final[Mapping[str, Entry]] = by_name(
-    (*FUZZERS.values(), scenes.SUBJECT, *(trial.entry for trial in SEEDED_TRIALS))
+    (*FUZZERS.values(), scenes.SUBJECT, *(test.entry for test in SEEDED_TESTS))
 )

@@ -74,7 +74,7 @@ def faults_by_kind(cluster: ScriptedCluster) -> Iterator[list[Action]]:
     yield [Kill(node, ms) for node in brokers for ms in DURATIONS_MS if are_in_sync]
     yield [Pause(node, ms) for node in others for ms in DURATIONS_MS]
     yield [Kill(node, ms) for node in others for ms in DURATIONS_MS]
-    places = (cluster.state.ledger.places[number] for number in cluster.state.ledger.keys)
+    places = (cluster.state.log_tracker.places[number] for number in cluster.state.log_tracker.keys)
     yield [one for place in places for one in elections(cluster, Leader(place.topic, place.partition))]
     if cluster.members:
         yield elections(cluster, Coordinator(GROUP))

@@ -43,7 +43,7 @@ REFUSALS: Final = frozenset({Error.UNKNOWN_MEMBER_ID, Error.ILLEGAL_GENERATION})
 MEMBER_REQUESTS: Final = JoinGroupRequest, SyncGroupRequest, HeartbeatRequest, LeaveGroupRequest
 
 
-class Stage(Enum):
+class MemberState(Enum):
     """How far a consumer is. See AbstractCoordinator.MemberState."""
 
     ABSENT = auto()
@@ -80,7 +80,7 @@ class ClassicMember(GroupMember):
     def __init__(self, identity: Identity, settings: Settings, observer: MemberObserver, fetcher: Fetcher) -> None:
         """Create a consumer that is not in the group yet."""
         super().__init__(identity, settings, observer, fetcher)
-        self.stage = Stage.ABSENT
+        self.member_state = MemberState.ABSENT
         self.must_rejoin = True
         """Whether a poll is to begin a join, because the consumer is new or a response has asked for that."""
         self.rejoin_needed = False
@@ -119,11 +119,15 @@ class ClassicMember(GroupMember):
                 self.begin_revocation(self.revoking)
         elif self.is_closing:
             self.begin_revocation(self.owned)
-        elif self.stage is Stage.ASSIGNED:
+        elif self.member_state is MemberState.ASSIGNED:
             self.take_assignment()
-        elif self.stage is Stage.JOINING:
+        elif self.member_state is MemberState.JOINING:
             self.send_join()
-        elif self.must_rejoin or self.rejoin_needed or (self.stage is Stage.STABLE and self.needs_new_assignment()):
+        elif (
+            self.must_rejoin
+            or self.rejoin_needed
+            or (self.member_state is MemberState.STABLE and self.needs_new_assignment())
+        ):
             self.join()
 
     def needs_new_assignment(self) -> bool:
@@ -162,14 +166,14 @@ class ClassicMember(GroupMember):
         self.revoking = 0
         self.refusal = None
         self.generation = NO_GENERATION
-        self.stage = Stage.UNJOINED
+        self.member_state = MemberState.UNJOINED
         self.must_rejoin = True
         self.rejoin_needed = False
         if refusal is Error.UNKNOWN_MEMBER_ID:
             self.observer.leave(self)
             self.spare_ids = self.spare_ids[1:]
             self.member_id = NO_MEMBER
-            self.stage = Stage.ABSENT
+            self.member_state = MemberState.ABSENT
         else:
             self.observer.lose_membership(self)
 
@@ -188,7 +192,7 @@ class ClassicMember(GroupMember):
             # If it was closed while it gave up only some partitions, the next poll commits the positions of the rest.
             if not self.owned:
                 self.leave()
-        elif self.stage is Stage.JOINING:
+        elif self.member_state is MemberState.JOINING:
             self.send_join()
 
     def leave(self) -> None:
@@ -199,9 +203,9 @@ class ClassicMember(GroupMember):
 
     def end_membership(self) -> None:
         """Do nothing more."""
-        if self.stage is not Stage.ABSENT and not self.is_closed:
+        if self.member_state is not MemberState.ABSENT and not self.is_closed:
             self.observer.leave(self)
-        self.stage = Stage.ABSENT
+        self.member_state = MemberState.ABSENT
         self.is_closed = True
         self.awaited.clear()
 
@@ -218,7 +222,7 @@ class ClassicMember(GroupMember):
 
     def take_assignment(self) -> None:
         """Own what was assigned, and give up the rest."""
-        self.stage = Stage.STABLE
+        self.member_state = MemberState.STABLE
         self.user_data = UserData(self.generation, self.assignment)
         new = self.assignment & ~self.owned
         revoked = self.owned & ~self.assignment
@@ -232,7 +236,7 @@ class ClassicMember(GroupMember):
 
     def join(self) -> None:
         """Begin to join. An eager consumer gives up its partitions first."""
-        self.stage = Stage.JOINING
+        self.member_state = MemberState.JOINING
         self.must_rejoin = False
         self.rejoin_needed = False
         self.awaited = {
@@ -268,9 +272,9 @@ class ClassicMember(GroupMember):
             if isinstance(request, MEMBER_REQUESTS) and request.member_id == self.member_id:
                 self.lose_partitions()
                 self.end_membership()
-        elif isinstance(response, JoinGroupResponse) and self.stage is Stage.JOINING:
+        elif isinstance(response, JoinGroupResponse) and self.member_state is MemberState.JOINING:
             self.handle_join(response)
-        elif isinstance(response, SyncGroupResponse) and self.stage is Stage.SYNCING:
+        elif isinstance(response, SyncGroupResponse) and self.member_state is MemberState.SYNCING:
             self.handle_sync(response)
         elif isinstance(response, HeartbeatResponse) and isinstance(request, HeartbeatRequest):
             self.handle_heartbeat(request, response)
@@ -293,7 +297,7 @@ class ClassicMember(GroupMember):
                 self.lose_partitions()
                 self.rejoin_needed = True
             self.generation = response.generation
-            self.stage = Stage.SYNCING
+            self.member_state = MemberState.SYNCING
             self.takeover = self.takeover_in(response)
             if response.members is None:
                 self.assigned_topics = None
@@ -310,7 +314,7 @@ class ClassicMember(GroupMember):
     def handle_sync(self, response: SyncGroupResponse) -> None:
         """Learn of the assignment."""
         if response.error is Error.NONE:
-            self.stage = Stage.ASSIGNED
+            self.member_state = MemberState.ASSIGNED
             self.assignment = response.assignment
         else:
             self.fail(response.error)
@@ -323,7 +327,7 @@ class ClassicMember(GroupMember):
 
     def repeat(self, request: Request) -> None:
         """Join again if a SyncGroup has got no response. The next poll repeats a JoinGroup."""
-        if isinstance(request, SyncGroupRequest) and self.stage is Stage.SYNCING:
+        if isinstance(request, SyncGroupRequest) and self.member_state is MemberState.SYNCING:
             self.must_rejoin = True
 
     def assign(self, members: tuple[ClaimingMember, ...]) -> dict[int, PartitionSet]:
@@ -348,7 +352,12 @@ class ClassicMember(GroupMember):
         """Send a heartbeat, or leave if the application has not polled for too long."""
         self.now = now
         is_member = self.generation != NO_GENERATION and self.refusal is None
-        if self.is_closed or not is_member or self.stage is Stage.JOINING or self.is_awaiting(HeartbeatRequest):
+        if (
+            self.is_closed
+            or not is_member
+            or self.member_state is MemberState.JOINING
+            or self.is_awaiting(HeartbeatRequest)
+        ):
             return
         if now - self.polled_ms > self.settings.max_poll_interval_ms:
             self.requests.append(LeaveGroupRequest(self.member_id))
@@ -359,7 +368,7 @@ class ClassicMember(GroupMember):
     def handle_heartbeat(self, request: HeartbeatRequest, response: HeartbeatResponse) -> None:
         """Join again if the coordinator asks for it, or does not know the consumer. Old news is ignored."""
         is_current = (request.member_id, request.generation) == (self.member_id, self.generation)
-        is_ignored = not is_current or self.stage is Stage.JOINING
+        is_ignored = not is_current or self.member_state is MemberState.JOINING
         if is_ignored and not self.settings.switches.heartbeat_resets_joining_consumer:
             return
         if response.error is Error.REBALANCE_IN_PROGRESS:

@@ -23,9 +23,9 @@ from logproof.model.transactions.observer import Change
 from logproof.model.transactions.settings import TransactionSettings
 
 JOURNAL_MAX: Final = 1 << 18
-"""A new journal begins when that of a partition has this many numbers, or when it has used most of its room."""
+"""A new journal begins when that of a partition has this many numbers, or when it has used most of its capacity."""
 USED_MAX: Final = RECORDS * 3 // 4
-"""How many of the spec's records, or of its epochs, are most of a journal's room."""
+"""How many of the spec's records, or of its epochs, are most of a journal's capacity."""
 
 
 class Decisions(TransactionObserver):

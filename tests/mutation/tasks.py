@@ -7,7 +7,7 @@ from typing import NamedTuple
 from logproof.checkers.search.seeds import run_seeds
 from logproof.checkers.verify.catalogue import all_checks
 from logproof.checkers.verify.fuzzing import fuzz
-from logproof.checkers.verify.seeded_trial import run_seeded_trial
+from logproof.checkers.verify.seeded_tests import run_seeded_test
 from logproof.checkers.verify.subjects import SUBJECTS
 
 
@@ -40,9 +40,9 @@ def failure_of_check(check):
 def seeds_of(check):
     """The subject and the seeds of a check, or None if it is no search by seeds."""
     function = getattr(check.run, "func", None)
-    if function is run_seeded_trial:
-        (trial,) = check.run.args
-        return trial.name, range(trial.seeds)
+    if function is run_seeded_test:
+        (test,) = check.run.args
+        return test.name, range(test.seeds)
     return check.run.args if function is fuzz else None
 
 

@@ -1,6 +1,6 @@
 """The fuzzers pass the legal changes of `edits.toml`, and catch its bugs. A language model has labelled them.
 
-An edit gets the subjects that reach it: fuzzers of components and seeded trials with the seeds of `verify`, and
+An edit gets the subjects that reach it: fuzzers of components and seeded tests with the seeds of `verify`, and
 fuzzers of whole clusters with up to two of the seeds of `verify --quick`. The optional table `seeds` of an edit has
 further seeds for some subjects. These run first.
 """

@@ -133,7 +133,7 @@ HEARTBEAT = coordinator.coordinator_handle_heartbeat
 EVERY_SIZE = ProtocolProof(
     "consumer_group_offsets",
     ownership_theorem,
-    {variant: Break(*place) for variant, place in BREAKS.items()},
+    {variant: Break(*obligation) for variant, obligation in BREAKS.items()},
     sizes=({"partitions": 2}, {"members": MEMBERS, "partitions": 2}),
     clauses=declared_controls(
         consumer_group_offsets.SPEC,

@@ -71,7 +71,7 @@ FORGOTTEN_VOTES = partial(DroppedEffect, atomic_steps.elect_leader, votes_are_no
 EVERY_SIZE = ProtocolProof(
     "controller_quorum",
     quorum_theorem,
-    {variant: Break(*place, {"max_epoch": 4}) for variant, place in (BREAKS | BROKEN_LEMMAS).items()},
+    {variant: Break(*obligation, {"max_epoch": 4}) for variant, obligation in (BREAKS | BROKEN_LEMMAS).items()},
     sizes=({}, {"log_size": LOG_SIZE_DEEP}),
     clauses={
         "QUO-1": Control("voted_twice", "one_leader_per_epoch"),

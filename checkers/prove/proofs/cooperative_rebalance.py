@@ -65,7 +65,7 @@ def claim_is_not_sent(before: cooperative_rebalance.State, s: cooperative_rebala
 EVERY_SIZE = ProtocolProof(
     "cooperative_rebalance",
     handover_theorem,
-    {variant: Break(*place) for variant, place in BREAKS.items()},
+    {variant: Break(*obligation) for variant, obligation in BREAKS.items()},
     sizes=({"members": MEMBERS, "partitions": PARTITIONS},),
     clauses={"ASSIGN-5.protocol": Control("assigned_at_once", "no_handover_while_owned")},
     effects={

@@ -62,7 +62,7 @@ FORGOTTEN_SEQUENCE = DroppedEffect(handle_produce, sequence_is_not_stored, "writ
 EVERY_SIZE = ProtocolProof(
     "idempotent_producer",
     producer_theorem,
-    {variant: Break(*place) for variant, place in BREAKS.items()},
+    {variant: Break(*obligation) for variant, obligation in BREAKS.items()},
     clauses={
         "TXN-1.once": Control("one_batch_remembered", "written_once_and_in_order"),
         "TXN-1.order": Control("any_first_sequence", "written_once_and_in_order"),

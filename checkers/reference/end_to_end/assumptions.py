@@ -31,7 +31,7 @@ OF_COMMITS_FIRST: Final = {
 
 
 def value_in(checker: SpecChecker, *path: str | int) -> int:
-    return int(checker.trace_check.expected.columns[checker.oracle.places[path]])
+    return int(checker.trace_check.expected.columns[checker.oracle.column_of[path]])
 
 
 def journal_of(checker: SpecChecker) -> EndToEndStates:

@@ -70,7 +70,7 @@ class EndToEndStates(GrowingJournal):
         self.log = log
         self.offsets = offsets
         self.initial = self.initial.copy()
-        self.initial[self.oracle.places["offsets", "commits_first"]] = offsets.commits_first
+        self.initial[self.oracle.column_of["offsets", "commits_first"]] = offsets.commits_first
         self.end = 0
         """The high watermark of the partition."""
         self.readers: dict[int, Reader] = {}
@@ -87,18 +87,18 @@ class EndToEndStates(GrowingJournal):
         offsets.listeners.append(self.add_offset_step)
 
     def follow_parts(self) -> None:
-        """Make as much room as the journals of the parts have, and end with the first of them."""
+        """Make as much capacity as the journals of the parts have, and end with the first of them."""
         for part in self.log, self.offsets:
             self.stopped = self.stopped or part.stopped
             self.is_ended |= part.is_ended
-        self.make_room("max_commits", self.offsets.bounds["max_commits"])
+        self.ensure_capacity("max_commits", self.offsets.bounds["max_commits"])
 
     def add_log_step(self, action: str, arguments: tuple[int, ...]) -> None:
         """The order of one producer's records is no part of the theorem, so this journal has no producers."""
         self.follow_parts()
         if action == "log_commit":
             self.end = arguments[0] + 1
-            self.make_room("max_offset", self.end)
+            self.ensure_capacity("max_offset", self.end)
             self.write(action, *arguments)
         else:
             _, offset, record = arguments
@@ -113,7 +113,7 @@ class EndToEndStates(GrowingJournal):
             return
         names = [name for name, _ in self.oracle.instance.actions[self.oracle.numbers[action]].parameters]
         named = dict(zip(names, arguments, strict=False))  # `member_process` has a further parameter here
-        self.make_room("max_offset", named.get("offset", named.get("end", 0)))
+        self.ensure_capacity("max_offset", named.get("offset", named.get("end", 0)))
         if action in self.translations:
             self.translations[action](*arguments)
             return

@@ -31,12 +31,12 @@ def seed_of(scene: Scene, sequence_number: int) -> int:
 
 def run_scene(choices: Choices, bug: str | None) -> Outcome:
     """The run with a seed. The first seeds have no fault, the next ones a single fault, and so on."""
-    sequence_number, place = divmod(choices.seed(), len(IN_ORDER))
-    play = partial(IN_ORDER[place].play, bug=bug)
+    sequence_number, index = divmod(choices.seed(), len(IN_ORDER))
+    play = partial(IN_ORDER[index].play, bug=bug)
     try:
         return play(faults_of(play, sequence_number), is_judged=True).outcome
     except MissingPart as error:
-        return Outcome(not_examined=(NotExamined(f"the scene {IN_ORDER[place].name}", str(error), "it can't matter"),))
+        return Outcome(not_examined=(NotExamined(f"the scene {IN_ORDER[index].name}", str(error), "it can't matter"),))
 
 
 SUBJECT: Final = Entry(

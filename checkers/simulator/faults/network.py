@@ -9,7 +9,7 @@ from typing import Literal
 
 from logproof.checkers.simulator.actions import Action, Target, name_nodes, nodes_of, show
 from logproof.checkers.simulator.network.links import SHAPES, Links, draw_order
-from logproof.checkers.simulator.network.scheduler import FATES, LATENCY_MS_MAX, LOST, REPEATED
+from logproof.checkers.simulator.network.scheduler import DELIVERY_OUTCOMES, LATENCY_MS_MAX, LOST, REPEATED
 from logproof.checkers.simulator.run import Amount, Role, Run
 from logproof.model.client.events import GiveUp, ReceiveResponse
 from logproof.model.events import Event
@@ -18,10 +18,10 @@ PEERS = Role.BROKERS, Role.CONTROLLERS
 EVERYBODY = *PEERS, Role.CLIENTS
 
 
-def count_fates(share: float) -> int:
-    """How many of the scheduler's fates a share of the messages gets. Even the smallest share gets one."""
-    fates = round(share * FATES)
-    return max(fates, 1) if share > 0 else fates
+def count_outcomes(share: float) -> int:
+    """How many of the scheduler's delivery outcomes a share of the messages gets. Even the smallest share gets one."""
+    delivery_outcomes = round(share * DELIVERY_OUTCOMES)
+    return max(delivery_outcomes, 1) if share > 0 else delivery_outcomes
 
 
 @dataclass(frozen=True)
@@ -44,15 +44,18 @@ class Network(Action):
             raise ValueError(f"{self}: times must be at least 1 ms, and the shares must add up to between 0 and 1")
 
     def apply(self, run: Run) -> bool:
-        slow, lost, repeated = map(count_fates, (self.slow, self.lost, self.repeated))
-        # Each message draws a fate: its latency, LOST or REPEATED. The latencies are spread evenly.
+        slow, lost, repeated = map(count_outcomes, (self.slow, self.lost, self.repeated))
+        # Each message draws a outcome: its latency, LOST or REPEATED. The latencies are spread evenly.
         unusual = [
             *(LATENCY_MS_MAX * (number + 1) // slow for number in range(slow)),
             *[LOST] * lost,
             *[REPEATED] * repeated,
         ]
-        usual = (1 + number * self.latency_ms // max(FATES - len(unusual), 1) for number in range(FATES))
-        run.scheduler.fates = (*unusual, *usual)[:FATES]
+        usual = (
+            1 + number * self.latency_ms // max(DELIVERY_OUTCOMES - len(unusual), 1)
+            for number in range(DELIVERY_OUTCOMES)
+        )
+        run.scheduler.delivery_outcomes = (*unusual, *usual)[:DELIVERY_OUTCOMES]
         run.scheduler.timeout_ms = self.timeout_ms
         return True
 

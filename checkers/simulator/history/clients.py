@@ -15,7 +15,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from logproof.checkers.history.events.history import Json
 from logproof.checkers.history.formats.json_lines_writer import Completion, Event
-from logproof.checkers.simulator.history.ledger import Ledger, read_log
+from logproof.checkers.simulator.history.log_tracker import LogTracker, read_log
 from logproof.checkers.simulator.history.recorder import Entry
 from logproof.model.client.applications import Delivered, Polled, Sent
 from logproof.model.client.fetcher import Records
@@ -52,7 +52,7 @@ class Operation:
         return None not in self.outcomes.values()
 
     def completion(self, *, is_durable: bool) -> Event:
-        """The end of the operation. Without acks=all, records can still be lost, so neither fate nor offset is sure."""
+        """The end of the operation. Without acks=all, records can still be lost, so the outcome is not certain."""
         outcomes = set(self.outcomes.values())
         type_: Completion = "info"
         if outcomes == {SendOutcome.FAILED}:
@@ -90,7 +90,7 @@ def client_entries(
     operations: dict[int, Operation] = {}
     homes = partitions_by_ticket(seen, others)
     default_home = 0 if len(keys) == 1 else -1  # among several partitions, nobody knows which one a record was for
-    for place, item in enumerate(seen):
+    for position, item in enumerate(seen):
         process = processes.setdefault(item.client, item.client)
         if isinstance(item, Polled):
             if item.partition not in keys:
@@ -99,28 +99,32 @@ def client_entries(
             records: list[Json] = [[record.offset, int(record.value or b"")] for record in item.records]
             request_place = item.seen_before - 0.5  # before the first item that was seen after the request
             yield request_place, item.since_ms, Event("invoke", process, "poll", [["poll"]])
-            yield place, item.now, Event("ok", process, "poll", [["poll", {keys[item.partition]: records}]])
+            yield position, item.now, Event("ok", process, "poll", [["poll", {keys[item.partition]: records}]])
         elif isinstance(item, Sent):
             partitions = {ticket: homes.get(ticket, default_home) for ticket in item.tickets}
             keys_by_ticket = {ticket: keys[partition] for ticket, partition in partitions.items() if partition in keys}
             if keys_by_ticket:
                 operations[item.client] = Operation(process, keys_by_ticket)
                 sends: list[Json] = [["send", key, ticket] for ticket, key in keys_by_ticket.items()]
-                yield place, item.now, Event("invoke", process, "send", sends)
+                yield position, item.now, Event("invoke", process, "send", sends)
         elif item.delivery.partition in keys and operations[item.client].learn(item):
             completion = operations.pop(item.client).completion(is_durable=is_durable)
             if completion.type == "info":
                 processes[item.client] += NEXT_PROCESS
-            yield place, item.now, completion
+            yield position, item.now, completion
 
 
 def read_all(
-    system: Deployment, ledger: Ledger, now: int = 0, partitions: Iterable[int] | None = None
+    system: Deployment, log_tracker: LogTracker, now: int = 0, partitions: Iterable[int] | None = None
 ) -> Iterator[Polled]:
     """A poll for each partition, by one more consumer, with the committed records that producers have written.
 
-    Without `partitions`, it reads all of them. A deleted one has no log any more, so its records come from the ledger.
+    Without `partitions`, it reads all of them. A deleted one has no log, so its records come from the log tracker.
     """
-    for place, number in enumerate(ledger.keys if partitions is None else partitions, len(system.seen)):
-        read = ledger.records(number) if number in ledger.deleted else read_log(system.cluster.partitions[number])
-        yield Polled(now, system.operator, now, place, tuple(read), number)
+    for position, number in enumerate(log_tracker.keys if partitions is None else partitions, len(system.seen)):
+        read = (
+            log_tracker.records(number)
+            if number in log_tracker.deleted
+            else read_log(system.cluster.partitions[number])
+        )
+        yield Polled(now, system.operator, now, position, tuple(read), number)

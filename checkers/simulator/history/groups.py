@@ -17,7 +17,7 @@ from collections.abc import Callable, Collection
 
 from logproof.checkers.history.events.history import Json
 from logproof.checkers.history.formats.json_lines_writer import Completion, Event
-from logproof.checkers.simulator.history.ledger import Ledger
+from logproof.checkers.simulator.history.log_tracker import LogTracker
 from logproof.checkers.simulator.history.recorder import Recorder
 from logproof.model.client.fetcher import ConsumedRecord, Records
 from logproof.model.client.group_member import GroupMember
@@ -46,13 +46,13 @@ COORDINATOR = -1
 class GroupHistory(GroupObserver):
     """Records what happens to the consumers of a group. Records and offsets count where a partition keeps them all."""
 
-    def __init__(self, ledger: Ledger, settings: Settings, clock: Callable[[], int]) -> None:
-        self.keys = ledger.keys
-        self.exact = ledger.exact
+    def __init__(self, log_tracker: LogTracker, settings: Settings, clock: Callable[[], int]) -> None:
+        self.keys = log_tracker.keys
+        self.exact = log_tracker.exact
         """The partitions that must keep all records."""
         self.settings = settings
         self.clock = clock
-        ledger.on_commit.append(self.produce)
+        log_tracker.on_commit.append(self.produce)
         self.recorder = Recorder()
         self.processed: list[tuple[int, ConsumedRecord]] = []
         """All records that applications have processed, with their partitions."""

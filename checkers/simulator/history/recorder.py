@@ -15,25 +15,25 @@ from logproof.checkers.history.missing_faults import FAULTS
 
 NANOSECONDS_PER_MS: Final = 1_000_000
 Entry = tuple[float, int, Event]
-"""The place of an event in the order of the history, its time in ms, and the event.
+"""The position of an event in the order of the history, its time in ms, and the event.
 
-Whole places are positions in what the clients have seen. A fraction, as in `place - 0.25`, puts an event between two.
+Whole positions are indexes in what the clients have seen. A fraction, such as 2.75, puts an event between two.
 """
 
 
 class Recorder:
-    """The events of one history. An invocation may be added later than it happened, so each has its place."""
+    """The events of one history. An invocation may be added later than it happened, so each has its position."""
 
     def __init__(self, entries: Iterable[Entry] = ()) -> None:
         self.entries = list(entries)
 
-    def add(self, event: Event, now: int, place: float | None = None) -> None:
+    def add(self, event: Event, now: int, position: float | None = None) -> None:
         """Add an event, by default after all others."""
-        self.entries.append((len(self.entries) if place is None else place, now, event))
+        self.entries.append((len(self.entries) if position is None else position, now, event))
 
-    def note_fault(self, function: str, text: str, now: int, place: float | None = None) -> None:
+    def note_fault(self, function: str, text: str, now: int, position: float | None = None) -> None:
         """Add an event that no client has seen."""
-        self.add(Event("info", FAULTS, function, text), now, place)
+        self.add(Event("info", FAULTS, function, text), now, position)
 
     def events(self) -> list[tuple[int, Event]]:
         """The events in their order, each with its time in ms."""

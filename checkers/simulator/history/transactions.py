@@ -11,7 +11,7 @@ from collections.abc import Iterator, Mapping
 from logproof.checkers.history.events.history import Json
 from logproof.checkers.history.formats.json_lines_writer import Completion, Event
 from logproof.checkers.simulator.history.clients import NEXT_PROCESS, client_entries, read_all
-from logproof.checkers.simulator.history.ledger import Ledger
+from logproof.checkers.simulator.history.log_tracker import LogTracker
 from logproof.checkers.simulator.history.recorder import Entry
 from logproof.model.client.applications import Polled
 from logproof.model.client.processor import Attempt, Supervisor
@@ -54,7 +54,7 @@ def report_entries(supervisor: Supervisor, keys: Mapping[int, str], inputs: list
     """The events of the processors and of the reader."""
     processes = dict[int, int]()
     subscribed = set[int]()
-    for place, now, client, what, item in supervisor.reported:
+    for position, now, client, what, item in supervisor.reported:
         process = processes.setdefault(client, client)
         events = list[Event]()
         if isinstance(item, Polled):
@@ -72,11 +72,11 @@ def report_entries(supervisor: Supervisor, keys: Mapping[int, str], inputs: list
             events.append(Event("info", process, what))
         if not events or events[-1].type == "info":  # fenced, crashed, or the outcome is unknown
             processes[client] += NEXT_PROCESS
-        # The report came before the item that clients have seen at `place`.
-        yield from ((place - 0.25, now, event) for event in events)
+        # The report came before the item that clients have seen at `position`.
+        yield from ((position - 0.25, now, event) for event in events)
 
 
-def transaction_entries(system: Deployment, ledger: Ledger, keys: Mapping[int, str]) -> Iterator[Entry]:
+def transaction_entries(system: Deployment, log_tracker: LogTracker, keys: Mapping[int, str]) -> Iterator[Entry]:
     """The events of processors and their reader, and of other clients in the partitions with `keys`.
 
     At last, somebody reads all inputs.
@@ -85,6 +85,6 @@ def transaction_entries(system: Deployment, ledger: Ledger, keys: Mapping[int, s
     assert supervisor is not None
     last = max((report.now for report in supervisor.reported), default=0)
     inputs = (records for attempt in supervisor.attempts for records in attempt.inputs)
-    yield from client_entries([*system.seen, *read_all(system, ledger, last)], keys, others=inputs)
-    names = {number: str(place) for number, place in ledger.places.items()}
+    yield from client_entries([*system.seen, *read_all(system, log_tracker, last)], keys, others=inputs)
+    names = {number: str(position) for number, position in log_tracker.places.items()}
     yield from report_entries(supervisor, names, list(keys.values()))

@@ -19,16 +19,16 @@ from logproof.checkers.environment.choices import Choices
 from logproof.checkers.simulator.network.links import NO_LINKS, Links
 from logproof.model.events import CLIENT, NEVER, Event, Message, Shell, TimedEvent
 
-FATES: Final = 128
-"""What happens to a message is drawn from this many equally likely fates: a latency in ms, `LOST` or `REPEATED`."""
+DELIVERY_OUTCOMES: Final = 128
+"""A message gets one of this many equally likely outcomes: a latency in ms, `LOST` or `REPEATED`."""
 LOST: Final = -1
 REPEATED: Final = -2
-PROMPT: Final = (1,) * FATES
-"""The fates of a network without faults: each message takes 1 ms."""
+PROMPT: Final = (1,) * DELIVERY_OUTCOMES
+"""The delivery outcomes of a network without faults: each message takes 1 ms."""
 LATENCY_MS_MAX: Final = 400
 """The longest latency of a slow message, and of one that arrives twice."""
-FATES_PER_CHOICE: Final = 8
-"""How many fates one choice decides."""
+OUTCOMES_PER_CHOICE: Final = 8
+"""How many delivery outcomes one choice decides."""
 ANY_LIFE: Final = -1
 """Each crash ends a life of a node. A timer is meant for one life, but a message for any."""
 NETWORK: Final = -1
@@ -61,11 +61,11 @@ class Scheduler:
 
         A caller that goes on to ask for the violations of the run catches all.
         """
-        self.fates: tuple[int, ...] = PROMPT
+        self.delivery_outcomes: tuple[int, ...] = PROMPT
         self.timeout_ms = 20
         """How long a node waits for a lost message."""
         self.transit: Callable[[Message], int] | None = None
-        """What computes the time at which each message arrives, in place of the fates."""
+        """What computes the time at which each message arrives, in place of the delivery outcomes."""
         self.cut = NO_LINKS
         """The links that lose every message."""
         self.interceptors: dict[type[Event], list[Callable[[Any], bool]]] = {}
@@ -86,8 +86,8 @@ class Scheduler:
         """The nodes that are down (None), and those that are paused, with what they have missed."""
         self._lives = defaultdict[int, int](int)
         """How often each node has crashed."""
-        self._drawn_fates = 1
-        """The fates that are drawn and not used yet, as digits in base `FATES` behind a leading 1."""
+        self._drawn_outcomes = 1
+        """The drawn outcomes that are not used yet, as digits in base `DELIVERY_OUTCOMES` behind a leading 1."""
 
     def run(self, count: int = NEVER, until_ms: int = NEVER) -> None:
         """Perform events until there have been `count` in all, or until a time."""
@@ -149,7 +149,7 @@ class Scheduler:
     def schedule_effects(self) -> None:
         """Decide when what follows from the last event will happen."""
         heap = self._heap
-        fates = self.fates
+        delivery_outcomes = self.delivery_outcomes
         now = self.now
         number = self._number
         cut = self.cut
@@ -159,11 +159,11 @@ class Scheduler:
                 node = effect.node
                 heappush(heap, (now + effect.delay_ms, number, node, self._lives[node], effect.event, None))
                 continue
-            if self._drawn_fates == 1:  # all are used
-                combinations = FATES**FATES_PER_CHOICE
-                self._drawn_fates = combinations + self.choices.choose(combinations, "fates of messages")
-            self._drawn_fates, fate = divmod(self._drawn_fates, FATES)
-            latency = fates[fate]
+            if self._drawn_outcomes == 1:  # all are used
+                combinations = DELIVERY_OUTCOMES**OUTCOMES_PER_CHOICE
+                self._drawn_outcomes = combinations + self.choices.choose(combinations, "fates of messages")
+            self._drawn_outcomes, outcome = divmod(self._drawn_outcomes, DELIVERY_OUTCOMES)
+            latency = delivery_outcomes[outcome]
             receiver = effect.receiver
             loss = effect.loss
             if latency == LOST or (cut and (effect.sender, receiver) in cut):

@@ -38,7 +38,7 @@ from logproof.checkers.simulator.faults.operations import (
 )
 from logproof.checkers.simulator.faults.recipes import FaultRecipe
 from logproof.checkers.simulator.network.links import SHAPES
-from logproof.checkers.simulator.network.scheduler import FATES
+from logproof.checkers.simulator.network.scheduler import DELIVERY_OUTCOMES
 from logproof.checkers.simulator.rare_states import RareState
 from logproof.checkers.simulator.run import Role
 from logproof.model.client.transactional_producer import Phase
@@ -74,12 +74,12 @@ class Swarm:
         return [fault for fault in faults if self.choices.flag("a kind of fault")]
 
     def network(self) -> Network:
-        """The fates of messages."""
+        """The delivery outcomes of messages."""
         choices = self.choices
 
-        def share_of_messages(fates_max: int) -> float:
-            fates = choices.between(1, fates_max, "odd fates")
-            return fates / FATES / self.slowness if choices.flag("any") else 0.0
+        def share_of_messages(outcomes_max: int) -> float:
+            delivery_outcomes = choices.between(1, outcomes_max, "odd fates")
+            return delivery_outcomes / DELIVERY_OUTCOMES / self.slowness if choices.flag("any") else 0.0
 
         slow = share_of_messages(16)
         lost = share_of_messages(8)

@@ -33,7 +33,7 @@ from logproof.checkers.reference.transactions.mapping import producer_states
 from logproof.checkers.results.verdict import Trace, TraceStep, UserError, Violated
 from logproof.checkers.results.violation import Violation
 from logproof.checkers.simulator.history.recorder import build_history
-from logproof.checkers.simulator.reproduce import Failure, Stage
+from logproof.checkers.simulator.reproduce import Failure, Phase
 from logproof.checkers.simulator.saved.settings import FETCH_SIZE_MAX, REPLICAS_MAX, read
 from logproof.model.cluster.settings import Settings
 from logproof.specs.catalogue.followed import MAIN_SPECS
@@ -73,8 +73,8 @@ GROUP_BOUNDS_MAX: Final = {
     "partitions": follower.PARTITIONS, "max_disturbances": 1_000_000,
     **consumer_oracle.bounds_of_offsets(is_large=True),
 }  # fmt: skip
-ROOM_OF_RELEASE_0_8: Final = "max_commits", 2560
-"""The room that a long journal of offsets had then. A commit has another field by now, so fewer fit."""
+CAPACITY_OF_RELEASE_0_8: Final = "max_commits", 2560
+"""The capacity that a long journal of offsets had then. A commit has another field by now, so fewer fit."""
 CLASSIC_BOUNDS_MAX: Final = GROUP_BOUNDS_MAX | {"max_generation": classic_oracle.GENERATIONS}
 CONSUMER_BOUNDS_MAX: Final = GROUP_BOUNDS_MAX | {"max_epoch": consumer_oracle.EPOCHS}
 SUBJECTS: Final[Mapping[str, Subject]] = {
@@ -107,7 +107,7 @@ def evidence_of(failure: Failure) -> dict[str, object]:
     simulation = failure.simulation
     name = failure.violation.property
     checker = simulation.spec_checker_of(failure.violation)
-    is_drained = failure.stage is Stage.AFTER_HEALING
+    is_drained = failure.phase is Phase.AFTER_HEALING
     trace = checker and trace_as_json(checker, simulation.refused_position(checker))
     evidence: dict[str, object] = {"trace": trace, "history": None}
     if failure.violation.check != "clients":
@@ -124,7 +124,7 @@ def evidence_of(failure: Failure) -> dict[str, object]:
 def trace_as_json(checker: SpecChecker, last_position: int) -> dict[str, object]:
     """The steps that a system has reported to a checker, up to the wrong one at a position of the journal."""
     oracle = checker.oracle
-    names = {column: show_path(path) for path, column in oracle.places.items()}
+    names = {column: show_path(path) for path, column in oracle.column_of.items()}
     default = oracle.row_of(oracle.instance.struct.default())
     row = checker.states.initial.copy()
     steps = list[object]()
@@ -200,9 +200,9 @@ def take_saved_steps(
     state = initial
     steps = list[TraceStep]()
     problem = ""
-    for place in fields["steps"].items():
-        reported = rename_step(read_step(place), since)
-        steps.append(builder.entry(place.place, reported))
+    for step_node in fields["steps"].items():
+        reported = rename_step(read_step(step_node), since)
+        steps.append(builder.entry(step_node.place, reported))
         after = state_after(instance, state, steps[-1].step)
         if isinstance(after, str):
             problem = after
@@ -244,7 +244,7 @@ def read_instance(subject: Subject, node: Node) -> Instance:
         if bound.name in given:
             bounds[bound.name] = given[bound.name].integer()
             high = subject.bounds_max.get(bound.name, bound.high)
-            if (bound.name, bounds[bound.name]) == ROOM_OF_RELEASE_0_8:
+            if (bound.name, bounds[bound.name]) == CAPACITY_OF_RELEASE_0_8:
                 bounds[bound.name] = high
             if not bound.low <= bounds[bound.name] <= high:
                 given[bound.name].refuse(f"must be from {bound.low} to {high}")

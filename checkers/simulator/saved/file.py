@@ -25,7 +25,7 @@ from logproof.checkers.reference.cluster.checks.brokers_alone import BROKER_CHEC
 from logproof.checkers.results.violation import CheckKind
 from logproof.checkers.simulator.bugs import KNOWN_RUNS
 from logproof.checkers.simulator.plan import Plan, Replay
-from logproof.checkers.simulator.reproduce import HEALING_EVENTS, Failure, Search, Stage, checks_for
+from logproof.checkers.simulator.reproduce import HEALING_EVENTS, Failure, Phase, Search, checks_for
 from logproof.checkers.simulator.saved import first_cluster
 from logproof.checkers.simulator.saved.events import IMPOSSIBLE, read_step, step_as_json
 from logproof.checkers.simulator.saved.evidence import evidence_of
@@ -90,13 +90,13 @@ class SavedRun(NamedTuple):
         if not requires_all_steps:
             return plan
         replay = Replay(Simulation(Scenario(system, checks=())).state)
-        for place, step in zip(fields["events"].items(), plan.steps, strict=True):
+        for event_node, step in zip(fields["events"].items(), plan.steps, strict=True):
             if not replay.take(step):
-                place.refuse(IMPOSSIBLE)
+                event_node.refuse(IMPOSSIBLE)
             if (error := replay.run.scheduler.error) is not None:
                 # The event may name something that doesn't exist. But a run may also end in an exception.
                 if not isinstance(error, ValueError) and not self.ends_in_violation(plan, len(replay.steps)):
-                    place.refuse(IMPOSSIBLE)
+                    event_node.refuse(IMPOSSIBLE)
                 break
         return plan
 
@@ -110,7 +110,7 @@ class SavedRun(NamedTuple):
         is_retired = self.broken in RETIRED
         name = "" if is_retired else self.broken
         if "checks" in self.fields and self.fields["checks"].value == "brokers":
-            return Search(name, stages=(Stage.AT_AN_EVENT,), checks=BROKER_CHECKS)
+            return Search(name, phases=(Phase.AT_AN_EVENT,), checks=BROKER_CHECKS)
         healing_events = HEALING_EVENTS if self.fields["version"].integer() < 3 else None
         checks = ALL_CHECKS if is_retired else checks_for(self.checker)
         return Search(name, self.missing, checks=checks, healing_events=healing_events)

@@ -39,8 +39,8 @@ def translate(fields: Mapping[str, Node], *, is_quorum: bool) -> Plan:
     settings = read_quorum(fields["settings"]) if is_quorum else system_of(fields["settings"], fields.get("clients"))
     run = Simulation(Scenario(settings, checks=())).state
     now = 0
-    for place in fields["events"].items():
-        name, numbers = read_event(place, is_quorum=is_quorum)
+    for event_node in fields["events"].items():
+        name, numbers = read_event(event_node, is_quorum=is_quorum)
         is_possible = False
         with suppress(LookupError, TypeError, AssertionError):
             if run.has_cluster and (numbers[0] >= CLIENT or name == "end_wait"):
@@ -53,13 +53,13 @@ def translate(fields: Mapping[str, Node], *, is_quorum: bool) -> Plan:
                 event, now = event_of(run, name, numbers, now)
                 is_possible = run.scheduler.perform_at(event, now)
         if not is_possible and run.scheduler.error is None:
-            place.refuse(IMPOSSIBLE)
+            event_node.refuse(IMPOSSIBLE)
     return Plan.of(settings, run.events)
 
 
-def read_event(place: Node, *, is_quorum: bool) -> tuple[str, list[int]]:
+def read_event(event_node: Node, *, is_quorum: bool) -> tuple[str, list[int]]:
     """The name and the arguments of an event. In a cluster, those of controllers begin with the word "quorum"."""
-    first, *rest = place.items() or [place]
+    first, *rest = event_node.items() or [event_node]
     name = f"quorum_{first.text()}" if is_quorum else first.text()
     if name == "quorum" and rest:
         name = f"quorum_{rest.pop(0).text()}"

@@ -58,15 +58,15 @@ def read_scripted_run(node: Node) -> ScriptedRun:
     fields["version"].require(VERSION)
     fields["cluster_version"].require(CLUSTER_VERSION)
     system = read_system(fields["settings"])
-    places = fields["events"].items()
-    steps = tuple(map(read_step, places))
+    event_nodes = fields["events"].items()
+    steps = tuple(map(read_step, event_nodes))
     replay = Replay(Simulation(Scenario(system, checks=())).state)
-    for place, step in zip(places, steps, strict=True):
+    for event_node, step in zip(event_nodes, steps, strict=True):
         if not replay.take(step):
-            place.refuse(IMPOSSIBLE)
+            event_node.refuse(IMPOSSIBLE)
     failure = None if fields["failure"].value is None else read_words(fields["failure"])
     if failure is None and replay.run.scheduler.error is not None:  # only a failed run can end in an exception
-        places[-1].refuse(IMPOSSIBLE)
+        event_nodes[-1].refuse(IMPOSSIBLE)
     return ScriptedRun(Plan(system, steps), tuple(map(read_call, fields["calls"].items())), failure)
 
 

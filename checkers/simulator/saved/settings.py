@@ -63,16 +63,16 @@ DEFAULTS_OF_VERSION_1: Final[Mapping[type, Mapping[str, object]]] = {
 def read_system(node: Node) -> System:
     """The description of a cluster with its clients."""
     system: System = read(node, System)
-    place = node.mapping()["cluster"]
+    cluster_node = node.mapping()["cluster"]
     cluster = system.cluster
     if cluster.quorum is not None:
-        read_quorum(place.mapping()["quorum"])
+        read_quorum(cluster_node.mapping()["quorum"])
     # Runs of groups have an extra broker for their topics.
-    refuse_beyond(place, cluster, {"brokers": REPLICAS_MAX + 1, "fetch_size": FETCH_SIZE_MAX})
+    refuse_beyond(cluster_node, cluster, {"brokers": REPLICAS_MAX + 1, "fetch_size": FETCH_SIZE_MAX})
     for topic in cluster.first_topics:
-        refuse_beyond(place, topic, TOPIC_LIMITS)
+        refuse_beyond(cluster_node, topic, TOPIC_LIMITS)
     if not cluster.topics:
-        place.refuse("must have a topic")
+        cluster_node.refuse("must have a topic")
     try:
         Deployment(system)
     except ValueError as error:

@@ -19,7 +19,7 @@ from logproof.checkers.reference.cluster.checks.clients import acknowledged
 from logproof.checkers.simulator.actions import Action
 from logproof.checkers.simulator.faults.network import Isolate
 from logproof.checkers.simulator.faults.nodes import Kill
-from logproof.checkers.simulator.history.ledger import read_log
+from logproof.checkers.simulator.history.log_tracker import read_log
 from logproof.checkers.simulator.network.scheduler import PROMPT
 from logproof.checkers.simulator.run import Role
 from logproof.checkers.simulator.scenario import Scenario
@@ -164,7 +164,7 @@ class FailureRun:
     def finish(self) -> FailureResult:
         """End all faults, wait until all replicas are equal, and read the log."""
         self.simulation.end_faults()
-        self.scheduler.fates = PROMPT
+        self.scheduler.delivery_outcomes = PROMPT
         self.wait()
         if not self.state.isr and not self.state.elr:
             last = next(state.leader for state in reversed(self.partition.states) if state.leader is not None)

@@ -122,7 +122,7 @@ class RecordedGroup(Check):
 
     def __init__(self, run: Run) -> None:
         super().__init__(run)
-        self.history = GroupHistory(run.ledger, run.system.cluster.groups[0], lambda: run.now)
+        self.history = GroupHistory(run.log_tracker, run.system.cluster.groups[0], lambda: run.now)
 
     def observe_group(self, _group_id: str) -> GroupObserver:
         return combine(GroupObserver, (Members(self.run, self.history), self.history))
@@ -176,8 +176,8 @@ def count_operations(simulation: Simulation) -> int:
 def number_processes(recorder: Recorder) -> Recorder:
     """Number the clients of a history from 0, since it has no other nodes."""
     return Recorder(
-        (place, now, replace(event, process=event.process - CLIENT) if isinstance(event.process, int) else event)
-        for place, now, event in recorder.entries
+        (position, now, replace(event, process=event.process - CLIENT) if isinstance(event.process, int) else event)
+        for position, now, event in recorder.entries
     )
 
 

@@ -16,7 +16,7 @@ def advice_on_unknown(simulation: Simulation) -> Iterator[str]:
     if simulation.verdict != "unknown" or not isinstance(healing, ClusterHealing):
         return
     if stalled := find_stalled(run):
-        names = ", ".join(str(run.ledger.places[number]) for number in stalled)
+        names = ", ".join(str(run.log_tracker.places[number]) for number in stalled)
         yield f"No leader can be elected for {names}. A killed broker may have lost records; `Stop` keeps it eligible."
     pending = healing.peek(()) if run.is_unconverged else None
     if pending is not None and pending.guarantee in REMOVALS_OF_OFFSETS:

@@ -33,7 +33,7 @@ def find_running_consumer(run: Run, node: int) -> Consumer:
 
 def find_partition(run: Run, name: str) -> int:
     """The number of the latest partition with a name such as "orders-0". Raises ValueError if there is none."""
-    numbers = {key: number for number, key in run.ledger.keys.items()}
+    numbers = {key: number for number, key in run.log_tracker.keys.items()}
     if name not in numbers:
         raise ValueError(f"there is no partition {name!r}; this system has {', '.join(numbers)}")
     return numbers[name]

@@ -291,7 +291,7 @@ class ScriptedCluster(Simulation):
 
     def fetch_offsets(self) -> dict[str, int]:
         """Ask the coordinator for the group's committed offsets, as an admin client does, until it answers."""
-        names = self.state.ledger.keys
+        names = self.state.log_tracker.keys
         request = OffsetFetchRequest(NO_MEMBER, NO_GENERATION, set_of(names), group_id=GROUP)
         end_ms = self.now + self.wait_ms
         while self.now < end_ms:
@@ -388,7 +388,7 @@ class ScriptedCluster(Simulation):
         members = self._members()
         if member not in members:
             raise ValueError(f"node {member} is no member; the members are {list(members)}")
-        return [self.state.ledger.keys[partition] for partition in partitions_of(members[member].owned)]
+        return [self.state.log_tracker.keys[partition] for partition in partitions_of(members[member].owned)]
 
     @property
     def revocations(self) -> list[Revocation]:
@@ -424,7 +424,7 @@ class ScriptedCluster(Simulation):
     def positions(self, consumer: int) -> dict[str, int]:
         """The offset of the next record in each partition in which a consumer or a member knows that."""
         positions = application_calls.find_consumer(self.state, consumer).fetcher.positions
-        return {self.state.ledger.keys[number]: one.offset for number, one in positions.items() if one.is_known}
+        return {self.state.log_tracker.keys[number]: one.offset for number, one in positions.items() if one.is_known}
 
     def _find_partition(self, topic: str | None, index: int) -> Partition:
         name = self.state.find_topic(topic).name
@@ -455,9 +455,9 @@ class ScriptedCluster(Simulation):
             return False
         if any(member.generation != group.generation or member.revoking or member.is_closing for member in members):
             return False
-        ledger = self.state.ledger
+        log_tracker = self.state.log_tracker
         reading = sorted(partition for member in members for partition in member.positions)
-        return not members or reading == sorted(ledger.keys.keys() - ledger.deleted)
+        return not members or reading == sorted(log_tracker.keys.keys() - log_tracker.deleted)
 
 
 def is_shut_out(member: GroupMember, group: GroupView) -> bool:

@@ -159,7 +159,7 @@ class FaultPoints:
 
     def _name_point(self, packet: Packet) -> str:
         run = self.cluster.state
-        place = run.ledger.places.get(packet.partition) if packet.partition is not None else None
+        place = run.log_tracker.places.get(packet.partition) if packet.partition is not None else None
         about = f" for {place}" if place is not None and max(packet.sender, packet.receiver) < CLIENT else ""
         kind = "response" if packet.is_response else "request"
         name = f"{packet.api} {kind}{about} from {run.name_of(packet.sender)} to {run.name_of(packet.receiver)}"
@@ -199,7 +199,7 @@ class FaultPoints:
         if packet.partition is not None and self._successor(packet.partition) is not None:
             leader = run.cluster.metadata.partitions[packet.partition].leader
             assert leader is not None
-            target = f"the leader of {run.ledger.places[packet.partition]}"
+            target = f"the leader of {run.log_tracker.places[packet.partition]}"
             yield from ((what, target, leader) for what in (MOVE, MOVE_UNNOTICED))
 
     def _successor(self, partition: int) -> int | None:
@@ -288,7 +288,7 @@ class FaultPoints:
     def _move_leader(self, packet: Packet, what: str) -> None:
         assert packet.partition is not None
         run = self.cluster.state
-        place = run.ledger.places[packet.partition]
+        place = run.log_tracker.places[packet.partition]
         self._add_to_history(CONTROLLER, f"{what} {place}")
         unnoticed_ms = UNNOTICED_MS if what == MOVE_UNNOTICED else None
         ElectLeader(Leader(place.topic, place.partition), self._successor(packet.partition), unnoticed_ms).apply(run)

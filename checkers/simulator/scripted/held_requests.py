@@ -138,7 +138,7 @@ class Wanted:
             return True
         if packet.api == FETCH and self.sender is None and (run.system.consumers or run.system.processors):
             return False
-        return packet.partition is None or packet.partition in run.ledger.keys
+        return packet.partition is None or packet.partition in run.log_tracker.keys
 
     def describe_absence(self, run: Run) -> str:
         receiver = "" if self.receiver is None else f" to {run.name_of(self.receiver)}"

@@ -106,12 +106,12 @@ def with_settings(system: System, arguments: Mapping[str, Mapping[str, object] |
     literal = set[tuple[str, str]]()
     for argument, settings in arguments.items():
         for name, value in (settings or {}).items():
-            place = f"{argument}_settings: {name}={value!r}"
+            label = f"{argument}_settings: {name}={value!r}"
             part, field = find_field(argument, name)
             if part == "group" and not system.cluster.groups:
                 raise ValueError(f"{argument}_settings needs a group for {name}; add members=1")
             least = None if f"{argument}.{name}" in MAY_BE_NEGATIVE else int(field in POSITIVE)
-            changes[part][field] = checked(place, KINDS[part], field, from_kafka(place, name, value), least)
+            changes[part][field] = checked(label, KINDS[part], field, from_kafka(label, name, value), least)
             if (argument, name) == (part, field):
                 literal.add((part, field))
     cluster = system.cluster
@@ -153,7 +153,7 @@ def find_field(argument: str, name: object) -> tuple[str, str]:
     raise ValueError(f"{argument}_settings: there is no setting {name!r}{hint}; choose from {', '.join(known)}")
 
 
-def from_kafka(place: str, name: str, value: object) -> object:
+def from_kafka(label: str, name: str, value: object) -> object:
     """A value as the model has it. Kafka also takes numbers and truth values as texts."""
     spelled = name.replace(".", "_")
     value = as_argument(name, value)
@@ -161,14 +161,14 @@ def from_kafka(place: str, name: str, value: object) -> object:
         value = int(value) if re.fullmatch(r"-?[0-9]+", value) else {"true": True, "false": False}.get(value, value)
     if spelled in WORDS:
         if not isinstance(value, int | str) or value not in WORDS[spelled]:
-            raise ValueError(f"{place}: must be one of {', '.join(map(str, WORDS[spelled]))}")
+            raise ValueError(f"{label}: must be one of {', '.join(map(str, WORDS[spelled]))}")
         return WORDS[spelled][value]
     if spelled == "offsets_retention_minutes" and isinstance(value, int):
         return value * MS_PER_MINUTE
     return None if spelled in ("retention_ms", "log_retention_ms") and value == -1 else value
 
 
-def checked(place: str, kind: type, field: str, value: object, least: int | None) -> object:
+def checked(label: str, kind: type, field: str, value: object, least: int | None) -> object:
     """A list counts as a tuple, and 0 and 1 as truth values. Raises ValueError for any other type."""
     hint = dict(hints_of(kind))[field]
     if isinstance(value, list):
@@ -176,9 +176,9 @@ def checked(place: str, kind: type, field: str, value: object, least: int | None
     if hint is bool and value in (0, 1):
         return bool(value)
     if not fits(value, hint) or isinstance(value, bool):
-        raise ValueError(f"{place}: must be {'True or False' if hint is bool else describe(hint)}")
+        raise ValueError(f"{label}: must be {'True or False' if hint is bool else describe(hint)}")
     if isinstance(value, int) and least is not None and value < least and field not in ("acks", "seed"):
-        raise ValueError(f"{place}: must be at least {least}")
+        raise ValueError(f"{label}: must be at least {least}")
     return value
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from logproof.checkers.simulator.history.ledger import records_of
+from logproof.checkers.simulator.history.log_tracker import records_of
 from logproof.checkers.simulator.statistics.messages import numbers_of
 from logproof.model.cluster.replica import Replica
 from logproof.model.group.coordinator.consumer_group import ConsumerGroup

@@ -48,7 +48,7 @@ class GroupWitness(GroupObserver):
             self.witness.commit_errors[RequestId(consumer.client, number)] = response.error
 
     def revoke(self, consumer: GroupMember, partitions: PartitionSet) -> None:
-        names = self.witness.run.ledger.keys
+        names = self.witness.run.log_tracker.keys
         self.witness.revocations += (Revocation(consumer.client, names[one]) for one in partitions_of(partitions))
 
     def lose(self, consumer: GroupMember, partitions: PartitionSet) -> None:

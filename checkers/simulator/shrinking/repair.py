@@ -60,7 +60,7 @@ def with_brokers_exchanged(plan: Plan) -> Iterator[Plan]:
     """Plans in which two brokers change places after an election, or from the beginning."""
     if not isinstance(plan.system, System):
         return
-    causes = [place for place, step in enumerate(plan.steps, 1) if isinstance(step.event, CAUSES_OF_ELECTIONS)]
+    causes = [index for index, step in enumerate(plan.steps, 1) if isinstance(step.event, CAUSES_OF_ELECTIONS)]
     for start in (*causes[:ELECTIONS_MAX], 0):
         for one, other in combinations(range(plan.system.cluster.brokers), 2):
             later = (exchange(step, one, other) for step in plan.steps[start:])

@@ -24,7 +24,7 @@ from logproof.checkers.search.shrinking import SavableCase, in_rounds, shrink_ca
 from logproof.checkers.simulator.exceptions import origin_of
 from logproof.checkers.simulator.options import SHRINK_BUDGET
 from logproof.checkers.simulator.plan import Plan, Replay, Settles, Step
-from logproof.checkers.simulator.reproduce import HEALING_EVENTS, Failure, Search, Stage, checks_for
+from logproof.checkers.simulator.reproduce import HEALING_EVENTS, Failure, Phase, Search, checks_for
 from logproof.checkers.simulator.saved import file as saved_events
 from logproof.checkers.simulator.scenario import Checks, Scenario
 from logproof.checkers.simulator.simulation import Simulation
@@ -40,7 +40,7 @@ from logproof.model.quorum.events import QuorumEvent
 EVENTS_SHOWN: Final = 40
 FEW_STEPS: Final = 25
 """A plan of this many steps is read easily, so none of them is made to settle."""
-COSTS: Final = {Stage.AT_AN_EVENT: 50, Stage.IN_HISTORIES: 400, Stage.AFTER_HEALING: HEALING_EVENTS // 2}
+COSTS: Final = {Phase.AT_AN_EVENT: 50, Phase.IN_HISTORIES: 400, Phase.AFTER_HEALING: HEALING_EVENTS // 2}
 """What an attempt takes from the budget besides the events of its plan."""
 
 Progress = Callable[[int, float], None]
@@ -71,7 +71,7 @@ class EventsCase(SavableCase):
     """Looks for the violation with all checks, and with the full time to heal."""
     quick_search: Search | None = None
     """Looks for it with as few checks as will do. It is chosen when the first case is played."""
-    stage: Stage = Stage.AT_AN_EVENT
+    phase: Phase = Phase.AT_AN_EVENT
     events: int = 0
     """How many events it took to play it."""
     failure: Failure | None = None
@@ -82,7 +82,7 @@ class EventsCase(SavableCase):
         search = Search(violation.property, violation.missing, checks=checks or checks_for(violation.check))
         search = replace(search, origin=origin_of(violation), clause=violation.clause)
         if checks == BROKER_CHECKS:  # the clients of such a run need not converge
-            search = replace(search, stages=(Stage.AT_AN_EVENT,))
+            search = replace(search, phases=(Phase.AT_AN_EVENT,))
         return cls(plan, search)
 
     def play(self) -> EventsCase | None:
@@ -95,18 +95,18 @@ class EventsCase(SavableCase):
         return None if failure is None else self.cut_to(failure)
 
     def cut_to(self, failure: Failure) -> EventsCase:
-        return replace(self, plan=failure.plan, stage=failure.stage, events=len(failure.simulation.events))
+        return replace(self, plan=failure.plan, phase=failure.phase, events=len(failure.simulation.events))
 
     def play_first(self) -> EventsCase | None:
         """Play with all checks, and find out which of them is enough."""
         first = self.confirm()
         if first is None:
             return None
-        quick = replace(self.search, stages=(first.stage,), healing_events=HEALING_EVENTS)
+        quick = replace(self.search, phases=(first.phase,), healing_events=HEALING_EVENTS)
         single_checks = [(check,) for check in self.search.checks]
         candidates = (replace(quick, checks=checks) for checks in (*single_checks, self.search.checks))
         quickest = next((candidate for candidate in candidates if candidate.reproduce(first.plan)), None)
-        return replace(first, quick_search=quickest or replace(self.search, stages=quick.stages))
+        return replace(first, quick_search=quickest or replace(self.search, phases=quick.phases))
 
     def confirm(self) -> EventsCase | None:
         failure = self.search.reproduce(self.plan)
@@ -126,7 +126,7 @@ class EventsCase(SavableCase):
 
     @property
     def cost(self) -> int:
-        return min(self.events, 10 * len(self.plan)) + COSTS[self.stage]
+        return min(self.events, 10 * len(self.plan)) + COSTS[self.phase]
 
     def simpler(self, best: Callable[[], EventsCase]) -> Iterator[EventsCase]:
         def cases(plans: Iterable[Plan]) -> Iterator[EventsCase]:
@@ -135,7 +135,7 @@ class EventsCase(SavableCase):
         def best_plan() -> Plan:
             return best().plan
 
-        if self.stage is not Stage.AT_AN_EVENT:  # one that fails at an event ends there already
+        if self.phase is not Phase.AT_AN_EVENT:  # one that fails at an event ends there already
             yield from cases(until_better(best_plan, beginnings))
         yield from in_rounds(best, lambda: cases(simpler_plans(best_plan)))
 
@@ -256,7 +256,7 @@ def with_logs_in_memory(plan: Plan) -> Iterator[Plan]:
 
 def merge_reads(plan: Plan) -> Iterator[Plan]:
     """All ways to merge two reads of metadata by one broker, at the earlier or the later place of a short plan."""
-    reads = [(place, step.event) for place, step in enumerate(plan.steps) if isinstance(step.event, ReadMetadata)]
+    reads = [(index, step.event) for index, step in enumerate(plan.steps) if isinstance(step.event, ReadMetadata)]
     if len(plan) >= 4 * FEW_STEPS:
         return
     for (first, one), (second, other) in combinations(reads, 2):

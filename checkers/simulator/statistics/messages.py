@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import dataclass
 
-from logproof.checkers.simulator.history.ledger import read_log
+from logproof.checkers.simulator.history.log_tracker import read_log
 from logproof.checkers.simulator.run import Run
 from logproof.model.client.applications import Delivered, Polled
 from logproof.model.client.fetcher import ConsumedRecord
@@ -38,8 +38,10 @@ class Messages:
 def messages_of(run: Run) -> Messages:
     """The messages of a cluster so far. What groups have processed is known only to the check `Groups`."""
     system = run.deployment
-    ledger = run.ledger
-    logs = (read_log(run.cluster.partitions[number]) for number in ledger.keys if number not in ledger.deleted)
+    log_tracker = run.log_tracker
+    logs = (
+        read_log(run.cluster.partitions[number]) for number in log_tracker.keys if number not in log_tracker.deleted
+    )
     groups = run.group_histories.values()
     return Messages(
         sent=list(range(system.applications.tickets)),

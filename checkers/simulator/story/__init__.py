@@ -8,7 +8,7 @@ from typing import Final
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.violation import NOWHERE, Place, Violation
 from logproof.checkers.simulator.plan import Replay
-from logproof.checkers.simulator.reproduce import Failure, Stage
+from logproof.checkers.simulator.reproduce import Failure, Phase
 from logproof.checkers.simulator.run import Run
 from logproof.checkers.simulator.scenario import describe_system
 from logproof.checkers.simulator.story.commits import Commits
@@ -121,7 +121,7 @@ class Narrator:
 
     def is_detail(self, node: int, subject: str, states: States) -> bool:
         """Whether a change is only replication that has gone well: of followers, or of the logs of coordinators."""
-        if node >= CONTROLLER or subject == self.focus or self.run.ledger.place_of(subject) is NOWHERE:
+        if node >= CONTROLLER or subject == self.focus or self.run.log_tracker.place_of(subject) is NOWHERE:
             return False
         is_reported = subject in self.lines[-1].text and not self.has_settled
         if is_reported:
@@ -154,7 +154,7 @@ def build_story(failure: Failure) -> Story:
     for number, step in enumerate(failure.plan.steps, 1):
         narrator.number = number
         replay.take(step)
-    if failure.stage is Stage.AFTER_HEALING:
+    if failure.phase is Phase.AFTER_HEALING:
         missing_names = [run.name_of(node) for node in failure.violation.missing if node in run.nodes()]
         text = ENDING.format(quantity(len(failure.simulation.events) - len(run.events), "event"))
         if missing_names:

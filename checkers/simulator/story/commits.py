@@ -52,7 +52,7 @@ class Commits(Check):
 
     def _message_of(self, client: int, request: OffsetCommitRequest, broker: int) -> Message:
         run = self.run
-        names = run.ledger.keys
+        names = run.log_tracker.keys
         offsets = {names[one.partition]: one.offset for one in request.offsets if one.partition in names}
         settings = (group for group in run.system.cluster.all_groups if group.group_id == request.group_id)
         word = "epoch" if any(group.protocol is Protocol.CONSUMER for group in settings) else "generation"
@@ -81,7 +81,7 @@ class Commits(Check):
             return ""
         for partition, _, _ in request.offsets:
             if member.since.get(partition, member.epoch) > request.generation:
-                name = self.run.ledger.keys.get(partition, "a partition")
+                name = self.run.log_tracker.keys.get(partition, "a partition")
                 return f"{name} has been assigned anew since epoch {request.generation}"
         return ""
 

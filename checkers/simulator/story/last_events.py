@@ -7,7 +7,7 @@ from functools import partial
 from typing import Final
 
 from logproof.checkers.simulator.plan import Replay
-from logproof.checkers.simulator.reproduce import Failure, Stage
+from logproof.checkers.simulator.reproduce import Failure, Phase
 from logproof.checkers.simulator.simulation import Simulation
 from logproof.checkers.simulator.story.events import describe_event
 from logproof.checkers.simulator.story.model_calls import SHOWN_MAX, ModelCalls
@@ -31,7 +31,7 @@ def last_events(failure: Failure) -> list[int]:
     ends = repeat_with(failure, failure.begin_again(), perform=None).ends
     events_before_steps = [0, *ends][:-1]
     numbers = {count + 1 for count in events_before_steps}  # the first event of each step
-    if failure.stage is Stage.AT_AN_EVENT and failure.violation.event:
+    if failure.phase is Phase.AT_AN_EVENT and failure.violation.event:
         numbers.add(failure.violation.event)
     return sorted(numbers)[-EVENTS_SHOWN:]
 

@@ -32,7 +32,7 @@ NO_PRODUCER: Final = protocol.NO_PRODUCER_ID, protocol.NO_EPOCH
 
 def name_partition(run: Run, number: int) -> str:
     """A partition as `orders-0`."""
-    return str(run.ledger.places.get(number, f"unknown partition {number}"))
+    return str(run.log_tracker.places.get(number, f"unknown partition {number}"))
 
 
 def name_partitions(run: Run, bits: int) -> str:

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from logproof.checkers.results.violation import Place
-from logproof.checkers.simulator.history.ledger import records_of
+from logproof.checkers.simulator.history.log_tracker import records_of
 from logproof.checkers.simulator.network.requests import api_of
 from logproof.checkers.simulator.run import Run
 from logproof.checkers.simulator.story.commits import Commits
@@ -31,8 +31,12 @@ def view_of(run: Run, place: Place, commits: Commits | None = None) -> View | No
     if place.group is not None and (group := group_view(run, place.group, commits)) is not None:
         return group
     wanted = Place(place.topic, place.partition)
-    number = next((number for number, known in run.ledger.places.items() if known == wanted), None)
-    return None if number is None else logs_view(run.ledger.partitions[number], has_messages=number in run.ledger.keys)
+    number = next((number for number, known in run.log_tracker.places.items() if known == wanted), None)
+    return (
+        None
+        if number is None
+        else logs_view(run.log_tracker.partitions[number], has_messages=number in run.log_tracker.keys)
+    )
 
 
 def logs_view(partition: Partition, *, has_messages: bool) -> LogsView:
@@ -81,7 +85,9 @@ def group_view(run: Run, group_id: str, commits: Commits | None) -> GroupView | 
         return None
     settings = members[0].settings
     names = {
-        number: name for number, name in run.ledger.keys.items() if run.ledger.topics[number].name in settings.topics
+        number: name
+        for number, name in run.log_tracker.keys.items()
+        if run.log_tracker.topics[number].name in settings.topics
     }
     log = run.cluster.offsets_partition(group_id)
     broker = None if log is None else log.state.leader

@@ -84,5 +84,5 @@ def narrative_of(run: Run, lines: Sequence[Line]) -> Narrative:
 
 def views_of(run: Run, commits: Commits) -> Views:
     groups = [Place(group=group.group_id) for group in run.system.cluster.groups]
-    partitions = [run.ledger.places[number] for number in run.ledger.keys]
+    partitions = [run.log_tracker.places[number] for number in run.log_tracker.keys]
     return {place: view_of(run, place, commits) for place in (*groups, *partitions[:PARTITIONS_DRAWN_MAX])}

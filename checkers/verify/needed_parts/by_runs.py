@@ -92,7 +92,7 @@ def state_of(oracle: Oracle, row: bytes) -> Record:
 
 @cache
 def paths_of_columns(oracle: Oracle) -> tuple[Path, ...]:
-    return tuple(oracle.places)
+    return tuple(oracle.column_of)
 
 
 def simulations() -> Iterator[Simulation]:

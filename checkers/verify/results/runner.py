@@ -283,8 +283,8 @@ def run_one(run: Callable[[], CheckOutcome]) -> tuple[CheckOutcome, float]:
     try:
         outcome = run()
     except (Exception, SystemExit) as error:  # noqa: BLE001 - whatever it is, it is no verdict, and the other checks go on
-        place = traceback.extract_tb(error.__traceback__)[-1]
+        frame = traceback.extract_tb(error.__traceback__)[-1]
         text = ", ".join((str(error), *getattr(error, "__notes__", ())))
-        problem = f"{type(error).__name__}: {text} ({place.filename}, line {place.lineno})"
+        problem = f"{type(error).__name__}: {text} ({frame.filename}, line {frame.lineno})"
         outcome = CheckOutcome("unknown", "", f"internal error: {problem}")
     return outcome, now() - started

@@ -10,8 +10,8 @@ from typing import Final
 import numpy as np
 
 from logproof.checkers.verify.check import GuaranteeCheck
+from logproof.checkers.verify.property_tests import PropertyTestResult, property_test_checks, tries
 from logproof.checkers.verify.theory.significance import significant_mean
-from logproof.checkers.verify.trial import TrialResult, trial_checks, tries
 from logproof.model.client.producer import Producer
 from logproof.model.client.producer_batch import size_of
 from logproof.model.client.settings import ProducerSettings
@@ -64,7 +64,7 @@ def mean_batch(settings: ProducerSettings, seed: int) -> float:
     return records / batches
 
 
-def compare_batches(change: Callable[[ProducerSettings], ProducerSettings]) -> TrialResult:
+def compare_batches(change: Callable[[ProducerSettings], ProducerSettings]) -> PropertyTestResult:
     """Compare the sizes of batches with the formula."""
     for linger, room in CASES:
         size = HEADER_BYTES + room * size_of(None, b"")
@@ -76,17 +76,17 @@ def compare_batches(change: Callable[[ProducerSettings], ProducerSettings]) -> T
                 f"linger.ms={linger}, room for {room}: "
                 f"{formula:.2f} records per batch by the formula, {simulated:.2f} sent"
             )
-            return TrialResult(f"{len(CASES)} settings", problem)
-    return TrialResult(f"{len(CASES)} settings, {RECORDS:,} records each, within {TOLERANCE:.0%}")
+            return PropertyTestResult(f"{len(CASES)} settings", problem)
+    return PropertyTestResult(f"{len(CASES)} settings, {RECORDS:,} records each, within {TOLERANCE:.0%}")
 
 
 @tries("CLI-1.due")
-def batches_are_as_large_as_the_formula() -> TrialResult:
+def batches_are_as_large_as_the_formula() -> PropertyTestResult:
     """Compare runs with the formula for several values of linger.ms, batch.size and the rate of the records."""
     return compare_batches(lambda settings: settings)
 
 
-def linger_is_a_third_longer() -> TrialResult:
+def linger_is_a_third_longer() -> PropertyTestResult:
     """A producer that waits for longer than it should."""
     return compare_batches(lambda settings: replace(settings, linger_ms=settings.linger_ms * 4 // 3))
 
@@ -100,7 +100,7 @@ def measured_sizes() -> Sequence[CompressionRow]:
     return compression_table(np.random.default_rng(5), BATCH_SIZES)
 
 
-def compare_compression(size_with: Callable[[dict[int, int], int], float]) -> TrialResult:
+def compare_compression(size_with: Callable[[dict[int, int], int], float]) -> PropertyTestResult:
     """Check that the size of a compressed batch is linear in its records, and that large batches gain.
 
     `size_with` gives the size for a number of records, from the measured sizes by their numbers of records.
@@ -113,9 +113,11 @@ def compare_compression(size_with: Callable[[dict[int, int], int], float]) -> Tr
         batch_bytes = {count: size_with(measured, count) for count in counts}
         must_gain = codec is not Compression.NONE and payload != "random"
         if problem := size_problem(batch_bytes, must_gain=must_gain):
-            return TrialResult("", f"{payload}, {codec.name}: {problem}")
+            return PropertyTestResult("", f"{payload}, {codec.name}: {problem}")
     kinds = len(measured_by_kind)
-    return TrialResult(f"{kinds} kinds of batches of {min(counts)} to {max(counts):,} records, within {TOLERANCE:.0%}")
+    return PropertyTestResult(
+        f"{kinds} kinds of batches of {min(counts)} to {max(counts):,} records, within {TOLERANCE:.0%}"
+    )
 
 
 def size_problem(batch_bytes: Mapping[int, float], *, must_gain: bool) -> str:
@@ -138,17 +140,19 @@ def size_problem(batch_bytes: Mapping[int, float], *, must_gain: bool) -> str:
 
 
 @tries("INF-1.batches")
-def compression_gains_with_the_batch_size() -> TrialResult:
+def compression_gains_with_the_batch_size() -> PropertyTestResult:
     """A compressed batch has a fixed part and a part for each record, so that large batches take less per record."""
     return compare_compression(lambda measured, count: measured[count])
 
 
-def records_are_compressed_one_by_one() -> TrialResult:
+def records_are_compressed_one_by_one() -> PropertyTestResult:
     """A control: compress every record as a batch of its own."""
     return compare_compression(lambda measured, count: measured[1] * count)
 
 
 def checks() -> Iterator[GuaranteeCheck]:
     """The checks of this module."""
-    yield from trial_checks("M", "batches", batches_are_as_large_as_the_formula, linger_is_a_third_longer)
-    yield from trial_checks("S", "batches", compression_gains_with_the_batch_size, records_are_compressed_one_by_one)
+    yield from property_test_checks("M", "batches", batches_are_as_large_as_the_formula, linger_is_a_third_longer)
+    yield from property_test_checks(
+        "S", "batches", compression_gains_with_the_batch_size, records_are_compressed_one_by_one
+    )

@@ -15,7 +15,7 @@ from logproof.checkers.history.check_history import CheckOptions, check_history
 from logproof.checkers.history.formats.json_lines import read_json_lines
 from logproof.checkers.simulator.scenarios.experiments.cut_off import CONFIGURATIONS, PARTITIONS, Configuration, cut_off
 from logproof.checkers.verify.check import GuaranteeCheck
-from logproof.checkers.verify.trial import TrialResult, trial_checks, tries
+from logproof.checkers.verify.property_tests import PropertyTestResult, property_test_checks, tries
 from logproof.model.theory.cap import Operation, Replicas, Run, every_run, steps
 
 STATES = range(2)
@@ -87,43 +87,45 @@ def linearizable_protocols(messages: int) -> tuple[int, int]:
 
 
 @tries("CAP-1.protocols")
-def no_small_protocol_beats_a_partition() -> TrialResult:
+def no_small_protocol_beats_a_partition() -> PropertyTestResult:
     """Without messages, every protocol has a run that is not linearizable."""
     linearizable, tried = linearizable_protocols(messages=0)
-    return TrialResult(
+    return PropertyTestResult(
         f"{tried:,} protocols with 2 states per replica", f"{linearizable} are linearizable" if linearizable else ""
     )
 
 
-def a_message_gets_through() -> TrialResult:
+def a_message_gets_through() -> PropertyTestResult:
     """With one message, some protocols are linearizable."""
     linearizable, tried = linearizable_protocols(messages=1)
-    return TrialResult(f"{tried:,} protocols", f"{linearizable} of {tried:,} are linearizable" if linearizable else "")
+    return PropertyTestResult(
+        f"{tried:,} protocols", f"{linearizable} of {tried:,} are linearizable" if linearizable else ""
+    )
 
 
-def try_settings(configurations: Sequence[Configuration], *, is_cut: bool) -> TrialResult:
+def try_settings(configurations: Sequence[Configuration], *, is_cut: bool) -> PropertyTestResult:
     """Cut a broker off for each kind of partition and configuration."""
     tried = 0
     for partition, configuration in product(PARTITIONS, configurations):
         tried += 1
         if cut_off(partition, configuration, is_cut=is_cut).contradicts_cap:
             problem = f"{configuration.describe()}: both sides are served, and the log is linearizable"
-            return TrialResult(f"{tried} runs", problem)
-    return TrialResult(f"{tried} partitions of the reference cluster")
+            return PropertyTestResult(f"{tried} runs", problem)
+    return PropertyTestResult(f"{tried} partitions of the reference cluster")
 
 
 @tries("CAP-1.settings")
-def settings_give_something_up() -> TrialResult:
+def settings_give_something_up() -> PropertyTestResult:
     """No setting of Kafka serves both sides of a partition and stays linearizable."""
     return try_settings(CONFIGURATIONS, is_cut=True)
 
 
-def nothing_is_cut() -> TrialResult:
+def nothing_is_cut() -> PropertyTestResult:
     """If the messages get through, both sides are served."""
     return try_settings(CONFIGURATIONS[:1], is_cut=False)
 
 
 def checks() -> Iterator[GuaranteeCheck]:
     """The checks of this module."""
-    yield from trial_checks("E", "cap", no_small_protocol_beats_a_partition, a_message_gets_through)
-    yield from trial_checks("S", "cap", settings_give_something_up, nothing_is_cut)
+    yield from property_test_checks("E", "cap", no_small_protocol_beats_a_partition, a_message_gets_through)
+    yield from property_test_checks("S", "cap", settings_give_something_up, nothing_is_cut)

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 
 from logproof.checkers.verify.check import GuaranteeCheck
-from logproof.checkers.verify.trial import TrialResult, trial_checks, tries
+from logproof.checkers.verify.property_tests import PropertyTestResult, property_test_checks, tries
 from logproof.model.theory.clocks import (
     Entry,
     Event,
@@ -92,23 +92,23 @@ def every_run(events: int, entry: Entry = vector_entry) -> Iterator[RunSoFar]:
         yield from runs
 
 
-def try_runs(entry: Entry) -> TrialResult:
+def try_runs(entry: Entry) -> PropertyTestResult:
     """Compare the clocks of every run with the definition. The first wrong run is a shortest one."""
     runs = 0
     for run in every_run(EVENTS, entry):
         runs += 1
         if problem := run.wrong_order():
-            return TrialResult(f"{runs:,} runs", problem)
-    return TrialResult(f"all {runs:,} runs of up to {PROCESSES} processes and {EVENTS} events")
+            return PropertyTestResult(f"{runs:,} runs", problem)
+    return PropertyTestResult(f"all {runs:,} runs of up to {PROCESSES} processes and {EVENTS} events")
 
 
 @tries("VC-1")
-def clocks_tell_what_happened_before() -> TrialResult:
+def clocks_tell_what_happened_before() -> PropertyTestResult:
     """Clock order matches happened-before: in both directions for vector clocks, and in one for Lamport clocks."""
     return try_runs(vector_entry)
 
 
-def received_clock_replaces_own() -> TrialResult:
+def received_clock_replaces_own() -> PropertyTestResult:
     """A process forgets what it knew when it receives a message."""
 
     def entry(previous: int, received: int, *, is_own: bool) -> int:
@@ -133,4 +133,4 @@ def smaller_but_independent(run: RunSoFar) -> tuple[int, int] | None:
 
 def checks() -> Iterator[GuaranteeCheck]:
     """The checks of this module."""
-    yield from trial_checks("S", "clocks", clocks_tell_what_happened_before, received_clock_replaces_own)
+    yield from property_test_checks("S", "clocks", clocks_tell_what_happened_before, received_clock_replaces_own)

@@ -9,8 +9,8 @@ from scipy.special import pdtr, stdtrit
 
 from logproof.checkers.simulator.scenarios.experiments.failing_brokers import observe
 from logproof.checkers.verify.check import GuaranteeCheck
+from logproof.checkers.verify.property_tests import PropertyTestResult, comparison_checks, tries
 from logproof.checkers.verify.theory.significance import FALSE_ALARM_RATE
-from logproof.checkers.verify.trial import TrialResult, comparison_checks, tries
 from logproof.model.cluster.switches import NO_BUGS, Switches
 from logproof.model.theory.durability import HOURS_PER_YEAR, Failures, Scheme, forecast
 
@@ -50,27 +50,29 @@ def difference(scheme: Scheme, switches: Switches) -> str:
     return ""
 
 
-def compare(*schemes: Scheme) -> TrialResult:
+def compare(*schemes: Scheme) -> PropertyTestResult:
     """How often records are lost, and for how long writes are refused."""
     problem = next(filter(None, (difference(scheme, NO_BUGS) for scheme in schemes)), "")
-    return TrialResult(f"{len(schemes) * RUNS * CHANGES:,} failures and repairs of brokers in the cluster", problem)
+    return PropertyTestResult(
+        f"{len(schemes) * RUNS * CHANGES:,} failures and repairs of brokers in the cluster", problem
+    )
 
 
 @tries("REP-10")
-def chain_agrees_with_the_cluster() -> TrialResult:
+def chain_agrees_with_the_cluster() -> PropertyTestResult:
     """Compare the Markov chain with a cluster that has three replicas, of which two must be in sync."""
     return compare(USUAL)
 
 
 @tries("REP-10")
-def chain_agrees_with_weaker_settings() -> TrialResult:
+def chain_agrees_with_weaker_settings() -> PropertyTestResult:
     """Compare the Markov chain with a cluster that has min.insync.replicas=1."""
     return compare(*WEAKER)
 
 
-def last_replica_standing() -> TrialResult:
+def last_replica_standing() -> PropertyTestResult:
     """Before KIP-966, the last member of the ISR was elected even after it had lost its records."""
-    return TrialResult("3 replicas", difference(USUAL, Switches(last_replica_standing=True)))
+    return PropertyTestResult("3 replicas", difference(USUAL, Switches(last_replica_standing=True)))
 
 
 def checks() -> Iterator[GuaranteeCheck]:

@@ -17,8 +17,8 @@ from logproof.checkers.simulator.scenarios.experiments.timing import (
     producer_settings,
 )
 from logproof.checkers.verify.check import GuaranteeCheck
+from logproof.checkers.verify.property_tests import PropertyTestResult, comparison_checks, tries
 from logproof.checkers.verify.theory.significance import exceptions_max, significant_mean
-from logproof.checkers.verify.trial import TrialResult, comparison_checks, tries
 from logproof.model.protocol import ACKS_ALL
 from logproof.model.theory.performance import (
     Hardware,
@@ -86,7 +86,7 @@ def producer_rate(seed: int, repetition: int) -> float:
     return producer_of(seed, repetition).batch_rate
 
 
-def compare_producers(formula: Formula) -> TrialResult:
+def compare_producers(formula: Formula) -> PropertyTestResult:
     """Compare the rate of acknowledged batches."""
     far_off = list[str]()
     for seed in range(PRODUCERS):
@@ -94,21 +94,21 @@ def compare_producers(formula: Formula) -> TrialResult:
         expected = formula(pipeline, hardware)
         subject = f"seed {seed}: batches per µs with {pipeline} and {hardware}"
         if problem := differs(expected, partial(producer_rate, seed), subject, ACCURACY_AT_LIMITS):
-            return TrialResult(f"{seed + 1} producers", problem)
+            return PropertyTestResult(f"{seed + 1} producers", problem)
         if abs(rate / expected - 1) > ACCURACY:
             far_off.append(f"{subject}: {expected:.4g} by the formula, but {rate:.4g} in the cluster")
     near = f"{PRODUCERS - len(far_off)} of {PRODUCERS} producers with random settings within {ACCURACY:.0%}"
     problem = "; ".join(far_off) if len(far_off) > exceptions_max(PRODUCERS, FAR_OFF_SHARE) else ""
-    return TrialResult(f"{near}, and none significantly beyond {ACCURACY_AT_LIMITS:.0%}", problem)
+    return PropertyTestResult(f"{near}, and none significantly beyond {ACCURACY_AT_LIMITS:.0%}", problem)
 
 
 @tries("QUE-2.producers")
-def producers_are_as_fast_as_the_formula() -> TrialResult:
+def producers_are_as_fast_as_the_formula() -> PropertyTestResult:
     """Compare runs with the formula, by batch size, requests in flight, acks, replicas and hardware."""
     return compare_producers(batch_rate)
 
 
-def followers_cost_nothing() -> TrialResult:
+def followers_cost_nothing() -> PropertyTestResult:
     """A control: the formula assumes that a batch is acknowledged without the followers."""
     return compare_producers(lambda pipeline, hardware: batch_rate(replace(pipeline, acks_all=False), hardware))
 
@@ -129,24 +129,24 @@ def consumer_rate(seed: int, repetition: int) -> float:
 
 
 @tries("QUE-2.consumers")
-def consumers_are_as_fast_as_the_formula() -> TrialResult:
+def consumers_are_as_fast_as_the_formula() -> PropertyTestResult:
     """Compare runs with the formula for several values of response size, latency and network."""
     return compare_consumers(factor=1)
 
 
-def consumers_fetch_ahead() -> TrialResult:
+def consumers_fetch_ahead() -> PropertyTestResult:
     """A control: the formula assumes that a consumer has two fetches in flight."""
     return compare_consumers(factor=2)
 
 
-def compare_consumers(factor: int) -> TrialResult:
+def compare_consumers(factor: int) -> PropertyTestResult:
     for seed in range(CONSUMERS):
         hardware, _, formula = consumer_of(seed, 0)
         if problem := differs(
             factor * formula, partial(consumer_rate, seed), f"seed {seed}: bytes per µs with {hardware}"
         ):
-            return TrialResult(f"{seed + 1} consumers", problem)
-    return TrialResult(f"{CONSUMERS} consumers with random settings, none significantly beyond {ACCURACY:.0%}")
+            return PropertyTestResult(f"{seed + 1} consumers", problem)
+    return PropertyTestResult(f"{CONSUMERS} consumers with random settings, none significantly beyond {ACCURACY:.0%}")
 
 
 def draw_cluster(seed: int) -> tuple[Hardware, int, int]:
@@ -173,25 +173,25 @@ def latency_of(seed: int, share: float, name: str, repetition: int) -> float:
 
 
 @tries("QUE-2.latency")
-def latencies_are_as_the_formula_says() -> TrialResult:
+def latencies_are_as_the_formula_says() -> PropertyTestResult:
     """Percentiles of the time until a record is acknowledged, and until it is read."""
     return compare_latencies(has_linger=True)
 
 
-def linger_costs_nothing() -> TrialResult:
+def linger_costs_nothing() -> PropertyTestResult:
     """A control: the formula leaves out linger.ms."""
     return compare_latencies(has_linger=False)
 
 
-def compare_latencies(*, has_linger: bool) -> TrialResult:
+def compare_latencies(*, has_linger: bool) -> PropertyTestResult:
     for seed in range(LATENCIES):
         hardware, replicas, linger = draw_cluster(seed)
         for share, name in percentiles_of(seed, 0):
             formula = latency_percentile(share, hardware, replicas - 1, linger if has_linger else 0)
             subject = f"seed {seed}: µs until {share:.0%} are {name}, with {replicas} replicas and {hardware}"
             if problem := differs(formula, partial(latency_of, seed, share, name), subject):
-                return TrialResult(f"{seed + 1} clusters", problem)
-    return TrialResult(f"{LATENCIES} clusters with random settings, none significantly beyond {ACCURACY:.0%}")
+                return PropertyTestResult(f"{seed + 1} clusters", problem)
+    return PropertyTestResult(f"{LATENCIES} clusters with random settings, none significantly beyond {ACCURACY:.0%}")
 
 
 def checks() -> Iterator[GuaranteeCheck]:

@@ -16,13 +16,13 @@ from scipy.special import stdtrit
 
 from logproof.checkers.results.scope import Examined
 from logproof.checkers.results.violation import Property
-from logproof.checkers.search.trial import SeededTrial, TrialRun
+from logproof.checkers.search.property_tests import SeededRun, SeededTest
 from logproof.checkers.simulator.faults.nodes import JumpClock
 from logproof.checkers.simulator.profiles import draw_recording
 from logproof.checkers.simulator.simulation import Simulation
 from logproof.checkers.verify.check import GuaranteeCheck
-from logproof.checkers.verify.seeded_trial import seeded_checks
-from logproof.checkers.verify.trial import TrialResult, trial_checks, tries
+from logproof.checkers.verify.property_tests import PropertyTestResult, property_test_checks, tries
+from logproof.checkers.verify.seeded_tests import seeded_checks
 from logproof.model.client.applications import Delivered, Sent
 from logproof.model.deployment import Deployment
 from logproof.model.theory.queueing import Queue, Visit, customer_time, md1, mg1, mm1k, mmc, serve, tandem, time_spent
@@ -72,7 +72,7 @@ CASES = (
 # --------------------------------------------------------------------------------------------------------- Little's law
 
 
-def unequal_sides(run: TrialRun, right_side: Callable[[Sequence[Visit], float], float] = time_spent) -> str:
+def unequal_sides(run: SeededRun, right_side: Callable[[Sequence[Visit], float], float] = time_spent) -> str:
     """Compare both sides of Little's law at any time of a random queue. With whole numbers, they must be equal."""
     choices = run.choices
     gaps = [choices.choose(5, "time until the next customer") for _ in range(choices.between(1, 30, "customers"))]
@@ -89,12 +89,12 @@ def unequal_sides(run: TrialRun, right_side: Callable[[Sequence[Visit], float], 
     return "" if left == right else f"until time {end}: {left:g} customers times time, but {right:g} was spent"
 
 
-def customers_still_there_are_forgotten(run: TrialRun) -> str:
+def customers_still_there_are_forgotten(run: SeededRun) -> str:
     """A control: count only the customers who have left by the end."""
     return unequal_sides(run, lambda visits, end: time_spent([one for one in visits if one.departure <= end], end))
 
 
-def unequal_sides_in_the_cluster(run: TrialRun, records_counted_max: float = inf) -> str:
+def unequal_sides_in_the_cluster(run: SeededRun, records_counted_max: float = inf) -> str:
     """The records under way, as producers count them, and the time that applications wait for their outcomes.
 
     No clock jumps, since applications read their own clocks.
@@ -117,7 +117,7 @@ def unequal_sides_in_the_cluster(run: TrialRun, records_counted_max: float = inf
     return "" if pending_times_ms == spent else f"{pending_times_ms:.0f} records times ms, but {spent} ms were spent"
 
 
-def producers_count_one_record(run: TrialRun) -> str:
+def producers_count_one_record(run: SeededRun) -> str:
     """A control: count at most one record under way for each producer."""
     return unequal_sides_in_the_cluster(run, records_counted_max=1)
 
@@ -135,16 +135,16 @@ def waiting_time(cluster: Deployment, end: int) -> int:
 
 
 @tries("QUE-1.formulas")
-def formulas_agree_with_simulations() -> TrialResult:
+def formulas_agree_with_simulations() -> PropertyTestResult:
     """The mean waiting time and the share of refused customers."""
     problem = next(filter(None, map(outside_interval, CASES)), "")
-    return TrialResult(f"{', '.join(case.name for case in CASES)}: {REPLICATIONS} runs each", problem)
+    return PropertyTestResult(f"{', '.join(case.name for case in CASES)}: {REPLICATIONS} runs each", problem)
 
 
-def constant_service_waits_as_long_as_random() -> TrialResult:
+def constant_service_waits_as_long_as_random() -> PropertyTestResult:
     """The formula of M/M/1 for M/D/1, where customers wait half as long."""
     case = next(case for case in CASES if case.name == "M/D/1")
-    return TrialResult("M/D/1", outside_interval(case._replace(formula=mmc(arrival_rate=0.7, service_rate=1.0))))
+    return PropertyTestResult("M/D/1", outside_interval(case._replace(formula=mmc(arrival_rate=0.7, service_rate=1.0))))
 
 
 def outside_interval(case: Case) -> str:
@@ -173,15 +173,15 @@ def simulate(case: Case, seed: int) -> tuple[float, float]:
     return sum(waits) / len(waits), 1 - len(waits) / (CUSTOMERS - WARM_UP)
 
 
-SEEDED_TRIALS = (
-    SeededTrial(
+SEEDED_TESTS = (
+    SeededTest(
         "queue-paths",
         Property("QUE-1.little", "little_law_holds_on_every_path", "Little's law holds on every path of a queue"),
         seeds=500,
         play=unequal_sides,
         control=customers_still_there_are_forgotten,
     ),
-    SeededTrial(
+    SeededTest(
         "records-under-way",
         Property("QUE-1.little", "little_law_holds_in_the_cluster", "Little's law holds for the records of producers"),
         seeds=4,
@@ -193,5 +193,7 @@ SEEDED_TRIALS = (
 
 def checks() -> Iterator[GuaranteeCheck]:
     """The checks of this module."""
-    yield from seeded_checks("queues", *SEEDED_TRIALS)
-    yield from trial_checks("M", "queues", formulas_agree_with_simulations, constant_service_waits_as_long_as_random)
+    yield from seeded_checks("queues", *SEEDED_TESTS)
+    yield from property_test_checks(
+        "M", "queues", formulas_agree_with_simulations, constant_service_waits_as_long_as_random
+    )

@@ -190,7 +190,7 @@ class OffsetSteps:
 
     def _write(self, action: str, process: str, *arguments: int) -> None:
         member = self._members.setdefault(process, len(self._members))
-        self.journal.make_room("members", member + 1)
+        self.journal.ensure_capacity("members", member + 1)
         self.journal.write(action, member, *arguments)
 
     def _follow_position(self, event: Event) -> None:
@@ -217,7 +217,7 @@ class OffsetSteps:
         self._unprocessed.pop(process, None)
 
     def _send(self, process: str, rank: int, *, is_member: bool) -> None:
-        self.journal.make_room("max_commits", len(self._commits))
+        self.journal.ensure_capacity("max_commits", len(self._commits))
         self._commits.append(Commit(process, rank, number=len(self._commits) - 1, sent_at=len(self._past)))
         if is_member:
             self._write("member_send_commit", process, rank, NO_METADATA)

@@ -94,11 +94,11 @@ class MirroredGroup:
     """Its methods raise PropertyViolated and CoordinatorCrash."""
 
     def __init__(
-        self, coordinator: KafkaCoordinator, settings: GroupSettings, announce: Callable[[object], None]
+        self, coordinator: KafkaCoordinator, settings: GroupSettings, log_step: Callable[[object], None]
     ) -> None:
         self.coordinator = coordinator
         self.settings = settings
-        self.announce = announce
+        self.log_step = log_step
         self.topics: dict[str, tuple[int, ...]] = {"t": (0, 1, 2)}
         self.deleted_topics = set[str]()
         self.ever_existing = set_of(self.topics["t"])
@@ -149,11 +149,11 @@ class MirroredGroup:
             self.topics[name] = numbers[: len(old) + 1]
         self.ever_existing |= self.partitions_of(self.topics)
         sizes = {topic: len(partitions) for topic, partitions in self.topics.items()}
-        self.announce(f"the topics and their numbers of partitions are {sizes}")
+        self.log_step(f"the topics and their numbers of partitions are {sizes}")
         self.coordinator.change_topics(sizes)
 
     def fail_over(self) -> None:
-        self.announce("another coordinator loads the group")
+        self.log_step("another coordinator loads the group")
         live = self.coordinator.state(GROUP)
         self.coordinator.fail_over()
         loaded = self.coordinator.state(GROUP)
@@ -161,7 +161,7 @@ class MirroredGroup:
             CONSUMER_GROUPS_ARE_LOADED.require_equal(f"the loaded group's {name}", loaded.get(name), live[name])
 
     def wait(self, seconds: int) -> None:
-        self.announce(f"{seconds} s pass")
+        self.log_step(f"{seconds} s pass")
         for batch in self.coordinator.wait(1000 * seconds).written:
             self.follow(batch)
 
@@ -169,7 +169,7 @@ class MirroredGroup:
         """The response, and the batches that the request has written."""
         reply = self.coordinator.request(api, version, {"groupId": GROUP, **data}, "client", "sender")
         response = dict(reply.responses)["sender"]
-        self.announce(Exchange(api, data, response, self.log.topic_names))
+        self.log_step(Exchange(api, data, response, self.log.topic_names))
         return response, reply.written
 
     def send_heartbeat(self, request: HeartbeatRequest, group_id: str = GROUP) -> tuple[int, Heartbeat]:

@@ -58,11 +58,11 @@ class Patterns:
 
     def __init__(self, harness: Harness, coordinator: KafkaCoordinator) -> None:
         self.choices = harness.choices
-        self.announce = harness.announce
+        self.log_step = harness.log_step
         settings = GroupSettings(
             self.choices.pick(("uniform", "range"), "assignor"), session_seconds=45, has_patterns=True
         )
-        self.group = MirroredGroup(coordinator, settings, harness.announce)
+        self.group = MirroredGroup(coordinator, settings, harness.log_step)
         self.member_ids = count()
         self.members = list[Subscriber]()
         self.finding: str | None = None
@@ -111,7 +111,7 @@ class Patterns:
         self.add_member()
 
     def visit(self) -> None:
-        self.announce("a member of another group subscribes to all topics, and leaves")
+        self.log_step("a member of another group subscribes to all topics, and leaves")
         for epoch in JOINS, LEAVES:
             request = HeartbeatRequest(
                 VISITOR, None, epoch, 0, topics=("t", "u", "v"), rebalance_seconds=REBALANCE_SECONDS

@@ -72,7 +72,7 @@ class GroupRequests:
     def __init__(self, harness: Harness, coordinator: KafkaCoordinator) -> None:
         choices = harness.choices
         self.choices = choices
-        self.announce = harness.announce
+        self.log_step = harness.log_step
         self.coordinator = coordinator
         self.is_wild = coordinator.build.recorder is not None and choices.flag("protocols are mixed, and writes fail")
         self.requests = RandomRequests(coordinator.build, choices, self.domains())
@@ -90,7 +90,7 @@ class GroupRequests:
             "group.consumer.assignment.interval.ms": choices.pick((0, 1_000), "interval of assignments"),
             **dict.fromkeys(("group.max.size", "group.consumer.max.size"), choices.between(1, 5, "size of groups")),
         }
-        self.announce(f"the coordinator has the settings {settings}")
+        self.log_step(f"the coordinator has the settings {settings}")
         coordinator.begin(settings=settings)
         coordinator.change_topics(self.topics)
 
@@ -157,7 +157,7 @@ class GroupRequests:
         command = {"do": "request", "api": api, "version": version, "data": data, "fails": fails}
         (result,) = self.coordinator.send_request(command | {"client": "c", "sender": sender})
         responses = dict(result["responses"])
-        self.announce(Exchange(f"{api} v{version}", data, responses.get(sender), TOPIC_NAMES))
+        self.log_step(Exchange(f"{api} v{version}", data, responses.get(sender), TOPIC_NAMES))
         self.deliver(Reply([], result["responses"]), sender)
         return dict(responses.get(sender, {}))
 
@@ -165,7 +165,7 @@ class GroupRequests:
         for sender, response in reply.responses:
             self.requests.remember(response)
             if sender != own_sender:
-                self.announce(Received(response))
+                self.log_step(Received(response))
             if sender in self.receivers:
                 api, member = self.receivers.pop(sender)
                 member.receive(api, response)
@@ -273,7 +273,7 @@ class GroupRequests:
     def end_transaction(self) -> None:
         producer = self.choices.pick(PRODUCERS, "producer")
         commits = not self.choices.happens("the transaction aborts", once_in=3)
-        self.announce(f"the transaction of producer {producer} {'commits' if commits else 'aborts'}")
+        self.log_step(f"the transaction of producer {producer} {'commits' if commits else 'aborts'}")
         self.coordinator.end_transaction(producer, commits=commits)
         self.offsets.end_transaction(producer, commits=commits)
         self.read_back()
@@ -315,7 +315,7 @@ class GroupRequests:
     def pass_time(self, ms: int) -> None:
         if self.has_classic_members():
             self.offsets.note_use(CLASSIC, "t")
-        self.announce(f"{ms} ms pass")
+        self.log_step(f"{ms} ms pass")
         self.offsets.now_ms += ms
         self.deliver(self.coordinator.wait(ms))
         self.read_back()
@@ -329,12 +329,12 @@ class GroupRequests:
             self.offsets.delete(lambda key: key[1] == name)
         elif name not in self.deleted_topics:
             self.topics[name] = min(self.topics.get(name, 0) + 1, 3)
-        self.announce(f"the topics and their numbers of partitions are {self.topics}")
+        self.log_step(f"the topics and their numbers of partitions are {self.topics}")
         self.coordinator.change_topics(self.topics, deletes_offsets=True)
         self.read_back()
 
     def fail_over(self) -> None:
-        self.announce("another coordinator loads the groups")
+        self.log_step("another coordinator loads the groups")
         self.coordinator.fail_over()
         self.offsets.fail_over()
         self.receivers.clear()

@@ -71,8 +71,8 @@ class KafkaSubscriptions:
         self.choices = harness.choices
         assignor = self.choices.pick(("uniform", "range"), "assignor")
         settings = GroupSettings(assignor, SESSION_SECONDS, self.choices.pick((4, 2), "group.max.size"))
-        harness.announce(f"sessions last {SESSION_SECONDS} s, and a group may have {settings.max_size} members")
-        self.group = MirroredGroup(coordinator, settings, harness.announce)
+        harness.log_step(f"sessions last {SESSION_SECONDS} s, and a group may have {settings.max_size} members")
+        self.group = MirroredGroup(coordinator, settings, harness.log_step)
         self.clients: dict[int, Client] = {}
         self.past: list[HeartbeatRequest] = []
         self.numbers = count()

@@ -64,7 +64,7 @@ def content_of(run: KafkaRun, message: Message) -> Content:
     if message.api in WITH_ERRORS_OF_PARTITIONS and entries:
         fields["partitions"] = tuple(Content(**dict(translate(run, entry))) for entry in entries.values())
     elif message.api == "OffsetCommit" and not message.is_response:
-        numbers = {name: number for number, name in run.reference.ledger.keys.items()}
+        numbers = {name: number for number, name in run.reference.log_tracker.keys.items()}
         if entries.keys() <= numbers.keys():
             fields["offsets"] = tuple(sorted(offset_in(numbers[name], entry) for name, entry in entries.items()))
     elif message.api == "AlterPartition" and not message.is_response:

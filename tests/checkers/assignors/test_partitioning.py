@@ -1,4 +1,4 @@
-"""Each trial finds what was broken on purpose; the model's own code is tried by `logproof verify`."""
+"""Each test finds what was broken on purpose; the model's own code is tried by `logproof verify`."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from logproof.checkers.assignors.partitioning import (
 )
 from logproof.model.client.partitioner import partition_of
 from logproof.model.theory.hash_balance import balance_of
-from tests.checkers.search.trials import first_problem
+from tests.checkers.search.property_tests import first_problem
 from tests.guarantees.conformance.test_partitioner import UTILS_TEST_MURMUR2
 
 

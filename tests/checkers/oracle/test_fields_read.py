@@ -167,9 +167,9 @@ def test_a_property_is_false_at_the_same_step_as_in_plain_python(predicate):
 def test_a_fetch_does_not_make_the_properties_of_logs_due():
     oracle = oracle_for(Settings(), replicas=3, min_insync_replicas=2)
     bit = bit_of([promise.name for promise in oracle.properties].index("log_matching"))
-    assert oracle.readers[oracle.places["replicas", 1, "entries", 7, "epoch"]] & bit
-    assert not oracle.readers[oracle.places["replicas", 1, "followers", 0, "log_end_offset"]] & bit
-    assert not oracle.readers[oracle.places["fetches", 1, "entries", 0, "epoch"]] & bit
+    assert oracle.readers[oracle.column_of["replicas", 1, "entries", 7, "epoch"]] & bit
+    assert not oracle.readers[oracle.column_of["replicas", 1, "followers", 0, "log_end_offset"]] & bit
+    assert not oracle.readers[oracle.column_of["fetches", 1, "entries", 0, "epoch"]] & bit
 
 
 def test_oracles_share_their_code_if_only_a_setting_differs():

@@ -49,12 +49,12 @@ def test_the_first_row_has_each_field_of_the_initial_state_in_its_column(tmp_pat
     oracle = make(tmp_path)
     state = next(oracle.instance.initial_states())
     fields = {path: value_at(state, path) for path, _ in oracle.instance.struct.leaves()}
-    assert {path: oracle.initial[oracle.places[path]] for path in fields} == fields
+    assert {path: oracle.initial[oracle.column_of[path]] for path in fields} == fields
 
 
 def test_a_changed_spec_is_not_checked_by_the_cached_text_of_the_old_one(tmp_path):
     for limit, is_allowed in (4, 1), (3, 0):
         oracle, allowed = own_oracle(tmp_path, limit), np.zeros(1, np.int64)
-        state, room = (oracle.initial.copy().view(oracle.dtype) for _ in range(2))
-        oracle.try_steps(state, room, np.zeros((1, 1), np.int64), allowed)
+        state, capacity = (oracle.initial.copy().view(oracle.dtype) for _ in range(2))
+        oracle.try_steps(state, capacity, np.zeros((1, 1), np.int64), allowed)
         assert allowed.tolist() == [is_allowed]

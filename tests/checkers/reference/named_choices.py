@@ -10,4 +10,4 @@ def named_choices(alternatives):
 
 
 def harness_with(alternatives):
-    return Harness(named_choices(alternatives), bug=None, announce=str)
+    return Harness(named_choices(alternatives), bug=None, log_step=str)

@@ -25,11 +25,11 @@ IN_TIME = Property("QUE-2", "in_time", "nothing is late", supports="QUE-2.latenc
 def driver_that_breaks(*rules):
     class Driver:
         def __init__(self, harness):
-            self.announce = harness.announce
+            self.log_step = harness.log_step
 
         def run(self):
             for rule in rules:
-                self.announce("a step")
+                self.log_step("a step")
                 rule.require(holds=False, found="it is wrong")
 
     return Driver

@@ -11,7 +11,7 @@ from logproof.checkers.reference.bugs import all_bugs
 from logproof.checkers.reference.cluster.checks.brokers_alone import BROKER_CHECKS
 from logproof.checkers.simulator.bugs import HARMLESS, KNOWN_RUNS, PROFILES, bugs_with
 from logproof.checkers.simulator.plan import Plan
-from logproof.checkers.simulator.reproduce import Search, Stage
+from logproof.checkers.simulator.reproduce import Phase, Search
 from logproof.checkers.simulator.saved.file import known_run
 from logproof.checkers.simulator.saved.settings import read_quorum, read_system
 from logproof.checkers.simulator.story import build_story
@@ -52,8 +52,8 @@ def test_the_same_events_are_right_without_the_bug(bug: str) -> None:
     system = (read_system if "cluster" in fields["settings"].mapping() else read_quorum)(fields["settings"])
     assert system != plan.system
     has_timers = not (isinstance(system, System) and system.cluster.one_step_per_event)  # or else it can't heal
-    stages = tuple(Stage) if has_timers else (Stage.AT_AN_EVENT, Stage.IN_HISTORIES)
-    search = Search(missing=saved.missing, stages=stages)
+    phases = tuple(Phase) if has_timers else (Phase.AT_AN_EVENT, Phase.IN_HISTORIES)
+    search = Search(missing=saved.missing, phases=phases)
     if saved.search.checks == BROKER_CHECKS:  # an outside client has no history
         search = replace(saved.search, name="")
     assert search.reproduce(Plan(system, plan.steps)) is None

@@ -156,7 +156,7 @@ def draw_rare_action(chance, cluster, broker):
 def draw_call(chance, cluster, held):
     broker = chance.randrange(len(cluster.cluster.brokers))
     duration = chance.choice((None, 30, 500))
-    partition = chance.choice(list(cluster.state.ledger.keys.values()))
+    partition = chance.choice(list(cluster.state.log_tracker.keys.values()))
     api = chance.choice(
         (chance.choice(ALL_APIS), "Fetch", "Produce", "OffsetCommit", "BrokerHeartbeat", "MetadataRecords")
     )

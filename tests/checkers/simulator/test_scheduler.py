@@ -4,7 +4,7 @@ from dataclasses import dataclass, field
 from itertools import pairwise
 
 from logproof.checkers.environment.choices import choices_from_seed
-from logproof.checkers.simulator.network.scheduler import FATES, LOST, REPEATED, Scheduler
+from logproof.checkers.simulator.network.scheduler import DELIVERY_OUTCOMES, LOST, REPEATED, Scheduler
 from logproof.model.events import Effect, Event, Message, Timer
 
 
@@ -63,7 +63,7 @@ def test_a_run_until_a_time_ends_exactly_then():
 
 
 def test_a_lost_message_is_noticed_after_the_timeout():
-    scheduler = scheduler_of(PingPong(), fates=(LOST,) * FATES, timeout_ms=30)
+    scheduler = scheduler_of(PingPong(), delivery_outcomes=(LOST,) * DELIVERY_OUTCOMES, timeout_ms=30)
     scheduler.run(3)
     assert (performed(scheduler), scheduler.now) == ([Throw(0)] * 3, 90)
 
@@ -71,7 +71,7 @@ def test_a_lost_message_is_noticed_after_the_timeout():
 def test_a_repeated_message_arrives_twice():
     game = PingPong()
     game.perform = lambda *_: True  # nobody throws back
-    scheduler = scheduler_of(game, fates=(REPEATED,) * FATES)
+    scheduler = scheduler_of(game, delivery_outcomes=(REPEATED,) * DELIVERY_OUTCOMES)
     scheduler.run(2)
     assert performed(scheduler) == [Take(1)] * 2
 

@@ -16,7 +16,7 @@ def run():
 
 
 def problems(run, reported):
-    return {violation.property for violation in find_violations(reported, run.state.ledger, is_drained=True)}
+    return {violation.property for violation in find_violations(reported, run.state.log_tracker, is_drained=True)}
 
 
 @pytest.mark.slow

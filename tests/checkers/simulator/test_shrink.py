@@ -72,5 +72,5 @@ def test_shrinking_tells_its_progress_and_keeps_to_its_budget():
     for left_out in range(len(small.plan)):
         steps = *small.plan.steps[:left_out], *small.plan.steps[left_out + 1 :]
         assert (
-            Search(small.violation.property, stages=(small.stage,)).reproduce(replace(small.plan, steps=steps)) is None
+            Search(small.violation.property, phases=(small.phase,)).reproduce(replace(small.plan, steps=steps)) is None
         )

@@ -168,10 +168,10 @@ def test_with_the_assertions_switched_off_there_is_no_verdict(guarantee, monkeyp
     assert (code, "does not find its control" in " ".join(lines)) == (2, True)
 
 
-def test_every_switch_has_a_saved_run_or_a_trial():
+def test_every_switch_has_a_saved_run_or_a_property_test():
     needs_another_bug = "truncation_below_high_watermark"
-    of_trials = {"recovery_cuts_any_damage", "failed_log_goes_on"}
-    assert {*PARTS, *LOG_BUGS} - {bug.name for bug in all_bugs()} == {needs_another_bug, *of_trials, *HARMLESS}
+    of_property_tests = {"recovery_cuts_any_damage", "failed_log_goes_on"}
+    assert {*PARTS, *LOG_BUGS} - {bug.name for bug in all_bugs()} == {needs_another_bug, *of_property_tests, *HARMLESS}
 
 
 @pytest.mark.slow

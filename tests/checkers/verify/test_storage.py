@@ -1,4 +1,4 @@
-"""What the checks of storage say of their trials."""
+"""What the checks of storage say of their tests."""
 
 from __future__ import annotations
 
@@ -11,5 +11,5 @@ from tests.checkers.reference.log.crash_consistency.test_io_errors import errors
 @pytest.mark.slow
 def test_so_many_disk_errors_are_tried_and_lose_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(check, "error_points", errors_of)
-    expected = check.TrialResult("36 programs on failing disks: 666 errors, 3,474 outcomes")
+    expected = check.PropertyTestResult("36 programs on failing disks: 666 errors, 3,474 outcomes")
     assert expected == check.disk_errors_lose_nothing()

@@ -199,7 +199,7 @@ async def checkers_of_a_long_life(seed, batches, outage):
 @pytest.fixture
 def little_room(monkeypatch):
     """The spec can't grow, and brokers that return are soon in sync."""
-    monkeypatch.setattr("logproof.checkers.reference.replication.mapping.partition_spec.ROOM_MAX", 512)
+    monkeypatch.setattr("logproof.checkers.reference.replication.mapping.partition_spec.CAPACITY_MAX", 512)
     monkeypatch.setattr(live_cluster, "LOSS_SECONDS", 0.01)
     quick = replace(live_cluster.SETTINGS, broker_heartbeat_interval_ms=20, replica_fetch_wait_max_ms=50)
     monkeypatch.setattr(live_cluster, "SETTINGS", quick)

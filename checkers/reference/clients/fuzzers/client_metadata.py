@@ -23,7 +23,7 @@ class MetadataDriver:
 
     def __init__(self, harness: Harness) -> None:
         self.choices = harness.choices
-        self.announce = harness.announce
+        self.log_step = harness.log_step
         self.forgets = harness.bug == METADATA_FORGOTTEN
         self.partitions = harness.scale.count("partitions", 1, above=1024)
         self.first_epoch = harness.scale.first("leader epoch", INT32, approach=2)
@@ -53,7 +53,7 @@ class MetadataDriver:
         for _ in range(CHANGES):
             version = self.choices.choose(CHANGES, "response")
             epochs = {part.partition: part.leader.epoch for part in versions[version].partitions}
-            self.announce(f"a response has version {version} of the topic, with the partitions and epochs {epochs}")
+            self.log_step(f"a response has version {version} of the topic, with the partitions and epochs {epochs}")
             if self.forgets:
                 metadata = ClientMetadata()
             metadata.update(MetadataResponse(Error.NONE, brokers=(0,), topics=(versions[version],)))

@@ -44,7 +44,7 @@ class PlacementDriver:
 
     def __init__(self, harness: Harness) -> None:
         self.choices = harness.choices
-        self.announce = harness.announce
+        self.log_step = harness.log_step
         self.ignores_racks = harness.bug == RACKS_IGNORED
         scale = harness.scale
         names = ascii_lowercase[: scale.count("racks", self.choices.between(1, 3, "racks"), above=8)]
@@ -58,7 +58,7 @@ class PlacementDriver:
     def run(self) -> None:
         for place in self.place_striped, self.place_in_rounds, self.place_over_racks:
             fenced = sorted(self.fenced)
-            self.announce(f"{place.__name__}: {self.replication_factor} replicas on {self.racks}; fenced: {fenced}")
+            self.log_step(f"{place.__name__}: {self.replication_factor} replicas on {self.racks}; fenced: {fenced}")
             has_leader = place != self.place_striped or len(self.fenced) < len(self.racks)
             is_possible = has_leader and 1 <= self.replication_factor <= len(self.racks)
             try:
@@ -141,7 +141,7 @@ class PlacementDriver:
             available = self.choices.subset(range(PARTITIONS), "partitions with a leader")
             before = partitioner.partition
             completed = self.choices.one_of(before, 0)
-            self.announce(f"a batch of partition {completed} is complete for {partitioner}; available: {available}")
+            self.log_step(f"a batch of partition {completed} is complete for {partitioner}; available: {available}")
             random_numbers = iter(range(self.choices.choose(6, "random number"), 99))  # more than it can need
             partitioner = partitioner.after_batch(completed, available, PARTITIONS, random_numbers.__next__)
             # Another available partition if there is one, else the same one, else any.
@@ -158,7 +158,7 @@ class PlacementDriver:
         for _ in range(12):
             size = self.choices.between(1, 3, "bytes")
             is_ready = self.choices.happens("the batch is ready", once_in=3)
-            self.announce(f"{size} bytes are appended for {partitioner}; the batch is ready: {is_ready}")
+            self.log_step(f"{size} bytes are appended for {partitioner}; the batch is ready: {is_ready}")
             partition = partitioner.partition
             partitioner = partitioner.after_append(size, [partition + 1], lambda: 0, may_switch=is_ready)
             produced += size
@@ -171,7 +171,7 @@ class PlacementDriver:
         available = range(self.choices.between(1, 3, "partitions"))
         eligible = self.choices.one_of(list(available), self.choices.subset(available, "eligible partitions"))
         queued = {partition: self.choices.choose(3, "queued batches") for partition in eligible}
-        self.announce(f"choose among {len(available)} partitions, of which these are eligible: {queued}")
+        self.log_step(f"choose among {len(available)} partitions, of which these are eligible: {queued}")
         table = load_table(list(queued.values()), eligible, len(available))
         weights = {partition: max(queued.values()) + 1 - batches for partition, batches in queued.items()}
         expected = Counter(weights) or Counter(available)

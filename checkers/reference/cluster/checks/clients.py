@@ -43,7 +43,7 @@ from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.violation import Place, Violation
 from logproof.checkers.simulator.check import Check
 from logproof.checkers.simulator.history.clients import Seen, client_entries, read_all
-from logproof.checkers.simulator.history.ledger import read_log, records_of
+from logproof.checkers.simulator.history.log_tracker import read_log, records_of
 from logproof.checkers.simulator.history.recorder import Recorder
 from logproof.checkers.simulator.run import Run
 from logproof.checkers.simulator.workload import describe_key
@@ -65,7 +65,7 @@ def broken_by_producers(run: Run) -> frozenset[Named]:
 
 
 class Resets(Check):
-    """Notes in the ledger up to where consumers with auto.offset.reset=latest may have skipped records."""
+    """Notes in the log tracker up to where consumers with auto.offset.reset=latest may have skipped records."""
 
     request: ListOffsetsRequest | None = None
     request_id: RequestId | None = None
@@ -84,18 +84,18 @@ class Resets(Check):
         if self.request is not None and request_id == self.request_id and isinstance(response, OffsetsResponse):
             for query, result in zip(self.request.partitions, response.partitions, strict=True):
                 if query.timestamp == LATEST and not result.error:
-                    self.run.ledger.resets[query.partition].append((request_id.client, result.offset))
+                    self.run.log_tracker.resets[query.partition].append((request_id.client, result.offset))
 
 
 class Seeks(PositionObserver):
-    """Notes in the ledger up to where an application has skipped records on purpose."""
+    """Notes in the log tracker up to where an application has skipped records on purpose."""
 
     def __init__(self, run: Run, client: int) -> None:
         self.run = run
         self.client = client
 
     def seek(self, position: Position) -> None:
-        self.run.ledger.resets[position.partition].append((self.client, position.offset))
+        self.run.log_tracker.resets[position.partition].append((self.client, position.offset))
 
 
 class Clients(Check):
@@ -118,15 +118,19 @@ class Clients(Check):
     @property
     def is_unclean(self) -> bool:
         """Whether a topic of the history has had an unclean election."""
-        ledger = self.run.ledger
-        return any(number in ledger.unclean and not topic.removes_records for number, topic in ledger.topics.items())
+        log_tracker = self.run.log_tracker
+        return any(
+            number in log_tracker.unclean and not topic.removes_records for number, topic in log_tracker.topics.items()
+        )
 
     def recorders(self) -> Iterator[Recorder]:
         """The history of the topics that remove no records. An extra reader reads what consumers may not have read."""
         system = self.run.deployment
-        ledger = self.run.ledger
+        log_tracker = self.run.log_tracker
         keys = {
-            partition: ledger.keys[partition] for partition, topic in ledger.topics.items() if not topic.removes_records
+            partition: log_tracker.keys[partition]
+            for partition, topic in log_tracker.topics.items()
+            if not topic.removes_records
         }
         read_topics = {
             name
@@ -134,9 +138,9 @@ class Clients(Check):
             if reader.settings.auto_offset_reset == "earliest" and not reader.seeks
             for name in reader.settings.topics
         }
-        is_read = self.is_drained and all(topic.name in read_topics for topic in ledger.topics.values())
-        unread = [partition for partition in keys if partition in ledger.deleted or not is_read]
-        seen = [*system.seen, *read_all(system, ledger, self.run.now, unread)]
+        is_read = self.is_drained and all(topic.name in read_topics for topic in log_tracker.topics.values())
+        unread = [partition for partition in keys if partition in log_tracker.deleted or not is_read]
+        seen = [*system.seen, *read_all(system, log_tracker, self.run.now, unread)]
         is_durable = all(settings.acks == ACKS_ALL for settings in system.system.producers) and not self.is_unclean
         yield Recorder(client_entries(seen, keys, is_durable=is_durable) if keys else ())
 
@@ -146,7 +150,7 @@ class Clients(Check):
         broken = (
             broken_by_producers(run)
             | broken_if(self.is_unclean, CLEAN_ELECTIONS)
-            | broken_if(run.ledger.deleted, TOPICS_STAY)
+            | broken_if(run.log_tracker.deleted, TOPICS_STAY)
         )
         context = Context(OF_CLIENTS, lambda _key: broken)
         for recorder in self.recorders():
@@ -175,21 +179,23 @@ class Writes(Check):
     def append(self, partition: Partition, batch: EncodedBatch) -> None:
         """A producer has sent a record."""
         value = int(records_of([batch])[0].value or b"")
-        self.recorder.add(Event("invoke", value, "send", [["send", self.run.ledger.keys[partition.id], value]]), 0)
+        self.recorder.add(Event("invoke", value, "send", [["send", self.run.log_tracker.keys[partition.id], value]]), 0)
 
     def commit(self, partition: Partition, batch: EncodedBatch) -> None:
         """Acknowledge a record when it is first committed."""
         (record,) = records_of([batch])
         if (value := int(record.value or b"")) not in self.acknowledged:
             self.acknowledged.add(value)
-            sent = ["send", self.run.ledger.keys[partition.id], [record.offset, value]]
+            sent = ["send", self.run.log_tracker.keys[partition.id], [record.offset, value]]
             self.recorder.add(Event("ok", value, "send", [sent]), 0)
 
     def recorders(self) -> Iterator[Recorder]:
         """The history, at the end of which a consumer reads from the leader. An unclean election voids it."""
         partition = self.run.cluster.partitions[0]
-        ledger = self.run.ledger
-        if partition.state.leader is not None and not LOG_IS_LINEARIZABLE.is_excused(ledger.broken_in(partition.id)):
+        log_tracker = self.run.log_tracker
+        if partition.state.leader is not None and not LOG_IS_LINEARIZABLE.is_excused(
+            log_tracker.broken_in(partition.id)
+        ):
             leader = partition.replicas[partition.state.leader]
             recorder = Recorder(self.recorder.entries)
             read = [
@@ -197,7 +203,7 @@ class Writes(Check):
                 for record in records_of(leader.log.read(0, ALL, leader.high_watermark))
             ]
             recorder.add(Event("invoke", "reader", "poll", [["poll"]]), 0)
-            recorder.add(Event("ok", "reader", "poll", [["poll", {ledger.keys[0]: read}]]), 0)
+            recorder.add(Event("ok", "reader", "poll", [["poll", {log_tracker.keys[0]: read}]]), 0)
             yield recorder
 
     def finish(self, *, is_drained: bool) -> Iterator[Violation]:
@@ -223,23 +229,25 @@ def acknowledged(seen: Sequence[Seen]) -> dict[int, tuple[Sent, int]]:
 
 def find_misplaced(run: Run) -> Iterator[Violation]:
     """The acknowledged records that are not committed where they belong."""
-    ledger = run.ledger
+    log_tracker = run.log_tracker
     homes = dict[tuple[str, int | bytes], int]()  # the first partition of each topic and key
     is_durable = all(producer.acks == ACKS_ALL for producer in run.system.producers)
-    values = {partition: {record.value for record in ledger.records(partition)} for partition in ledger.topics}
+    values = {
+        partition: {record.value for record in log_tracker.records(partition)} for partition in log_tracker.topics
+    }
     for ticket, (sent, partition) in acknowledged(run.deployment.seen).items():
         if is_durable and ACKNOWLEDGED_RECORDS_ARE_COMMITTED.fails_if(
-            b"%d" % ticket not in values[partition], ledger.broken_in(partition)
+            b"%d" % ticket not in values[partition], log_tracker.broken_in(partition)
         ):
             yield ACKNOWLEDGED_RECORDS_ARE_COMMITTED.violated(
-                f"message {ticket} was acknowledged, and never committed", ledger.places[partition]
+                f"message {ticket} was acknowledged, and never committed", log_tracker.places[partition]
             )
-        if sent.key is None or sent.topic in ledger.changed:
+        if sent.key is None or sent.topic in log_tracker.changed:
             continue
         home = homes.setdefault((sent.topic, sent.key), partition)
         if EQUAL_KEYS_SHARE_A_PARTITION.fails_if(home != partition):
             yield EQUAL_KEYS_SHARE_A_PARTITION.violated(
-                f"key {describe_key(sent.key)} is here and in {ledger.keys[home]}", ledger.places[partition]
+                f"key {describe_key(sent.key)} is here and in {log_tracker.keys[home]}", log_tracker.places[partition]
             )
 
 
@@ -250,7 +258,7 @@ def find_missed(
 
     Unless it has reached the ends of all logs (`is_drained`), it must have got what is before its last record.
     """
-    ledger = run.ledger
+    log_tracker = run.log_tracker
     if isinstance(who, Consumer):
         reader = who
         clients = {who.number}
@@ -263,30 +271,30 @@ def find_missed(
         whose = Place(group=who.group_id)
 
     def place_of(partition: int) -> Place:
-        return replace(ledger.places[partition], group=whose.group, member=whose.member)
+        return replace(log_tracker.places[partition], group=whose.group, member=whose.member)
 
     values = {record.value for _, record in received}
     offsets = {(partition, record.offset) for partition, record in received}
     ends = dict(sorted(offsets))  # keeps the highest offset of each partition
-    partitions = [number for number, topic in ledger.topics.items() if topic.name in topics]
+    partitions = [number for number, topic in log_tracker.topics.items() if topic.name in topics]
     for partition in partitions:
         rule = READERS_SKIP_NO_RECORD if reader is not None else GROUPS_SKIP_NO_RECORD
-        required = ledger.required_records(partition)
+        required = log_tracker.required_records(partition)
         if not is_drained:
             required = [record for record in required if record.offset < ends.get(partition, 0)]
-        elif partition in ledger.unclean - ledger.deleted and reader is not None:
+        elif partition in log_tracker.unclean - log_tracker.deleted and reader is not None:
             rule = READERS_SKIP_NO_REPLACED_RECORD
             position = reader.fetcher.positions[partition]
             stored = read_log(run.cluster.partitions[partition])
-            retained = (record for record in stored if record.offset >= ledger.expired[partition])
+            retained = (record for record in stored if record.offset >= log_tracker.expired[partition])
             required = [
                 record
                 for record in retained
                 if (partition, record.offset) not in offsets or not is_overlooked(record, position)
             ]
-        if rule.is_excused(ledger.broken_in(partition)):
+        if rule.is_excused(log_tracker.broken_in(partition)):
             continue
-        start = max((offset for client, offset in ledger.resets[partition] if client in clients), default=0)
+        start = max((offset for client, offset in log_tracker.resets[partition] if client in clients), default=0)
         required = [record for record in required if record.offset >= start]
         rule.count(len(required))
         if missed := [record.offset for record in required if record.value not in values]:

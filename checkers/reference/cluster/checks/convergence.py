@@ -35,7 +35,7 @@ from logproof.checkers.reference.replication.rules import (
 )
 from logproof.checkers.results.excuses import Named, broken_if
 from logproof.checkers.results.violation import Place, Violation, are_excused
-from logproof.checkers.simulator.history.ledger import COORDINATOR_AND_OUTPUT_TOPICS
+from logproof.checkers.simulator.history.log_tracker import COORDINATOR_AND_OUTPUT_TOPICS
 from logproof.checkers.simulator.run import Run
 from logproof.model.client.applications import Consumer
 from logproof.model.client.fetcher import FetchState
@@ -65,7 +65,7 @@ def broken_by(is_stalled: object) -> frozenset[Named]:
 def find_pending(run: Run, missing: Collection[int] = (), stalled: Collection[int] = ()) -> Violation | None:
     """What brokers and controllers still have to do. `missing` nodes and `stalled` partitions are left out."""
     cluster = run.cluster
-    places = run.ledger.places
+    places = run.log_tracker.places
     if A_CONTROLLER_IS_ACTIVE.fails_if(cluster.controllers.active(cluster.controllers.newest) is None):
         return A_CONTROLLER_IS_ACTIVE.violated("there is no active controller")
     partitions = [
@@ -170,7 +170,7 @@ def clients_pending(run: Run, stalled: Collection[int] = ()) -> Violation | None
             if CONSUMERS_REACH_THE_LOG_END.is_excused(broken_by(number in stalled)):
                 continue
             if CONSUMERS_REACH_THE_LOG_END.fails_if(not has_read_all(run.cluster.partitions[number], consumer)):
-                place = replace(run.ledger.places[number], member=run.name_of(consumer.number))
+                place = replace(run.log_tracker.places[number], member=run.name_of(consumer.number))
                 return CONSUMERS_REACH_THE_LOG_END.violated("it does not reach the end", place)
     return None
 
@@ -217,19 +217,25 @@ def group_pending(run: Run, group: GroupSettings, stalled: Collection[int]) -> V
     wanted = list(partitions_of(subscription))
     for partition in wanted:
         if PARTITIONS_HAVE_OWNERS.fails_if(partition not in owners):
-            return PARTITIONS_HAVE_OWNERS.violated("it has no owner", replace(run.ledger.places[partition], group=name))
+            return PARTITIONS_HAVE_OWNERS.violated(
+                "it has no owner", replace(run.log_tracker.places[partition], group=name)
+            )
     if GROUPS_HAVE_COORDINATORS.fails_if(cluster.active_coordinator(name) is None):
         return GROUPS_HAVE_COORDINATORS.violated("it has no coordinator", Place(group=name))
     available = [partition for partition in wanted if not GROUPS_CATCH_UP.is_excused(broken_by(partition in stalled))]
     for partition in available:
         reached = owners[partition].processed.get(partition)
         if reached is None or GROUPS_CATCH_UP.fails_if(reached.offset != end_of(cluster.partitions[partition])):
-            return GROUPS_CATCH_UP.violated("not all are processed", replace(run.ledger.places[partition], group=name))
+            return GROUPS_CATCH_UP.violated(
+                "not all are processed", replace(run.log_tracker.places[partition], group=name)
+            )
     to_commit = available if group.enable_auto_commit else []
     for partition in to_commit:
         owner = owners[partition]
         if COMMITS_KEEP_UP.fails_if(owner.committed.get(partition, -1) < owner.processed[partition].offset):
-            return COMMITS_KEEP_UP.violated("not all are committed", replace(run.ledger.places[partition], group=name))
+            return COMMITS_KEEP_UP.violated(
+                "not all are committed", replace(run.log_tracker.places[partition], group=name)
+            )
     return None
 
 

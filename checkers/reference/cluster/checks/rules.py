@@ -37,10 +37,10 @@ class Rules(Check):
 
     def check_log_starts(self, broker: int) -> None:
         """However a log has come to its start, what is before it was old for some replica. Compaction leaves gaps."""
-        ledger = self.run.ledger
+        log_tracker = self.run.log_tracker
         for number, replica in self.run.cluster.brokers[broker].replicas.items():
             start = replica.log.start_offset
-            expired = ledger.expired[number]
+            expired = log_tracker.expired[number]
             if (
                 start
                 and not replica.state.topic.is_compacted
@@ -49,7 +49,7 @@ class Rules(Check):
                 problem = f"the log starts at {start}, and only the records before {expired} were ever too old"
                 self.run.report(
                     RETENTION_KEEPS_YOUNG_RECORDS.violated(
-                        problem, replace(ledger.places[number], member=f"broker {broker}")
+                        problem, replace(log_tracker.places[number], member=f"broker {broker}")
                     )
                 )
 
@@ -63,7 +63,7 @@ class Rules(Check):
 
     def reload_producers(self, replica: Replica) -> None:
         """What the replica remembers must be the end of what its log has. This rule knows no markers."""
-        if self.run.system.cluster.transactions is not None and replica.partition not in self.run.ledger.topics:
+        if self.run.system.cluster.transactions is not None and replica.partition not in self.run.log_tracker.topics:
             return
         if replica.log.intact_offset or replica.log.failure or replica.producers.switches.state_kept_on_truncation:
             return
@@ -79,7 +79,7 @@ class Rules(Check):
             entry = replica.producers.states.entries.get(producer)
             remembered = [] if entry is None else [batch.first_offset for batch in entry.batches]
             if PRODUCER_STATE_FOLLOWS_THE_LOG.fails_if(remembered != offsets[-len(remembered) :]):
-                place = replace(self.run.ledger.places[replica.partition], member=f"broker {replica.number}")
+                place = replace(self.run.log_tracker.places[replica.partition], member=f"broker {replica.number}")
                 latest = offsets[-REMEMBERED_BATCHES:]
                 problem = (
                     f"it remembers the batches of producer id {producer} at {remembered}, and its log has {latest}"
@@ -93,9 +93,11 @@ class Rules(Check):
     def truncate_position(self, position: Position) -> None:
         """The epoch of the position must have begun before it."""
         start = self.epoch_starts.get((position.partition, position.offset_epoch), -1)
-        topic = self.run.ledger.topics[position.partition]
-        first_offset = self.run.ledger.first_offsets[position.partition]
+        topic = self.run.log_tracker.topics[position.partition]
+        first_offset = self.run.log_tracker.first_offsets[position.partition]
         is_at_removed_records = topic.removes_records or 0 < position.offset <= first_offset
         if not is_at_removed_records and POSITIONS_HAVE_THEIR_EPOCH.fails_if(start >= position.offset):
             problem = f"the position {position.offset} has epoch {position.offset_epoch}, which begins at {start}"
-            self.run.report(POSITIONS_HAVE_THEIR_EPOCH.violated(problem, self.run.ledger.places[position.partition]))
+            self.run.report(
+                POSITIONS_HAVE_THEIR_EPOCH.violated(problem, self.run.log_tracker.places[position.partition])
+            )

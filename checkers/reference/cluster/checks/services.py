@@ -34,7 +34,7 @@ class Services(Check):
         node, partition = self.where
         if partition is None:
             partition = self.rules.records.partition
-        place = NOWHERE if partition is None else run.ledger.places[partition]
+        place = NOWHERE if partition is None else run.log_tracker.places[partition]
         place = replace(place, member=None if node is None else run.name_of(node))
         run.report(rule.violated(problem, place))
 
@@ -54,7 +54,7 @@ class Services(Check):
 
     def create_partition(self, partition: Partition) -> None:
         """Note the journal of a partition."""
-        if self.run.ledger.is_running and isinstance(partition.observer, PartitionStates):
+        if self.run.log_tracker.is_running and isinstance(partition.observer, PartitionStates):
             self.logs.journals[partition.id] = partition.observer
 
     def elect_uncleanly(self, partition: Partition) -> None:

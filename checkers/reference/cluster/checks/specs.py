@@ -48,12 +48,12 @@ class PartitionSpecs(Check):
 
     def create_partition(self, partition: Partition) -> None:
         """Let another instance of the spec follow a new partition."""
-        if self.run.ledger.is_running:
+        if self.run.log_tracker.is_running:
             self.follow(partition)
 
     def follow(self, partition: Partition, settled_offset: int | None = None) -> PartitionStates:
         states = PartitionStates(partition, self.run.cluster.metadata, self.run.events, settled_offset)
-        self.spec_checkers.append(SpecChecker("cluster", states, place=self.run.ledger.places[partition.id]))
+        self.spec_checkers.append(SpecChecker("cluster", states, place=self.run.log_tracker.places[partition.id]))
         self.spec_checkers[-1].ids = {"replica": states.brokers}
         return states
 
@@ -161,7 +161,7 @@ class GroupSpecs(Check):
         self.shown: GroupFollower | None = None
         """The group without a journal whose request is being handled."""
         self.partitions: list[str] = []
-        run.ledger.on_commit.append(self.note_commit)
+        run.log_tracker.on_commit.append(self.note_commit)
 
     @classmethod
     def applies_to(cls, run: Run) -> bool:
@@ -185,7 +185,7 @@ class GroupSpecs(Check):
 
     def create_partition(self, partition: Partition) -> None:
         """End the journals that have no room for the new partition."""
-        self.partitions.append(str(self.run.ledger.places[partition.id]))
+        self.partitions.append(str(self.run.log_tracker.places[partition.id]))
         if partition.id < PARTITIONS:
             return
         for group in self.groups.values():
@@ -246,7 +246,7 @@ class ShareSpecs(Check):
         """Keyed by the keys of their records in `__share_group_state`."""
         self.stopped = ""
         """Why the journals have ended, if they have."""
-        run.ledger.on_commit.append(self.note_commit)
+        run.log_tracker.on_commit.append(self.note_commit)
 
     @classmethod
     def applies_to(cls, run: Run) -> bool:
@@ -259,7 +259,7 @@ class ShareSpecs(Check):
         self.journals[f"{group_id}:{partition}".encode()] = states
         states.stopped = self.stopped
         self.spec_checkers.append(
-            SpecChecker("share group", states, place=replace(run.ledger.places[partition], group=group_id))
+            SpecChecker("share group", states, place=replace(run.log_tracker.places[partition], group=group_id))
         )
         self.spec_checkers[-1].ids = {"replica": states.brokers}
         return states

@@ -60,14 +60,14 @@ def age_simulation(simulation: Simulation, scale: Scale) -> None:
 
 def resume_checks(simulation: Simulation, start_offset: int) -> None:
     """Tell the checks that retention has removed all records before an offset. An empty batch stands for them."""
-    ledger = simulation.state.ledger
+    log_tracker = simulation.state.log_tracker
     specs = simulation.check(PartitionSpecs)
     specs.spec_checkers.clear()
     removed = EncodedBatch.of(encode(Batch(0, [], last_offset=0))).at(max(start_offset - 1, 0), leader_epoch=0)
     for number, partition in simulation.cluster.partitions.items():
-        ledger.first_offsets[number] = start_offset
-        ledger.ends[number] = start_offset
-        ledger.expired[number] = start_offset
+        log_tracker.first_offsets[number] = start_offset
+        log_tracker.ends[number] = start_offset
+        log_tracker.expired[number] = start_offset
         specs.follow(partition, start_offset).batches.append(removed)
         simulation.check(Services).create_partition(partition)
     for journal in simulation.check(LogSpecs).journals.values():

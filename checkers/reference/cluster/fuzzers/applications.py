@@ -163,7 +163,7 @@ def find_refused(simulation: Simulation) -> Violation | None:
     run = simulation.state
     metadata = simulation.cluster.metadata
     for topic, partitions in tuple(metadata.topics.items()):
-        if partitions[0] not in run.ledger.topics:
+        if partitions[0] not in run.log_tracker.topics:
             continue
         for sender in run.deployment.senders:
             if not all(can_commit(metadata.partitions.get(partition)) for partition in partitions):

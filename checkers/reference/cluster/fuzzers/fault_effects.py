@@ -33,7 +33,7 @@ IN_MEMORY: Final = "in memory"
 ON_DISK: Final = "on a disk"
 GOALS: Final = (
     *EVENTS.values(),
-    *(goal.format(place) for goal in (COMPACTED, SHORTENED) for place in (IN_MEMORY, ON_DISK)),
+    *(goal.format(storage) for goal in (COMPACTED, SHORTENED) for storage in (IN_MEMORY, ON_DISK)),
 )
 
 
@@ -41,12 +41,12 @@ def effects_in(run: Run) -> Iterator[str]:
     """The goals that a run of a cluster has reached."""
     kinds = {type(event) for event, _ in run.events}
     yield from (goal for kind, goal in EVENTS.items() if kind in kinds)
-    place = IN_MEMORY if run.system.cluster.disk is None else ON_DISK
+    storage = IN_MEMORY if run.system.cluster.disk is None else ON_DISK
     logs = [replica.log for partition in run.cluster.partitions.values() for replica in partition.replicas.values()]
     if any(map(has_gap, logs)):
-        yield COMPACTED.format(place)
+        yield COMPACTED.format(storage)
     if any(log.start_offset for log in logs):
-        yield SHORTENED.format(place)
+        yield SHORTENED.format(storage)
 
 
 def has_gap(log: Log) -> bool:

@@ -46,7 +46,7 @@ TARGETS_IN_TURN: Final = (
     (WITH_TRANSACTIONS, (VERIFICATION, "TxnOffsetCommit", "EndTxn")),
 )
 """The system of a run by its seed, and the APIs whose messages are held."""
-STAGE_FIELDS: Final = "producer", "generation", "member_epoch", "leader_epoch"
+EPOCH_FIELDS: Final = "producer", "generation", "member_epoch", "leader_epoch"
 HELD_MS_MAX: Final = 2000
 """A message arrives after this time even if its sender has not moved on."""
 HELD_AT_ONCE_MAX: Final = 2
@@ -62,9 +62,9 @@ class Stream(NamedTuple):
 
 
 class HeldMessage(NamedTuple):
-    """The stage of the sender when a message was held, and the function that lets the message arrive."""
+    """The epochs of the sender when a message was held, and the function that lets the message arrive."""
 
-    stage: tuple[object, ...]
+    epochs: tuple[object, ...]
     release: Callable[[], None]
 
 
@@ -81,7 +81,7 @@ def hold_messages(choices: Choices, bug: str | None) -> Outcome:
 
 
 class MessageHolder:
-    """Holds some messages, and releases each at the first request of its stream that is of a later stage."""
+    """Holds some messages, and releases each at the first request of its stream that has a later epoch."""
 
     def __init__(self, run: Run, choices: Choices, apis: tuple[str, ...]) -> None:
         self.run = run
@@ -109,17 +109,17 @@ class MessageHolder:
     def hold_or_release(self, arrival: Arrival, sender: int, request: Request) -> bool:
         kind, event, node, loss = arrival
         stream = Stream(sender, kind.api, getattr(request, "partition", None), producer_id_of(request))
-        stage = self.last_endings.get(stream.producer_id), *(getattr(request, name, None) for name in STAGE_FIELDS)
+        epochs = self.last_endings.get(stream.producer_id), *(getattr(request, name, None) for name in EPOCH_FIELDS)
         ending = stream._replace(api="EndTxn")
         if kind.api == "TxnOffsetCommit" and ending in self.held:  # the next transaction is open, and has its records
             return self.release(ending, loss)
         if stream in self.held:
-            has_moved_on = stream != ending and not kind.is_response and stage != self.held[stream].stage
+            has_moved_on = stream != ending and not kind.is_response and epochs != self.held[stream].epochs
             return has_moved_on and self.release(stream, loss)
         if not self.wants_to_hold(kind.api, is_response=kind.is_response):
             return False
         self.seen.add(event)
-        self.held[stream] = HeldMessage(stage, hold_message(self.run, event, node, loss, HELD_MS_MAX))
+        self.held[stream] = HeldMessage(epochs, hold_message(self.run, event, node, loss, HELD_MS_MAX))
         if kind.is_response:
             self.elect_again(node)
         return True

@@ -21,7 +21,7 @@ from logproof.checkers.simulator.faults.excused import count_dropped_messages
 from logproof.checkers.simulator.network.requests import NAMES
 from logproof.checkers.simulator.plan import Plan
 from logproof.checkers.simulator.rare_states import RareState
-from logproof.checkers.simulator.reproduce import Failure, Stage
+from logproof.checkers.simulator.reproduce import Failure, Phase
 from logproof.checkers.simulator.result import Result
 from logproof.checkers.simulator.run import Run
 from logproof.checkers.simulator.shrinking.shrink import EventsCase
@@ -135,7 +135,7 @@ def outcome_of(simulation: Simulation, violation: Violation | None, examined: Co
         )
     events = simulation.events[: violation.event or None]  # all of them, if the violation names no event
     plan = Plan.of(simulation.scenario.system, events)
-    failure = Failure(plan, violation, Stage.AT_AN_EVENT, simulation)
+    failure = Failure(plan, violation, Phase.AT_AN_EVENT, simulation)
     has_outside_client = CoordinatorSpecs in simulation.scenario.checks
     case = EventsCase.of(plan, violation, BROKER_CHECKS if has_outside_client else ())
     story = partial(describe_last_events, failure)
@@ -146,7 +146,7 @@ def list_omissions(simulation: Simulation, result: Result) -> Iterator[NotExamin
     """What a run that was healed has not examined, besides what its result says."""
     if result.followed_share < FOLLOWED_SHARE_MIN:
         yield UNFOLLOWED
-    if simulation.state.ledger.deleted:
+    if simulation.state.log_tracker.deleted:
         yield DELETED
 
 

@@ -86,7 +86,7 @@ class OutsideClient:
                 for _ in range(rounds):
                     send_round()
                 simulation.state.is_healed = True
-                simulation.scheduler.fates = PROMPT
+                simulation.scheduler.delivery_outcomes = PROMPT
                 simulation.end_faults()
                 own_violation = self.check_service()
             except Exception:

@@ -17,7 +17,7 @@ from logproof.checkers.reference.cluster.fuzzers.outside_client import ONE_RECOR
 from logproof.checkers.search.subject import Outcome
 from logproof.checkers.simulator.bugs import bugs_of
 from logproof.checkers.simulator.check import Check
-from logproof.checkers.simulator.history.ledger import COORDINATOR_AND_OUTPUT_TOPICS
+from logproof.checkers.simulator.history.log_tracker import COORDINATOR_AND_OUTPUT_TOPICS
 from logproof.checkers.simulator.options import RunOptions
 from logproof.checkers.simulator.profiles import draw_scenario
 from logproof.checkers.simulator.run import Run

@@ -54,13 +54,13 @@ class LogSpecs(Check):
     def __init__(self, run: Run) -> None:
         super().__init__(run)
         self.journals = run.log_journals
-        run.ledger.on_commit.append(self.note_commit)
+        run.log_tracker.on_commit.append(self.note_commit)
 
     def create_partition(self, partition: Partition) -> None:
-        if topic := self.run.ledger.topics.get(partition.id):
+        if topic := self.run.log_tracker.topics.get(partition.id):
             journal = LogStates(self.run.events, is_compacted=topic.is_compacted)
             self.journals[partition.id] = journal
-            checker = SpecChecker("log", journal, place=self.run.ledger.places[partition.id])
+            checker = SpecChecker("log", journal, place=self.run.log_tracker.places[partition.id])
             checker.ids = {"producer": journal.producers, "consumer": journal.consumers, "replica": journal.replicas}
             self.spec_checkers.append(checker)
 
@@ -93,7 +93,7 @@ class LogSpecs(Check):
         """DeleteRecords moves the start of a leader's log, and each fetch that of a follower's."""
         if leader.partition in self.journals:
             self.read_log_start(leader)
-            self.read_log_start(self.run.ledger.partitions[leader.partition].replicas[request.follower])
+            self.read_log_start(self.run.log_tracker.partitions[leader.partition].replicas[request.follower])
 
     def read_log_start(self, replica: Replica) -> None:
         if journal := self.journals.get(replica.partition):

@@ -11,7 +11,7 @@ from dataclasses import replace
 
 from logproof.checkers.environment.choices import Choices
 from logproof.checkers.results.scope import Examined
-from logproof.checkers.search.trial import TrialRun
+from logproof.checkers.search.property_tests import SeededRun
 from logproof.model.log.records.batch import NO_TIMESTAMP, Batch, CorruptBatch, Producer, TimestampType, decode, encode
 from logproof.model.log.records.compression import Compression
 from logproof.model.log.records.header import ATTRIBUTES_AT, NO_PRODUCER_ID
@@ -26,7 +26,7 @@ Encode = Callable[[Batch], bytes]
 Decode = Callable[[bytes], Batch]
 
 
-def wrong_round_trip(run: TrialRun, *, encoder: Encode = encode, decoder: Decode = decode) -> str:
+def wrong_round_trip(run: SeededRun, *, encoder: Encode = encode, decoder: Decode = decode) -> str:
     """Encode and decode a batch with each codec."""
     for codec in Compression:
         batch = random_batch(run.choices, codec)
@@ -38,7 +38,7 @@ def wrong_round_trip(run: TrialRun, *, encoder: Encode = encode, decoder: Decode
     return ""
 
 
-def accepted_flip(run: TrialRun, *, decoder: Decode = decode) -> str:
+def accepted_flip(run: SeededRun, *, decoder: Decode = decode) -> str:
     """Encode a batch with each codec, and flip some of the bits that its CRC covers."""
     for codec in Compression:
         batch = random_batch(run.choices, codec)

@@ -56,13 +56,13 @@ class LogClients:
         self.choices = subject.choices
         self.domains = subject.domains
         config = subject.log.config
-        room_bytes = min(config.segment_bytes, config.max_message_bytes) - BATCH_OVERHEAD_BYTES
-        self.records_max = min(room_bytes // RECORD_BYTES_MAX, RECORDS_MAX)
+        free_bytes = min(config.segment_bytes, config.max_message_bytes) - BATCH_OVERHEAD_BYTES
+        self.records_max = min(free_bytes // RECORD_BYTES_MAX, RECORDS_MAX)
         self.truncated_at = 0
         """The highest offset at which the log was truncated, and has read its producers from a snapshot."""
         ids = scale.producer_ids(max(TRANSACTIONAL) + 1)
-        self.idempotent = [ids[place] for place in IDEMPOTENT]
-        self.transactional = [ids[place] for place in TRANSACTIONAL]
+        self.idempotent = [ids[index] for index in IDEMPOTENT]
+        self.transactional = [ids[index] for index in TRANSACTIONAL]
         self.first_epoch = scale.first("producer epoch", INT16, approach=2)
         self.coordinator_epoch = 1 + scale.first("coordinator epoch", INT32, approach=2)
 

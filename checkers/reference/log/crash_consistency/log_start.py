@@ -14,7 +14,7 @@ from logproof.checkers.environment.choices import Choices
 from logproof.checkers.environment.disk.disk import SimulatedDisk
 from logproof.checkers.reference.log.crash_consistency.expected_retention import start_after_retention
 from logproof.checkers.results.scope import Examined
-from logproof.checkers.search.trial import TrialRun
+from logproof.checkers.search.property_tests import SeededRun
 from logproof.model.log.config import LogConfig
 from logproof.model.log.partition_log import PartitionLog
 from logproof.model.log.reading import OffsetOutOfRange
@@ -35,7 +35,7 @@ OPERATIONS = (
 )
 
 
-def wrong_log_start(run: TrialRun, log_class: type[PartitionLog] = PartitionLog) -> str:
+def wrong_log_start(run: SeededRun, log_class: type[PartitionLog] = PartitionLog) -> str:
     """Perform random operations on a log. Returns what is wrong with its start, or an empty text."""
     subject = _LogWithClock(run.choices, log_class)
     moves = 0

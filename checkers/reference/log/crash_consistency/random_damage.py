@@ -27,7 +27,7 @@ from logproof.checkers.reference.log.crash_consistency.operations import CONFIG,
 from logproof.checkers.reference.log.crash_consistency.recovered_log import RecoveredLog, Recovery
 from logproof.checkers.reference.log.crash_consistency.workload import Writer
 from logproof.checkers.results.scope import Examined
-from logproof.checkers.search.trial import TrialRun
+from logproof.checkers.search.property_tests import SeededRun
 from logproof.model.log.config import LogConfig
 from logproof.model.log.disk.checkpoints import LOG_START
 from logproof.model.log.disk.file_names import LOG
@@ -65,12 +65,12 @@ class Damage:
         return f"{self.path}: {self.what}"
 
 
-def wrong_recovery(trial: TrialRun, config: LogConfig = CONFIG) -> str:
+def wrong_recovery(seeded_run: SeededRun, config: LogConfig = CONFIG) -> str:
     """Create a log, and open copies of it with one damage each. Returns the first problem, or an empty text."""
-    original = random_log(trial)
+    original = random_log(seeded_run)
     for _ in range(DAMAGES_OF_A_LOG):
-        damage = random_damage(trial.choices, original.image)
-        trial.note(f"open a copy with {damage}")
+        damage = random_damage(seeded_run.choices, original.image)
+        seeded_run.note(f"open a copy with {damage}")
         disk = SimulatedDisk.from_image(damage.image)
         try:
             log = PartitionLog.open(disk, DIRECTORY, config, NOW, was_clean=original.was_clean)
@@ -82,25 +82,25 @@ def wrong_recovery(trial: TrialRun, config: LogConfig = CONFIG) -> str:
             problem = opening_problem(log, disk, damage, original)
         if problem:
             return f"{damage}: {problem}"
-        trial.count(Examined(1, "damaged log"), Examined(refusals, "refusal"))
+        seeded_run.count(Examined(1, "damaged log"), Examined(refusals, "refusal"))
     return ""
 
 
 # ------------------------------------------------------------------------------------------------------- what is drawn
 
 
-def random_log(trial: TrialRun) -> OriginalLog:
+def random_log(seeded_run: SeededRun) -> OriginalLog:
     """The log that a random program leaves."""
-    choices = trial.choices
+    choices = seeded_run.choices
     disk = SimulatedDisk(MEDIUM)
     recovery = Recovery(DIRECTORY, CONFIG, NOW)
     writer = Writer(disk, recovery)
     for _ in range(choices.between(1, STEPS_MAX, "steps")):
         operation = choices.pick(tuple(Operation), "operation")
-        trial.note(operation.name.lower())
+        seeded_run.note(operation.name.lower())
         run(writer, operation)
     ending = choices.pick(ENDINGS, "ending")
-    trial.note(ending)
+    seeded_run.note(ending)
     if ending == "closed":
         writer.log.close()
     elif ending == "power fails":

@@ -47,7 +47,7 @@ class BatchesDriver:
     def __init__(self, harness: Harness) -> None:
         self.choices = harness.choices
         self.domains = harness.domains
-        self.announce = harness.announce
+        self.log_step = harness.log_step
         self.decompress = reader_under_test(harness, decompress, CompressionError)
         self.least_length = harness.scale.count("bytes of a batch", 0, above=1 << 20)
         self.least_records = harness.scale.count("records of a batch", 0, above=1 << 16)
@@ -62,7 +62,7 @@ class BatchesDriver:
         if self.least_records:
             self.try_many_records()
         for batch in INVALID_BATCHES:
-            self.announce(f"write {batch}")
+            self.log_step(f"write {batch}")
             LIMITS_ARE_EXACT.require_equal("the batch", result_or_refusal(InvalidBatch, encode, batch), REFUSED)
 
     def widen(self, batch: Batch) -> Batch:
@@ -92,12 +92,12 @@ class BatchesDriver:
     def try_many_records(self) -> None:
         """The deltas of offsets and timestamps need ever longer varints."""
         records = [Record(self.base_offset + delta, delta**3, None, None) for delta in range(self.least_records)]
-        self.announce(f"write a batch of {len(records)} records")
+        self.log_step(f"write a batch of {len(records)} records")
         read = batches.records(encode(Batch(self.base_offset, records)))
         BATCHES_ROUND_TRIP.require(list(read) == records, "the decoded records differ from the encoded records")
 
     def try_codec(self, codec: Compression, value: bytes) -> None:
-        self.announce(f"compress {len(value)} bytes with {codec.name}, and decompress them")
+        self.log_step(f"compress {len(value)} bytes with {codec.name}, and decompress them")
         data = compress(codec, value)
         if codec is Compression.SNAPPY and self.choices.flag("snappy without a frame"):
             data = bytes(cramjam.snappy.compress_raw(value))
@@ -108,7 +108,7 @@ class BatchesDriver:
             LIMITS_ARE_EXACT.require(read(data[:-5], len(value)) != value, "a part of the data stands for all")
 
     def try_batch(self, batch: Batch, value: bytes) -> None:
-        self.announce(f"write {batch}, with {len(value)} bytes in its first value")
+        self.log_step(f"write {batch}, with {len(value)} bytes in its first value")
         records = list(batch.records)
         if records:
             records[0] = replace(records[0], value=value, headers=(("", None),))
@@ -147,7 +147,7 @@ class BatchesDriver:
                 producer_id=producer.id, producer_epoch=producer.epoch, base_sequence=producer.base_sequence
             )
         for changed, expected in changes.items():
-            self.announce(f"change its header to {expected}")
+            self.log_step(f"change its header to {expected}")
             BATCHES_ROUND_TRIP.require_equal(
                 "its header", batches.check_batch(changed)._replace(crc=header.crc), expected
             )

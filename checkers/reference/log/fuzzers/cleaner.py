@@ -55,7 +55,7 @@ class CleanerDriver:
 
     def __init__(self, harness: Harness) -> None:
         self.choices = harness.choices
-        self.announce = harness.announce
+        self.log_step = harness.log_step
         self.domains = harness.domains
         scale = harness.scale
         self.crowd = scale.count("keys", 0, above=1024)
@@ -149,7 +149,7 @@ class CleanerDriver:
             replace(record, key=record.key and record.key.removeprefix(self.key_prefix))
             for record in records(data)[:RECORDS_SHOWN]
         ]
-        self.announce(f"append, from {batch.producer}: {shown}")
+        self.log_step(f"append, from {batch.producer}: {shown}")
         self.log.append_as_follower(data, self.now)
         self.log.advance_high_watermark(self.log.log_end_offset)
         self.appended.append(data)
@@ -192,7 +192,7 @@ class CleanerDriver:
             cleaned_elsewhere=log.log_end_offset if elsewhere is None else elsewhere,
         )
         bases = [segment.base_offset for segment in log.segments]
-        self.announce(f"clean {expected.dirty} at {now} ms with {keys_max} keys; others have cleaned to {elsewhere}")
+        self.log_step(f"clean {expected.dirty} at {now} ms with {keys_max} keys; others have cleaned to {elsewhere}")
         cleaner = LogCleaner(self.disk, log, map_keys_max=keys_max)
         cleaner.clean(now, elsewhere)
         self.first_dirty = cleaner.first_dirty_offset
@@ -230,7 +230,7 @@ class CleanerDriver:
                     )
 
     def compare_with_rebuilt(self) -> None:
-        self.announce("open a copy that has only the files with the batches")
+        self.log_step("open a copy that has only the files with the batches")
         files = tuple((path, data) for path, data in self.disk.image if data is None or path.endswith(LOG))
         copy = PartitionLog.open(SimulatedDisk.from_image(files), DIRECTORY, self.config, now=0)
         rebuilt = comparable_part(contents(copy))

@@ -76,7 +76,7 @@ class ControlRecordsDriver:
     def __init__(self, harness: Harness) -> None:
         self.choices = harness.choices
         self.domains = harness.domains
-        self.announce = harness.announce
+        self.log_step = harness.log_step
         self.decode_control = reader_under_test(harness, decode_control, CorruptBatch)
         self.first_number = harness.scale.first("coordinator epoch", INT32, approach=200)
 
@@ -96,7 +96,7 @@ class ControlRecordsDriver:
     def run(self) -> None:
         for _ in range(STEPS):
             control = self.generate()
-            self.announce(f"write {control}")
+            self.log_step(f"write {control}")
             key, value = encode_control(control)
             CONTROL_RECORDS_ARE_READ_ALIKE.require_equal(
                 "what was written", result_or_refusal(Malformed, read_plainly, key, value), control
@@ -105,7 +105,7 @@ class ControlRecordsDriver:
                 key = variant_of(self.domains, key)
             else:
                 value = variant_of(self.domains, value)
-            self.announce(f"read the key {key.hex()} with the value {value.hex()}")
+            self.log_step(f"read the key {key.hex()} with the value {value.hex()}")
             result = result_or_refusal(CorruptBatch, self.decode_control, Record(0, 0, key or None, value or None))
             CONTROL_RECORDS_ARE_READ_ALIKE.require_equal(
                 "the record", result, result_or_refusal(Malformed, read_plainly, key, value)

@@ -57,7 +57,7 @@ class CrashSweepDriver:
 
     def __init__(self, harness: Harness) -> None:
         self.choices = harness.choices
-        self.announce = harness.announce
+        self.log_step = harness.log_step
         self.program = Program(harness.domains, log_switches(harness.bug), harness.scale)
         self.subject = self.program.subject
 
@@ -77,7 +77,7 @@ class CrashSweepDriver:
         weights |= {program.elect: 1, program.flush: 2, program.roll: 1}
         for _ in range(self.choices.between(1, 6, "operations")):
             operation = self.choices.pick_by_weight(weights, "operation")
-            self.announce(operation.__name__.replace("_", " "))
+            self.log_step(operation.__name__.replace("_", " "))
             operation()
 
     def crashes_in(self, disk: SimulatedDisk, operation: Callable[[], object]) -> list[tuple[SimulatedDisk, Allowed]]:
@@ -95,7 +95,7 @@ class CrashSweepDriver:
         return list(by_image.values())
 
     def recover(self, disk: SimulatedDisk) -> RecoveredLog:
-        self.announce(f"power fails, and leaves {', '.join(disk.names(self.subject.recovery.directory))}")
+        self.log_step(f"power fails, and leaves {', '.join(disk.names(self.subject.recovery.directory))}")
         log = self.subject.recovery.open(disk)
         check_files(disk, log)
         return contents(log)
@@ -106,7 +106,7 @@ class CrashSweepDriver:
         weights = {program.truncate: 4, program.compact: 4, program.apply_retention: 2, program.delete_records: 2}
         weights |= {program.truncate_fully: 1, program.roll: 1, self.subject.restart: 1}
         operation = self.choices.pick_by_weight(weights, "operation that is cut short")
-        self.announce(operation.__name__.replace("_", " "))
+        self.log_step(operation.__name__.replace("_", " "))
         old_end = self.subject.log.log_end_offset
         crashes = self.crashes_in(self.subject.disk, operation)
         crashed, allowed = crashes.pop(self.choices.choose(len(crashes), "recovery that is cut short"))
@@ -125,7 +125,7 @@ class CrashSweepDriver:
         """
         records_by_state: dict[tuple[int, int, bool], list[int]] = {}
         for image in dict.fromkeys(disk.image for disk in (self.subject.disk, *disks)):
-            self.announce("a log goes on after a crash" if records_by_state else "the log goes on without a crash")
+            self.log_step("a log goes on after a crash" if records_by_state else "the log goes on without a crash")
             disk = SimulatedDisk.from_image(image)
             log = self.subject.recovery.open(disk)
             has_deleted_transaction = any(start < log.log_start_offset for start in log.producers.ongoing)
@@ -146,7 +146,7 @@ class CrashSweepDriver:
         log.flush()
         before = contents(log).batches
         offset = self.choices.between(log.log_start_offset + 1, log.log_end_offset - 1, "offset")
-        self.announce(f"flush, and truncate to offset {offset}")
+        self.log_step(f"flush, and truncate to offset {offset}")
         crashes = self.crashes_in(self.subject.disk, partial(log.truncate_to, offset, self.subject.writer.now))
         check_files(self.subject.disk, log)
         kept = batches_below(before, offset)

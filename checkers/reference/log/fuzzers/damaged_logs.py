@@ -152,7 +152,7 @@ class DamagedLogDriver:
 
     def __init__(self, harness: Harness) -> None:
         self.choices = harness.choices
-        self.announce = harness.announce
+        self.log_step = harness.log_step
         self.domains = harness.domains
         interval = self.domains.number(self.choices.one_of(0, 100, 100, 4096), "index.interval.bytes", 0, 1 << 13)
         self.config = LogConfig(
@@ -169,7 +169,7 @@ class DamagedLogDriver:
             self.log.truncate_fully_and_start_at(first_offset, now=0)
 
     def run(self) -> None:
-        self.announce(f"write {self.batches} batches")
+        self.log_step(f"write {self.batches} batches")
         epoch = 0
         for number in range(self.batches):
             epoch += self.choices.one_of(0, 0, 0, 1, 2)
@@ -198,7 +198,7 @@ class DamagedLogDriver:
             disk.watch = lambda _point: crashes.append(disk.crash(self.choices))
         log = PartitionLog.open(disk, DIRECTORY, self.config, now=0, was_clean=self.was_closed)
         if crashes:
-            self.announce("power fails in the recovery, and the log is opened again")
+            self.log_step("power fails in the recovery, and the log is opened again")
             log = PartitionLog.open(self.choices.pick(crashes, "point of the crash"), DIRECTORY, self.config, now=0)
         for what, response in responses_of(log).items():
             DAMAGED_INDEXES_CHANGE_NO_READ.require_equal(what, response, expected[what])
@@ -207,7 +207,7 @@ class DamagedLogDriver:
         """The indexes of a segment have room for 31 bits of an offset."""
         log = PartitionLog.open(self.disk, DIRECTORY, self.config, now=0, was_clean=self.was_closed)
         offset = log.segments[-1].base_offset + RELATIVE_OFFSET_MAX + self.choices.one_of(0, 1)
-        self.announce(f"append a batch at offset {offset}")
+        self.log_step(f"append a batch at offset {offset}")
         data = encode(Batch(offset, [Record(offset, 99, None, None)], epoch))
         log.append_as_follower(data, now=0)
         DAMAGED_INDEXES_CHANGE_NO_READ.require_equal(
@@ -241,13 +241,13 @@ class DamagedLogDriver:
             return files | self.leftovers()
         derived = [(path, data) for path, data in files.items() if data and path.endswith(tuple(FIELD_ENDS))]
         if not derived or self.choices.happens("the leader epochs are gone", once_in=12):
-            self.announce(f"open a copy without {self.log.epochs.path}")
+            self.log_step(f"open a copy without {self.log.epochs.path}")
             del files[self.log.epochs.path]
             return files
         path, data = self.choices.pick(derived, "file")
         kind = path[path.rindex(".") :]
         if kind != TRANSACTION_INDEX and self.choices.happens("the file is gone", once_in=8):
-            self.announce(f"open a copy without {path}")
+            self.log_step(f"open a copy without {path}")
             del files[path]
             return files
         field_ends = FIELD_ENDS[kind]
@@ -256,7 +256,7 @@ class DamagedLogDriver:
         field_end = entry * entry_bytes + self.choices.pick(field_ends, "field")
         position = field_end - self.choices.one_of(1, 1, 1, 2)  # one of its two lowest bytes
         bit = self.choices.one_of(0, 1, 2, 3, 7)
-        self.announce(f"open a copy with bit {bit} of byte {position} flipped in {path}")
+        self.log_step(f"open a copy with bit {bit} of byte {position} flipped in {path}")
         files[path] = flip(data, 8 * position + bit)
         return files
 
@@ -265,7 +265,7 @@ class DamagedLogDriver:
         offset = self.choices.pick(self.log.segments, "segment").base_offset + 1
         names = [LogFile(offset, OFFSET_INDEX).name]
         names += self.choices.subset([LogFile(offset, LOG, DELETED).name], "log")
-        self.announce(f"open a copy that also has {' and '.join(names)}")
+        self.log_step(f"open a copy that also has {' and '.join(names)}")
         return {f"{DIRECTORY}/{name}": b"" for name in names}
 
     def add_tail(self, tail: Tail) -> None:
@@ -277,7 +277,7 @@ class DamagedLogDriver:
         if tail.is_cut_without_checkpoint is not None and self.choices.flag("the checkpoint is lost"):
             del files[RECOVERY_POINT]
             is_cut = tail.is_cut_without_checkpoint
-        self.announce(f"open a copy that ends with {tail.name}, and has these files: {', '.join(files)}")
+        self.log_step(f"open a copy that ends with {tail.name}, and has these files: {', '.join(files)}")
         disk = SimulatedDisk.from_image(tuple(files.items()))
         was_clean = self.was_closed and RECOVERY_POINT in files and self.choices.flag("the clean shutdown is known")
         try:
@@ -295,7 +295,7 @@ class DamagedLogDriver:
         files = dict(self.disk.image)
         if (description := damage(files)) is None:
             return
-        self.announce(f"open a copy in which {description}")
+        self.log_step(f"open a copy in which {description}")
         disk = SimulatedDisk.from_image(tuple(files.items()))
         try:
             PartitionLog.open(disk, DIRECTORY, self.config, now=0, was_clean=self.was_closed)

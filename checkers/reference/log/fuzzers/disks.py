@@ -140,7 +140,7 @@ class DisksDriver:
 
     def __init__(self, harness: Harness) -> None:
         self.choices = harness.choices
-        self.announce = harness.announce
+        self.log_step = harness.log_step
         self.system = ShortCalls()
         self.real_disk = DiskWithoutFsync if harness.bug == FSYNC_SKIPPED else FileDisk
 
@@ -153,7 +153,7 @@ class DisksDriver:
                 self.fail(real)
 
     def compare(self, call: Call, disk: Disk, simulated: Disk) -> object:
-        self.announce(f"{type(disk).__name__}.{call}")
+        self.log_step(f"{type(disk).__name__}.{call}")
         result = call.result_on(disk)
         DISKS_RESPOND_ALIKE.require_equal(str(call), result, call.result_on(simulated))
         if self.choices.happens("all is read", once_in=3):
@@ -172,7 +172,7 @@ class DisksDriver:
                 self.compare(call_on_a_file(self.choices, simulated), staged, simulated)
             self.compare(Call("flush_directory", ("d",)), staged, simulated)
             STAGED_CHANGES_WAIT.require_equal("the disk below", below.image, before)
-            self.announce("StagedDisk.commit()")
+            self.log_step("StagedDisk.commit()")
             staged.commit()
             for _ in range(3):
                 self.compare(call_on_a_file(self.choices, simulated), staged, simulated)
@@ -203,7 +203,7 @@ class DisksDriver:
     def fail(self, real: FileDisk) -> None:
         real.create("g")
         call, code, kind = self.choices.pick(FAILURES, "failure")
-        self.announce(f"the system responds to {call} with {errno.errorcode[code]}")
+        self.log_step(f"the system responds to {call} with {errno.errorcode[code]}")
         self.system.error = code
         DISK_ERRORS_ARE_REPORTED.require_equal(str(call), call.result_on(real), (kind, code))
         self.system.error = 0

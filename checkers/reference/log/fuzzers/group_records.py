@@ -147,7 +147,7 @@ class GroupRecordsDriver:
     def __init__(self, harness: Harness) -> None:
         self.choices = harness.choices
         self.domains = harness.domains
-        self.announce = harness.announce
+        self.log_step = harness.log_step
         self.scale = Scale(self.choices, level=harness.scale.level)  # the story shows whole messages
         self.decode = reader_under_test(harness, Definition.decode, CorruptBatch)
         names = simulated_names("g", "t", UUID(int=1), partitions=PARTITIONS, members=NUMBERS)
@@ -167,13 +167,13 @@ class GroupRecordsDriver:
     def try_message(self, definition: Definition) -> None:
         version = self.choices.between(0, definition.version_max, "version")
         message = generate_struct(self.scale, self.domains, definition.fields, definition.form(version))
-        self.announce(f"write version {version} of {definition.name}: {message}")
+        self.log_step(f"write version {version} of {definition.name}: {message}")
         data = definition.encode(message, version)
         GROUP_RECORDS_ROUND_TRIP.require_equal(
             data.hex(), result_or_refusal(Malformed, read_plainly, definition, data), (version, message)
         )
         for variant in data, *(variant_of(self.domains, data) for _ in range(3)):
-            self.announce(f"read {variant.hex()}")
+            self.log_step(f"read {variant.hex()}")
             result = result_or_refusal(CorruptBatch, self.decode, definition, variant)
             GROUP_RECORDS_ARE_READ_ALIKE.require_equal(
                 definition.name, result, result_or_refusal(Malformed, read_plainly, definition, variant)
@@ -230,7 +230,7 @@ class GroupRecordsDriver:
         return Record(record.key, None) if self.choices.happens("a tombstone", once_in=5) else record
 
     def translate(self, record: Record) -> None:
-        self.announce(f"write and read {record}")
+        self.log_step(f"write and read {record}")
         stored = self.writer.translate(record)
         assert stored is not None
         key, value = encode_record(stored)

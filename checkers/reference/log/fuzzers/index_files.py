@@ -99,7 +99,7 @@ class IndexFilesDriver:
     def __init__(self, harness: Harness) -> None:
         self.choices = harness.choices
         self.domains = harness.domains
-        self.announce = harness.announce
+        self.log_step = harness.log_step
         self.harness = harness
         self.base_offset = BASE_OFFSET + harness.scale.first_offset()
 
@@ -120,7 +120,7 @@ class IndexFilesDriver:
         offset = scale.first("relative offset", INT32, approach=9)
         position = scale.first("position in a segment", INT32, approach=9)
         time_ms = scale.first_ms(approach=9)
-        self.announce(f"append {len(numbers)} entries to each index, load them, and look each entry up")
+        self.log_step(f"append {len(numbers)} entries to each index, load them, and look each entry up")
         offsets = OffsetIndex(self.new_disk(), PATH, self.base_offset, LARGE_INDEX_BYTES)
         for number in numbers:
             offsets.append(self.base_offset + offset + number, position + number)
@@ -150,7 +150,7 @@ class IndexFilesDriver:
     def load(self, index: OffsetIndex | TimeIndex | TransactionIndex, data: bytes, *, is_valid: bool) -> bool:
         """Load an index from some bytes, and return whether it has accepted them."""
         rest = bytes(3) if self.choices.happens("a part of an entry", once_in=8) else b""
-        self.announce(f"load a {type(index).__name__} from {(data + rest).hex(' ', -4) or 'no bytes'}")
+        self.log_step(f"load a {type(index).__name__} from {(data + rest).hex(' ', -4) or 'no bytes'}")
         self.disk.write(PATH, 0, data + rest)
         self.disk.flush(PATH)
         load = reader_under_test(self.harness, index.load, CorruptIndex)
@@ -163,7 +163,7 @@ class IndexFilesDriver:
         return self.disk
 
     def flush(self, index: OffsetIndex | TimeIndex | TransactionIndex, expected: bytes) -> None:
-        self.announce("flush it, and let power fail")
+        self.log_step("flush it, and let power fail")
         index.flush()
         durable = dict(self.disk.image_after_crash(keeps_names=True, keeps_data=False))
         FLUSHED_INDEXES_ARE_DURABLE.require_equal("the file", durable[PATH], expected)
@@ -181,7 +181,7 @@ class IndexFilesDriver:
             entries = [(offset, start) for offset, start in entries if start < position]
             count = self.choices.between(0, OFFSET_ENTRIES_MAX - len(entries), "new entries")
             added = range(first_new, first_new + count)
-            self.announce(f"truncate it to position {position}, and append {len(added)} entries")
+            self.log_step(f"truncate it to position {position}, and append {len(added)} entries")
             index.truncate_to(position)
             for number in added:
                 index.append(BASE_OFFSET + number, number)
@@ -204,7 +204,7 @@ class IndexFilesDriver:
         max_timestamp = self.choices.between(0, 3, "timestamp")
         offset_of_max = self.choices.between(0, 3, "offset")
         largest = max_timestamp, offset_of_max
-        self.announce(f"truncate it to the relative offset {end}; the largest timestamp and its offset are {largest}")
+        self.log_step(f"truncate it to the relative offset {end}; the largest timestamp and its offset are {largest}")
         index.truncate_to(BASE_OFFSET + end)
         index.drop_last_unless(TimestampOffset(max_timestamp, BASE_OFFSET + offset_of_max))
         entries = [(timestamp, offset) for timestamp, offset in entries if offset < end]
@@ -217,7 +217,7 @@ class IndexFilesDriver:
         index = TransactionIndex(self.new_disk(), PATH, BASE_OFFSET)
         if self.load(index, pack(TRANSACTION_ENTRY, entries), is_valid=are_aborted_transactions(entries)):
             end = self.choices.between(0, 7, "offset")
-            self.announce(f"truncate it to offset {end}")
+            self.log_step(f"truncate it to offset {end}")
             index.truncate_to(end)
             self.flush(index, pack(TRANSACTION_ENTRY, [entry for entry in entries if entry[MARKER_FIELD] < end]))
 
@@ -248,7 +248,7 @@ class IndexFilesDriver:
         body = struct.pack(">i", count) + pack(SNAPSHOT_ENTRY, entries)
         written = struct.pack(">hI", SNAPSHOT_VERSION, google_crc32c.value(body)) + body
         data = self.choices.one_of(written, variant_of(self.domains, written))
-        self.announce(f"read the snapshot {data.hex()}")
+        self.log_step(f"read the snapshot {data.hex()}")
         again = result_or_refusal(CorruptSnapshot, lambda: encode_snapshot(decode_snapshot(data, PATH)))
         is_valid = data == written and count == len(entries)
         JUST_VALID_SNAPSHOTS_ARE_LOADED.require_equal("what is read", again, data if is_valid else REFUSED)
@@ -257,7 +257,7 @@ class IndexFilesDriver:
         """Apache Kafka before 2.1 has stored epochs without records, too."""
         entries = self.draw_variant((0, 0), (1, 2), (3, 3))
         text = f"0\n{len(entries)}\n" + "".join(f"{epoch} {start}\n" for epoch, start in entries)
-        self.announce(f"read the leader epochs {text!r}")
+        self.log_step(f"read the leader epochs {text!r}")
         disk = SimulatedDisk.from_image(((LEADER_EPOCH_CHECKPOINT, text.encode()),))
         epochs = result_or_refusal(CorruptCheckpoint, LeaderEpochs, disk, "")
         floor = -1, 0  # an epoch and its start must be at least 0
@@ -280,7 +280,7 @@ class IndexFilesDriver:
         starts = epochs_in(epochs)
         new_epoch = self.domains.pick(range(5), "leader epoch", low=0)
         offset = self.domains.pick(range(5), "offset", 0, (1 << INT64) - 1)
-        self.announce(f"epoch {new_epoch} begins at offset {offset}")
+        self.log_step(f"epoch {new_epoch} begins at offset {offset}")
         epochs.assign(new_epoch, offset)
         if new_epoch != max(starts, default=None) or offset < starts[new_epoch]:
             starts = {epoch: start for epoch, start in starts.items() if epoch < new_epoch and start < offset} | {

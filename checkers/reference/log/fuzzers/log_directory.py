@@ -29,7 +29,7 @@ class DirectoryDriver:
 
     def __init__(self, harness: Harness) -> None:
         self.choices = harness.choices
-        self.announce = harness.announce
+        self.log_step = harness.log_step
         self.config = LogConfig(segment_bytes=200, switches=log_switches(harness.bug))
         self.root = self.choices.one_of("", "data")
         self.disk = SimulatedDisk()
@@ -51,7 +51,7 @@ class DirectoryDriver:
             self.open_again(is_clean=self.shut_down())
 
     def append(self, partition: TopicPartition) -> None:
-        self.announce(f"append to {partition.directory}")
+        self.log_step(f"append to {partition.directory}")
         log = self.directory.log(partition, now=0)
         A_DIRECTORY_KEEPS_ITS_LOGS.require(
             log is self.directory.log(partition, now=0), f"{partition.directory} is open twice"
@@ -65,7 +65,7 @@ class DirectoryDriver:
         ending = self.choices.one_of(
             "it is closed", "it is not closed", "power fails in close", "the disk fails in close"
         )
-        self.announce(ending)
+        self.log_step(ending)
         failing_operation = self.disk.operations + self.choices.between(1, 30, "operations of the disk")
         if ending == "it is not closed":
             return False
@@ -82,7 +82,7 @@ class DirectoryDriver:
         return None
 
     def open_again(self, *, is_clean: bool | None) -> None:
-        self.announce("power fails, and the directory is opened")
+        self.log_step("power fails, and the directory is opened")
         self.disk = self.disk.crash(self.choices)
         try:
             self.directory = LogDirectory(self.disk, self.root, self.config, now=0)

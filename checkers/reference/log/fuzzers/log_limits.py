@@ -79,7 +79,7 @@ class LogLimitsDriver:
 
     def __init__(self, harness: Harness) -> None:
         self.choices = harness.choices
-        self.announce = harness.announce
+        self.log_step = harness.log_step
         domains = harness.domains
         self.domains = domains
         one_of = self.choices.one_of
@@ -123,7 +123,7 @@ class LogLimitsDriver:
 
     def append(self) -> None:
         timestamp = self.choices.pick((self.now, self.now - 3, NO_TIMESTAMP, 0), "timestamp")
-        self.announce(f"{self.now} ms: append a batch with the timestamp {timestamp}")
+        self.log_step(f"{self.now} ms: append a batch with the timestamp {timestamp}")
         active = self.log.segments[-1]
         self.log.append_as_leader(batch_at(0, timestamp), leader_epoch=0, now=self.now)
         must_roll = not self.segments[-1].has_room(timestamp, self.config, self.now)
@@ -157,7 +157,7 @@ class LogLimitsDriver:
 
     def apply_retention(self) -> None:
         self.log.advance_high_watermark(self.log.log_end_offset - self.domains.pick((0, 1, 4), "lag", 0, STEPS))
-        self.announce(f"{self.now} ms: apply retention below {self.log.high_watermark}")
+        self.log_step(f"{self.now} ms: apply retention below {self.log.high_watermark}")
         start_offset = self.log.log_start_offset
         self.log.apply_retention(self.now)
         is_first = True
@@ -182,15 +182,15 @@ class LogLimitsDriver:
         active = self.segments[-1]
         if active.timestamps and active.end_offset - RECORDS_PER_BATCH > self.log.log_start_offset:
             active.timestamps.pop()
-            self.announce(f"{self.now} ms: truncate to {active.end_offset}")
+            self.log_step(f"{self.now} ms: truncate to {active.end_offset}")
             self.log.truncate_to(active.end_offset, self.now)
 
     def delete_records(self) -> None:
-        self.announce(f"{self.now} ms: delete the records before {self.log.high_watermark}")
+        self.log_step(f"{self.now} ms: delete the records before {self.log.high_watermark}")
         self.log.delete_records_before(self.log.high_watermark)
 
     def restart(self) -> None:
-        self.announce(f"{self.now} ms: restart")
+        self.log_step(f"{self.now} ms: restart")
         was_clean = self.choices.flag("a clean shutdown")
         if was_clean:
             self.log.close()
@@ -200,7 +200,7 @@ class LogLimitsDriver:
     def try_epochs(self) -> None:
         """A leader knows where the last epoch has ended, also before it has appended anything."""
         second = self.choices.between(1, 3, "leader epoch")
-        self.announce(f"leader epoch 2 begins, and then {second}")
+        self.log_step(f"leader epoch 2 begins, and then {second}")
         self.log.start_epoch(2)
         is_taken = result_or_refusal(StaleLeaderEpoch, self.log.start_epoch, second) != REFUSED
         FETCHED_BATCHES_CONTINUE_THE_LOG.require_equal("whether that epoch begins", is_taken, second >= 2)
@@ -211,7 +211,7 @@ class LogLimitsDriver:
     def try_settings(self) -> None:
         for name, (low, high) in SETTING_RANGES.items():
             value = self.choices.one_of(low, high or low) + self.choices.pick((0, -1, 1), "difference")
-            self.announce(f"configure {name}={value}")
+            self.log_step(f"configure {name}={value}")
             settings: dict[str, Any] = {name: value}
             is_taken = result_or_refusal(ValueError, lambda given: LogConfig(**given), settings) != REFUSED
             is_in_range = low <= value and (high is None or value <= high)
@@ -221,7 +221,7 @@ class LogLimitsDriver:
         """A follower must take what its leader has, whatever its own max.message.bytes."""
         segment_bytes = BATCH_BYTES - self.choices.one_of(0, 1)
         message_bytes = BATCH_BYTES - self.choices.one_of(0, 1)
-        self.announce(f"append {BATCH_BYTES} bytes; segments may have {segment_bytes}, and batches {message_bytes}")
+        self.log_step(f"append {BATCH_BYTES} bytes; segments may have {segment_bytes}, and batches {message_bytes}")
         log = PartitionLog.open(SimulatedDisk(), DIRECTORY, self.config, now=0)
         log.configure(replace(self.config, segment_bytes=segment_bytes, max_message_bytes=message_bytes))
         batch = batch_at(0)
@@ -240,7 +240,7 @@ class LogLimitsDriver:
         start = self.choices.between(3, 6, "log start offset")
         second = self.choices.between(5, 7, "second offset")
         epoch = self.choices.between(0, 2, "second leader epoch")
-        self.announce(f"an empty log at {start} gets the batches at 4 of epoch 1, and at {second} of epoch {epoch}")
+        self.log_step(f"an empty log at {start} gets the batches at 4 of epoch 1, and at {second} of epoch {epoch}")
         log = PartitionLog.open(SimulatedDisk(), DIRECTORY, self.config, now=0)
         log.truncate_fully_and_start_at(start, now=0)
         fetched = batch_at(4, leader_epoch=1) + batch_at(second, leader_epoch=epoch)

@@ -42,7 +42,7 @@ class LogDriver:
 
     def __init__(self, focus: Focus, harness: Harness) -> None:
         self.choices = harness.choices
-        self.announce = harness.announce
+        self.log_step = harness.log_step
         self.program = Program(harness.domains, log_switches(harness.bug), harness.scale)
         self.crowd = harness.scale.count("producers", 0, above=256)
         self.operations = self.program.operations(focus)
@@ -53,12 +53,12 @@ class LogDriver:
             self.check(APPENDS_ARE_THOSE_OF_A_PLAIN_LOG, partial(self.program.fill, self.crowd))
         for operation in self.draw_operations():
             name = operation.__name__
-            self.announce(f"{name.replace('_', ' ')}, in a log from {subject.expected.start} to {subject.expected.end}")
+            self.log_step(f"{name.replace('_', ' ')}, in a log from {subject.expected.start} to {subject.expected.end}")
             self.check(PROPERTY_OF.get(name, FAULTS_LEAVE_WHAT_A_PLAIN_LOG_HAS), operation, self.program.compare)
             self.check(A_RESTART_WOULD_LOAD_THE_SAME, subject.compare_files)
         for _ in range(TRUNCATED_COPIES):
             offset = subject.some_offset()
-            self.announce(f"truncate a copy of the log to {offset}, and restart it")
+            self.log_step(f"truncate a copy of the log to {offset}, and restart it")
             self.check(TRUNCATIONS_LEAVE_NOTHING_BEHIND, partial(truncate_copy, subject, offset))
 
     def draw_operations(self) -> Iterator[Operation]:

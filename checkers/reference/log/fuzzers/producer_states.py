@@ -114,7 +114,7 @@ class ProducerStatesDriver:
 
     def __init__(self, harness: Harness) -> None:
         self.choices = harness.choices
-        self.announce = harness.announce
+        self.log_step = harness.log_step
         self.domains = harness.domains
         self.log = Log(bugs_of(harness.bug).state)
         self.appended: list[tuple[BatchHeader, EndTransaction | None]] = []
@@ -134,7 +134,7 @@ class ProducerStatesDriver:
         return producers
 
     def write_for_crowd(self) -> None:
-        self.announce(
+        self.log_step(
             "each producer begins a transaction in a leader epoch of its own, and the first half of them abort it"
         )
         for producer_id in self.producer_ids:
@@ -222,7 +222,7 @@ class ProducerStatesDriver:
         producer = Producer(producer_id, epoch, self.choose_sequence(state, epoch))
         records = [Record(offset, 0, None, None) for offset in range(self.domains.pick((1, 1, 2), "records", high=64))]
         is_transactional = not self.choices.happens("no transaction", once_in=5)
-        self.announce(f"{producer} sends {len(records)} records, {'in a' if is_transactional else 'in no'} transaction")
+        self.log_step(f"{producer} sends {len(records)} records, {'in a' if is_transactional else 'in no'} transaction")
         self.offer(self.at_end(Batch(0, records, producer=producer, is_transactional=is_transactional)), state)
 
     def choose_sequence(self, state: ExpectedProducer, epoch: int) -> int:
@@ -257,7 +257,7 @@ class ProducerStatesDriver:
             state.coordinator_epoch + self.choices.one_of(0, 0, 1, -1), self.first_coordinator_epoch
         )
         end = EndTransaction(self.choices.one_of(ControlType.COMMIT, ControlType.ABORT), coordinator_epoch)
-        self.announce(f"a marker of version {version} for epoch {epoch} of producer {producer_id}: {end}")
+        self.log_step(f"a marker of version {version} for epoch {epoch} of producer {producer_id}: {end}")
         marker = self.control_batch(producer_id, epoch, [Record(0, 0, *encode_control(end))])
         self.offer_marker(marker, end, version, state)
 
@@ -292,22 +292,22 @@ class ProducerStatesDriver:
         if state.transaction_start is not None:
             return
         if self.choices.flag("an unknown type"):
-            self.announce(f"a control record of an unknown type arrives, with epoch {epoch} of producer {producer_id}")
+            self.log_step(f"a control record of an unknown type arrives, with epoch {epoch} of producer {producer_id}")
             self.log.append(self.control_batch(producer_id, epoch, [Record(0, 0, OTHER_CONTROL_KEY, b"")]))
         else:
-            self.announce(f"an empty marker arrives, with epoch {epoch} of producer {producer_id}")
+            self.log_step(f"an empty marker arrives, with epoch {epoch} of producer {producer_id}")
             self.append(self.control_batch(producer_id, epoch, []))
 
     def restart(self) -> None:
         self.has_snapshots = True
         offset = self.choices.pick([self.log.start_offset, *self.log.ends], "offset of the snapshot")
-        self.announce(f"the replica takes a snapshot at offset {offset}, and restarts")
+        self.log_step(f"the replica takes a snapshot at offset {offset}, and restarts")
         self.log.keep_producers(offset)
         self.log.reload_producers(takes_snapshot=self.choices.flag("a clean shutdown"))
 
     def truncate(self) -> None:
         count = self.domains.number(self.choices.between(1, 6, "offsets"), "truncated offsets", high=256)
         offset = max(self.log.end_offset - count, self.log.start_offset)
-        self.announce(f"the log is truncated to offset {offset}")
+        self.log_step(f"the log is truncated to offset {offset}")
         self.log.truncate(offset)
         self.appended = [(header, end) for header, end in self.appended if header.next_offset <= offset]

@@ -74,7 +74,7 @@ class TextFilesDriver:
     def __init__(self, harness: Harness) -> None:
         self.choices = harness.choices
         self.domains = harness.domains
-        self.announce = harness.announce
+        self.log_step = harness.log_step
         self.parse_offsets = reader_under_test(harness, parse_offsets, CorruptCheckpoint)
 
     def run(self) -> None:
@@ -93,12 +93,12 @@ class TextFilesDriver:
             expected[partition] = self.domains.number(
                 self.choices.one_of(1, 305, 1 << 32, LONG_MAX), "offset", 0, LONG_MAX
             )
-            self.announce(f"store the offset {expected[partition]} of {partition.directory}")
+            self.log_step(f"store the offset {expected[partition]} of {partition.directory}")
             checkpoint.put(partition, expected[partition])
             CHECKPOINTS_ARE_READ_EXACTLY.require_equal("the stored offsets", checkpoint.read(), expected)
             if self.choices.flag("a truncation"):
                 offset = self.choices.between(0, LONG_MAX, "offset") >> self.choices.choose(63, "bits less")
-                self.announce(f"lower it to {offset}")
+                self.log_step(f"lower it to {offset}")
                 checkpoint.lower(partition, offset)
                 expected[partition] = min(expected[partition], offset)
                 CHECKPOINTS_ARE_READ_EXACTLY.require_equal(
@@ -116,7 +116,7 @@ class TextFilesDriver:
         kind = self.choices.one_of(".log", ".index", ".timeindex", ".txnindex", ".snapshot")
         file = self.vary(self.number().zfill(20) + kind + self.choices.one_of("", ".cleaned", ".swap", ".deleted"))
         directory = self.vary(f"{self.choices.one_of('t', 'a-1')}-{self.number()}")
-        self.announce(f"read the names {file!r} and {directory!r}")
+        self.log_step(f"read the names {file!r} and {directory!r}")
         FILE_NAMES_ARE_READ_EXACTLY.require_equal(
             file, result_or_refusal(BadFileName, parse_file_name, file), read_file_name(file)
         )
@@ -127,6 +127,6 @@ class TextFilesDriver:
         count = self.domains.pick(range(3), "entries", 0, 16)
         entries = [f"t {index} {self.number()}\n" for index in range(count)]
         data = variant_of(self.domains, f"0\n{len(entries)}\n{''.join(entries)}".encode(), alphabet=b"01- \nx\xff")
-        self.announce(f"read the checkpoint {data!r}")
+        self.log_step(f"read the checkpoint {data!r}")
         offsets = result_or_refusal(CorruptCheckpoint, self.parse_offsets, data, "a checkpoint")
         CHECKPOINTS_ARE_READ_EXACTLY.require_equal(repr(data), offsets, read_checkpoint(data))

@@ -16,7 +16,7 @@ from logproof.checkers.reference.log.mapping.compacted_replica import Replica
 from logproof.checkers.reference.log.mapping.replicated_logs import ReplicatedLogs
 from logproof.checkers.reference.log.mapping.transactional_logs import TransactionalLogs
 from logproof.checkers.results.scope import Examined
-from logproof.checkers.search.trial import TrialRun
+from logproof.checkers.search.property_tests import SeededRun
 from logproof.model.log.config import NO_BUGS, LogSwitches
 
 STEPS = 80
@@ -29,17 +29,17 @@ class CompactedLogs(Implementation, Protocol):
     replicas: list[Replica]
 
 
-def wrong_cleaning(run: TrialRun, switches: LogSwitches = NO_BUGS) -> str:
+def wrong_cleaning(run: SeededRun, switches: LogSwitches = NO_BUGS) -> str:
     """The first difference of replicated logs from the spec `compaction`."""
     return walk_and_count(run, ReplicatedLogs(run.choices, switches))
 
 
-def wrong_cleaning_of_transactions(run: TrialRun, switches: LogSwitches = NO_BUGS) -> str:
+def wrong_cleaning_of_transactions(run: SeededRun, switches: LogSwitches = NO_BUGS) -> str:
     """The first difference of logs with transactions from the spec `compaction_transactions`."""
     return walk_and_count(run, TransactionalLogs(run.choices, switches))
 
 
-def walk_and_count(run: TrialRun, logs: CompactedLogs) -> str:
+def walk_and_count(run: SeededRun, logs: CompactedLogs) -> str:
     """Walk, and count what was cleaned. Walks that remove no values, or no tombstones, prove nothing."""
     problem = wrong_step(run, logs, STEPS)
     tombstones = sum(replica.tombstones_removed for replica in logs.replicas)

@@ -71,7 +71,7 @@ class LogStates(GrowingJournal):
     def commit(self, batch: EncodedBatch) -> None:
         """A batch is committed for the first time."""
         header = batch.header
-        self.make_room("log_size", header.next_offset - self.first_offset)
+        self.ensure_capacity("log_size", header.next_offset - self.first_offset)
         if self.stopped:
             return
         for record in records(batch.data):
@@ -118,5 +118,5 @@ class LogStates(GrowingJournal):
     def within_log(self, offset: int) -> int:
         """An offset as the spec has it. One that no log of the spec can have becomes its first or its last."""
         in_spec = min(max(offset - self.first_offset, 0), LARGE["log_size"])
-        self.make_room("log_size", in_spec)
+        self.ensure_capacity("log_size", in_spec)
         return in_spec

@@ -45,7 +45,7 @@ class OffsetSpecs(Check):
         self.steps = CoordinatorSteps(self, self.group_ids)
         self.is_ended = False
         self.end_to_end_checkers: list[SpecChecker] = []
-        run.ledger.on_commit.append(self.note_commit)
+        run.log_tracker.on_commit.append(self.note_commit)
 
     def settings_of(self, group_id: str) -> Settings:
         cluster = self.run.system.cluster
@@ -59,22 +59,22 @@ class OffsetSpecs(Check):
         return PositionObserver() if group_id is None else MemberPositions(client, self.steps.group(group_id))
 
     def topic_of(self, partition: int) -> str | None:
-        known = self.run.ledger.partitions.get(partition)
+        known = self.run.log_tracker.partitions.get(partition)
         return None if known is None else known.state.topic.name
 
     def begin_journal(self, group_id: str, partition: int) -> OffsetStates:
-        first_offset = self.run.ledger.first_offsets[partition]
+        first_offset = self.run.log_tracker.first_offsets[partition]
         journal = OffsetStates(self.run.events, self.settings_of(group_id), first_offset, self.run.now)
         journal.is_ended = self.is_ended
         journal.is_excused = self.is_ended
         if follower := self.run.group_followers.get(group_id):
             follower.include(partition, journal)
-        place = replace(self.run.ledger.places.get(partition, NOWHERE), group=group_id)
+        place = replace(self.run.log_tracker.places.get(partition, NOWHERE), group=group_id)
         checker = SpecChecker("offset", journal, place=place)
         checker.ids = {"member": journal.members}
         self.spec_checkers.append(checker)
         self.follow_end_to_end(self.steps.groups[group_id], partition, checker)
-        if partition in self.run.ledger.deleted:
+        if partition in self.run.log_tracker.deleted:
             journal.write("operator_delete_topic")
         return journal
 

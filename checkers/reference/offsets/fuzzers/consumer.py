@@ -45,7 +45,7 @@ class ConsumerDriver:
     def __init__(self, harness: Harness) -> None:
         choices = harness.choices
         self.choices = choices
-        self.announce = harness.announce
+        self.log_step = harness.log_step
         domains = harness.domains
         self.domains = domains
         settings = ConsumerSettings(
@@ -115,7 +115,7 @@ class ConsumerDriver:
         offset = choices.pick((NO_OFFSET, self.first_offset, self.first_offset + 7), "committed offset")
         if offset != NO_OFFSET:
             offset += self.domains.number(0, "further committed offsets", low=0, high=OFFSETS_MAX)
-        self.announce(f"it gets partition {partition}, with the committed offset {offset}")
+        self.log_step(f"it gets partition {partition}, with the committed offset {offset}")
         epoch = self.first_epoch + choices.between(NO_EPOCH, 2, "its epoch") if offset > 0 else NO_EPOCH
         self.fetcher.add(partition, offset, epoch)
         self.followers.pop(partition, None)
@@ -128,7 +128,7 @@ class ConsumerDriver:
         if (position := self.fetcher.positions.get(partition)) is not None:
             epoch = max(position.leader.epoch, self.first_epoch - 1) + self.choices.between(-1, 2, "epochs")
             leader = Leader(self.choices.choose(BROKERS, "leader"), epoch)
-            self.announce(f"it hears that partition {partition} has {leader}")
+            self.log_step(f"it hears that partition {partition} has {leader}")
             position.update_leader(leader)
         self.poll()
 
@@ -136,7 +136,7 @@ class ConsumerDriver:
         """The application polls. It gets nothing of a paused partition."""
         one = self.choices.choose(self.partitions + 1, "paused partition")  # the last number pauses none
         paused = self.domains.subset((one,), range(self.partitions), "paused partitions")
-        self.announce(f"the application polls, and the partitions {list(paused)} are paused")
+        self.log_step(f"the application polls, and the partitions {list(paused)} are paused")
         count = self.domains.number(self.choices.between(1, 4, "records"), "records of a poll")
         taken = self.fetcher.take_records(count, paused=set_of(paused))
         PARTITIONS_ARE_KEPT_APART.require(
@@ -162,7 +162,7 @@ class ConsumerDriver:
                 for position in self.fetcher.positions.values()
                 if all(position.query is not query for query in queries)
             ]
-            self.announce(f"broker {broker} responds to {queries}: {', '.join(map(describe, results))}")
+            self.log_step(f"broker {broker} responds to {queries}: {', '.join(map(describe, results))}")
             self.fetcher.handle_response(broker, request, kind(Error.NONE, results), self.now)  # type: ignore[arg-type]
             PARTITIONS_ARE_KEPT_APART.require(
                 all(position.query is query for position, query in other_queries), "it ends another query"

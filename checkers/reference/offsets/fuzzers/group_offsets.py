@@ -90,7 +90,7 @@ class GroupOffsetsDriver:
 
     def __init__(self, harness: Harness) -> None:
         self.choices = harness.choices
-        self.announce = harness.announce
+        self.log_step = harness.log_step
         domains = harness.domains
         self.domains = domains
         self.bugs = bugs_of(harness.bug)
@@ -222,7 +222,7 @@ class GroupOffsetsDriver:
 
     def send(self, request: GroupRequest, *, is_valid: bool = False) -> None:
         request = structs.replace(request, group_id=self.group_id)
-        self.announce(request)
+        self.log_step(request)
         request_id = RequestId(client=0, correlation_id=next(self.numbers))
         is_fetch = isinstance(request, protocol.OffsetFetchRequest)
         can_serve = self.coordinator.is_active and (self.log.is_writable or is_fetch)
@@ -385,7 +385,7 @@ class GroupOffsetsDriver:
 
     def check_time(self) -> None:
         """Let the coordinator look at the time."""
-        self.announce(f"the time is {self.now} ms")
+        self.log_step(f"the time is {self.now} ms")
         hosted = self.coordinator.groups.get(self.group_id)
         group = self.group
         offsets = self.stored.offsets(self.group_id)
@@ -438,7 +438,7 @@ class GroupOffsetsDriver:
         note_convention("whether the group is removed", is_removed, is_unused and is_settled and is_long_empty)
 
     def recreate_topic(self) -> None:
-        self.announce("a topic is deleted, and created again")
+        self.log_step("a topic is deleted, and created again")
         for partition in self.metadata.topics["unread"]:
             self.spec.steps.delete_partition(partition)
         self.metadata.replay([RemoveTopic("unread", self.metadata.topics["unread"])])
@@ -454,7 +454,7 @@ class GroupOffsetsDriver:
     def end_transaction(self) -> None:
         producer = Producer(self.choices.one_of(*self.producer_ids), epoch=0, base_sequence=NO_SEQUENCE)
         outcome = self.choices.one_of(ControlType.COMMIT, ControlType.ABORT)
-        self.announce(f"the log gets a marker for producer {producer.id}: {outcome.name}")
+        self.log_step(f"the log gets a marker for producer {producer.id}: {outcome.name}")
         record = Record(0, self.now, *encode_control(EndTransaction(outcome, coordinator_epoch=0)))
         marker = encode(Batch(0, [record], producer=producer, is_transactional=True, is_control=True))
         end_offset = self.log.append(marker, acks=1)
@@ -463,7 +463,7 @@ class GroupOffsetsDriver:
     def replicate(self) -> None:
         self.log.high_watermark = self.log.choose_replicated_end(self.choices)
         self.log.is_writable = True
-        self.announce(f"the high watermark is {self.log.high_watermark}, and enough replicas are in sync")
+        self.log_step(f"the high watermark is {self.log.high_watermark}, and enough replicas are in sync")
         self.spec.note_commits()
         was_active = self.coordinator.is_active
         before = [hosted.expiry_check_ms for hosted in self.coordinator.groups.values()]
@@ -474,12 +474,12 @@ class GroupOffsetsDriver:
             OLD_OFFSETS_GO.require(not is_put_off, "a commit of the log puts the next check for expiry off")
 
     def change_isr(self) -> None:
-        self.announce("too few replicas are in sync")
+        self.log_step("too few replicas are in sync")
         self.log.is_writable = False
 
     def fail_over(self) -> None:
         self.log.truncate(self.log.choose_replicated_end(self.choices))
-        self.announce(f"another coordinator loads the log up to offset {self.log.end_offset}")
+        self.log_step(f"another coordinator loads the log up to offset {self.log.end_offset}")
         self.awaited = {request_id: call._replace(is_valid=False) for request_id, call in self.awaited.items()}
         self.receive(self.coordinator.refuse_pending())
         COMMITTED_REQUESTS_ARE_ANSWERED.require(not self.awaited, "a coordinator ends without its last responses")

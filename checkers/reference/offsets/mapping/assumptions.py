@@ -14,7 +14,7 @@ def note_broken_assumptions(checker: SpecChecker) -> None:
     """
 
     def is_set(field: str) -> bool:
-        return bool(checker.trace_check.expected.columns[checker.oracle.places["offsets", field]])
+        return bool(checker.trace_check.expected.columns[checker.oracle.column_of["offsets", field]])
 
     is_relevant = is_set("commits_first") or is_set("is_passed_over")
     broken = (

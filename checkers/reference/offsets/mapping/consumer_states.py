@@ -89,7 +89,7 @@ class ConsumerStates(PositionObserver, Journal):
         """The offsets of the run are near 0, or near `first_offset`."""
         Journal.__init__(self, consumer_oracle(), events)
         self.shift = first_offset - SHIFTED_OFFSET if first_offset > 2 * SHIFTED_OFFSET else 0
-        self.columns = [self.oracle.places["positions", position, "stage"] for position in range(POSITIONS)]
+        self.columns = [self.oracle.column_of["positions", position, "stage"] for position in range(POSITIONS)]
         self.numbers: dict[int, int] = {}
         """The number that each partition has in the spec. When all are taken, the oldest partition is dropped."""
         self.next_records: dict[int, list[ConsumedRecord]] = {}

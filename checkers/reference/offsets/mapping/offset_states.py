@@ -83,7 +83,7 @@ class OffsetStates(GrowingJournal):
         """
         super().__init__(offsets_oracle(is_large=False), partial(offsets_oracle, is_large=True), events)
         self.initial = self.initial.copy()
-        self.initial[self.oracle.places["offsets", "commits_first"]] = settings.commits_before_processing
+        self.initial[self.oracle.column_of["offsets", "commits_first"]] = settings.commits_before_processing
         self.retention_ms = settings.offsets_retention_ms - 1
         """The greatest age that an offset must reach. In Kafka, it may go when it is as old as the retention."""
         self.unit_ms = unit_ms
@@ -135,7 +135,7 @@ class OffsetStates(GrowingJournal):
 
     def next_commit(self) -> int:
         """Return the next unused commit number."""
-        self.make_room("max_commits", self.sent + 1)
+        self.ensure_capacity("max_commits", self.sent + 1)
         return self.sent
 
     def write_commit(self, commit: int, value: Offset) -> None:
@@ -151,7 +151,7 @@ class OffsetStates(GrowingJournal):
         self.write("transaction_commit", *self.in_spec(value))
 
     def add_version(self, value: Offset, now_ms: int) -> None:
-        self.make_room("max_writes", len(self.versions))
+        self.ensure_capacity("max_writes", len(self.versions))
         self.versions.append(value)
         self.read_clock(now_ms)
 

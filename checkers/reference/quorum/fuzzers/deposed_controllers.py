@@ -32,7 +32,7 @@ class DeposedControllersDriver:
 
     def __init__(self, harness: Harness) -> None:
         self.choices = harness.choices
-        self.announce = harness.announce
+        self.log_step = harness.log_step
         self.active = Controller(Metadata(broker_epochs=[0] * len(BROKERS)), bugs_of(harness.bug).cluster)
         self.first_epoch = harness.scale.first("partition epoch", INT32)
         self.versions = [self.active.metadata.copy()]
@@ -50,7 +50,7 @@ class DeposedControllersDriver:
             )
         for _ in range(STEPS):
             broker = self.choices.pick(BROKERS, "broker")
-            self.announce(f"the active controller elects, fences or unfences broker {broker}")
+            self.log_step(f"the active controller elects, fences or unfences broker {broker}")
             election = self.active.elect(PARTITION, broker)
             self.commit(self.choices.one_of(election, election, self.active.fence(broker), self.active.unfence(broker)))
             self.request_change()
@@ -73,11 +73,11 @@ class DeposedControllersDriver:
         )
         restarts = self.choices.flag("the follower restarts")
         if restarts:
-            self.announce(f"broker {follower} fetches, and then restarts without its data")
+            self.log_step(f"broker {follower} fetches, and then restarts without its data")
             self.commit(self.active.fence(follower))
             self.commit(self.active.register(follower, is_clean=False))
         self.commit(self.active.unfence(follower))
-        self.announce(f"the active controller gets {request}")
+        self.log_step(f"the active controller gets {request}")
         decision = self.active.alter_partition(PARTITION, request)
         RESTARTED_FOLLOWERS_JOIN_NO_ISR.require_equal("whether it is refused", isinstance(decision, Error), restarts)
 
@@ -97,7 +97,7 @@ class DeposedControllersDriver:
             at_leader.leader, isr, at_leader.leader_epoch, at_leader.partition_epoch, new_member_epoch=0
         )
         at_controller = metadata.partitions.get(PARTITION)
-        self.announce(f"a controller that has {at_controller} gets {request}")
+        self.log_step(f"a controller that has {at_controller} gets {request}")
         decision = Controller(metadata, self.active.switches).alter_partition(PARTITION, request)
         error = decision if isinstance(decision, Error) else Error.NONE
         if at_controller is None or at_controller.partition_epoch < at_leader.partition_epoch:

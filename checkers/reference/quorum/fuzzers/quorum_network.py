@@ -35,7 +35,7 @@ class QuorumNetwork:
     def __init__(self, harness: Harness) -> None:
         choices = harness.choices
         self.choices = choices
-        self.announce = harness.announce
+        self.log_step = harness.log_step
         domains = harness.domains
         self.domains = domains
         scale = harness.scale
@@ -90,7 +90,7 @@ class QuorumNetwork:
         if isinstance(event, events.Restart | events.LoseDisk):
             self.pending = [scheduled for scheduled in self.pending if scheduled.timer_of != event.node]
             heapify(self.pending)
-        self.announce(f"{self.now:>5} ms  {event}")
+        self.log_step(f"{self.now:>5} ms  {event}")
         return event
 
     def draw_intervention(self, nodes: Mapping[int, Node]) -> QuorumEvent:

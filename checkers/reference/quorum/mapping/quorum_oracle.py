@@ -17,7 +17,7 @@ ENTRIES: Final = 600
 """How many entries a log may have at first."""
 EPOCHS: Final = 600
 """The last epoch at first."""
-ROOM_MAX: Final = 1080
+CAPACITY_MAX: Final = 1080
 """When the entries or the epochs are used up, the same spec takes over with this many. No spec can have more."""
 BOUNDS: Final = {
     "voters": NODES, "fetch_size": FETCH_SIZE, "max_epoch": EPOCHS, "log_size": ENTRIES, "max_lost_disks": NODES,
@@ -25,15 +25,15 @@ BOUNDS: Final = {
 }  # fmt: skip
 
 
-def bounds_of(room: int = ROOM_MAX) -> dict[str, int]:
+def bounds_of(capacity: int = CAPACITY_MAX) -> dict[str, int]:
     """The bounds with room for this many entries and epochs."""
-    return BOUNDS | {"max_epoch": room, "log_size": room}
+    return BOUNDS | {"max_epoch": capacity, "log_size": capacity}
 
 
 @cache
-def oracle_of_all(room: int = ENTRIES) -> Oracle:
+def oracle_of_all(capacity: int = ENTRIES) -> Oracle:
     """The spec that checks a quorum in which all nodes are voters from the start."""
-    oracle = Oracle(protocol.SPEC, bounds_of(room))
+    oracle = Oracle(protocol.SPEC, bounds_of(capacity))
     oracle.expected -= {elections.voter_restart_unattached.__name__}  # a legal step that the reference does not take
     return oracle
 
@@ -46,7 +46,7 @@ def oracle_for(voters: int) -> Oracle:
     """
     oracle = copy(oracle_of_all())
     oracle.initial = oracle.initial.copy()
-    for path, column in oracle.places.items():
+    for path, column in oracle.column_of.items():
         if path[-1] == "voter_set" and oracle.initial[column]:
             oracle.initial[column] = (1 << voters) - 1
     return oracle

@@ -17,7 +17,7 @@ from typing import Any, Final
 
 from logproof.checkers.oracle.oracle import Array, Oracle
 from logproof.checkers.oracle.spec_checker import Journal
-from logproof.checkers.reference.quorum.mapping.quorum_oracle import FETCH_SIZE, NODES, ROOM_MAX, oracle_of_all
+from logproof.checkers.reference.quorum.mapping.quorum_oracle import CAPACITY_MAX, FETCH_SIZE, NODES, oracle_of_all
 from logproof.model.events import CONTROLLER
 from logproof.model.quorum.messages import DivergingResponse, Entry, Fetch, FetchResponse, Snapshot
 from logproof.model.quorum.node import Node, Role
@@ -89,7 +89,7 @@ class QuorumStates(Observer, Journal):
         """The first value with each epoch and offset. There should never be another one."""
         self.committed: list[int] = []
         """The entries that some leader has committed, as the spec has them."""
-        self.committed_voters = int(oracle.initial[oracle.places["committed", "voter_set"]])
+        self.committed_voters = int(oracle.initial[oracle.column_of["committed", "voter_set"]])
         self.numbers = range(CONTROLLER, CONTROLLER + NODES)
         self.known_leaders: dict[int, int | None] = {}
         """The leader that each node knew when its role was last written."""
@@ -98,17 +98,17 @@ class QuorumStates(Observer, Journal):
     def find_columns(self) -> None:
         """Note where the parts of the state begin."""
         numbers = range(NODES)
-        place = self.oracle.places
-        self.room = self.oracle.instance.bounds["log_size"]
-        self.roles = [place["voters", voter, "role"] for voter in numbers]
-        self.logs = [place["voters", voter, "entries", 0, "epoch"] for voter in numbers]
-        self.ends = [place["voters", voter, "log_end_offset"] for voter in numbers]
-        self.requests = [place["vote_requests", voter, "stage"] for voter in numbers]
-        self.fetches = [place["fetches", voter, "stage"] for voter in numbers]
-        self.leaders = place["leaders", 0]
-        self.lost_disks = place["lost_disks",]
-        self.committed_log = place["committed", "entries", 0, "epoch"]
-        self.committed_end = place["committed", "log_end_offset"]
+        column_of = self.oracle.column_of
+        self.capacity = self.oracle.instance.bounds["log_size"]
+        self.roles = [column_of["voters", voter, "role"] for voter in numbers]
+        self.logs = [column_of["voters", voter, "entries", 0, "epoch"] for voter in numbers]
+        self.ends = [column_of["voters", voter, "log_end_offset"] for voter in numbers]
+        self.requests = [column_of["vote_requests", voter, "stage"] for voter in numbers]
+        self.fetches = [column_of["fetches", voter, "stage"] for voter in numbers]
+        self.leaders = column_of["leaders", 0]
+        self.lost_disks = column_of["lost_disks",]
+        self.committed_log = column_of["committed", "entries", 0, "epoch"]
+        self.committed_end = column_of["committed", "log_end_offset"]
 
     def begin(self, quorum: Quorum) -> None:
         """Observe a quorum that has just been created."""
@@ -121,11 +121,11 @@ class QuorumStates(Observer, Journal):
             step += part
         self.add(step)
         actor = self.quorum.nodes[CONTROLLER + arguments[0]]
-        has_room_for_next_step = len(self.first_values) < self.room - 1 and actor.epoch < self.room - 2
-        if has_room_for_next_step:
+        fits_next_step = len(self.first_values) < self.capacity - 1 and actor.epoch < self.capacity - 2
+        if fits_next_step:
             return
-        if self.room < ROOM_MAX:
-            self.widen(oracle_of_all(ROOM_MAX))
+        if self.capacity < CAPACITY_MAX:
+            self.widen(oracle_of_all(CAPACITY_MAX))
             self.find_columns()
         else:
             self.stopped = "the metadata log is longer than the spec's"
@@ -177,15 +177,15 @@ class QuorumStates(Observer, Journal):
     def log_part(self, number: int, offset: int) -> Part:
         """The entries of a node from an offset on."""
         log = self.quorum.nodes[number].log
-        entries = self.entries(log.read(offset, self.room), offset)
+        entries = self.entries(log.read(offset, self.capacity), offset)
         return self.logs[number - CONTROLLER] + ENTRY_COLUMNS * offset, len(entries), *entries
 
     def blank_parts(self, number: int) -> tuple[Part, ...]:
-        """The room before the start and after the end of a node's log."""
+        """The capacity before the start and after the end of a node's log."""
         log = self.quorum.nodes[number].log
         column = self.logs[number - CONTROLLER]
         before_start = column, -ENTRY_COLUMNS * log.start_offset
-        after_end = column + ENTRY_COLUMNS * log.end_offset, -ENTRY_COLUMNS * (self.room - log.end_offset)
+        after_end = column + ENTRY_COLUMNS * log.end_offset, -ENTRY_COLUMNS * (self.capacity - log.end_offset)
         return before_start, after_end
 
     def snapshot_part(self, number: int) -> Part:

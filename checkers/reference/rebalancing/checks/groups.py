@@ -108,14 +108,14 @@ class GroupRules(GroupObserver):
 
     def report(self, rule: Property, problem: str, client: int | None, partition: int | None = None) -> None:
         """Note that a rule is broken."""
-        place = NOWHERE if partition is None else self.run.ledger.places[partition]
+        place = NOWHERE if partition is None else self.run.log_tracker.places[partition]
         member = None if client is None else f"consumer {client}"
         self.run.report(rule.violated(problem, replace(place, group=self.group_id, member=member)))
 
     def take(self, consumer: GroupMember, partitions: PartitionSet) -> None:
         """A consumer begins to read partitions."""
         for partition in partitions_of(partitions):
-            topic = self.run.ledger.topics[partition].name
+            topic = self.run.log_tracker.topics[partition].name
             if MEMBERS_OWN_WHAT_THEY_SUBSCRIBE_TO.fails_if(
                 topic not in (consumer.fetcher.settings.subscription or consumer.settings.topics)
             ):
@@ -252,12 +252,12 @@ class GroupRules(GroupObserver):
 
     def broken_in(self, key: str) -> frozenset[Named]:
         """The assumptions that the run has broken in the partition of an anomaly, or in any without a `key`."""
-        ledger = self.run.ledger
-        partitions = [number for number, name in ledger.keys.items() if key in ("", name)]
-        ends = ([offset for _, offset in ledger.resets[partition]] for partition in partitions)
+        log_tracker = self.run.log_tracker
+        partitions = [number for number, name in log_tracker.keys.items() if key in ("", name)]
+        ends = ([offset for _, offset in log_tracker.resets[partition]] for partition in partitions)
         is_reset_again = self.resets_to_latest and any(offsets != sorted(offsets) for offsets in ends)
         has_late_commit = not self.late_commits.isdisjoint(partitions)
-        is_deleted = not ledger.deleted.isdisjoint(partitions)
+        is_deleted = not log_tracker.deleted.isdisjoint(partitions)
         if key and not is_deleted and (is_reset_again or has_late_commit):
             reason = LATE_COMMIT if has_late_commit else RESET_AGAIN
             self.run.expected_stalls[f"the offsets of group {self.group_id} in {key}"] = reason
@@ -280,7 +280,7 @@ class Groups(Check):
 
     def __init__(self, run: Run) -> None:
         super().__init__(run)
-        histories = (GroupHistory(run.ledger, settings, lambda: run.now) for settings in run.system.cluster.groups)
+        histories = (GroupHistory(run.log_tracker, settings, lambda: run.now) for settings in run.system.cluster.groups)
         self.groups = {history.settings.group_id: GroupRules(run, history) for history in histories}
         run.group_histories = {group_id: rules.history for group_id, rules in self.groups.items()}
 
@@ -314,9 +314,9 @@ class Groups(Check):
             if coordinator is None or name not in coordinator.groups:
                 continue
             offsets = coordinator.groups[name].offsets.latest
-            for partition in sorted(self.run.ledger.deleted & rules.committed):
+            for partition in sorted(self.run.log_tracker.deleted & rules.committed):
                 if OFFSETS_GO_WITH_THEIR_TOPIC.fails_if(partition in offsets):
-                    place = replace(self.run.ledger.places[partition], group=name)
+                    place = replace(self.run.log_tracker.places[partition], group=name)
                     return OFFSETS_GO_WITH_THEIR_TOPIC.violated(
                         f"offset {offsets[partition].offset} stays committed", place
                     )

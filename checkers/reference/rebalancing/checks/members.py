@@ -85,14 +85,14 @@ class MemberRules(GroupObserver):
 
     def poll(self, consumer: GroupMember, _records: object) -> None:
         """A member that has not heard of its removal reads on, but in an earlier generation."""
-        ledger = self.run.ledger
-        if not consumer.owned or OWNERS_READ_ALONE.is_excused(ledger.broken_anywhere() | self.broken):
+        log_tracker = self.run.log_tracker
+        if not consumer.owned or OWNERS_READ_ALONE.is_excused(log_tracker.broken_anywhere() | self.broken):
             return
         for partition in partitions_of(consumer.owned):
             generation, owner = self.last_owners.get(partition, (0, consumer.client))
             if OWNERS_READ_ALONE.fails_if(owner != consumer.client and generation <= consumer.generation):
                 problem = f"it reads on in generation {consumer.generation}; consumer {owner} has it since {generation}"
-                self.report(OWNERS_READ_ALONE, problem, consumer.client, ledger.places[partition])
+                self.report(OWNERS_READ_ALONE, problem, consumer.client, log_tracker.places[partition])
 
     def note_request(self, broker: int, request_id: RequestId, request: Request) -> None:
         """A coordinator is about to handle a request of this group."""

@@ -61,7 +61,7 @@ class Revocations(GroupObserver):
             partition
             for partition in partitions_of(self.revoked.pop(consumer, 0))
             if MEMBERS_REVOKE_WHAT_MOVES.fails_if(
-                (still_assigned >> partition) & 1, self.run.ledger.broken_in(partition)
+                (still_assigned >> partition) & 1, self.run.log_tracker.broken_in(partition)
             )
         ]
         if staying:
@@ -70,6 +70,6 @@ class Revocations(GroupObserver):
             )
 
     def report(self, rule: Property, consumer: GroupMember, text: str, partitions: PartitionSet) -> None:
-        names = ", ".join(str(self.run.ledger.places[number]) for number in partitions_of(partitions))
+        names = ", ".join(str(self.run.log_tracker.places[number]) for number in partitions_of(partitions))
         place = Place(group=consumer.settings.group_id, member=f"consumer {consumer.client}")
         self.run.report(rule.violated(f"{text} {names}", place))

@@ -20,7 +20,7 @@ from logproof.checkers.reference.rebalancing.rules import (
 )
 from logproof.checkers.results.violation import Property, Violation, are_excused
 from logproof.checkers.simulator.check import Check
-from logproof.checkers.simulator.history.ledger import Ledger
+from logproof.checkers.simulator.history.log_tracker import LogTracker
 from logproof.checkers.simulator.run import Run
 from logproof.model.client.share_consumer import Shared
 
@@ -49,36 +49,40 @@ class ShareGroups(Check):
     def pending(self, stalled: Collection[int]) -> Violation | None:
         """Each leader must know that each group is done with all records."""
         cluster = self.run.cluster
-        ledger = self.run.ledger
+        log_tracker = self.run.log_tracker
         settings = self.run.system.cluster.share
         if not settings or SHARE_GROUPS_FINISH.is_excused(broken_by(stalled)):
             return None
         partitions = (partition for name in settings.topics for partition in cluster.metadata.topics.get(name, ()))
         for partition in partitions:
-            if SHARE_GROUPS_FINISH.is_excused(ledger.broken_in(partition)):
+            if SHARE_GROUPS_FINISH.is_excused(log_tracker.broken_in(partition)):
                 continue
             service = cluster.brokers[cluster.partitions[partition].state.leader or 0].shares
             for group_id in self.run.system.share_members:
                 share = service.shares.get((group_id, partition)) if service else None
-                if SHARE_GROUPS_FINISH.fails_if(share is None or share.start_offset < ledger.ends[partition]):
-                    problem = f"it stays at offset {share.start_offset if share else 0} of {ledger.ends[partition]}"
-                    return SHARE_GROUPS_FINISH.violated(problem, replace(ledger.places[partition], group=group_id))
+                if SHARE_GROUPS_FINISH.fails_if(share is None or share.start_offset < log_tracker.ends[partition]):
+                    problem = (
+                        f"it stays at offset {share.start_offset if share else 0} of {log_tracker.ends[partition]}"
+                    )
+                    return SHARE_GROUPS_FINISH.violated(problem, replace(log_tracker.places[partition], group=group_id))
         return None
 
     def finish(self, *, is_drained: bool) -> Iterator[Violation]:
-        return find_violations(self.run.deployment.shared, self.run.ledger, is_drained=is_drained)
+        return find_violations(self.run.deployment.shared, self.run.log_tracker, is_drained=is_drained)
 
 
-def violation_at(ledger: Ledger, rule: Property, key: Key, offset: int, problem: str) -> Violation:
+def violation_at(log_tracker: LogTracker, rule: Property, key: Key, offset: int, problem: str) -> Violation:
     group_id, partition = key
-    return rule.violated(f"offset {offset} {problem}", replace(ledger.places[partition], group=group_id))
+    return rule.violated(f"offset {offset} {problem}", replace(log_tracker.places[partition], group=group_id))
 
 
-def find_violations(reported: Sequence[Shared], ledger: Ledger, *, is_drained: bool) -> Iterator[Violation]:
+def find_violations(reported: Sequence[Shared], log_tracker: LogTracker, *, is_drained: bool) -> Iterator[Violation]:
     """What members must not see. `is_drained` is whether the groups are done with all records."""
-    violated = partial(violation_at, ledger)
+    violated = partial(violation_at, log_tracker)
     values = {
-        (partition, record.offset): record.value for partition in ledger.topics for record in ledger.records(partition)
+        (partition, record.offset): record.value
+        for partition in log_tracker.topics
+        for record in log_tracker.records(partition)
     }
     accepted = set[tuple[Key, int]]()
     # For each record and each of its confirmations: the index in `reported`, and the leader epoch.
@@ -88,7 +92,7 @@ def find_violations(reported: Sequence[Shared], ledger: Ledger, *, is_drained: b
         epoch = response.current_leader.epoch
         if are_excused(
             (ACQUIRED_RECORDS_ARE_COMMITTED, ACKNOWLEDGEMENTS_ARE_FINAL, SHARE_GROUPS_SKIP_NO_RECORD),
-            ledger.broken_in(request.partition),
+            log_tracker.broken_in(request.partition),
         ):
             continue
         for record in records:
@@ -96,7 +100,7 @@ def find_violations(reported: Sequence[Shared], ledger: Ledger, *, is_drained: b
                 accepted.add((key, record.offset))
             elif what == "confirmed":
                 confirmed.setdefault((key, record.offset), []).append((index, epoch))
-            elif request.partition in ledger.topics and ACQUIRED_RECORDS_ARE_COMMITTED.fails_if(
+            elif request.partition in log_tracker.topics and ACQUIRED_RECORDS_ARE_COMMITTED.fails_if(
                 values.get((request.partition, record.offset)) != record.value
             ):
                 yield violated(
@@ -115,7 +119,7 @@ def find_violations(reported: Sequence[Shared], ledger: Ledger, *, is_drained: b
                     "was delivered again after its acknowledgement was confirmed",
                 )
     if is_drained:
-        yield from find_skipped(reported, ledger, accepted)
+        yield from find_skipped(reported, log_tracker, accepted)
 
 
 def was_confirmed(confirmations: Sequence[tuple[int, int]], before_index: int, epoch: int) -> bool:
@@ -123,12 +127,14 @@ def was_confirmed(confirmations: Sequence[tuple[int, int]], before_index: int, e
     return any(index < before_index and confirming_epoch <= epoch for index, confirming_epoch in confirmations)
 
 
-def find_skipped(reported: Sequence[Shared], ledger: Ledger, accepted: set[tuple[Key, int]]) -> Iterator[Violation]:
+def find_skipped(
+    reported: Sequence[Shared], log_tracker: LogTracker, accepted: set[tuple[Key, int]]
+) -> Iterator[Violation]:
     for key, start in starts_of(reported).items():
         _, partition = key
-        required = ledger.required_records(partition) if partition in ledger.topics else ()
-        end = ledger.ends[partition]
+        required = log_tracker.required_records(partition) if partition in log_tracker.topics else ()
+        end = log_tracker.ends[partition]
         offsets = (record.offset for record in required if record.offset >= start)
         skipped = [end] if start > end else [offset for offset in offsets if (key, offset) not in accepted]
-        if SHARE_GROUPS_SKIP_NO_RECORD.fails_if(skipped, ledger.broken_in(partition)):
-            yield violation_at(ledger, SHARE_GROUPS_SKIP_NO_RECORD, key, skipped[0], "was skipped")
+        if SHARE_GROUPS_SKIP_NO_RECORD.fails_if(skipped, log_tracker.broken_in(partition)):
+            yield violation_at(log_tracker, SHARE_GROUPS_SKIP_NO_RECORD, key, skipped[0], "was skipped")

@@ -53,7 +53,7 @@ class ClassicGroupDriver:
 
     def __init__(self, harness: Harness) -> None:
         self.choices = harness.choices
-        self.announce = harness.announce
+        self.log_step = harness.log_step
         domains = harness.domains
         self.domains = domains
         scale = harness.scale
@@ -125,7 +125,7 @@ class ClassicGroupDriver:
         self.before = copy_group(group)
 
     def send(self, request: MemberRequest) -> None:
-        self.announce(request)
+        self.log_step(request)
         self.past.append(request)
         if isinstance(request, protocol.OffsetCommitRequest):
             self.use_offsets(request)
@@ -256,7 +256,7 @@ class ClassicGroupDriver:
 
     def check_time(self, now: int) -> None:
         self.now = max(self.now, now)
-        self.announce(f"the time is {self.now} ms")
+        self.log_step(f"the time is {self.now} ms")
         with self.spec.following(self.group):
             self.group.check_time(self.now)
         self.finish_event()
@@ -264,14 +264,14 @@ class ClassicGroupDriver:
     def replicate(self) -> None:
         if self.replicating:
             generation, continuation = self.replicating.pop(0)
-            self.announce(f"the assignments of generation {generation} are committed")
+            self.log_step(f"the assignments of generation {generation} are committed")
             self.responses.committed_generation = generation
             with self.spec.following(self.group):
                 continuation(self.now)
             self.finish_event()
 
     def fail_over(self) -> None:
-        self.announce("another coordinator loads the group")
+        self.log_step("another coordinator loads the group")
         last_generation = self.group.last_generation
         self.load()
         CLASSIC_GROUPS_ARE_LOADED.require_equal("the loaded group", durable_part(self.group), self.durable)

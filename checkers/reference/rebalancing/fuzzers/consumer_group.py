@@ -78,7 +78,7 @@ class ConsumerGroupDriver:
 
     def __init__(self, harness: Harness) -> None:
         self.choices = harness.choices
-        self.announce = harness.announce
+        self.log_step = harness.log_step
         domains = harness.domains
         self.domains = domains
         scale = harness.scale
@@ -162,22 +162,22 @@ class ConsumerGroupDriver:
             )
 
     def send(self, request: Heartbeat) -> None:
-        self.announce(request)
+        self.log_step(request)
         self.past.append(request)
-        place = self.place_of(request)
-        before = copy(self.members.get(place))
+        held_id = self.held_id_of(request)
+        before = copy(self.members.get(held_id))
         with self.spec.following(self.group, request):
             self.group.handle(REQUEST_ID, request, self.now)
         responses = self.group.outbox.responses
         RESPONSES_FIT_THE_GROUP.require_equal("the number of responses", len(responses), 1)
         _, response = responses.pop()
         assert isinstance(response, HeartbeatResponse)
-        if before is not None and place == request.member_id and request.member_epoch in (before.epoch, *LEAVING):
+        if before is not None and held_id == request.member_id and request.member_epoch in (before.epoch, *LEAVING):
             self.valid_requests.note(request, response.error)
-        gives_up_place = not response.error and (request.member_epoch == LEAVES or place != request.member_id)
-        self.check_removals(place if gives_up_place else None)
+        gives_up_place = not response.error and (request.member_epoch == LEAVES or held_id != request.member_id)
+        self.check_removals(held_id if gives_up_place else None)
         if response.error:
-            self.check_refusal(request, response.error, is_replaced=place != request.member_id)
+            self.check_refusal(request, response.error, is_replaced=held_id != request.member_id)
         elif request.member_epoch in LEAVING:
             self.check_leave(request)
         else:
@@ -185,7 +185,7 @@ class ConsumerGroupDriver:
             self.check_move(request, before or Member(request.instance_id))
             self.check_target()
 
-    def place_of(self, request: Heartbeat) -> int:
+    def held_id_of(self, request: Heartbeat) -> int:
         """The member that has the sender's instance id, or else the sender."""
         holders = (number for number, member in self.members.items() if member.instance == request.instance_id)
         return request.member_id if request.instance_id is None else next(holders, request.member_id)
@@ -349,7 +349,7 @@ class ConsumerGroupDriver:
         instance = None if member is None else self.choose_instance(member)
         offsets = tuple(protocol.PartitionOffset(partition, offset=0) for partition in partitions)
         commit = protocol.OffsetCommitRequest(member_id, instance, epoch, offsets)
-        self.announce(commit)
+        self.log_step(commit)
         fetch = protocol.OffsetFetchRequest(member_id, epoch, partitions=0b1)
         with self.spec.following(self.group, commit):
             error = self.group.commit_error(commit, self.now)
@@ -372,7 +372,7 @@ class ConsumerGroupDriver:
 
     def check_time(self, now: int) -> None:
         self.now = now
-        self.announce(f"the time is {now} ms")
+        self.log_step(f"the time is {now} ms")
         with self.spec.following(self.group):
             self.group.check_time(now)
         self.check_removals()
@@ -382,10 +382,10 @@ class ConsumerGroupDriver:
         usual = self.choices.one_of((0,), (0, 1), (2,))
         indexes = self.domains.subset(usual, range(8), "partitions of u") or usual  # no topic is without partitions
         self.topics["u"] = tuple(self.partitions.stop + index for index in indexes)
-        self.announce(f"topic u has the partitions {self.topics['u']}")
+        self.log_step(f"topic u has the partitions {self.topics['u']}")
 
     def fail_over(self) -> None:
-        self.announce("another coordinator loads the group")
+        self.log_step("another coordinator loads the group")
         self.group = ConsumerGroup(self.settings, Outbox(), self.spec.observer, self.topics)
         for record in read_while_compacted(self.records, self.choices):
             self.group.replay(record)

@@ -31,7 +31,7 @@ from logproof.checkers.simulator.bugs import bugs_of
 from logproof.checkers.simulator.check import combine
 from logproof.checkers.simulator.network.requests import api_of
 from logproof.model import protocol
-from logproof.model.client.classic_member import ClassicMember, Stage
+from logproof.model.client.classic_member import ClassicMember, MemberState
 from logproof.model.client.consumer_protocol_member import ConsumerProtocolMember
 from logproof.model.client.fetcher import ConsumedRecord, ConsumerSettings, Fetcher
 from logproof.model.client.group_member import GroupMember, Identity, MemberObserver
@@ -162,7 +162,7 @@ class MemberDriver:
     def __init__(self, harness: Harness) -> None:
         choices = harness.choices
         self.choices = choices
-        self.announce = harness.announce
+        self.log_step = harness.log_step
         self.domains = harness.domains
         scale = harness.scale
         self.now = scale.first_ms(approach=600)
@@ -193,7 +193,7 @@ class MemberDriver:
         self.start_member()
 
     def start_member(self) -> None:
-        self.announce(f"a member starts: {self.settings.protocol.value}, instance id {self.instance}")
+        self.log_step(f"a member starts: {self.settings.protocol.value}, instance id {self.instance}")
         kind = ConsumerProtocolMember if self.settings.protocol is Protocol.CONSUMER else ClassicMember
         first_number = next(self.numbers)
         first_id = IDS_PER_PROCESS * first_number
@@ -217,8 +217,8 @@ class MemberDriver:
         """Whether it has taken over as the leader of a generation in which a partition has no owner."""
 
     @property
-    def stage(self) -> Stage | None:
-        return self.member.stage if isinstance(self.member, ClassicMember) else None
+    def member_state(self) -> MemberState | None:
+        return self.member.member_state if isinstance(self.member, ClassicMember) else None
 
     @property
     def refusal(self) -> Error | None:
@@ -254,7 +254,7 @@ class MemberDriver:
     def close(self) -> None:
         member = self.member
         was_member = member.owned and not self.rules.is_fenced
-        self.announce("the application closes its consumer")
+        self.log_step("the application closes its consumer")
         member.is_closing = True
         self.calm_down()
         MEMBERS_SETTLE.require(member.is_closed, "it does not close")
@@ -269,7 +269,7 @@ class MemberDriver:
         member = self.member
         MEMBERS_SETTLE.require_equal("what it owns", listed(member.owned), listed(self.target))
         MEMBERS_SETTLE.require_equal("the partitions with a position", sorted(member.positions), listed(self.target))
-        MEMBERS_SETTLE.require(self.stage in (None, Stage.STABLE), "it joins again and again")
+        MEMBERS_SETTLE.require(self.member_state in (None, MemberState.STABLE), "it joins again and again")
         MEMBERS_SETTLE.require(
             not self.has_orphans, "it leads, and begins no rebalance for the partitions without an owner"
         )
@@ -297,7 +297,7 @@ class MemberDriver:
         member = self.member
         self.now += 1
         if not member.is_closed:
-            self.announce("the application polls")
+            self.log_step("the application polls")
             records = self.duties.poll(self.now)
             given_up = [
                 partition for partition in member.positions if CLIENT not in self.spec.journals[partition].readers
@@ -314,14 +314,14 @@ class MemberDriver:
             self.send_all()
 
     def heartbeat(self) -> None:
-        self.announce("a heartbeat is due")
+        self.log_step("a heartbeat is due")
         self.duties.heartbeat(self.now)
         self.send_all()
 
     def hang(self) -> None:
         """The application does not poll for too long. A member that says so has lost its partitions."""
         rules = self.rules
-        self.announce("the application hangs for about max.poll.interval.ms")
+        self.log_step("the application hangs for about max.poll.interval.ms")
         self.now += self.settings.max_poll_interval_ms + self.choices.pick((1, 1, 0, -1), "ms beyond the interval")
         # The member may drop its partitions in this heartbeat. It stays fenced only if it was, or if it leaves.
         was_fenced = rules.is_fenced
@@ -335,13 +335,13 @@ class MemberDriver:
         self.poll()
 
     def grow_topic(self) -> None:
-        self.announce("the topic gets another partition")
+        self.log_step("the topic gets another partition")
         topics = self.member.fetcher.metadata.topics
         new_partition = self.first_partition + sum(map(len, topics.values()))
         topics["t"] = *topics["t"], new_partition
 
     def fetch(self) -> None:
-        self.announce("a record arrives for each partition")
+        self.log_step("a record arrives for each partition")
         for partition, position in self.member.positions.items():
             position.buffer = [ConsumedRecord(position.offset, None)]
             position.fetched = protocol.PartitionOffset(partition, position.offset + 1)
@@ -355,7 +355,7 @@ class MemberDriver:
             whole = set_of(range(self.partitions))
             usual = self.choices.pick((0b0, 0b1, 0b11, whole - 0b1, whole), "partitions")
             self.target = self.domains.bit_set(usual, range(self.partitions), "assignment") << self.first_partition
-        self.announce(f"a rebalance begins, which gives it {listed(self.target)}")
+        self.log_step(f"a rebalance begins, which gives it {listed(self.target)}")
         self.is_rebalancing = True
 
     def respond(self) -> None:
@@ -376,7 +376,7 @@ class MemberDriver:
             is_fenced = self.rules.is_fenced or request.generation != self.generation
             error = Error.STALE_MEMBER_EPOCH if is_fenced else error
         if error is None:
-            self.announce(f"{api_of(request)} gets no response")
+            self.log_step(f"{api_of(request)} gets no response")
             self.duties.respond(correlation_id, None, self.now)
         else:
             self.deliver(correlation_id, request, error)
@@ -404,7 +404,7 @@ class MemberDriver:
         if is_current and error is Error.UNKNOWN_MEMBER_ID and isinstance(request, protocol.JoinGroupRequest):
             self.rules.unknown_id = None if request.member_id == protocol.NO_MEMBER else request.member_id
         response = self.response_to(request, error, grants=is_current and not error)
-        self.announce(response)
+        self.log_step(response)
         self.spec.respond(correlation_id, request, response)
         refusal_before = self.refusal
         self.duties.respond(correlation_id, response, self.now)
@@ -426,9 +426,9 @@ class MemberDriver:
             return True
         if isinstance(request, protocol.HeartbeatRequest):
             is_of_generation = (request.member_id, request.generation) == self.rules.id_and_generation
-            return is_of_generation and self.stage is not Stage.JOINING
+            return is_of_generation and self.member_state is not MemberState.JOINING
         if isinstance(request, protocol.SyncGroupRequest):
-            return self.stage is Stage.SYNCING
+            return self.member_state is MemberState.SYNCING
         return has_its_id and not self.member.is_closed
 
     def response_to(self, request: Request, error: Error, *, grants: bool) -> Response:
@@ -472,7 +472,7 @@ class MemberDriver:
         if not error and member_id != request.member_id and self.instance is None:
             rules.id_and_generation = member_id, protocol.NO_GENERATION
             return protocol.JoinGroupResponse(Error.MEMBER_ID_REQUIRED, member_id)
-        if not error and self.stage is Stage.JOINING:
+        if not error and self.member_state is MemberState.JOINING:
             self.generation += 1
             if not self.is_calm and self.choices.happens("a generation is missed", once_in=4):
                 self.generation += 1

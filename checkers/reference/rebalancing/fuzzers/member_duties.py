@@ -23,7 +23,7 @@ from logproof.checkers.reference.rebalancing.rules import (
 from logproof.checkers.results.conventions import SLACK, note_convention
 from logproof.checkers.results.time_bounds import GRACE_MS, longest_ms
 from logproof.model import protocol
-from logproof.model.client.classic_member import ClassicMember, Stage
+from logproof.model.client.classic_member import ClassicMember, MemberState
 from logproof.model.client.consumer_protocol_member import ConsumerProtocolMember
 from logproof.model.client.fetcher import Records
 from logproof.model.client.group_member import OTHER_COORDINATOR, GroupMember
@@ -165,7 +165,10 @@ class MemberDuties:
         else:
             assert isinstance(member, ClassicMember)
             leaves = must_leave
-            is_member = member.stage in (Stage.SYNCING, Stage.ASSIGNED, Stage.STABLE) and member.refusal is None
+            is_member = (
+                member.member_state in (MemberState.SYNCING, MemberState.ASSIGNED, MemberState.STABLE)
+                and member.refusal is None
+            )
             must_send = is_member and not self.awaits(protocol.HeartbeatRequest)
         is_due = must_send and not member.is_closed
         member.heartbeat(now)

@@ -32,7 +32,7 @@ class ShareStateDriver:
 
     def __init__(self, harness: Harness) -> None:
         self.choices = harness.choices
-        self.announce = harness.announce
+        self.log_step = harness.log_step
         self.domains = harness.domains
         scale = harness.scale
         self.switches = bugs_of(harness.bug).share
@@ -73,7 +73,7 @@ class ShareStateDriver:
         self.polls += 1
         lock = Lock(member=self.polls, end_ms=self.now + self.lock_ms)
         count = self.choices.between(1, self.records_max, "records")
-        self.announce(f"member {lock.member} asks for {count} records")
+        self.log_step(f"member {lock.member} asks for {count} records")
         acquired = self.share.acquire(lock, count, self.offsets.stop, self.now)
         CONFIRMED_RECORDS_STAY_DONE.require_equal(
             "the confirmed offsets that it gets", sorted(self.confirmed.intersection(acquired)), []
@@ -104,7 +104,7 @@ class ShareStateDriver:
         if rest := tuple(sorted(set(held).difference(offsets))):
             self.held[lock] = rest
         accepts = not self.choices.happens("a release", once_in=5)
-        self.announce(f"member {lock.member} {'accepts' if accepts else 'releases'} {len(offsets)} of its records")
+        self.log_step(f"member {lock.member} {'accepts' if accepts else 'releases'} {len(offsets)} of its records")
         FREE_RECORDS_ARE_ACQUIRED.require(
             self.share.is_held_by(lock.member, offsets), "it has lost them before its lock has ended"
         )
@@ -117,20 +117,20 @@ class ShareStateDriver:
 
     def wait(self) -> None:
         self.now += self.domains.pick((1, self.lock_ms - 1, longest_ms(self.lock_ms)), "time in ms")
-        self.announce(f"the time is {self.now} ms")
+        self.log_step(f"the time is {self.now} ms")
         self.held = {lock: offsets for lock, offsets in self.held.items() if self.now < lock.end_ms}
 
     def elect(self) -> None:
-        self.announce("another leader reads the state")
+        self.log_step("another leader reads the state")
         self.share = SharePartition(self.share.leader_epoch + 1, self.now)
         self.held.clear()
         self.latest_unlock_ms.clear()
         self.store(self.share.leader_epoch)
 
     def fail_over(self) -> None:
-        self.announce("another coordinator loads the log")
+        self.log_step("another coordinator loads the log")
         self.coordinator = ShareCoordinator(self.coordinator.epoch + 1, self.log, self.switches)
         self.coordinator.load(len(self.log.batches))
         if self.log.batches:
-            self.announce("the former leader asks for the state")
+            self.log_step("the former leader asks for the state")
             self.store(self.share.leader_epoch - 1)

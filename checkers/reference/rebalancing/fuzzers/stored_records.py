@@ -13,7 +13,7 @@ def read_while_compacted(records: Sequence[Record], choices: Choices) -> Sequenc
     """The records after they were encoded. From some place on, compaction has removed those that are replaced."""
     if not records:
         return ()
-    last_places = {record.key: place for place, record in enumerate(records)}
+    last_indexes = {record.key: index for index, record in enumerate(records)}
     intact = choices.between(0, len(records), "records that are read before the compaction")
-    survivors = [record for place, record in enumerate(records) if place < intact or last_places[record.key] == place]
+    survivors = [record for index, record in enumerate(records) if index < intact or last_indexes[record.key] == index]
     return decode_batch(encode_batch("g", tuple(survivors), now=0)).records

@@ -34,5 +34,5 @@ def classic_oracle(partitions: int = PARTITIONS, *, is_cooperative: bool, is_lar
     """The spec that checks eager or cooperative groups. Only the initial state differs."""
     oracle = copy(oracle_of_both(partitions, is_large=is_large))
     oracle.initial = oracle.initial.copy()
-    oracle.initial[oracle.places["is_cooperative",]] = is_cooperative
+    oracle.initial[oracle.column_of["is_cooperative",]] = is_cooperative
     return oracle

@@ -15,7 +15,7 @@ from typing import Final
 
 from logproof.checkers.oracle.oracle import Array, Oracle
 from logproof.checkers.reference.rebalancing.mapping.group_states import GroupStates, Part
-from logproof.model.client.classic_member import ClassicMember, Stage
+from logproof.model.client.classic_member import ClassicMember, MemberState
 from logproof.model.client.group_member import GroupMember
 from logproof.model.group.coordinator.generations import Generations, Member, MemberRequests, State
 from logproof.model.group.partitions import PartitionSet, partitions_of, set_of
@@ -29,13 +29,13 @@ STATES: Final[Mapping[State, int]] = {
     State.COMPLETING_REBALANCE: state.COMPLETING_REBALANCE,
     State.STABLE: state.STABLE,
 }
-STAGES: Final[Mapping[Stage, int]] = {
-    Stage.ABSENT: state.ABSENT,
-    Stage.UNJOINED: state.UNJOINED,
-    Stage.JOINING: state.JOINING,
-    Stage.SYNCING: state.SYNCING,
-    Stage.ASSIGNED: state.SYNCING,
-    Stage.STABLE: state.MEMBER_OF_GROUP,
+MEMBER_STATES: Final[Mapping[MemberState, int]] = {
+    MemberState.ABSENT: state.ABSENT,
+    MemberState.UNJOINED: state.UNJOINED,
+    MemberState.JOINING: state.JOINING,
+    MemberState.SYNCING: state.SYNCING,
+    MemberState.ASSIGNED: state.SYNCING,
+    MemberState.STABLE: state.MEMBER_OF_GROUP,
 }
 NOBODY: Final = Member(None, generation=0)
 
@@ -58,16 +58,16 @@ class ClassicGroupStates(GroupStates):
 
     def __init__(self, oracle: Oracle, events: Sized = ()) -> None:
         super().__init__(oracle, events)
-        place = oracle.places
+        column_of = oracle.column_of
         self.count = oracle.instance.bounds["members"]
-        self.head = place["state",]
-        self.group = place["group", "generation"]
-        self.log = place["log", "generation"]
+        self.head = column_of["state",]
+        self.group = column_of["group", "generation"]
+        self.log = column_of["log", "generation"]
         self.all_partitions = (1 << oracle.instance.bounds["partitions"]) - 1
-        self.unassigned = place["unassigned",]
-        self.assignments = place["group", "assignment", 0]
-        self.consumers = [place["consumers", member, "state"] for member in range(self.count)]
-        self.responses = [place["responses", member, "kind"] for member in range(self.count)]
+        self.unassigned = column_of["unassigned",]
+        self.assignments = column_of["group", "assignment", 0]
+        self.consumers = [column_of["consumers", member, "state"] for member in range(self.count)]
+        self.responses = [column_of["responses", member, "kind"] for member in range(self.count)]
 
     # -- the coordinator
 
@@ -115,11 +115,11 @@ class ClassicGroupStates(GroupStates):
 
     def response_parts(self, requests: MemberRequests, kind: int, group: Generations) -> list[Part]:
         """The responses to members whose consumers wait for them."""
-        stage = Stage.JOINING if kind == state.JOINED else Stage.SYNCING
+        member_state = MemberState.JOINING if kind == state.JOINED else MemberState.SYNCING
         waiting = {
             id_of(consumer)
             for consumer in self.consumers_now()
-            if isinstance(consumer, ClassicMember) and consumer.stage is stage
+            if isinstance(consumer, ClassicMember) and consumer.member_state is member_state
         }
         return [
             (
@@ -159,7 +159,9 @@ class ClassicGroupStates(GroupStates):
             if isinstance(response, JoinGroupResponse) and response.error is Error.FENCED_INSTANCE_ID
         }
         return any(
-            isinstance(consumer, ClassicMember) and consumer.stage is Stage.JOINING and id_of(consumer) == member
+            isinstance(consumer, ClassicMember)
+            and consumer.member_state is MemberState.JOINING
+            and id_of(consumer) == member
             for consumer in self.consumers_now()
             if consumer.client in fenced_clients
         )
@@ -233,7 +235,7 @@ class ClassicGroupStates(GroupStates):
         return (
             self.consumers[id_of(consumer)],
             CONSUMER_COLUMNS,
-            STAGES[consumer.stage],
+            MEMBER_STATES[consumer.member_state],
             max(consumer.generation, 0),
             owned,
             consumer.rejoin_needed,

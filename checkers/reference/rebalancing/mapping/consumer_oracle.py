@@ -21,7 +21,7 @@ INSTANCES: Final = 8
 
 
 def bounds_of_offsets(*, is_large: bool) -> dict[str, int]:
-    """As much room for the offsets of one partition as their own journal has."""
+    """As much capacity for the offsets of one partition as their own journal has."""
     return {"reading": 1} | UNLIMITED | (MANY_COMMITS if is_large else FEW_COMMITS)
 
 

@@ -82,16 +82,16 @@ class ConsumerGroupStates(GroupStates):
         super().__init__(oracle, events)
         self.partitions = oracle.instance.bounds["partitions"]
         self.ever_assigned: PartitionSet = 0
-        place = oracle.places
-        self.epoch_column = place["epoch",]
-        self.joined = place["joined",]
-        self.target = place["target", 0]
+        column_of = oracle.column_of
+        self.epoch_column = column_of["epoch",]
+        self.joined = column_of["joined",]
+        self.target = column_of["target", 0]
         self.unassigned = self.target + self.partitions
         count = oracle.instance.bounds["members"]
-        self.members = [place["members", member, "epoch"] for member in range(count)]
-        self.consumers = [place["consumers", member, "is_running"] for member in range(count)]
-        self.heartbeats = [place["heartbeats", member, "is_sent"] for member in range(count)]
-        self.responses = [place["responses", member, "kind"] for member in range(count)]
+        self.members = [column_of["members", member, "epoch"] for member in range(count)]
+        self.consumers = [column_of["consumers", member, "is_running"] for member in range(count)]
+        self.heartbeats = [column_of["heartbeats", member, "is_sent"] for member in range(count)]
+        self.responses = [column_of["responses", member, "kind"] for member in range(count)]
 
     # -- the coordinator
 

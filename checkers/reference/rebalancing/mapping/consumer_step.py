@@ -177,7 +177,7 @@ def check_step(before: Snapshot, step: Step, after: Snapshot) -> None:
     SPEC.compare(states.instance, reached, expected)
 
 
-def check_needs_room(group: Snapshot, step: Step) -> None:
+def check_needs_capacity(group: Snapshot, step: Step) -> None:
     """Check that the spec lets a full group refuse a consumer. Raises Refused or TooLarge."""
     states = Translation(group, step, group)
     s = states.state_of(group)

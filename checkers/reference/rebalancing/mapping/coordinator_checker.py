@@ -168,7 +168,7 @@ class CoordinatorChecker(GroupObserver):
             step = self._heartbeat("coordinator_handle_heartbeat", member)
             if member in group.members or len(group.members) < group.settings.group_max_size:
                 self._note(step.action, Refused("a member is refused although its group has room for it"))
-            self._check("coordinator_replace_member", consumer_step.check_needs_room, snapshot_of(group), step)
+            self._check("coordinator_replace_member", consumer_step.check_needs_capacity, snapshot_of(group), step)
             return
         step = self._heartbeat("coordinator_handle_heartbeat", member)._replace(response=RESPONSES.get(error, FENCED))
         if error is Error.NONE:

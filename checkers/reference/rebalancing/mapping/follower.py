@@ -97,10 +97,10 @@ class GroupFollower(GroupObserver):
         self.journal.consumers_now = lambda: [consumer.member for consumer in members if consumer.member is not None]
         self.journal.group_now = partial(active_group, system.cluster, self.settings.group_id)
         self.partition = included_partition(system.cluster, self.settings)
-        places = self.journal.oracle.places
+        column_of = self.journal.oracle.column_of
         self.journal.initial = self.journal.initial.copy()
-        self.journal.initial[places["partition",]] = self.partition
-        self.journal.initial[places["offsets", "commits_first"]] = self.settings.commits_before_processing
+        self.journal.initial[column_of["partition",]] = self.partition
+        self.journal.initial[column_of["offsets", "commits_first"]] = self.settings.commits_before_processing
 
     def include(self, partition: int, offsets: OffsetStates) -> None:
         """Let the journal have the steps of a partition's offsets, if that is the partition of its spec."""
@@ -139,7 +139,7 @@ class GroupFollower(GroupObserver):
         hosted = coordinator.groups.get(self.settings.group_id) if coordinator and coordinator.is_active else None
         return None if hosted is None else hosted.group
 
-    def check_room(self, consumer: GroupMember) -> None:
+    def check_capacity(self, consumer: GroupMember) -> None:
         """End the journal unless its spec has room for the next member id of a consumer."""
         is_too_long = len(self.journal.step_ends) > 2 * GENERATIONS
         next_id = consumer.spare_ids[1]  # the first one may be about to be used
@@ -149,11 +149,11 @@ class GroupFollower(GroupObserver):
 
     def start(self, consumer: GroupMember) -> None:
         """A consumer has another member id."""
-        self.check_room(consumer)
+        self.check_capacity(consumer)
 
     def join(self, consumer: GroupMember) -> None:
         """A consumer may be about to use another member id."""
-        self.check_room(consumer)
+        self.check_capacity(consumer)
 
     def remove_group(self) -> None:
         """The generations or epochs of the group start over. If the journal has ended before, that skips no check."""

@@ -80,7 +80,7 @@ class ShareStates(ShareObserver, Journal):
         self.version = 0
         self.removed_before = 0
 
-    def has_room(self, offset: int) -> bool:
+    def has_capacity(self, offset: int) -> bool:
         """Stop unless the spec has an offset. Returns whether the journal goes on."""
         if offset >= self.offsets:
             self.stopped = self.stopped or "a share group reads more records of a partition than its spec has"
@@ -92,7 +92,7 @@ class ShareStates(ShareObserver, Journal):
         firsts = sorted(offset for offset in offset_set if offset - 1 not in offset_set)
         lasts = sorted(offset for offset in offset_set if offset + 1 not in offset_set)
         for first, last in zip(firsts, lasts, strict=True):
-            if self.has_room(last):
+            if self.has_capacity(last):
                 self.add((self.oracle.numbers["name_offsets"], first, last + 1, name, NO_WRITES))
 
     def write(self, action: str, broker: int, *arguments: int) -> None:
@@ -101,9 +101,9 @@ class ShareStates(ShareObserver, Journal):
         replica = self.brokers.index(broker)
         locks, acknowledged = self.reported[broker]
         changed = {offset for offset, _ in locks.items() ^ share.locks.items()} | (acknowledged ^ share.acknowledged)
-        if not self.has_room(max((share.start_offset, *changed))):
+        if not self.has_capacity(max((share.start_offset, *changed))):
             return
-        column = self.oracle.places["leaders", replica, "leader_epoch"]
+        column = self.oracle.column_of["leaders", replica, "leader_epoch"]
         step = [self.oracle.numbers[action], replica, *arguments, 1 + len(changed)]
         step += column, LEADER_COLUMNS, share.leader_epoch, share.start_offset
         for offset in sorted(changed):
@@ -118,7 +118,7 @@ class ShareStates(ShareObserver, Journal):
         replica = self.partition.replicas[broker]
         is_read_committed = self.settings.isolation_level == "read_committed"
         end = replica.last_stable_offset if is_read_committed else replica.high_watermark
-        self.has_room(end)  # stops the journal if it has none
+        self.has_capacity(end)  # stops the journal if it has none
         leader_epoch = replica.state.leader_epoch if replica.leads else NONE
         return ReplicaView(leader_epoch, replica.log.start_offset, end)
 
@@ -127,7 +127,7 @@ class ShareStates(ShareObserver, Journal):
         self.version += 1
         self.versions[stored.start_offset, stored.acknowledged] = self.version
         self.name_offsets(stored.acknowledged, spec.ACCEPTED)
-        if self.has_room(stored.start_offset):
+        if self.has_capacity(stored.start_offset):
             arguments = stored.leader_epoch, stored.start_offset, self.removed_before
             self.add((self.oracle.numbers["coordinator_commit"], *arguments, NO_WRITES))
 

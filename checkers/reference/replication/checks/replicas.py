@@ -42,7 +42,7 @@ class Replicas(Check):
         self.high_watermarks: dict[tuple[int, int, int], int] = {}
         """The last one that was seen, by the partition, its leader, and the leader epoch."""
         self.last_committed: dict[int, EncodedBatch] = {}
-        run.ledger.on_commit.append(self.note_commit)
+        run.log_tracker.on_commit.append(self.note_commit)
 
     def note_commit(self, partition: Partition, batch: EncodedBatch) -> None:
         self.last_committed[partition.id] = batch
@@ -102,7 +102,7 @@ class Replicas(Check):
         self.check_leaders(partition)
         self.check_members(partition)
         is_excused = are_excused(
-            (LOGS_MATCH, EQUAL_EPOCHS_HAVE_EQUAL_PREFIXES), self.run.ledger.broken_in(partition.id)
+            (LOGS_MATCH, EQUAL_EPOCHS_HAVE_EQUAL_PREFIXES), self.run.log_tracker.broken_in(partition.id)
         )
         if not is_excused and not partition.state.topic.removes_records:
             without_gaps = [replica for replica in partition.replicas.values() if replica.log.intact_offset == 0]
@@ -153,7 +153,7 @@ class Replicas(Check):
     def find_missing(self, partition: Partition, replica: Replica, rule: Property) -> str | None:
         """The last committed record, if a log lacks it. A log that has it has those before it, by `MATCHING`."""
         batch = self.last_committed.get(partition.id)
-        if batch is None or rule.is_excused(self.run.ledger.broken_in(partition.id)):
+        if batch is None or rule.is_excused(self.run.log_tracker.broken_in(partition.id)):
             return None
         header = batch.header
         _, end_offset = replica.log.end_of_epoch(header.leader_epoch)
@@ -188,5 +188,5 @@ class Replicas(Check):
         self.run.report(self.violation_of(rule, replica, problem))
 
     def violation_of(self, rule: Property, replica: Replica, problem: str) -> Violation:
-        place = replace(self.run.ledger.places[replica.partition], member=f"broker {replica.number}")
+        place = replace(self.run.log_tracker.places[replica.partition], member=f"broker {replica.number}")
         return rule.violated(problem, place)

@@ -57,7 +57,7 @@ class Waits(Check):
 
     def report(self, rule: Property, replica: Replica, problem: str) -> None:
         """Note that a replica breaks a rule."""
-        place = replace(self.run.ledger.places[replica.partition], member=f"broker {replica.number}")
+        place = replace(self.run.log_tracker.places[replica.partition], member=f"broker {replica.number}")
         self.run.report(rule.violated(problem, place))
 
     def pending(self, stalled: Collection[int]) -> Violation | None:

@@ -127,7 +127,7 @@ class ReplicasDriver:
 
     def __init__(self, harness: Harness) -> None:
         self.choices = harness.choices
-        self.announce = harness.announce
+        self.log_step = harness.log_step
         self.domains = harness.domains
         self.scale = harness.scale
         self.settings = draw_settings(harness)
@@ -147,7 +147,7 @@ class ReplicasDriver:
         self.has_paused_follower = False
         self.producers_cache: dict[tuple[int, bytes], Producers] = {}
         """The cache of `producers_of`: the state after a batch, by the id of the state before it and the batch."""
-        self.announce(f"a partition {'on disks' if self.settings.disk else 'in memory'} is created: {self.topic}")
+        self.log_step(f"a partition {'on disks' if self.settings.disk else 'in memory'} is created: {self.topic}")
         self.perform(events.ElectFirstLeaders(CONTROLLER))
 
     def run(self) -> None:
@@ -181,8 +181,8 @@ class ReplicasDriver:
         """How many records a batch may have. A broker stops at a batch that is larger than a segment."""
         if self.settings.disk is None:
             return RECORDS_MAX
-        room = self.settings.disk.segment_bytes - self.scale.room_for_padding
-        return min(room // BYTES_OF_A_RECORD_MAX - 2, RECORDS_MAX)
+        free_bytes = self.settings.disk.segment_bytes - self.scale.room_for_padding
+        return min(free_bytes // BYTES_OF_A_RECORD_MAX - 2, RECORDS_MAX)
 
     def producers_of(self, batches: Iterable[EncodedBatch]) -> Producers:
         """What some batches say of producers."""
@@ -217,7 +217,7 @@ class ReplicasDriver:
         epoch = latest[-1].producer_epoch if latest else 0
         if number in producers.open and (must_end or self.choices.flag("a marker")):
             end = EndTransaction(one_of(ControlType.COMMIT, ControlType.ABORT), self.leader.state.leader_epoch)
-            self.announce(f"{self.now} ms: the transaction of producer {number} ends with {end.type.name}")
+            self.log_step(f"{self.now} ms: the transaction of producer {number} ends with {end.type.name}")
             marker = Record(0, self.now, *encode_control(end))
             producer = Producer(number, epoch + one_of(0, 1), NO_SEQUENCE)
             return Batch(0, [marker], producer=producer, is_transactional=True, is_control=True)
@@ -229,7 +229,7 @@ class ReplicasDriver:
         count = self.domains.number(one_of(1, 1, 2), "records of a batch", high=self.records_max)
         pairs = [self.draw_key_and_value(value) for _ in range(count)]
         padding = self.scale.padding(once_in=100)
-        self.announce(f"{self.now} ms: producer {number} writes {pairs}")
+        self.log_step(f"{self.now} ms: producer {number} writes {pairs}")
         if padding:
             pairs[0] = pairs[0][0], value + padding
         new_records = [Record(offset, self.now, *pair) for offset, pair in enumerate(pairs)]
@@ -279,7 +279,7 @@ class ReplicasDriver:
     def fetch(self, follower: Replica) -> None:
         number = follower.number
         log = follower.log
-        self.announce(f"broker {number} fetches at offset {log.end_offset}")
+        self.log_step(f"broker {number} fetches at offset {log.end_offset}")
         self.perform(events.Fetch(PARTITION, number), events.ServeFetch(PARTITION, number))
         response = self.partition.fetches[number]
         old_end = log.end_offset
@@ -306,7 +306,7 @@ class ReplicasDriver:
         """A follower leaves the ISR for a while, or goes on."""
         self.has_paused_follower = not self.has_paused_follower
         if self.has_paused_follower:
-            self.announce(f"broker {self.followers[0].number} pauses, and leaves the ISR if it lags")
+            self.log_step(f"broker {self.followers[0].number} pauses, and leaves the ISR if it lags")
             self.perform(events.ShrinkIsr(PARTITION, self.leader.number, self.followers[0].number))
 
     def elect(self) -> None:
@@ -315,7 +315,7 @@ class ReplicasDriver:
         self.fetch(successor)
         received = self.received[successor.number]
         if not received or received[-1] in self.history:
-            self.announce(f"broker {successor.number} is elected, if it is in the ISR")
+            self.log_step(f"broker {successor.number} is elected, if it is in the ISR")
             self.perform(events.Elect(PARTITION, successor.number))
             self.history = batches_before(self.leader.log.end_offset, self.history)
 
@@ -326,13 +326,13 @@ class ReplicasDriver:
         if self.topic.is_compacted or self.has_paused_follower or len(self.partition.state.isr) < len(BROKERS):
             return
         self.append_for(self.producer_ids[0])
-        self.announce(f"broker {old.number} is fenced")
+        self.log_step(f"broker {old.number} is fenced")
         self.perform(events.Fence(old.number))
         self.history = batches_before(self.leader.log.end_offset, self.history)
         self.append_for(self.producer_ids[0])
         for follower in 3 * [follower for follower in self.followers if follower is not old]:
             self.fetch(follower)
-        self.announce(
+        self.log_step(
             f"the records before offset {self.leader.high_watermark} are deleted, and broker {old.number} returns"
         )
         self.partition.delete_records(self.leader.number, self.leader.high_watermark)
@@ -347,7 +347,7 @@ class ReplicasDriver:
         if self.choices.flag("it is killed"):
             uncommitted = sum(end > self.partition.committed_offset for end in log.ends)
             loss = KILLED if log.files else self.choices.choose(uncommitted + 1, "lost batches")
-        self.announce(f"broker {number} restarts {'cleanly' if loss is None else 'after it was killed'}")
+        self.log_step(f"broker {number} restarts {'cleanly' if loss is None else 'after it was killed'}")
         self.perform(events.Fence(number), events.Restart(number, loss), events.Unfence(number))
         self.received[number] = batches_before(log.end_offset, self.received[number])
         self.compare(follower)
@@ -357,7 +357,7 @@ class ReplicasDriver:
             if not self.choices.flag("a replica is cleaned"):
                 continue
             last_batches_before = last_batches(replica.log.headers())
-            self.announce(f"{self.now} ms: broker {replica.number} applies retention and compaction")
+            self.log_step(f"{self.now} ms: broker {replica.number} applies retention and compaction")
             self.perform(
                 self.choices.one_of(events.CleanLog(replica.number, PARTITION), events.CheckLogs(replica.number))
             )

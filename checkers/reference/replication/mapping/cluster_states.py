@@ -42,8 +42,8 @@ from logproof.checkers.reference.replication.mapping.partition_mapping import (
 )
 from logproof.checkers.reference.replication.mapping.partition_resumption import resume, with_history
 from logproof.checkers.reference.replication.mapping.partition_spec import (
+    capacity_max,
     oracle_for,
-    room_max,
 )
 from logproof.model.cluster.messages import (
     AnyFetchResponse,
@@ -139,13 +139,13 @@ class PartitionStates(PartitionObserver, Journal):
         self.numbers = self.oracle.numbers
         self.mapping.find_columns(self.oracle)
 
-    def make_room(self) -> None:
+    def ensure_capacity(self) -> None:
         """Go on at larger bounds, if there are any."""
         mapping = self.mapping
-        if mapping.room >= (room := room_max(len(mapping.index))):
+        if mapping.capacity >= (capacity := capacity_max(len(mapping.index))):
             self.stop(FULL)
         else:
-            self.widen(oracle_for(self.settings, len(mapping.index), self.min_isr, room))
+            self.widen(oracle_for(self.settings, len(mapping.index), self.min_isr, capacity))
             self.use_oracle()
 
     def create(self) -> None:
@@ -180,8 +180,8 @@ class PartitionStates(PartitionObserver, Journal):
         for part in parts:
             step += part
         self.add(step)
-        if self.mapping.epochs >= self.mapping.room - 2:
-            self.make_room()
+        if self.mapping.epochs >= self.mapping.capacity - 2:
+            self.ensure_capacity()
 
     def use_min_isr(self, min_isr: int) -> None:
         """Have the next step checked with min.insync.replicas as the acting node knows it."""
@@ -201,7 +201,7 @@ class PartitionStates(PartitionObserver, Journal):
             if position > start:
                 yield oracle, start, position
             start = max(start, position)
-            oracle = oracle_for(self.settings, len(self.mapping.index), min_isr, self.mapping.room)
+            oracle = oracle_for(self.settings, len(self.mapping.index), min_isr, self.mapping.capacity)
         yield oracle, start, end
 
     # -- the changes; see PartitionObserver
@@ -224,8 +224,8 @@ class PartitionStates(PartitionObserver, Journal):
         next_id_part = mapping.next_record, 1, number + 1
         part_count = 3
         self.add((self.numbers[action], mapping.index[leader], part_count, *entry_part, *log_end_part, *next_id_part))
-        if number + 2 >= mapping.room:
-            self.make_room()
+        if number + 2 >= mapping.capacity:
+            self.ensure_capacity()
 
     def append_with_acks_1(self, leader: int) -> None:
         self.append(leader, "leader_append_with_acks_1")
@@ -463,10 +463,10 @@ class PartitionStates(PartitionObserver, Journal):
         mapping = self.mapping
         index = len(mapping.index)
         replica = self.replicas[number]
-        if mapping.room > room_max(index + 1):
+        if mapping.capacity > capacity_max(index + 1):
             self.stop(FULL)
             return
-        self.widen(oracle_for(self.settings, index + 1, self.min_isr, mapping.room))
+        self.widen(oracle_for(self.settings, index + 1, self.min_isr, mapping.capacity))
         self.brokers.append(number)
         mapping.add_replica(number)
         self.use_oracle()

@@ -18,7 +18,7 @@ The two sides differ in three ways:
    before it: `bisect_right(ends, offset)`. The spec also numbers the replicas from 0 (`index`).
 2. The spec's logs keep what retention and compaction remove. The part of a log that the replica no longer holds
    exactly is its gap (`WholeLog`). A fetch that touches a gap has actions of its own (`partition_gaps`).
-3. The spec is bounded by `room`. A journal that outgrows it moves to a larger instance. A long-lived partition gets a
+3. The spec has a `capacity`. A journal that outgrows it moves to a larger instance. A long-lived partition gets a
    new journal (`resume`), in which all that is committed is one batch, in a gap, and epochs are renumbered (`Ranks`).
 
 This module only translates. Whatever needs a decision belongs in the spec.
@@ -159,23 +159,31 @@ class PartitionMapping:
 
     def find_columns(self, oracle: Oracle) -> None:
         """Note where the parts of the state begin."""
-        self.room = oracle.instance.bounds["log_size"]
-        place = oracle.places
-        self.logs = {broker: place["replicas", replica, "entries", 0, "id"] for broker, replica in self.index.items()}
-        self.heads = {broker: place["replicas", replica, "log_end_offset"] for broker, replica in self.index.items()}
-        self.gaps = {broker: place["replicas", replica, "log_start_offset"] for broker, replica in self.index.items()}
-        self.fetches = {broker: place["fetches", replica, "stage"] for broker, replica in self.index.items()}
-        self.requests = {broker: place["requests", replica, "stage"] for broker, replica in self.index.items()}
-        self.registrations = {broker: place["registrations", index, "stage"] for broker, index in self.index.items()}
-        self.metadata = place["metadata", 0, "leader"]
-        self.controller = place["controller", "partition_epoch"]
-        self.next_record = place["next_record_id",]
+        self.capacity = oracle.instance.bounds["log_size"]
+        column_of = oracle.column_of
+        self.logs = {
+            broker: column_of["replicas", replica, "entries", 0, "id"] for broker, replica in self.index.items()
+        }
+        self.heads = {
+            broker: column_of["replicas", replica, "log_end_offset"] for broker, replica in self.index.items()
+        }
+        self.gaps = {
+            broker: column_of["replicas", replica, "log_start_offset"] for broker, replica in self.index.items()
+        }
+        self.fetches = {broker: column_of["fetches", replica, "stage"] for broker, replica in self.index.items()}
+        self.requests = {broker: column_of["requests", replica, "stage"] for broker, replica in self.index.items()}
+        self.registrations = {
+            broker: column_of["registrations", index, "stage"] for broker, index in self.index.items()
+        }
+        self.metadata = column_of["metadata", 0, "leader"]
+        self.controller = column_of["controller", "partition_epoch"]
+        self.next_record = column_of["next_record_id",]
         self.fetch_size = oracle.instance.bounds["fetch_size"]
         self.fetch_entries = ENTRY_COLUMNS * self.fetch_size
 
     @property
     def epochs(self) -> int:
-        """How much of its room for epochs the spec has used."""
+        """How much of its capacity for epochs the spec has used."""
         newest = self.partition.state
         return max(self.partition_epochs[newest.partition_epoch], self.leader_epochs[newest.leader_epoch]) + 1
 
@@ -222,11 +230,11 @@ class PartitionMapping:
         return fields
 
     def cut_parts(self, number: int) -> tuple[Part, Part]:
-        """The room after the end of a log, which may have become shorter, and the gap that is left."""
+        """The capacity after the end of a log, which may have become shorter, and the gap that is left."""
         whole = self.whole[number]
         whole.truncate(whole.log.end_offset)
-        room_part = self.logs[number] + len(whole.entries), len(whole.entries) - ENTRY_COLUMNS * self.room
-        return room_part, self.gap_part(number)
+        unused_part = self.logs[number] + len(whole.entries), len(whole.entries) - ENTRY_COLUMNS * self.capacity
+        return unused_part, self.gap_part(number)
 
     def gap_part(self, number: int) -> Part:
         """Where a log starts, and where its gap ends."""
@@ -334,7 +342,7 @@ class PartitionMapping:
         whole = self.whole[follower]
         ends = whole.ends
         former_end = ends[-1] if ends else whole.known_offset
-        batches = whole.log.read(former_end, self.room) if response.batches else ()
+        batches = whole.log.read(former_end, self.capacity) if response.batches else ()
         if whole.log.start_offset > response.request.offset:
             batches = response.batches
         entries = self.entries(batches)
@@ -348,10 +356,10 @@ class PartitionMapping:
         whole = self.whole[number]
         entries = whole.entries.copy()
         intact = ENTRY_COLUMNS * bisect_right(whole.ends, whole.gap_end)
-        for batch in whole.log.read(whole.known_offset, self.room, whole.gap_end):
+        for batch in whole.log.read(whole.known_offset, self.capacity, whole.gap_end):
             index = ENTRY_COLUMNS * bisect_right(whole.ends, batch.header.last_offset)
             entries[index : index + ENTRY_COLUMNS] = self.entries((batch,))
-        entries[intact:] = self.entries(whole.log.read(whole.gap_end, self.room))
+        entries[intact:] = self.entries(whole.log.read(whole.gap_end, self.capacity))
         return entries
 
     def started_parts(self, number: int) -> tuple[Part, ...]:
@@ -384,7 +392,7 @@ class PartitionMapping:
             fetch = partition.fetches[number]
             first = self.logs[number]
             held = self.held_entries(number)
-            row[first : first + ENTRY_COLUMNS * self.room] = 0
+            row[first : first + ENTRY_COLUMNS * self.capacity] = 0
             fetched = []
             if isinstance(fetch, FetchResponse) and self.fetch_fields[number][0] == state.RESPONSE:
                 fetched = self.entries(fetch.batches)

@@ -47,7 +47,7 @@ def resume(mapping: PartitionMapping, offset: int) -> None:
     mapping.ids[NONE, NONE] = 0
     rank_epochs(mapping, offset)
     for number, whole in mapping.whole.items():
-        later = [batch for batch in whole.log.read(offset, mapping.room) if batch.header.base_offset >= offset]
+        later = [batch for batch in whole.log.read(offset, mapping.capacity) if batch.header.base_offset >= offset]
         is_diverging = diverges_before(mapping.partition, number, offset)
         if is_diverging:
             later = []
@@ -94,12 +94,12 @@ def with_history(row: Array, mapping: PartitionMapping, oracle: Oracle, *, is_cl
         witness = max(high_watermarks, key=high_watermarks.__getitem__)
     else:
         witness = min(newest.isr | newest.elr, key=high_watermarks.__getitem__, default=None)
-        row[oracle.places["unclean_epoch",]] = mapping.leader_epochs[newest.leader_epoch]
+        row[oracle.column_of["unclean_epoch",]] = mapping.leader_epochs[newest.leader_epoch]
     if witness is not None:
-        first = oracle.places["acknowledged", 0]
+        first = oracle.column_of["acknowledged", 0]
         records = mapping.whole[witness].entries[: ENTRY_COLUMNS * high_watermarks[witness] : ENTRY_COLUMNS]
         row[first : first + len(records)] = records
-    row[oracle.places["has_had_too_few_replicas",]] = True
+    row[oracle.column_of["has_had_too_few_replicas",]] = True
     return row
 
 
@@ -115,7 +115,9 @@ def rank_epochs(mapping: PartitionMapping, offset: int) -> None:
     fetches = (
         fetch if isinstance(fetch, FetchRequest) else fetch.request for fetch in partition.fetches.values() if fetch
     )
-    written = [batch.header.leader_epoch for replica in replicas for batch in replica.log.read(offset, mapping.room)]
+    written = [
+        batch.header.leader_epoch for replica in replicas for batch in replica.log.read(offset, mapping.capacity)
+    ]
     mapping.partition_epochs = Ranks(epoch for epoch, _ in known)
     leader_epochs = *(epoch for _, epoch in known), *(fetch.leader_epoch for fetch in fetches), *written
     # Rank 0 is left to batch 0. A former leader that lacks this batch may append one of its own in that place.

@@ -13,23 +13,25 @@ from logproof.specs.replication.whole_replication import state
 
 RECORDS: Final = 512
 """For how many batches and changes of a partition the spec has room at first."""
-ROOM_MAX: Final = 4096
-"""The room of the spec that takes over when `RECORDS` is used up, unless a spec can't have that much."""
+CAPACITY_MAX: Final = 4096
+"""The capacity of the spec that takes over when `RECORDS` is used up, unless a spec can't have that much."""
 FAULTS: Final = 1 << 14
 """How many faults of each kind a run may have."""
 SETTINGS: Final = "min_insync_replicas", "parked_fetches"
 """The bounds that vary between runs, and are no size of the state."""
 
 
-def bounds_of(settings: Settings, replicas: int, min_insync_replicas: int, room: int = ROOM_MAX) -> dict[str, int]:
+def bounds_of(
+    settings: Settings, replicas: int, min_insync_replicas: int, capacity: int = CAPACITY_MAX
+) -> dict[str, int]:
     """The bounds of the spec, with room for this many batches and changes of the partition."""
     return {
         "replicas": replicas,
         "min_insync_replicas": min_insync_replicas,
-        "log_size": room,
-        "max_records": room,
-        "max_leader_epoch": room,
-        "max_partition_epoch": room,
+        "log_size": capacity,
+        "max_records": capacity,
+        "max_leader_epoch": capacity,
+        "max_partition_epoch": capacity,
         "max_fences": FAULTS,
         "max_lossy_restarts": FAULTS,
         "max_clean_restarts": FAULTS // 2,
@@ -44,9 +46,9 @@ def bounds_of(settings: Settings, replicas: int, min_insync_replicas: int, room:
     }
 
 
-def oracle_for(settings: Settings, replicas: int, min_insync_replicas: int, room: int = RECORDS) -> Oracle:
+def oracle_for(settings: Settings, replicas: int, min_insync_replicas: int, capacity: int = RECORDS) -> Oracle:
     """The oracle of a partition. It is shared by all partitions with the same bounds, whatever bugs they have."""
-    return oracle_with(**bounds_of(settings, replicas, min_insync_replicas, room))
+    return oracle_with(**bounds_of(settings, replicas, min_insync_replicas, capacity))
 
 
 @lru_cache(maxsize=16)
@@ -57,9 +59,9 @@ def oracle_with(**bounds: int) -> Oracle:
     return oracle
 
 
-def room_max(replicas: int) -> int:
+def capacity_max(replicas: int) -> int:
     """The most room that the spec can have for a partition."""
     # All replicas share `MAX_VALUES`. Each needs two for a batch, and some more for its followers and other fields.
     for_batches = MAX_VALUES // (2 * replicas) - 2 * replicas - 3
     for_metadata = MAX_VALUES // len(state.Partition.fields) - 1
-    return min(ROOM_MAX, for_batches, for_metadata)
+    return min(CAPACITY_MAX, for_batches, for_metadata)

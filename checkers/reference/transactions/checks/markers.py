@@ -41,7 +41,7 @@ class Markers(Check):
         """The partitions and producer ids whose last committed batch is no marker."""
         self.endings: dict[tuple[int, str], Ending] = {}
         """By the broker and the transactional id."""
-        run.ledger.on_commit.append(self.note_commit)
+        run.log_tracker.on_commit.append(self.note_commit)
 
     @classmethod
     def applies_to(cls, run: Run) -> bool:
@@ -79,7 +79,9 @@ class Markers(Check):
             needs_marker = key in self.open_transactions and partition in self.run.cluster.metadata.partitions
             if CONFIRMED_MARKERS_ARE_IN_THE_LOG.fails_if(needs_marker and self.markers[key] == ending.markers[key]):
                 problem = f"the coordinator takes the marker of producer {key[1]} for written, and the log lacks it"
-                self.run.report(CONFIRMED_MARKERS_ARE_IN_THE_LOG.violated(problem, self.run.ledger.places[partition]))
+                self.run.report(
+                    CONFIRMED_MARKERS_ARE_IN_THE_LOG.violated(problem, self.run.log_tracker.places[partition])
+                )
 
     def check_requested(self, service: TransactionService, entry: Entry) -> None:
         requests = (exchange.request for exchange in service.client.exchanges.values() if exchange.done is not None)
@@ -87,4 +89,4 @@ class Markers(Check):
         for partition in partitions_of(entry.requested):
             if AWAITED_MARKERS_ARE_UNDER_WAY.fails_if(partition not in under_way):
                 problem = "the coordinator waits for a marker whose request has ended, so it never sends it again"
-                self.run.report(AWAITED_MARKERS_ARE_UNDER_WAY.violated(problem, self.run.ledger.places[partition]))
+                self.run.report(AWAITED_MARKERS_ARE_UNDER_WAY.violated(problem, self.run.log_tracker.places[partition]))

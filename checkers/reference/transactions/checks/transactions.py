@@ -43,7 +43,7 @@ from logproof.checkers.reference.transactions.rules import (
 from logproof.checkers.results.excuses import broken_if
 from logproof.checkers.results.violation import NOWHERE, Place, Property, Violation, are_excused
 from logproof.checkers.simulator.check import Check
-from logproof.checkers.simulator.history.ledger import records_of
+from logproof.checkers.simulator.history.log_tracker import records_of
 from logproof.checkers.simulator.history.recorder import Recorder
 from logproof.checkers.simulator.history.transactions import transaction_entries
 from logproof.checkers.simulator.run import Run
@@ -112,11 +112,13 @@ class TransactionRules(TransactionObserver):
         return () if supervisor is None else supervisor.attempts
 
     def is_excused(self, partition: int, *rules: Property) -> bool:
-        return are_excused(rules, self.run.ledger.broken_in(partition))
+        return are_excused(rules, self.run.log_tracker.broken_in(partition))
 
     def report(self, rule: Property, problem: str, partition: int | None = None) -> None:
         """Note that a rule is broken."""
-        self.run.report(rule.violated(problem, NOWHERE if partition is None else self.run.ledger.places[partition]))
+        self.run.report(
+            rule.violated(problem, NOWHERE if partition is None else self.run.log_tracker.places[partition])
+        )
 
     # -- coordinators
 
@@ -229,11 +231,11 @@ class TransactionRules(TransactionObserver):
 
     def note_processed(self, source: int, offset: int) -> None:
         """An input has got a committed output."""
-        ledger = self.run.ledger
+        log_tracker = self.run.log_tracker
         is_repeated = (source, offset) in self.processed
-        was_overtaken = is_repeated and offset < ledger.expired[source]
+        was_overtaken = is_repeated and offset < log_tracker.expired[source]
         if INPUTS_ARE_PROCESSED_ONCE.fails_if(
-            is_repeated, ledger.broken_in(source) | broken_if(was_overtaken, INPUTS_OUTLAST_THEIR_READER)
+            is_repeated, log_tracker.broken_in(source) | broken_if(was_overtaken, INPUTS_OUTLAST_THEIR_READER)
         ):
             self.report(INPUTS_ARE_PROCESSED_ONCE, f"the input at offset {offset} has two committed outputs", source)
         self.processed.add((source, offset))
@@ -283,10 +285,10 @@ class TransactionRules(TransactionObserver):
             reached = {(partition, records[-1].offset + 1) for other in earlier for partition, records in other.inputs}
             for source, (first, *_) in attempt.inputs:
                 if (
-                    first.offset > self.run.ledger.first_offsets[source]
-                    and source in self.run.ledger.exact
+                    first.offset > self.run.log_tracker.first_offsets[source]
+                    and source in self.run.log_tracker.exact
                     and NO_INPUT_IS_SKIPPED.fails_if(
-                        (source, first.offset) not in reached, self.run.ledger.broken_in(source)
+                        (source, first.offset) not in reached, self.run.log_tracker.broken_in(source)
                     )
                 ):
                     self.report(
@@ -318,39 +320,39 @@ class TransactionRules(TransactionObserver):
 
     def may_be_removed(self, partition: int, offset: int) -> bool:
         """Whether retention or compaction may have taken an output before the reader came."""
-        return self.settings.output_topic.is_compacted or offset < self.run.ledger.expired[partition]
+        return self.settings.output_topic.is_compacted or offset < self.run.log_tracker.expired[partition]
 
     def pending(self) -> Violation | None:
         """What healthy coordinators and applications would still have to do."""
         cluster = self.run.cluster
-        ledger = self.run.ledger
+        log_tracker = self.run.log_tracker
         group = self.settings.group
         still_open = [partition for partition, _ in self.open if not self.is_excused(partition, TRANSACTIONS_END)]
         if TRANSACTIONS_END.fails_if(still_open or any(metadata.partitions for metadata in self.metadata.values())):
             return TRANSACTIONS_END.violated(
-                "a transaction stays open", ledger.places[still_open[0]] if still_open else NOWHERE
+                "a transaction stays open", log_tracker.places[still_open[0]] if still_open else NOWHERE
             )
         if OUTPUT_TOPIC not in cluster.metadata.topics:
             return None
-        broken_in_outputs = ledger.broken_in(*(ledger.places.keys() - ledger.topics.keys()))
+        broken_in_outputs = log_tracker.broken_in(*(log_tracker.places.keys() - log_tracker.topics.keys()))
         coordinator = cluster.active_coordinator(group.group_id)
         offsets = coordinator.groups[group.group_id].offsets.committed if coordinator else {}
         inputs = (partition for name in group.topics for partition in cluster.metadata.topics.get(name, ()))
         for source in inputs:
             if self.is_excused(source, INPUTS_ARE_PROCESSED):
                 continue
-            required = [record.offset for record in ledger.required_records(source)]
+            required = [record.offset for record in log_tracker.required_records(source)]
             unprocessed = [offset for offset in required if (source, offset) not in self.processed]
             if INPUTS_ARE_PROCESSED.fails_if(unprocessed, broken_in_outputs):
                 return INPUTS_ARE_PROCESSED.violated(
-                    f"the input at offset {unprocessed[0]} has no committed output", ledger.places[source]
+                    f"the input at offset {unprocessed[0]} has no committed output", log_tracker.places[source]
                 )
             if not required:
                 continue
-            is_committed = source in offsets and max(required) < offsets[source].offset <= ledger.ends[source]
+            is_committed = source in offsets and max(required) < offsets[source].offset <= log_tracker.ends[source]
             if INPUTS_ARE_PROCESSED.fails_if(not is_committed):
                 return INPUTS_ARE_PROCESSED.violated(
-                    f"the offset after {max(required)} is not committed", ledger.places[source]
+                    f"the offset after {max(required)} is not committed", log_tracker.places[source]
                 )
         OUTPUTS_ARE_READ.count(len(self.unread_outputs))
         unread = (
@@ -361,7 +363,7 @@ class TransactionRules(TransactionObserver):
         )
         for partition, offset in unread:
             if not self.is_excused(partition, OUTPUTS_ARE_READ):
-                return OUTPUTS_ARE_READ.violated(f"offset {offset} is not read", ledger.places[partition])
+                return OUTPUTS_ARE_READ.violated(f"offset {offset} is not read", log_tracker.places[partition])
         return None
 
 
@@ -372,7 +374,7 @@ class Transactions(Check):
         super().__init__(run)
         assert run.system.cluster.transactions is not None
         self.rules = TransactionRules(run, run.system.cluster.transactions)
-        run.ledger.on_commit.append(self.rules.commit)
+        run.log_tracker.on_commit.append(self.rules.commit)
 
     @classmethod
     def applies_to(cls, run: Run) -> bool:
@@ -396,18 +398,18 @@ class Transactions(Check):
 
     def recorders(self) -> Iterator[Recorder]:
         """The history of producers, processors and their reader, if no input can be lost or repeated."""
-        ledger = self.run.ledger
+        log_tracker = self.run.log_tracker
         settings = self.rules.settings
         inputs = {
             partition: key
-            for partition, key in ledger.keys.items()
-            if ledger.topics[partition].name in settings.group.topics
+            for partition, key in log_tracker.keys.items()
+            if log_tracker.topics[partition].name in settings.group.topics
         }
-        topics = settings.output_topic, *(ledger.topics[partition] for partition in inputs)
-        broken = ledger.broken_anywhere() | broken_by_producers(self.run)
+        topics = settings.output_topic, *(log_tracker.topics[partition] for partition in inputs)
+        broken = log_tracker.broken_anywhere() | broken_by_producers(self.run)
         is_excused = are_excused(OF_TRANSACTIONS.with_assumptions(), broken)
         if not is_excused and not any(topic.removes_records for topic in topics):
-            yield Recorder(transaction_entries(self.run.deployment, ledger, inputs))
+            yield Recorder(transaction_entries(self.run.deployment, log_tracker, inputs))
 
     def finish(self, *, is_drained: bool) -> Iterator[Violation]:
         for recorder in self.recorders():

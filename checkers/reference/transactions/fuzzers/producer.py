@@ -76,7 +76,7 @@ class ProducerDriver:
         """The producer knows all leaders. It may have sent nearly 2^31 records to each partition."""
         choices = harness.choices
         self.choices = choices
-        self.announce = harness.announce
+        self.log_step = harness.log_step
         self.domains = harness.domains
         scale = harness.scale
         self.partitions = scale.count("busy partitions", 2, above=16)
@@ -131,7 +131,7 @@ class ProducerDriver:
         self.send_too_much()
 
     def send_too_much(self) -> None:
-        self.announce("the application sends a record that is larger than buffer.memory")
+        self.log_step("the application sends a record that is larger than buffer.memory")
         try:
             self.producer.send(0, self.tickets, Record(0, self.now, None, bytes(BUFFER_BYTES)))
         except ValueError:
@@ -168,10 +168,10 @@ class ProducerDriver:
         """The application sends some records."""
         for _ in range(self.domains.number(self.choices.between(1, 3, "records"), "records", high=16)):
             partition = self.choices.choose(self.partitions, "partition")
-            self.announce(f"the application sends record {self.tickets} to partition {partition}")
+            self.log_step(f"the application sends record {self.tickets} to partition {partition}")
             self.send_record(partition)
             if self.burst and self.choices.happens("a burst", once_in=30):
-                self.announce(f"the application sends {self.burst} more records to that partition")
+                self.log_step(f"the application sends {self.burst} more records to that partition")
                 for _ in range(self.burst):
                     self.send_record(partition)
         self.duties.wake_ms = None
@@ -189,7 +189,7 @@ class ProducerDriver:
         wake_ms = self.duties.wake_ms
         if duration_ms is None and wake_ms is not None and self.choices.flag("time stops at its timer"):
             self.now = min(self.now, wake_ms - self.choices.choose(2, "ms before the timer"))
-        self.announce(f"it is {self.now} ms")
+        self.log_step(f"it is {self.now} ms")
         self.poll()
 
     def respond(self, error: Error | None = None) -> None:
@@ -203,7 +203,7 @@ class ProducerDriver:
         base_offset = self.first_offset + (100 + 2 * self.burst) * sent.number  # no two batches overlap
         if not error and sent.number in self.producer.requests:
             self.offsets.update((ticket, offset) for offset, ticket in enumerate(tickets_of(sent), base_offset))
-        self.announce(f"the batch {tickets_of(sent)} gets {(error or Error.NONE).name}")
+        self.log_step(f"the batch {tickets_of(sent)} gets {(error or Error.NONE).name}")
         leader = self.leaders[sent.partition]
         is_deposed = error is Error.NOT_LEADER_OR_FOLLOWER and sent.number in self.producer.requests
         if is_deposed and self.choices.flag("the response names the next leader"):
@@ -218,7 +218,7 @@ class ProducerDriver:
             partition = self.choices.choose(self.partitions, "partition")
         old = self.leaders[partition]
         self.leaders[partition] = Leader(self.choices.choose(BROKERS, "leader"), old.epoch + 1)
-        self.announce(f"partition {partition} has {self.leaders[partition]}")
+        self.log_step(f"partition {partition} has {self.leaders[partition]}")
         self.producer.update_leader(partition, self.leaders[partition])
         self.producer.update_leader(partition, old)
         self.duties.wake_ms = None
@@ -226,7 +226,7 @@ class ProducerDriver:
     def cut(self) -> None:
         """A connection breaks."""
         broker = self.choices.choose(BROKERS, "broker")
-        self.announce(f"the connection to broker {broker} breaks")
+        self.log_step(f"the connection to broker {broker} breaks")
         self.duties.disconnect(broker, self.now)
 
     def pause(self) -> None:

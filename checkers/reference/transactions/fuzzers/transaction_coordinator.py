@@ -106,7 +106,7 @@ class TransactionCoordinatorDriver:
 
     def __init__(self, harness: Harness) -> None:
         self.choices = harness.choices
-        self.announce = harness.announce
+        self.log_step = harness.log_step
         domains = harness.domains
         self.domains = domains
         scale = harness.scale
@@ -142,7 +142,7 @@ class TransactionCoordinatorDriver:
         record = TransactionMetadata(
             State.ONGOING, self.rules.new_producer_id(), epoch, partitions=set_of(partitions), timeout_ms=timeout_ms
         )
-        self.announce(f"the log has {name}: {record}")
+        self.log_step(f"the log has {name}: {record}")
         stored = Record(0, self.now, name.encode(), json.encode(record))
         self.log.high_watermark = self.log.append(encode(Batch(0, [stored])))
 
@@ -285,7 +285,7 @@ class TransactionCoordinatorDriver:
 
     def send(self) -> None:
         request = self.next_request()
-        self.announce(request)
+        self.log_step(request)
         request_id = RequestId(client=0, correlation_id=next(self.numbers))
         end_before = self.log.end_offset
         self.coordinator.handle(request_id, request, self.now)
@@ -320,7 +320,7 @@ class TransactionCoordinatorDriver:
     def replicate(self) -> None:
         if self.log.high_watermark == self.log.end_offset:
             return
-        self.announce("the log is committed")
+        self.log_step("the log is committed")
         self.log.high_watermark = self.log.end_offset
         self.is_loading = False
         if self.write is not None:
@@ -336,12 +336,12 @@ class TransactionCoordinatorDriver:
         """Of many markers, all but the last few are written at once."""
         while len(self.unconfirmed) > SLOW_MARKERS:
             partition = self.unconfirmed.pop(self.choices.choose(len(self.unconfirmed), "written marker"))
-            self.announce(f"the marker for partition {partition} is written")
+            self.log_step(f"the marker for partition {partition} is written")
             self.coordinator.note_marker(NAME, partition, self.now, is_written=True)
         if self.unconfirmed:
             partition = self.unconfirmed.pop()
             has_failed = self.choices.happens("a marker fails", once_in=4)
-            self.announce(f"the marker for partition {partition} {'has failed' if has_failed else 'is written'}")
+            self.log_step(f"the marker for partition {partition} {'has failed' if has_failed else 'is written'}")
             self.coordinator.note_marker(NAME, partition, self.now, is_written=not has_failed)
             if has_failed:
                 self.unsent.add(partition)
@@ -356,15 +356,15 @@ class TransactionCoordinatorDriver:
             self.now = latest_ms
         self.now = max(min(end_ms, self.wake_ms()), self.now + 1)
         self.log.is_writable = True
-        self.announce(f"the time is {self.now} ms, and enough replicas are in sync")
+        self.log_step(f"the time is {self.now} ms, and enough replicas are in sync")
 
     def change_isr(self) -> None:
-        self.announce("too few replicas are in sync")
+        self.log_step("too few replicas are in sync")
         self.log.is_writable = False
 
     def fail_over(self) -> None:
         end_offset = self.log.choose_replicated_end(self.choices)
-        self.announce(f"another coordinator loads the log up to offset {end_offset}")
+        self.log_step(f"another coordinator loads the log up to offset {end_offset}")
         self.coordinator.refuse_waiting()
         waiting = [] if self.write is None or self.write.request_id is None else [self.write.request_id]
         refusals = [(request_id, TransactionResponse(Error.NOT_COORDINATOR)) for request_id in waiting]

@@ -51,7 +51,7 @@ class TransactionalProducerDriver:
 
     def __init__(self, harness: Harness) -> None:
         self.choices = harness.choices
-        self.announce = harness.announce
+        self.log_step = harness.log_step
         self.domains = harness.domains
         scale = harness.scale
         self.now = scale.first_ms(approach=1000)
@@ -77,7 +77,7 @@ class TransactionalProducerDriver:
         """For each of its EndTxn requests, whether that commits, and its error."""
 
     def start_producer(self) -> TransactionalProducer:
-        self.announce(f"a producer with version {self.version} of transactions starts")
+        self.log_step(f"a producer with version {self.version} of transactions starts")
         return TransactionalProducer("a", self.settings, self.client, ProducerObserver())
 
     def run(self) -> None:
@@ -97,7 +97,7 @@ class TransactionalProducerDriver:
             if self.producer.phase is Phase.READY and not self.client.exchanges:
                 self.begin()
             if self.choices.happens("the application aborts", once_in=30):
-                self.announce("the application aborts")
+                self.log_step("the application aborts")
                 self.abort()
             self.work()
             idle_steps = 0 if self.client.exchanges else idle_steps + 1
@@ -135,7 +135,7 @@ class TransactionalProducerDriver:
         self.transaction = Transaction(values, one_of(None, offsets, offsets))
         self.confirmed = set()
         self.end_results = []
-        self.announce(f"a transaction begins, with the partitions and records {values}")
+        self.log_step(f"a transaction begins, with the partitions and records {values}")
         self.producer.begin(self.transaction, self.now)
 
     def known_outcome(self) -> SendOutcome:
@@ -153,7 +153,7 @@ class TransactionalProducerDriver:
         if exchange.done is None:  # the producer has abandoned it
             return
         if is_batch and phase is not Phase.WRITING:
-            self.announce("a batch of an aborted transaction gets its response")
+            self.log_step("a batch of an aborted transaction gets its response")
             # This error would be fatal for a current batch. So the phase shows whether the producer ignores it.
             exchange.done(correlation_id, self.response_to(request, Error.INVALID_PRODUCER_ID_MAPPING), self.now)
             PRODUCERS_REACT_TO_ERRORS.require_equal("its phase after that", self.producer.phase, phase)
@@ -175,7 +175,7 @@ class TransactionalProducerDriver:
             self.end_results.append((request.committed, error))
         if error is Error.NONE:
             self.confirm(request)
-        self.announce(f"{api_of(request)} gets {'no response' if error is None else error.name}")
+        self.log_step(f"{api_of(request)} gets {'no response' if error is None else error.name}")
         exchange.done(correlation_id, None if error is None else self.response_to(request, error), self.now)
         if error is not Error.NONE:
             self.check_reaction(phase, error)

@@ -16,7 +16,7 @@ from functools import partial
 
 from logproof.checkers.environment.choices import Choices
 from logproof.checkers.oracle.lockstep import InternalAction, wrong_step
-from logproof.checkers.search.trial import TrialRun
+from logproof.checkers.search.property_tests import SeededRun
 from logproof.model.client.producer import Producer, Sending
 from logproof.model.client.producer_batch import SendOutcome
 from logproof.model.client.settings import ProducerSettings
@@ -182,6 +182,6 @@ class IdempotentWrites:
         return None
 
 
-def wrong_write(run: TrialRun, switches: ProducerStateSwitches = NO_BUGS) -> str:
+def wrong_write(run: SeededRun, switches: ProducerStateSwitches = NO_BUGS) -> str:
     """The first difference of a walk from the spec."""
     return wrong_step(run, IdempotentWrites(run.choices, switches), STEPS)

@@ -44,7 +44,7 @@ class ProducerStates(ProducerObserver, Journal):
         Journal.__init__(self, producer_oracle(), events)
         self.producer = producer
         producer.observer = self
-        self.columns = [self.oracle.places["partitions", partition, "epoch"] for partition in range(PARTITIONS)]
+        self.columns = [self.oracle.column_of["partitions", partition, "epoch"] for partition in range(PARTITIONS)]
         self.numbers: dict[int, int] = {}
         """The number that each partition has in the spec."""
         self.in_flight = defaultdict[int, list[ProducerBatch]](list)
@@ -99,7 +99,7 @@ class ProducerStates(ProducerObserver, Journal):
     def take_epoch(self, producer: Producer) -> None:
         """A transactional producer has another sender of records."""
         given = producer.producer_id, producer.epoch
-        given_part = [self.oracle.places["given_id",], len(given), *given]
+        given_part = [self.oracle.column_of["given_id",], len(given), *given]
         self.write("take_epoch", given, (), given_part, *self.follow(producer))
 
     def follow(self, producer: Producer) -> list[list[int]]:

@@ -25,7 +25,7 @@ from logproof.checkers.history.logs.settings import Settings as HistorySettings
 from logproof.checkers.simulator.actions import Action, At, Every
 from logproof.checkers.simulator.check import Check
 from logproof.checkers.simulator.faults.network import Isolate
-from logproof.checkers.simulator.history.ledger import read_log
+from logproof.checkers.simulator.history.log_tracker import read_log
 from logproof.checkers.simulator.history.recorder import Entry, Recorder
 from logproof.checkers.simulator.run import Role, Run
 from logproof.checkers.simulator.scenario import Scenario
@@ -78,7 +78,7 @@ PARTITIONS = (
 class EndRead(NamedTuple):
     """A reader has learnt where the log ends."""
 
-    place: int
+    position: int
     """How much the applications had seen."""
     request_place: int
     """How much the applications had seen when the request was sent."""
@@ -91,7 +91,7 @@ class EndRead(NamedTuple):
 class Acknowledgement(NamedTuple):
     """A producer has learnt that a record is written."""
 
-    place: int
+    position: int
     """How much the applications had seen."""
     offset: int
     ticket: int
@@ -117,7 +117,7 @@ class EndReads(Check):
         for part in response.partitions:
             if part.error is Error.NONE and part.preferred_read_replica is None:
                 read = EndRead(
-                    place=len(seen),
+                    position=len(seen),
                     request_place=bisect_left(seen, request_ms, key=lambda item: item.now),
                     request_ms=request_ms,
                     now=self.run.now,
@@ -266,10 +266,10 @@ def outcomes_of(simulation: Simulation) -> Outcomes:
 
 def acknowledgements(cluster: Deployment) -> Iterator[Acknowledgement]:
     """The acknowledgement of each record, in their order."""
-    for place, item in enumerate(cluster.seen):
+    for position, item in enumerate(cluster.seen):
         if isinstance(item, Delivered) and item.delivery.outcome is SendOutcome.ACKNOWLEDGED:
             for index, ticket in enumerate(item.delivery.tickets):
-                yield Acknowledgement(place, item.delivery.base_offset + index, ticket)
+                yield Acknowledgement(position, item.delivery.base_offset + index, ticket)
 
 
 def side_of(cluster: Deployment, ends: Sequence[EndRead], producer: int, consumer: int) -> Side:
@@ -295,6 +295,6 @@ def served_share(responses_ms: Sequence[int]) -> float:
 def end_read_entries(ends: Sequence[EndRead]) -> Iterator[Entry]:
     """Each read of the end of the log as two events, as `client_entries` has them, and as a process of its own."""
     for process, end in enumerate(ends, FIRST_READER):
-        # The fractions put each event before the item at its place, and an invocation before its completion.
+        # The fractions put each event before the item at its position, and an invocation before its completion.
         yield end.request_place - 0.75, end.request_ms, HistoryEvent("invoke", process, "end_offset", ["t-0"])
-        yield end.place - 0.25, end.now, HistoryEvent("ok", process, "end_offset", {"t-0": end.end_offset})
+        yield end.position - 0.25, end.now, HistoryEvent("ok", process, "end_offset", {"t-0": end.end_offset})

@@ -63,7 +63,7 @@ class WatchedLeader:
         self.appended = list[int]()
         self.committed = list[int]()
         simulation.scheduler.interceptors[HandleRequest] = [self.admit]
-        simulation.state.ledger.on_commit.append(self.commit)
+        simulation.state.log_tracker.on_commit.append(self.commit)
 
     def commit(self, _partition: Partition, batch: EncodedBatch) -> None:
         """The high watermark has passed a batch."""

@@ -15,7 +15,7 @@ from typing import Final
 
 from logproof.checkers.environment.choices import Choices
 from logproof.checkers.results.scope import Examined
-from logproof.checkers.search.trial import TrialRun
+from logproof.checkers.search.property_tests import SeededRun
 from logproof.model.client.backoff import DRAWS
 from logproof.model.client.producer import Producer
 from logproof.model.client.producer_batch import size_of
@@ -54,7 +54,7 @@ def draw_settings(choices: Choices) -> ProducerSettings:
     )
 
 
-def connect(run: TrialRun, make: MakeProducer, settings: ProducerSettings) -> Producer:
+def connect(run: SeededRun, make: MakeProducer, settings: ProducerSettings) -> Producer:
     """A producer that knows the leader."""
     run.note(settings)
     run.count(Examined(1, "producer", "with random settings"))
@@ -90,7 +90,7 @@ def expected_batches(arrivals: list[tuple[int, int]], settings: ProducerSettings
     return [*batches, (created + settings.linger_ms, count)] if count else batches
 
 
-def wrong_batches(run: TrialRun, make: MakeProducer = make_producer) -> str:
+def wrong_batches(run: SeededRun, make: MakeProducer = make_producer) -> str:
     """How the batches of a producer differ from what batch.size and linger.ms promise. Brokers respond at once."""
     choices = run.choices
     settings = replace(draw_settings(choices), buffer_memory=1 << 20)
@@ -132,7 +132,7 @@ def wrong_batches(run: TrialRun, make: MakeProducer = make_producer) -> str:
 # ------------------------------------------------------------------------------------------------- retries and memory
 
 
-def wrong_retries(run: TrialRun, make: MakeProducer = make_producer) -> str:
+def wrong_retries(run: SeededRun, make: MakeProducer = make_producer) -> str:
     """How the retries of a batch differ from what the settings promise. A broker refuses or ignores every request."""
     choices = run.choices
     settings = draw_settings(choices)
@@ -166,7 +166,7 @@ def wrong_retries(run: TrialRun, make: MakeProducer = make_producer) -> str:
             producer.handle_response(number, refusal, now, choices.choose(DRAWS, "jitter"))
 
 
-def wrong_backpressure(run: TrialRun, make: MakeProducer = make_producer) -> str:
+def wrong_backpressure(run: SeededRun, make: MakeProducer = make_producer) -> str:
     """How a producer breaks the promises of buffer.memory and max.block.ms while a broker responds slowly."""
     choices = run.choices
     settings = draw_settings(choices)
@@ -205,11 +205,13 @@ def wrong_backpressure(run: TrialRun, make: MakeProducer = make_producer) -> str
             responses.remove((time, number))
             run.note(f"{now} ms: the broker acknowledges request {number}")
             producer.handle_response(number, Produced(Error.NONE, base_offset=0), now, FIXED_DRAW)
-    return wrong_room(producer)
+    return wrong_free_bytes(producer)
 
 
-def wrong_room(idle: Producer) -> str:
+def wrong_free_bytes(idle: Producer) -> str:
     """A producer without records has all its memory again. A small leak would overflow or block it only much later."""
-    room = idle.accumulator.available_bytes
+    free_bytes = idle.accumulator.available_bytes
     memory = idle.settings.buffer_memory
-    return "" if room == memory else f"the empty buffer has room for {room} bytes; buffer.memory is {memory}"
+    return (
+        "" if free_bytes == memory else f"the empty buffer has room for {free_bytes} bytes; buffer.memory is {memory}"
+    )

@@ -127,7 +127,7 @@ class AimedRun:
 
     def heal(self) -> None:
         """End all faults, and let what was held back arrive."""
-        self.cluster.announce("all faults end")
+        self.cluster.log_step("all faults end")
         self.aims.clear()
         while self.agenda:
             self.play_round()
@@ -198,7 +198,7 @@ class AimedRun:
             if response is None and self.round < self.sent_round + PATIENCE_ROUNDS:
                 return
             if response is not None and self.request.api != "Produce":
-                self.cluster.announce(f"  the response to {self.request} is {response.error}")
+                self.cluster.log_step(f"  the response to {self.request} is {response.error}")
             self.request = self.program.send(response or TIMED_OUT)
             self.sent_round = None
         leader = self.cluster.leader(self.request.topic)
@@ -215,14 +215,14 @@ class AimedRun:
 
         def give_up() -> None:
             if attempt == self.attempt:
-                cluster.announce(f"{request} times out")
+                cluster.log_step(f"{request} times out")
                 self.attempt += 1
                 self.sent_round = self.round - PATIENCE_ROUNDS
 
         def deliver() -> None:
             is_awaited = attempt == self.attempt
             if broker in cluster.running and (is_awaited or may_arrive_late):
-                cluster.announce(
+                cluster.log_step(
                     f"{request} arrives at broker {broker}{'' if is_awaited else ', though it was given up'}"
                 )
                 response_id = cluster.request(broker, request.api, **request.fields)

@@ -69,10 +69,10 @@ class Cluster:
     """One run. Each method is an event, or a few, and does nothing if that is impossible now."""
 
     def __init__(
-        self, jvm: KafkaBrokers, announce: Callable[[object], None], transaction_version: int = 2, min_isr: int = 2
+        self, jvm: KafkaBrokers, log_step: Callable[[object], None], transaction_version: int = 2, min_isr: int = 2
     ) -> None:
         self.jvm = jvm
-        self.announce = announce
+        self.log_step = log_step
         begin = {"brokers": len(BROKERS), "transaction_version": transaction_version}
         self.min_isr = min_isr
         self.state = jvm.perform({"call": "Begin", "min_isr": min_isr, "retention_ms": RETENTION_MS, **begin})
@@ -86,7 +86,7 @@ class Cluster:
         self.awaited_values: dict[int, str] = {}
         self.transaction_writes = deque[TransactionWrite]()
         self.logs = LogChecker()
-        self.replicas = FollowedReplicas(min_isr, announce, self.logs.losses)
+        self.replicas = FollowedReplicas(min_isr, log_step, self.logs.losses)
         self.request_count = 0
         self.events = 0
         self.markers = MarkerFaults()
@@ -104,7 +104,7 @@ class Cluster:
         self.metadata[state.metadata_offset] = state.partitions
         for topic, partition in state.partitions.items():
             if partition != before.partitions.get(topic):
-                self.announce(f"  {topic}-0 has {partition}, in leader epoch {partition.leader_epoch}")
+                self.log_step(f"  {topic}-0 has {partition}, in leader epoch {partition.leader_epoch}")
         awaits_isr = call == "Request" and self.request_count in self.awaited_values
         self.logs.commit(state.replicas)
         for response in state.responses:
@@ -112,7 +112,7 @@ class Cluster:
         self.transaction_writes += state.transaction_writes
         self.markers.follow(before, state, fields.get("message") if call == "Deliver" else None)
         if state.skips_marker:
-            self.announce(f"  the coordinator skips the marker of {TOPIC}-0, which has no leader")
+            self.log_step(f"  the coordinator skips the marker of {TOPIC}-0, which has no leader")
         for broker, replica in state.before_truncation.items():
             self.logs.check_follower(broker, replica)
             if broker in self.logs.truncations and (truncated := state.replicas[broker]):
@@ -128,18 +128,18 @@ class Cluster:
     def take_response(self, response: Response) -> None:
         self.responses[response.id] = response
         if response.data:
-            self.announce(Received(response.data, {self.state.topic_id: TOPIC}))
+            self.log_step(Received(response.data, {self.state.topic_id: TOPIC}))
         value = self.awaited_values.pop(response.id, None)
         if value is not None and response.error != "NONE":
-            self.announce(f"  the response to the Produce of record {value} is {response.error}")
+            self.log_step(f"  the response to the Produce of record {value} is {response.error}")
         if value is not None and response.error == "NONE":
-            self.announce(f"  record {value} is acknowledged at offset {response.offset}")
+            self.log_step(f"  record {value} is acknowledged at offset {response.offset}")
             self.logs.acknowledge(response.offset, value)
 
     def tell_logs(self, before: State) -> None:
         for broker, (old, new) in enumerate(zip(before.replicas, self.state.replicas, strict=False)):
             if new is not None and new.log != (old.log if old else ()):
-                self.announce(f"  the log of broker {broker} is [{' '.join(entry.value for entry in new.log)}]")
+                self.log_step(f"  the log of broker {broker} is [{' '.join(entry.value for entry in new.log)}]")
 
     # -- properties
 
@@ -181,12 +181,12 @@ class Cluster:
         return self.state.partitions[topic].leader
 
     def create_topic(self, topic: str, replicas: Replicas) -> None:
-        self.announce(f"{topic} is created with min.insync.replicas={self.min_isr}")
+        self.log_step(f"{topic} is created with min.insync.replicas={self.min_isr}")
         self.perform("CreateTopic", topic_name=topic, assignment=[replicas], min_isr=self.min_isr)
 
     def reassign(self, topic: str, replicas: Replicas) -> None:
         if replicas != self.state.partitions[topic].replicas:
-            self.announce(f"{topic}-0 is reassigned")
+            self.log_step(f"{topic}-0 is reassigned")
             self.perform("Reassign", topic_name=topic, partition=0, target=replicas)
 
     def prefer(self, topic: str, broker: int) -> None:
@@ -197,7 +197,7 @@ class Cluster:
     def elect(self, topic: str, broker: int) -> None:
         if broker in self.state.partitions[topic].isr and broker != self.leader(topic):
             self.prefer(topic, broker)
-            self.announce(f"the preferred leader of {topic}-0 is elected")
+            self.log_step(f"the preferred leader of {topic}-0 is elected")
             self.perform("Elect", topic_name=topic, partition=0, is_unclean=False)
 
     def add_anew(self, topic: str, follower: int) -> None:
@@ -211,13 +211,13 @@ class Cluster:
 
     def fence(self, broker: int) -> None:
         if broker not in self.fenced:
-            self.announce(f"the session of broker {broker} expires")
+            self.log_step(f"the session of broker {broker} expires")
             self.fenced.add(broker)
             self.perform("ExpireSession", broker=broker)
 
     def unfence(self, broker: int) -> None:
         if broker in self.fenced and broker in self.running:
-            self.announce(f"broker {broker} is unfenced")
+            self.log_step(f"broker {broker} is unfenced")
             self.fenced.remove(broker)
             self.perform("Heartbeat", broker=broker)
 
@@ -236,14 +236,14 @@ class Cluster:
         epochs = " and ".join(
             f"{topic}-0 in leader epoch {known.leader_epoch}" for topic, known in self.metadata[offset].items()
         )
-        self.announce(f"broker {broker} reads the metadata log: {epochs}")
+        self.log_step(f"broker {broker} reads the metadata log: {epochs}")
         self.read_offsets[broker] = offset
         with self.replicas.reading(broker, new, lambda: self.state.replicas[broker]):
             self.perform("ReadMetadata", broker=broker, offset=offset)
 
     def stop(self, broker: int) -> None:
         if broker in self.running:
-            self.announce(f"broker {broker} stops cleanly")
+            self.log_step(f"broker {broker} stops cleanly")
             self.running.remove(broker)
             self.perform("Stop", broker=broker)
             if broker not in self.fenced:
@@ -256,7 +256,7 @@ class Cluster:
             loss = "" if kept == ALL_RECORDS else f", and loses its records from offset {kept} on"
             if loses_derived_files:
                 loss += ", and loses its indexes, its snapshots of producers and its checkpoint of leader epochs"
-            self.announce(f"broker {broker} crashes{loss}")
+            self.log_step(f"broker {broker} crashes{loss}")
             self.running.remove(broker)
             self.crashed.add(broker)
             self.perform("Crash", broker=broker, kept=kept, loses_derived_files=loses_derived_files)
@@ -265,7 +265,7 @@ class Cluster:
         """Start a broker that is down. It stays fenced."""
         if broker not in self.running:
             self.fence(broker)
-            self.announce(f"broker {broker} starts")
+            self.log_step(f"broker {broker} starts")
             self.perform("Register", broker=broker, is_clean=broker not in self.crashed)
             self.perform("Start", broker=broker)
             self.crashed.discard(broker)
@@ -281,7 +281,7 @@ class Cluster:
     def check_isr(self, broker: int, ms: int = LAG_MS) -> None:
         """Let time pass, by default so much that a follower lags, and a broker check the ISRs of its partitions."""
         if broker in self.running:
-            self.announce(f"{ms / 1000:g} s pass, and broker {broker} checks its ISRs")
+            self.log_step(f"{ms / 1000:g} s pass, and broker {broker} checks its ISRs")
             self.perform("Wait", ms=ms)
             self.perform("CheckIsr", broker=broker)
 
@@ -290,11 +290,11 @@ class Cluster:
         self.perform("CheckTransactions", broker=self.leader(TRANSACTIONS_TOPIC))
 
     def time_out_transactions(self) -> None:
-        self.announce("the time-out of an open transaction passes")
+        self.log_step("the time-out of an open transaction passes")
         self.check_transactions_after(TRANSACTION_TIMEOUT_MS)
 
     def expire_transactional_ids(self) -> None:
-        self.announce("transactional.id.expiration.ms passes")
+        self.log_step("transactional.id.expiration.ms passes")
         self.check_transactions_after(ID_EXPIRATION_MS)
 
     # -- the log of the topic
@@ -304,7 +304,7 @@ class Cluster:
         leader = self.leader()
         if leader is not None and (replica := self.state.replicas[leader]):
             offset = max(replica.high_watermark - kept, replica.log_start)
-            self.announce(f"broker {leader} is asked to delete the records before offset {offset}")
+            self.log_step(f"broker {leader} is asked to delete the records before offset {offset}")
             self.logs.deletable_end = max(self.logs.deletable_end, offset)
             self.request(leader, "DeleteRecords", offset=offset)
             if replica.leads and (after := self.state.replicas[leader]):
@@ -312,13 +312,13 @@ class Cluster:
 
     def roll_segment(self, broker: int) -> None:
         if self.state.replicas[broker]:
-            self.announce(f"broker {broker} begins a new segment")
+            self.log_step(f"broker {broker} begins a new segment")
             self.perform("RollSegment", broker=broker)
 
     def apply_retention(self, broker: int) -> None:
         """Let all records grow too old, and a broker remove the segments that are committed."""
         if replica := self.state.replicas[broker]:
-            self.announce(f"retention.ms passes, and broker {broker} removes its old segments")
+            self.log_step(f"retention.ms passes, and broker {broker} removes its old segments")
             self.logs.deletable_end = max(self.logs.deletable_end, replica.high_watermark)
             self.perform("Wait", ms=RETENTION_MS + 1)
             self.perform("ApplyRetention", broker=broker)
@@ -346,23 +346,23 @@ class Cluster:
     def send(self, broker: int, request: Drawn) -> Data | None:
         """Deliver a request from Kafka's schemas. Returns its response, unless that waits."""
         names = {self.state.topic_id: TOPIC}
-        self.announce(Sent(f"at broker {broker}, {request.api} v{request.version}", request.data, names))
+        self.log_step(Sent(f"at broker {broker}, {request.api} v{request.version}", request.data, names))
         response_id = self.request(broker, "Schema", name=request.api, version=request.version, data=request.data)
         return self.responses[response_id].data if response_id in self.responses else None
 
     def deliver(self, message: Message) -> None:
         """Let a message arrive. It is lost if its receiver is down."""
         if message.receiver in self.running or message.receiver == CONTROLLER:
-            self.announce(f"{message} arrives{'' if message.is_awaited else ', though its sender has given it up'}")
+            self.log_step(f"{message} arrives{'' if message.is_awaited else ', though its sender has given it up'}")
             self.perform("Deliver", **message.fields)
         else:
             self.perform("Lose", **message.fields)
 
     def lose(self, message: Message) -> None:
-        self.announce(f"{message} is lost")
+        self.log_step(f"{message} is lost")
         self.perform("Lose", **message.fields)
 
     def give_up(self, message: Message) -> None:
         """Let the sender of a message stop waiting for its response. The message may still arrive."""
-        self.announce(f"{message} times out")
+        self.log_step(f"{message} times out")
         self.perform("GiveUp", **message.fields)

@@ -59,7 +59,7 @@ class Player:
         replicas = sorted(
             BROKERS[: self.counterexample.replicas], key=lambda broker: broker != first_leader["parameters"]["leader"]
         )
-        cluster.announce(f"the schedule is the spec's counterexample of {self.counterexample.bug}")
+        cluster.log_step(f"the schedule is the spec's counterexample of {self.counterexample.bug}")
         cluster.create_topic(TOPIC, tuple(replicas))
         for number, step in enumerate(self.counterexample.steps):
             self.take(step["action"], step["parameters"], f"r{number}")
@@ -80,7 +80,7 @@ class Player:
         elif action == "follower_fetch":
             cluster.poll(parameters["follower"])
         elif action in {"leader_append", "leader_append_with_acks_1"}:
-            cluster.announce(f"a producer sends record {value} to broker {parameters['leader']}")
+            cluster.log_step(f"a producer sends record {value} to broker {parameters['leader']}")
             cluster.request(parameters["leader"], "Produce", value=value, acks=-1 if action == "leader_append" else 1)
         elif action == "leader_request_isr_shrink":
             cluster.check_isr(parameters["leader"])

@@ -137,7 +137,7 @@ class Decisions:
             if write.error is None:
                 expected.begin_write(write.record, expected.completion_of(expected.current))
             else:
-                self.cluster.announce(f"  the write of {write.record} ends with {write.error}")
+                self.cluster.log_step(f"  the write of {write.record} ends with {write.error}")
                 self.end_write(write.error)
         if self.waiting:
             is_early = self.waiting.response_id in self.cluster.responses
@@ -200,18 +200,18 @@ class Decisions:
 
     def send(self, request: TransactionRequest, *, is_retry: bool = False) -> None:
         expected = self.expected
-        self.cluster.announce(f"{request} arrives at broker {self.leader}")
+        self.cluster.log_step(f"{request} arrives at broker {self.leader}")
         adds = isinstance(request, AddPartitionsToTxnRequest) and not request.verify_only
         repeats = adds and self.choices.flag("it names the earlier partitions")
         repeated = list(partitions_of(expected.current.partitions)) if repeats else []
         if repeated:
-            self.cluster.announce(f"  it also names the partitions {repeated}")
+            self.cluster.log_step(f"  it also names the partitions {repeated}")
         api, fields = encode(request, repeated)
         response_id = self.cluster.request(self.leader, api, **fields)
         written = self.take_new_record()
         response = self.cluster.responses.get(response_id, TIMED_OUT)
         if written is None:
-            self.cluster.announce(f"  the response is {response.error}")
+            self.cluster.log_step(f"  the response is {response.error}")
             if response.error != "NONE" and expected.may_refuse(request):
                 return
         error, record = expected.decide(request, writes=written is not None)
@@ -243,7 +243,7 @@ class Decisions:
             timeout_ms = self.expected.current.timeout_ms or DEFAULT_TIMEOUT_MS
             left_ms = self.expected.stored.start_ms + timeout_ms - self.expected.now_ms
             ms = min(max(left_ms + self.choices.one_of(-1, 1), 0), WAITS_MS[-1])
-        self.cluster.announce(f"{ms / 1000:g} s pass, and the coordinator looks for transactions whose time is up")
+        self.cluster.log_step(f"{ms / 1000:g} s pass, and the coordinator looks for transactions whose time is up")
         self.expected.now_ms += ms
         self.cluster.check_transactions_after(ms)
         abort = self.expected.abort_if_overdue()
@@ -361,7 +361,7 @@ class Decisions:
         self.send(start)
         self.settle()
         epoch = LAST_EPOCH - self.choices.between(1, 4, "remaining epochs")
-        self.cluster.announce(f"earlier producers have used all epochs up to {epoch}")
+        self.cluster.log_step(f"earlier producers have used all epochs up to {epoch}")
         self.cluster.perform("SkipEpochs", broker=self.leader, epoch=epoch)
         self.expected.adopt(Stored(replace(self.expected.current, epoch=epoch)))
         self.send(start)

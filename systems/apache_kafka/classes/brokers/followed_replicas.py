@@ -41,9 +41,9 @@ MIN_ISR: Final = Property("REP-6.commit", "commits_need_min_isr", "appends and c
 class FollowedReplicas:
     """A refused step is noted, and the run goes on. A step that breaks a clause by itself raises PropertyViolated."""
 
-    def __init__(self, min_isr: int, announce: Callable[[object], None], losses: KnownLosses) -> None:
+    def __init__(self, min_isr: int, log_step: Callable[[object], None], losses: KnownLosses) -> None:
         self.min_isr = min_isr
-        self.refusal = FirstRefusal(announce)
+        self.refusal = FirstRefusal(log_step)
         self.losses = losses
         self.gap_end = 0
         """The records before this offset may have been deleted."""

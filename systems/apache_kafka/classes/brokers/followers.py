@@ -55,7 +55,7 @@ class Followers:
     def produce(self, acks: int = -1) -> None:
         value = f"f{self.cluster.request_count}"
         count = draw_batch_size(self.choices)
-        self.cluster.announce(f"a producer sends {count} records from {value} on to broker {self.leader}")
+        self.cluster.log_step(f"a producer sends {count} records from {value} on to broker {self.leader}")
         self.cluster.request(self.leader, "Produce", value=value, count=count, acks=acks)
 
     def fetch(self, *followers: int) -> None:
@@ -184,7 +184,7 @@ class Followers:
         cluster.logs = LogChecker()
         cluster.logs.may_serve_lost_records = set(BROKERS)
         self.rounds.bring_back(behind)
-        cluster.announce("an operator asks for an unclean election")
+        cluster.log_step("an operator asks for an unclean election")
         cluster.perform("Elect", topic_name=TOPIC, partition=0, is_unclean=True)
         self.rounds.play_until_quiet()
         for _ in range(self.choices.between(0, 3, "batches of the unclean leader")):

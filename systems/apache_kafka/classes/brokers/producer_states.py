@@ -121,12 +121,12 @@ class KafkaProducerStates(ProducerStatesDriver):
             self.append(marker, end)
 
     def roll(self) -> None:
-        self.announce("the log begins a new segment")
+        self.log_step("the log begins a new segment")
         self.perform("Roll")
 
     def restart(self) -> None:
         is_clean = self.choices.flag("a clean shutdown")
-        self.announce(f"the replica {'stops cleanly' if is_clean else 'crashes'}, and restarts")
+        self.log_step(f"the replica {'stops cleanly' if is_clean else 'crashes'}, and restarts")
         self.perform("Restart", is_clean=is_clean)
         self.note_loading()
 

@@ -139,8 +139,8 @@ LEADER: Final = 0
 FOLLOWER: Final = 1
 
 
-def follower_in_spec(log: Log, room: int = 0) -> ReplicationSteps:
-    spec = ReplicationSteps(replicas=2, min_isr=1, log_size=len(log.epochs) + room + 1)
+def follower_in_spec(log: Log, capacity: int = 0) -> ReplicationSteps:
+    spec = ReplicationSteps(replicas=2, min_isr=1, log_size=len(log.epochs) + capacity + 1)
     write_view(spec.state, FOLLOWER if log.leads else LEADER, log.leader_epoch)
     replica = spec.state.replicas[FOLLOWER]
     write_log(replica, log.epochs)
@@ -173,7 +173,7 @@ def serve_fetch(log: Log, request: Fetch) -> Fetch:
 @lru_cache(maxsize=CACHED_STEPS)
 def take_response(log: Log, response: Fetch) -> tuple[int, int]:
     """The end of the follower's log and its high watermark, after it has taken a response as the spec does."""
-    spec = follower_in_spec(log, room=response.entry_count)
+    spec = follower_in_spec(log, capacity=response.entry_count)
     response.write(spec.state.fetches[FOLLOWER])
     spec.take("follower_take_response", FOLLOWER)
     replica = spec.state.replicas[FOLLOWER]

@@ -23,7 +23,7 @@ class Requests:
         self.version = version
 
     def start_producer(self) -> Identity:
-        self.cluster.announce("another producer starts with the same transactional id")
+        self.cluster.log_step("another producer starts with the same transactional id")
         return self.identity_in(self.require(initialize({})))
 
     def identity_in(self, response: Response) -> Identity:
@@ -46,7 +46,7 @@ class Requests:
         response_id = self.deliver(request)
         self.rounds.play_until_quiet()
         response = self.cluster.responses.get(response_id, TIMED_OUT)
-        self.cluster.announce(f"  the response to {request} is {response.error}")
+        self.cluster.log_step(f"  the response to {request} is {response.error}")
         return response
 
     def deliver(self, request: Request) -> int:
@@ -54,7 +54,7 @@ class Requests:
         leader = self.cluster.leader(request.topic)
         ENDS.require(leader is not None, f"there is no leader for {request}")
         assert leader is not None
-        self.cluster.announce(f"{request} arrives at broker {leader}")
+        self.cluster.log_step(f"{request} arrives at broker {leader}")
         return self.cluster.request(leader, request.api, **request.fields)
 
 

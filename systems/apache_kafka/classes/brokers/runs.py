@@ -61,10 +61,10 @@ class BrokersRun(ABC):
 
     cluster: Cluster
 
-    def __init__(self, jvm: KafkaBrokers, choices: Choices, announce: Callable[[object], None]) -> None:
+    def __init__(self, jvm: KafkaBrokers, choices: Choices, log_step: Callable[[object], None]) -> None:
         self.jvm = jvm
         self.choices = choices
-        self.announce = announce
+        self.log_step = log_step
 
     @abstractmethod
     def run(self) -> None:
@@ -78,7 +78,7 @@ class BrokersRun(ABC):
         cluster = self.cluster
         partition = cluster.state.partitions[TOPIC]
         assert partition.leader is not None
-        self.announce(f"a producer sends a last record to broker {partition.leader}")
+        self.log_step(f"a producer sends a last record to broker {partition.leader}")
         cluster.request(partition.leader, "Produce", value="last")
         rounds.settle()
         WRITES.require("last" in cluster.logs.acknowledged.values(), "the last record is not acknowledged")
@@ -97,13 +97,13 @@ class CounterexampleRun(BrokersRun):
         counterexamples: Sequence[Counterexample],
         jvm: KafkaBrokers,
         choices: Choices,
-        announce: Callable[[object], None],
+        log_step: Callable[[object], None],
     ) -> None:
-        super().__init__(jvm, choices, announce)
+        super().__init__(jvm, choices, log_step)
         self.counterexample = counterexamples[choices.seed() % len(counterexamples)]
 
     def run(self) -> None:
-        self.cluster = Cluster(self.jvm, self.announce, min_isr=self.counterexample.min_isr)
+        self.cluster = Cluster(self.jvm, self.log_step, min_isr=self.counterexample.min_isr)
         Player(self.cluster, self.counterexample).play()
         rounds = AimedRun(self.cluster, produce_records(), aims=())
         rounds.heal()
@@ -115,7 +115,7 @@ class ReplicationRun(BrokersRun):
     """A producer with acks=all under aimed faults, and then leaders with short terms."""
 
     def run(self) -> None:
-        self.cluster = Cluster(self.jvm, self.announce)
+        self.cluster = Cluster(self.jvm, self.log_step)
         self.cluster.create_topic(TOPIC, tuple(BROKERS))
         rounds = AimedRun(self.cluster, produce_records(), draw_aims(self.choices, REPLICATION_KINDS))
         rounds.play(REPLICATION_ROUNDS)
@@ -134,7 +134,7 @@ class ReplicationRun(BrokersRun):
         leader = cluster.leader()
         assert leader is not None
         stalled, follower = (broker for broker in BROKERS if broker != leader)
-        self.announce(f"broker {stalled} stops fetching, and a producer sends a record to broker {leader}")
+        self.log_step(f"broker {stalled} stops fetching, and a producer sends a record to broker {leader}")
         cluster.request(leader, "Produce", value="held")
         for step in range(4 * STALLED_STEPS):
             if step == STALLED_STEPS:
@@ -155,9 +155,9 @@ class TransactionRun(BrokersRun):
 
     def run(self) -> None:
         version = self.choices.pick((2, 1), "transaction version")
-        cluster = Cluster(self.jvm, self.announce, version)
+        cluster = Cluster(self.jvm, self.log_step, version)
         self.cluster = cluster
-        self.announce(f"transactions have version {version}")
+        self.log_step(f"transactions have version {version}")
         cluster.create_topic(TOPIC, self.choices.pick(((1, 2, 0), (1,)), "replicas"))
         cluster.create_topic(TRANSACTIONS_TOPIC, tuple(BROKERS))
         producer = TransactionalProducer(version, self.choices)
@@ -172,7 +172,7 @@ class TransactionRun(BrokersRun):
             if len(producer.committed) == commits:
                 rounds.play(1)
         ENDS.require(len(producer.committed) > commits, f"the producer is stuck at {rounds.request}")
-        self.announce("the producer stops")
+        self.log_step("the producer stops")
         rounds.settle()
         cluster.time_out_transactions()
         rounds.settle()
@@ -200,7 +200,7 @@ class ProducerStatesRun(BrokersRun):
     """Batches and markers of any epoch on a single log."""
 
     def run(self) -> None:
-        KafkaProducerStates(Harness(self.choices, None, self.announce), self.jvm).run()
+        KafkaProducerStates(Harness(self.choices, None, self.log_step), self.jvm).run()
 
     def find_finding(self, _violation: Violation) -> None:
         return None
@@ -211,8 +211,8 @@ class DecisionsRun(BrokersRun):
 
     def run(self) -> None:
         version = self.choices.pick((2, 2, 1), "transaction.version")
-        self.cluster = Cluster(self.jvm, self.announce, version)
-        self.announce(f"transactions have version {version}")
+        self.cluster = Cluster(self.jvm, self.log_step, version)
+        self.log_step(f"transactions have version {version}")
         Decisions(self.cluster, self.choices, version).play()
 
 
@@ -220,7 +220,7 @@ class FollowersRun(BrokersRun):
     """Episodes of followers, on a new log."""
 
     def run(self) -> None:
-        self.cluster = Cluster(self.jvm, self.announce)
+        self.cluster = Cluster(self.jvm, self.log_step)
         self.cluster.create_topic(TOPIC, tuple(BROKERS))
         rounds = AimedRun(self.cluster, produce_records(), aims=())
         rounds.settle()
@@ -233,8 +233,8 @@ class SchemaRequestsRun(BrokersRun):
 
     def run(self) -> None:
         version = self.choices.pick((2, 1), "version of the transactions")
-        self.cluster = Cluster(self.jvm, self.announce, version)
-        self.announce(f"transactions have version {version}")
+        self.cluster = Cluster(self.jvm, self.log_step, version)
+        self.log_step(f"transactions have version {version}")
         for topic in TOPIC, TRANSACTIONS_TOPIC:
             self.cluster.create_topic(topic, tuple(BROKERS[:2]))
         rounds = AimedRun(self.cluster, produce_records(), aims=())
@@ -243,10 +243,10 @@ class SchemaRequestsRun(BrokersRun):
         check_nothing_hangs(*self.cluster.read_committed())
 
 
-def draw_run_of_producers(jvm: KafkaBrokers, choices: Choices, announce: Callable[[object], None]) -> BrokersRun:
+def draw_run_of_producers(jvm: KafkaBrokers, choices: Choices, log_step: Callable[[object], None]) -> BrokersRun:
     if not choices.flag("the run examines a single component"):
-        return TransactionRun(jvm, choices, announce)
-    return choices.pick((ProducerStatesRun, DecisionsRun), "component")(jvm, choices, announce)
+        return TransactionRun(jvm, choices, log_step)
+    return choices.pick((ProducerStatesRun, DecisionsRun), "component")(jvm, choices, log_step)
 
 
 def explain_outcomes(

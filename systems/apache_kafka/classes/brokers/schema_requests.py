@@ -120,7 +120,7 @@ class SchemaRequests:
         for _ in range(STEPS):
             self.choices.pick_by_weight(weights, "request for a broker")()
         self.replicate()
-        self.cluster.announce("the longest timeout of a transaction passes")
+        self.cluster.log_step("the longest timeout of a transaction passes")
         self.cluster.check_transactions_after(TRANSACTION_MS_MAX + 1)
         self.rounds.settle()
 
@@ -244,7 +244,7 @@ class SchemaRequests:
             self.cluster.roll_segment(self.leader)
         elif change == "time":
             ms = draw_up_to(self.choices, TRANSACTION_MS_MAX, "ms for transactions")
-            self.cluster.announce(f"{ms} ms pass, and the coordinator looks for transactions whose time is up")
+            self.cluster.log_step(f"{ms} ms pass, and the coordinator looks for transactions whose time is up")
             self.cluster.check_transactions_after(ms)
         else:
             self.rounds.elect_next(

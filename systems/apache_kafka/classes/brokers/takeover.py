@@ -54,7 +54,7 @@ class Takeover:
         zombie = self.start_first_producer()
         is_late = self.choices.flag("the verification is late")
         if is_late:
-            cluster.announce("the coordinator's response to the next verification is delayed")
+            cluster.log_step("the coordinator's response to the next verification is delayed")
             cluster.perform("HoldVerifications")
         requests.begin(zombie)
         if is_late:
@@ -65,7 +65,7 @@ class Takeover:
         self.abandon(zombie, is_late=is_late)
         successor = requests.start_producer()
         if is_late:
-            cluster.announce("the delayed response arrives")
+            cluster.log_step("the delayed response arrives")
             cluster.perform("ReleaseVerifications")
         requests.begin(successor)
         requests.require(record(successor, "new"))
@@ -84,15 +84,15 @@ class Takeover:
         cluster = self.cluster
         epoch = self.choices.pick((None, LAST_EPOCH, LAST_EPOCH - 1, LAST_EPOCH - 2), "epoch of the first producer")
         if epoch is not None:
-            cluster.announce(f"earlier producers have used all epochs below {epoch}")
+            cluster.log_step(f"earlier producers have used all epochs below {epoch}")
             cluster.perform("SkipEpochs", broker=cluster.leader(TRANSACTIONS_TOPIC), epoch=epoch - 1)
         producer = self.requests.start_producer()
         if not self.choices.happens("the producer asks for its next epoch", once_in=3):
             return producer
-        cluster.announce("the producer asks for its next epoch")
+        cluster.log_step("the producer asks for its next epoch")
         response = self.requests.require(initialize(producer))
         if response.epoch != LAST_EPOCH:
-            cluster.announce("the producer misses the response, and asks again")
+            cluster.log_step("the producer misses the response, and asks again")
             response = self.requests.require(initialize(producer))
         renewed = self.requests.identity_in(response)
         OLD_EPOCHS_CHANGE_NOTHING.require(renewed != producer, "the producer gets its old epoch again")
@@ -104,7 +104,7 @@ class Takeover:
         if event == "election":
             self.rounds.elect_next(TRANSACTIONS_TOPIC, detail=0)
         elif event == "timers":
-            self.cluster.announce("the coordinator looks for transactions and ids whose time is up")
+            self.cluster.log_step("the coordinator looks for transactions and ids whose time is up")
             self.cluster.perform("CheckTransactions", broker=self.cluster.leader(TRANSACTIONS_TOPIC))
         self.rounds.settle()
 
@@ -139,7 +139,7 @@ class Takeover:
         )
 
     def check_fencing(self, zombie: Identity, sequence: int) -> None:
-        self.cluster.announce("the first producer goes on")
+        self.cluster.log_step("the first producer goes on")
         written = self.requests.send(record(zombie, "zombie", sequence))
         FENCED_PRODUCERS_WRITE_NOTHING.require(
             written.error != "NONE", "the record of the fenced producer is acknowledged"

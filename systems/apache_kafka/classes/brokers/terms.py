@@ -99,7 +99,7 @@ class Terms:
     def send(self, number: int, broker: int) -> None:
         sequence, count = self.batches[number]
         batch = f"record i{number}" if count == 1 else f"{count} records from i{number} on"
-        self.cluster.announce(f"an idempotent producer sends {batch} to broker {broker}, with sequence {sequence}")
+        self.cluster.log_step(f"an idempotent producer sends {batch} to broker {broker}, with sequence {sequence}")
         records = next(records for records in self.producers if number in records)
         producer = {"producer_id": records[0], "epoch": 0, "sequence": sequence}
         self.cluster.request(broker, "Produce", value=f"i{number}", count=count, **producer)

@@ -52,7 +52,7 @@ class ControllerRequests:
 
     def __init__(self, harness: Harness, controller: Jvm) -> None:
         self.choices = harness.choices
-        self.announce = harness.announce
+        self.log_step = harness.log_step
         self.controller = controller
         self.brokers = range(self.choices.between(1, BROKERS_MAX, "number of brokers"))
         self.requests = RandomRequests(controller.build, self.choices, self.domains())
@@ -107,7 +107,7 @@ class ControllerRequests:
         before = self.state
         after = DECODER.decode(self.controller.exchange({"controller": event, **fields}))
         if line is not None:
-            self.announce(line(after))
+            self.log_step(line(after))
         if after.exception is not None:
             known = (finding for text, finding in FINDINGS_BY_EXCEPTION.items() if text in (after.exception or ""))
             self.finding = next(known, None)
@@ -118,7 +118,7 @@ class ControllerRequests:
             old_partitions = before.partitions()
             for (name, index), partition in after.partitions().items():
                 if partition != old_partitions.get((name, index)):
-                    self.announce(f"  {name}-{index} has {partition}")
+                    self.log_step(f"  {name}-{index} has {partition}")
             check_metadata(before, after, request=fields.get("data", {}))
         return before
 

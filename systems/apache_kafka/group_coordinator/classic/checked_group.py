@@ -33,9 +33,9 @@ Receiver = Callable[[str, Data], None]
 class CheckedGroup:
     """Its methods raise PropertyViolated and CoordinatorCrash."""
 
-    def __init__(self, coordinator: KafkaCoordinator, announce: Callable[[object], None]) -> None:
+    def __init__(self, coordinator: KafkaCoordinator, log_step: Callable[[object], None]) -> None:
         self.coordinator = coordinator
-        self.announce = announce
+        self.log_step = log_step
         self.group = Group()
         self.terms: dict[str, Terms] = {}
         self.logged: tuple[Group, dict[str, Terms]] = Group(), {}
@@ -59,7 +59,7 @@ class CheckedGroup:
             data = {"rebalanceTimeoutMs": data["sessionTimeoutMs"]} | data
         reply = self.coordinator.request(request.api, request.version, data, "c", sender)
         response = dict(reply.responses).get(sender)
-        self.announce(Exchange(f"{request.api} v{request.version}", request.data, response, self.names))
+        self.log_step(Exchange(f"{request.api} v{request.version}", request.data, response, self.names))
         after = read_group(self.coordinator.classic_group(GROUP))
         member = self.find_taken(request, response, after)
         terms = {name: terms for name, terms in self.terms.items() if name in after.members}
@@ -97,7 +97,7 @@ class CheckedGroup:
             self.deadlines.now_ms, reply = self.coordinator.wait_for_timer(end_ms - self.deadlines.now_ms)
             after = read_group(self.coordinator.classic_group(GROUP))
             has_effect = self.deadlines.now_ms < end_ms or after != self.group
-            self.announce(f"at {self.deadlines.now_ms} ms, the group is {after.state}, with {self.short(after)}")
+            self.log_step(f"at {self.deadlines.now_ms} ms, the group is {after.state}, with {self.short(after)}")
             terms = {name: terms for name, terms in self.terms.items() if name in after.members}
             self.follow(Change("", {}, self.group, after, None, old_terms=self.terms, terms=terms), reply)
 
@@ -132,7 +132,7 @@ class CheckedGroup:
             request, receive = self.open_requests.pop(receiver)
             error = response.get("errorCode")
             if receiver != sender:
-                self.announce(Received(response, self.names))
+                self.log_step(Received(response, self.names))
             if error == Error.MEMBER_ID_REQUIRED:
                 self.handed_out.add(response["memberId"])
                 self.names.setdefault(response["memberId"], f"m{len(self.names)}")
@@ -146,7 +146,7 @@ class CheckedGroup:
 
     def fail_over(self) -> None:
         """The log has only the protocol that the group has chosen."""
-        self.announce("another coordinator loads the group")
+        self.log_step("another coordinator loads the group")
         live = self.group
         logged, terms = self.logged
         self.coordinator.fail_over()

@@ -78,7 +78,7 @@ class ClassicRun:
 
     def __init__(self, harness: Harness, coordinator: KafkaCoordinator) -> None:
         self.choices = harness.choices
-        self.group = CheckedGroup(coordinator, harness.announce)
+        self.group = CheckedGroup(coordinator, harness.log_step)
         domains: dict[str, Domain] = {
             "memberId": lambda: self.choices.pick([*self.group.names, "", "unknown"], "member id"),
             "groupInstanceId": INSTANCES,

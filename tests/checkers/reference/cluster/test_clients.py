@@ -28,11 +28,11 @@ def cluster_with(*epochs: int, is_unclean: bool) -> Simulation:
     partition = run.cluster.partitions[0]
     for offset, epoch in enumerate(epochs):
         partition.replicas[0].log.append(batch_of(offset).at(offset, epoch))
-        run.state.ledger.commit(partition, batch_of(offset).at(offset, epoch))
+        run.state.log_tracker.commit(partition, batch_of(offset).at(offset, epoch))
     partition.replicas[0].high_watermark = len(epochs)
     run.deployment.consumers[0].fetcher.add(0)
     if is_unclean:
-        run.state.ledger.elect_uncleanly(partition)
+        run.state.log_tracker.elect_uncleanly(partition)
     return run
 
 
@@ -85,10 +85,10 @@ def test_a_consumer_that_has_not_reached_the_end_has_all_before_its_last_record(
 def test_the_last_reader_gets_what_a_deleted_partition_had():
     """Otherwise the records before a consumer's first one would seem lost."""
     cluster = cluster_with(1, 1, is_unclean=False)
-    partition, ledger = cluster.cluster.partitions[0], cluster.state.ledger
-    ledger.delete_partition(partition)
+    partition, log_tracker = cluster.cluster.partitions[0], cluster.state.log_tracker
+    log_tracker.delete_partition(partition)
     partition.replicas[0].start_at(0)
-    assert [[it.offset for it in poll.records] for poll in read_all(cluster.deployment, ledger)] == [[0, 1]]
+    assert [[it.offset for it in poll.records] for poll in read_all(cluster.deployment, log_tracker)] == [[0, 1]]
 
 
 def test_a_log_that_an_unclean_leader_has_replaced_does_not_count() -> None:

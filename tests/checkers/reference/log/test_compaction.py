@@ -6,16 +6,16 @@ import pytest
 
 from logproof.checkers.environment.choices import choices_from_seed
 from logproof.checkers.reference.log.mapping.compaction import wrong_cleaning, wrong_cleaning_of_transactions
-from logproof.checkers.search.trial import TrialRun
+from logproof.checkers.search.property_tests import SeededRun
 from tests.checkers.reference.log.broken_cleaners import BROKEN, Broken
-from tests.checkers.search.trials import counts_of, totals_of
+from tests.checkers.search.property_tests import counts_of, totals_of
 
 PLAYS = {"compaction": wrong_cleaning, "compaction_transactions": wrong_cleaning_of_transactions}
 
 
 def walked(spec: str, seed: int) -> tuple[list[object], str]:
     """The operations of a walk, and its difference from the spec."""
-    run = TrialRun(choices_from_seed(seed))
+    run = SeededRun(choices_from_seed(seed))
     problem = PLAYS[spec](run)
     return run.steps, problem
 

@@ -6,7 +6,7 @@ import pytest
 
 from logproof.checkers.reference.transactions.mapping.idempotent_writes import wrong_write
 from logproof.model.cluster.producer_state import ProducerStateSwitches
-from tests.checkers.search.trials import counts_of, totals_of
+from tests.checkers.search.property_tests import counts_of, totals_of
 
 
 @pytest.mark.slow

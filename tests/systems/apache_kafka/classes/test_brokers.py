@@ -34,7 +34,7 @@ class StandIn(SimpleNamespace):
 
 def cluster_with(min_isr):
     jvm = StandIn(folder="", events=[], state=state_of(1, {0, 1}))
-    cluster = Cluster(jvm, announce=lambda _: None, min_isr=min_isr)
+    cluster = Cluster(jvm, log_step=lambda _: None, min_isr=min_isr)
     cluster.read_metadata(0)
     return jvm, cluster
 
@@ -68,7 +68,7 @@ def test_one_of_two_replicas_is_added_anew_if_it_can_be_spared(min_isr, is_remov
 @pytest.mark.real
 def test_a_follower_fetches_again_after_a_truncation_that_removes_only_an_epoch(kafka_build):
     with KafkaBrokers(kafka_build) as jvm:
-        cluster = Cluster(jvm, announce=lambda _: None)
+        cluster = Cluster(jvm, log_step=lambda _: None)
         cluster.create_topic(TOPIC, (0, 1, 2))
         cluster.read_metadata(0)
         cluster.request(0, "Produce", value="r1")
@@ -89,7 +89,7 @@ def test_after_a_deletion_kafka_acknowledges_a_retry_at_the_offset_of_another_re
     """The finding deleted-divergence. Without the deletion, the former leader truncates its log."""
     retried = {"value": "retried", "producer_id": 7, "epoch": 0, "sequence": 0}
     with KafkaBrokers(kafka_build) as jvm:
-        cluster = Cluster(jvm, announce=print)
+        cluster = Cluster(jvm, log_step=print)
         rounds = AimedRun(cluster, produce_records(), aims=())
         cluster.create_topic(TOPIC, (0, 1, 2))
         rounds.settle()
@@ -122,7 +122,7 @@ def test_after_a_deletion_kafka_acknowledges_a_retry_at_the_offset_of_another_re
 def test_after_a_deletion_within_a_batch_a_former_leader_stops_replicating(kafka_build, deletes, lost):
     """The finding deleted-divergence. The log starts at offset 2, within a batch of the new leader."""
     with KafkaBrokers(kafka_build) as jvm:
-        cluster = Cluster(jvm, announce=print)
+        cluster = Cluster(jvm, log_step=print)
         rounds = AimedRun(cluster, produce_records(), aims=())
         cluster.create_topic(TOPIC, (0, 1, 2))
         rounds.settle()
@@ -149,7 +149,7 @@ def test_a_former_leader_misses_a_commit_marker_that_is_deleted(kafka_build, del
     records = iter([1, 0])
     choices = SimpleNamespace(choose=lambda *_: next(records), pick=lambda *_: deletion, flag=lambda _: True)
     with KafkaBrokers(kafka_build) as jvm:
-        cluster = Cluster(jvm, announce=print)
+        cluster = Cluster(jvm, log_step=print)
         rounds = AimedRun(cluster, produce_records(), aims=())
         cluster.create_topic(TOPIC, (0, 1, 2))
         cluster.create_topic(TRANSACTIONS_TOPIC, (1, 2, 0))
@@ -177,7 +177,7 @@ def test_a_leader_that_reads_the_state_of_its_request_forgets_the_new_member(kaf
         deliver("FetchResponse", follower)
 
     with KafkaBrokers(kafka_build) as jvm:
-        cluster = Cluster(jvm, announce=print)
+        cluster = Cluster(jvm, log_step=print)
         rounds = AimedRun(cluster, produce_records(), aims=())
         cluster.create_topic(TOPIC, (0, 2, 1))
         rounds.settle()

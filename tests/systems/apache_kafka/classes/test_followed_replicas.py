@@ -33,7 +33,7 @@ class Brokers:
     """Broker 0 leads in epoch 5, which begins at offset 3. It has four records, one of which is committed."""
 
     def __init__(self, follower="11"):
-        self.judge = FollowedReplicas(min_isr=2, announce=lambda _: None, losses=KnownLosses())
+        self.judge = FollowedReplicas(min_isr=2, log_step=lambda _: None, losses=KnownLosses())
         replicas = tuple(Replica(broker == 0, 1, log_of(log)) for broker, log in enumerate(("113", follower, "1")))
         self.state = State({}, replicas, (), (), 0)
         for broker, replica in enumerate(replicas):

@@ -9,7 +9,7 @@ import pytest
 from logproof.checkers.environment.choices import choices_from_seed
 from logproof.checkers.reference.cluster.checks.clients import acknowledged
 from logproof.checkers.simulator.faults.network import cut_links
-from logproof.checkers.simulator.network.scheduler import FATES, LOST
+from logproof.checkers.simulator.network.scheduler import DELIVERY_OUTCOMES, LOST
 from logproof.checkers.simulator.scenarios.failures import SCRIPTS, FailureRun, outcome_of
 from logproof.checkers.simulator.scenarios.setups import Producer, Setup
 from logproof.model.cluster.events import Elect, Fence, ShutDown
@@ -35,7 +35,7 @@ SLICE = [
     Setup(1, 1, producer=Producer(is_idempotent=False)),
     *(choices_from_seed(seed).pick(GRID, "setup") for seed in range(3)),
 ]
-FATES_OF_MESSAGES = (*(1 + n % 10 for n in range(FATES - 6)), 150, 300, 700, *[LOST] * 3)
+UNRELIABLE = (*(1 + n % 10 for n in range(DELIVERY_OUTCOMES - 6)), 150, 300, 700, *[LOST] * 3)
 
 
 def harms_of(outcome):
@@ -47,7 +47,7 @@ def run_at_random(setup, seed):
     """Anything that the rules consider: a bad network, brokers that hang or restart, and one that loses its data."""
     choices = choices_from_seed(seed)
     run = FailureRun(setup, seed=seed)
-    run.scheduler.fates = FATES_OF_MESSAGES
+    run.scheduler.delivery_outcomes = UNRELIABLE
     run.until(lambda: acknowledged(run.system.seen))
     nodes, crash_at = (*run.brokers, CONTROLLER, CLIENT), choices.choose(12, "crash")
     for step in range(10):

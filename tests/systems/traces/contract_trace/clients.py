@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from logproof.checkers.simulator.history.ledger import records_of
+from logproof.checkers.simulator.history.log_tracker import records_of
 from logproof.model.client.applications import Delivered, Sender, Sent
 from logproof.model.client.fetcher import ConsumedRecord
 from logproof.model.client.producer_batch import SendOutcome
@@ -51,9 +51,9 @@ class ClientSteps:
 
     def keeps_all(self, partition: int) -> bool:
         """Whether neither retention, nor compaction, nor an operator removes records from a partition."""
-        ledger = self._run.ledger
-        states = ledger.partitions[partition].states
-        return not ledger.expired[partition] and not any(state.topic.removes_records for state in states)
+        log_tracker = self._run.log_tracker
+        states = log_tracker.partitions[partition].states
+        return not log_tracker.expired[partition] and not any(state.topic.removes_records for state in states)
 
     def log_reads(self, client: int | str, partition: int, records: Iterable[ConsumedRecord]) -> None:
         consumer = {"consumer": client} if self.keeps_all(partition) else {}
@@ -63,7 +63,7 @@ class ClientSteps:
 
     def log_final_read(self, number: int) -> None:
         """Fetch everything from the leader, if there is one that serves all committed records by now."""
-        partition = self._run.ledger.partitions[number]
+        partition = self._run.log_tracker.partitions[number]
         leader = partition.state.leader
         if leader is None or not self._steps.is_traced(number) or not self.keeps_all(number):
             return

@@ -52,7 +52,7 @@ class GroupSteps(GroupObserver):
         return [self._name_of(partition) for partition in partitions_of(partitions)]
 
     def _name_of(self, partition: int) -> str:
-        return str(self._steps.run.ledger.places[partition])
+        return str(self._steps.run.log_tracker.places[partition])
 
     # -- the coordinator
 
@@ -110,7 +110,7 @@ class GroupSteps(GroupObserver):
         self._log_members(records)
         for (kind, item), value in records:
             if kind is Kind.OFFSET and value is None:
-                has_expired = (epoch, end_offset) in self._expiries and item not in self._steps.run.ledger.deleted
+                has_expired = (epoch, end_offset) in self._expiries and item not in self._steps.run.log_tracker.deleted
                 self._log("reset_offset", partition=self._name_of(item), offset=None, expired=has_expired)
 
     def _log_members(self, records: Sequence[Record]) -> None:
@@ -166,7 +166,7 @@ class GroupSteps(GroupObserver):
     def poll(self, consumer: GroupMember, records: list[Records]) -> None:
         """The application has processed the records of its last poll."""
         for partition, processed in self._polled.get(consumer.client, ()):
-            if self._reads_everything and partition in self._steps.run.ledger.exact:
+            if self._reads_everything and partition in self._steps.run.log_tracker.exact:
                 for record in processed:
                     self._log("process", partition=self._name_of(partition), offset=record.offset)
         self._polled[consumer.client] = records

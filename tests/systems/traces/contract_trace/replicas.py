@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Final
 
-from logproof.checkers.simulator.history.ledger import records_of
+from logproof.checkers.simulator.history.log_tracker import records_of
 from logproof.model.cluster.messages import AnyFetchResponse, OutOfRangeResponse
 from logproof.model.cluster.partition import ALL, Partition
 from logproof.model.cluster.partition_observer import PartitionObserver

@@ -19,10 +19,10 @@ class Steps:
         """The partitions and groups that have met something that the contracts leave out, and what that was."""
 
     def is_traced(self, partition: int) -> bool:
-        return partition in self.run.ledger.keys and partition not in self.ended
+        return partition in self.run.log_tracker.keys and partition not in self.ended
 
     def place_of(self, partition: int) -> Step:
-        place = self.run.ledger.places[partition]
+        place = self.run.log_tracker.places[partition]
         return {"topic": place.topic, "partition": place.partition}
 
     def log_partition(self, partition: int, action: str, /, **parameters: object) -> None:

@@ -10,7 +10,7 @@ from collections.abc import Iterator
 
 from logproof.checkers.results.violation import Violation
 from logproof.checkers.simulator.check import Check
-from logproof.checkers.simulator.history.ledger import records_of
+from logproof.checkers.simulator.history.log_tracker import records_of
 from logproof.checkers.simulator.run import Run
 from logproof.model.cluster.observer import GroupObserver
 from logproof.model.cluster.partition import Partition
@@ -35,7 +35,7 @@ class TraceWriter(Check):
             group.group_id: GroupSteps(self.steps, self._clients, group.group_id) for group in run.system.cluster.groups
         }
         self._asked: dict[RequestId, GroupSteps] = {}
-        run.ledger.on_commit.append(self._note_batch)
+        run.log_tracker.on_commit.append(self._note_batch)
 
     def begin(self) -> None:
         self.run.scheduler.check_step = self._log_changes
@@ -50,14 +50,14 @@ class TraceWriter(Check):
     def end_trace(self) -> list[Step]:
         """Read each partition once more. Returns all lines, without the sends that have reached no partition."""
         if self.run.scheduler.error is None:
-            for partition in self.run.ledger.keys:
+            for partition in self.run.log_tracker.keys:
                 self._clients.log_final_read(partition)
         return [line for line in self.steps.lines if line["action"] != "send" or "partition" in line]
 
     def finish(self, *, is_drained: bool) -> Iterator[Violation]:
         """The simulation calls this if the cluster has converged."""
         if is_drained:
-            for partition in self.run.ledger.keys:
+            for partition in self.run.log_tracker.keys:
                 self.steps.log_partition(partition, "settle")
         yield from ()
 

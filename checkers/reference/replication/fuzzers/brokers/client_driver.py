@@ -95,7 +95,7 @@ class ClientsDriver:
 
     def __init__(self, harness: Harness) -> None:
         self.choices = harness.choices
-        self.announce = harness.announce
+        self.log_step = harness.log_step
         self.domains = harness.domains
         self.forgets_wakes = harness.bug == WAKE_FORGOTTEN
         self.system = Deployment(draw_system(self.choices))
@@ -132,7 +132,7 @@ class ClientsDriver:
                 self.duties.check_shares(broker)
 
     def perform(self, event: Event) -> None:
-        self.announce(event)
+        self.log_step(event)
         system = self.system
         producer_before = self.sender.producer
         if system.perform(event, self.agenda.now) and isinstance(event, events.Restart):
@@ -165,7 +165,7 @@ class ClientsDriver:
 
     def send(self) -> None:
         if self.agenda.cut is not None and self.choices.flag("the network heals"):
-            self.announce("the network heals")
+            self.log_step("the network heals")
             self.agenda.cut = None
         count = self.domains.number(self.choices.between(1, 3, "records"), "records", high=32)
         self.perform(client_events.Send(self.sender.number, count))
@@ -196,7 +196,7 @@ class ClientsDriver:
         if fault == "election":
             self.perform(events.Elect(self.choices.pick(list(self.cluster.partitions), "partition"), broker))
         elif fault == "cut":
-            self.announce(f"broker {broker} reaches only the controller")
+            self.log_step(f"broker {broker} reaches only the controller")
             self.agenda.cut = (broker,), "brokers"
         else:
             self.perform(events.Fence(broker))

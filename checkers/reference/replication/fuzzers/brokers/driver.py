@@ -58,7 +58,7 @@ class BrokersDriver:
     def __init__(self, harness: Harness) -> None:
         choices = harness.choices
         self.choices = choices
-        self.announce = harness.announce
+        self.log_step = harness.log_step
         domains = harness.domains
         self.domains = domains
         self.scale = harness.scale
@@ -113,7 +113,7 @@ class BrokersDriver:
         self.specs.check(is_last=True)
 
     def perform(self, event: Event) -> None:
-        self.announce(event)
+        self.log_step(event)
         before = self.cluster.metadata.copy()
         is_possible = self.cluster.perform(event, self.agenda.now)
         for broker in self.cluster.brokers:
@@ -153,7 +153,7 @@ class BrokersDriver:
             pending.check(None, self.agenda.now)
 
     def send(self, number: int, request: Request) -> None:
-        self.announce(Arrival(self.agenda.now, number, request))
+        self.log_step(Arrival(self.agenda.now, number, request))
         broker = self.cluster.brokers[number]
         request_id = RequestId(CLIENT, next(self.correlation_ids))
         has_stopped = broker.has_stopped
@@ -288,10 +288,10 @@ class BrokersDriver:
             brokers = self.domains.subset([self.choices.pick(BROKERS, "broker")], BROKERS, "brokers")
             peers = self.choices.one_of("brokers", "controller")
             self.agenda.cut = brokers, peers
-            self.announce(f"the brokers {list(brokers)} are cut off from the {peers}")
+            self.log_step(f"the brokers {list(brokers)} are cut off from the {peers}")
         else:
             self.agenda.cut = None
-            self.announce("the network heals")
+            self.log_step("the network heals")
 
     def inject_fault(self) -> None:
         partition, _ = self.choose_replica(self.choose_topic().name)

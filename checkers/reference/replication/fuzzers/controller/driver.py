@@ -41,9 +41,9 @@ def draw_reference(harness: Harness) -> ReferenceController:
     topic = TOPIC_NAMES[harness.choices.in_turn((0, 0, 0, 1, 1, 2, 2), "name of the topic")]
     adds_partitions = bool(harness.choices.in_turn((0, 1, 1), "partitions are added"))
     if topic != TOPIC:
-        harness.announce(f"topic t stands for {topic}")
+        harness.log_step(f"topic t stands for {topic}")
     if adds_partitions:
-        harness.announce("a topic is created with one partition, and any other one is added to it")
+        harness.log_step("a topic is created with one partition, and any other one is added to it")
     bugs = filter(None, [harness.bug])
     return ReferenceController(*bugs, other_partitions=others, topic=topic, adds_partitions=adds_partitions)
 
@@ -54,13 +54,13 @@ class ElectionsDriver:
     def __init__(self, harness: Harness, controller: ControllerUnderTest | None = None) -> None:
         """Without another controller, it drives the reference with the harness's bug."""
         self.choices = harness.choices
-        self.announce = harness.announce
+        self.log_step = harness.log_step
         self.is_reference = controller is None
         if controller is None:
             controller = draw_reference(harness)
         self.domains = harness.domains
         self.broker_count = self.domains.number(BROKERS, "brokers", low=BROKERS, high=BROKERS_MAX)
-        self.world = World(controller, self.broker_count, harness.announce)
+        self.world = World(controller, self.broker_count, harness.log_step)
         self.partitions = self.choices.between(1, 2, "partitions")
 
     def run(self) -> None:
@@ -170,7 +170,7 @@ class ElectionsDriver:
 
     def heal(self) -> None:
         world = self.world
-        self.announce("all faults end")
+        self.log_step("all faults end")
         for broker in world.brokers:
             self.bring_back(broker)
         while world.slow_requests:
@@ -255,7 +255,7 @@ class ElectionsDriver:
         if broker.unread is None:
             self.world.fall_behind(broker)
         elif broker.unread and detail % 2:
-            self.announce(f"broker {broker.number} reads one more batch of the metadata log")
+            self.log_step(f"broker {broker.number} reads one more batch of the metadata log")
             self.world.read(broker, broker.unread.pop(0))
         else:
             self.world.catch_up(broker)

@@ -62,15 +62,15 @@ class Decision(NamedTuple):
 class World:
     """The brokers, the controller's latest state, and what was promised for each partition."""
 
-    def __init__(self, controller: ControllerUnderTest, brokers: int, announce: Callable[[object], None]) -> None:
+    def __init__(self, controller: ControllerUnderTest, brokers: int, log_step: Callable[[object], None]) -> None:
         self.controller = controller
-        self.announce = announce
+        self.log_step = log_step
         self.state = controller.perform(calls.Begin(brokers))
         self.brokers = [Broker(number, self.state) for number in range(brokers)]
         self.promises: list[Promise] = []
         self.slow_requests: list[calls.AlterPartition] = []
         self.next_record = 1
-        self.refusal = FirstRefusal(announce)
+        self.refusal = FirstRefusal(log_step)
         self.last_leaders: dict[int, int] = {}
         self.has_kept_elr = False
         """Whether an ELR has outlived its switch (the finding disabled-elr). The spec has no such ELR."""
@@ -82,7 +82,7 @@ class World:
         before = self.state
         after = self.controller.perform(call)
         self.state = after
-        self.announce(Decision(cause, call, before, after))
+        self.log_step(Decision(cause, call, before, after))
         if THE_CONTROLLER_DECIDES.fails_if(after.exception):
             raise PropertyViolated(
                 THE_CONTROLLER_DECIDES.violated(f"{cause}, and the controller throws {after.exception}")
@@ -168,7 +168,7 @@ class World:
 
     def fall_behind(self, broker: Broker) -> None:
         if broker.unread is None and broker.is_running:
-            self.announce(f"broker {broker.number} falls behind with the metadata log")
+            self.log_step(f"broker {broker.number} falls behind with the metadata log")
             broker.unread = []
 
     def catch_up(self, broker: Broker) -> None:
@@ -176,7 +176,7 @@ class World:
         if broker.unread is not None:
             broker.unread = None
             if broker.is_running:
-                self.announce(f"broker {broker.number} catches up with the metadata log")
+                self.log_step(f"broker {broker.number} catches up with the metadata log")
                 self.read(broker, self.state)
 
     # -- records
@@ -187,7 +187,7 @@ class World:
         return replica.log if replica is not None and broker.metadata.topic == self.state.topic else 0
 
     def append(self, leader: Broker, index: int, replica: Replica) -> None:
-        self.announce(f"broker {leader.number} appends a record to t-{index}")
+        self.log_step(f"broker {leader.number} appends a record to t-{index}")
         replica.log |= self.next_record
         self.next_record <<= 1
         self.acknowledge(leader, index)
@@ -204,7 +204,7 @@ class World:
         if records and replica.state.leader_epoch >= promise.unclean_epoch:
             promise.acknowledged |= records
             count = promise.acknowledged.bit_count()
-            self.announce(f"broker {leader.number} acknowledges: t-{index} has {count} acknowledged now")
+            self.log_step(f"broker {leader.number} acknowledges: t-{index} has {count} acknowledged now")
 
     def fetch(self, follower: Broker, index: int) -> bool:
         """Let a follower copy its leader's log, and join the ISR. Returns False if that is impossible or no news."""
@@ -221,7 +221,7 @@ class World:
         may_join = is_outside and source.pending is None
         if own.log == source.log == source.followers.get(follower.number, 0) and not may_join:
             return False
-        self.announce(f"broker {follower.number} fetches t-{index} from broker {leader.number}")
+        self.log_step(f"broker {follower.number} fetches t-{index} from broker {leader.number}")
         own.log = source.log
         source.followers[follower.number] = source.log
         self.acknowledge(leader, index)
@@ -244,7 +244,7 @@ class World:
             new_member_session=0 if new_member is None else new_member.session,
         )
         if leader.has_slow_requests:
-            self.announce(
+            self.log_step(
                 f"broker {leader.number} sends a request for the ISR {sorted(isr)} of t-{index}, which is slow"
             )
             self.slow_requests.append(replica.pending)
@@ -283,10 +283,10 @@ class World:
         if broker.number in self.state.unfenced:
             self.call(calls.ShutDown(broker.number), f"broker {broker.number} stops cleanly")
         else:
-            self.announce(f"broker {broker.number} stops cleanly")
+            self.log_step(f"broker {broker.number} stops cleanly")
 
     def crash(self, broker: Broker) -> None:
-        self.announce(f"broker {broker.number} crashes")
+        self.log_step(f"broker {broker.number} crashes")
         broker.is_running = False
         broker.has_crashed = True
 

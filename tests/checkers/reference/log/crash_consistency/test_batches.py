@@ -10,7 +10,7 @@ import pytest
 from logproof.checkers.reference.log.crash_consistency.batches import accepted_flip, wrong_round_trip
 from logproof.model.log.records.batch import Batch, CorruptBatch, TimestampType, decode, encode
 from logproof.model.log.records.compression import Compression
-from tests.checkers.search.trials import counts_of, first_problem
+from tests.checkers.search.property_tests import counts_of, first_problem
 
 
 def test_batches_of_every_codec_come_back_and_flipped_bits_are_refused() -> None:

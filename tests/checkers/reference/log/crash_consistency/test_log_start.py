@@ -11,7 +11,7 @@ from logproof.model.log import partition_log
 from logproof.model.log.disk.checkpoints import PartitionCheckpoints
 from logproof.model.log.local_log import LocalLog
 from logproof.model.log.partition_log import PartitionLog
-from tests.checkers.search.trials import counts_of, first_problem
+from tests.checkers.search.property_tests import counts_of, first_problem
 from tests.mutation.mutants import install, restore, source_of
 
 SEEDS = range(20)

@@ -13,7 +13,7 @@ from logproof.model.log.disk.checkpoints import PartitionCheckpoints
 from logproof.model.log.recovery import interrupted_operations as leftovers
 from logproof.model.log.recovery import recovery
 from logproof.model.log.recovery.recovery import LogLoader
-from tests.checkers.search.trials import counts_of, first_problem
+from tests.checkers.search.property_tests import counts_of, first_problem
 
 Injection = Callable[[pytest.MonkeyPatch], None]
 

@@ -101,7 +101,7 @@ class WithAnotherResult(ReferenceController):
     ],
 )
 def test_the_spec_refuses_a_decision_before_it_does_any_harm(change, problem):
-    world = World(WithAnotherResult(change), brokers=3, announce=lambda _: None)
+    world = World(WithAnotherResult(change), brokers=3, log_step=lambda _: None)
     world.create_topic(((0, 1),), min_isr=2)
     world.expire_session(world.brokers[1])
     with pytest.raises(PropertyViolated, match=problem) if problem else nullcontext():

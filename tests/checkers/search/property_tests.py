@@ -1,17 +1,17 @@
-"""Runs the function of a trial with seeds, for tests that inject bugs of their own."""
+"""Runs the function of a test with seeds, for tests that inject bugs of their own."""
 
 from functools import partial
 
 from logproof.checkers.results.violation import Property
+from logproof.checkers.search.property_tests import play_test
 from logproof.checkers.search.seeds import run_seeds
 from logproof.checkers.search.subject import Subject
-from logproof.checkers.search.trial import play_trial
 
 RULE = Property("LOG-1", "nothing_is_wrong", "nothing is wrong")
 
 
 def totals_of(play, seeds, **arguments):
-    return run_seeds(Subject("trial", partial(play_trial, partial(play, **arguments), RULE)), seeds)
+    return run_seeds(Subject("test", partial(play_test, partial(play, **arguments), RULE)), seeds)
 
 
 def first_problem(play, seeds, **arguments):

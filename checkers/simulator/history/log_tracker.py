@@ -50,7 +50,7 @@ def read_log(partition: Partition) -> list[ConsumedRecord]:
     return records_of(replica.log.read(0, ALL, replica.high_watermark))
 
 
-class Ledger(Observer):
+class LogTracker(Observer):
     """Watches all partitions. It keeps the records of those that producers write to."""
 
     def __init__(self, *, has_transactions: bool) -> None:

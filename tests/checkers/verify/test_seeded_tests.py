@@ -1,4 +1,4 @@
-"""A seeded trial runs on the engine: its failure is shrunk, saved and replayed, and too few cases are no pass."""
+"""A seeded test runs on the engine: its failure is shrunk, saved and replayed, and too few cases are no pass."""
 
 from dataclasses import replace
 
@@ -7,11 +7,11 @@ import pytest
 from logproof.checkers.reference.fuzzers import FUZZERS
 from logproof.checkers.results.scope import Examined
 from logproof.checkers.results.violation import Property
+from logproof.checkers.search.property_tests import SeededTest
 from logproof.checkers.search.seeds import run_seeds
 from logproof.checkers.search.table import by_name
-from logproof.checkers.search.trial import SeededTrial
 from logproof.checkers.verify import subjects
-from logproof.checkers.verify.seeded_trial import find_control, run_seeded_trial, seeded_checks
+from logproof.checkers.verify.seeded_tests import find_control, run_seeded_test, seeded_checks
 from logproof.cli.main import main
 from logproof.model.client.accumulator import RecordAccumulator
 from logproof.reports.fuzzer_failure import explain_seed
@@ -29,12 +29,12 @@ def duplicates_are_dropped(run):
     return wrong_sort(run, lambda numbers: sorted(set(numbers)))
 
 
-SORTING = SeededTrial(
+SORTING = SeededTest(
     "sorting", Property("LOG-1", "nothing_is_lost", "all is kept"), 9, wrong_sort, duplicates_are_dropped
 )
 
 
-def test_a_trial_has_a_check_for_itself_and_one_for_its_control():
+def test_a_property_test_has_a_check_for_itself_and_one_for_its_control():
     check, control = seeded_checks("toy", SORTING)
     assert (check.name, control.name) == ("toy-nothing_is_lost", "toy-nothing_is_lost-duplicates_are_dropped")
     assert check.evidence[0].catches == ("duplicates_are_dropped",)
@@ -49,20 +49,20 @@ def test_a_control_that_is_not_found_fails():
 @pytest.mark.parametrize(
     ("counts", "verdict"), [((), "unknown"), ((0, 0), "unknown"), ((5, 0), "unknown"), ((5, 1), "holds")]
 )
-def test_a_trial_holds_only_if_it_has_met_each_kind_of_case(counts, verdict):
+def test_a_property_test_holds_only_if_it_has_met_each_kind_of_case(counts, verdict):
     def play(run):
         run.count(*map(Examined, counts, ("value", "tombstone")))
         return ""
 
-    outcome = run_seeded_trial(replace(SORTING, play=play))
+    outcome = run_seeded_test(replace(SORTING, play=play))
     assert (outcome.verdict, outcome.problem is None) == (verdict, verdict == "holds")
 
 
-def test_a_failing_trial_is_shrunk_saved_and_replayed(monkeypatch, tmp_path, capsys):
+def test_a_failing_property_test_is_shrunk_saved_and_replayed(monkeypatch, tmp_path, capsys):
     broken = replace(SORTING, play=duplicates_are_dropped)
     monkeypatch.setitem(subjects.SUBJECTS, "sorting", broken.entry)
     path = tmp_path / "run.json"
-    story, command, _ = explain_seed(run_seeded_trial(broken).failing_seed, path, changed=())
+    story, command, _ = explain_seed(run_seeded_test(broken).failing_seed, path, changed=())
     assert story[-3:] == ["2 steps:", "   1  add 0", "   2  add 0"]
     assert command == f"logproof replay {path}"
     assert main(["replay", str(path)]) == 1
@@ -73,14 +73,14 @@ def test_a_failing_trial_is_shrunk_saved_and_replayed(monkeypatch, tmp_path, cap
 
 
 def test_each_subject_has_a_name_of_its_own():
-    assert len(subjects.SUBJECTS) == len(FUZZERS) + len(subjects.SEEDED_TRIALS) + 1  # the scenes
+    assert len(subjects.SUBJECTS) == len(FUZZERS) + len(subjects.SEEDED_TESTS) + 1  # the scenes
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("trial", subjects.SEEDED_TRIALS, ids=lambda trial: trial.name)
-def test_the_control_of_each_trial_is_saved_and_replayed(trial, tmp_path):
+@pytest.mark.parametrize("test", subjects.SEEDED_TESTS, ids=lambda test: test.name)
+def test_the_control_of_each_property_test_is_saved_and_replayed(test, tmp_path):
     path = str(tmp_path / "run.json")
-    search = f"simulate fuzzer {trial.name} --seeds {trial.seeds} --bug {trial.entry.control} --max-shrink-events 1000"
+    search = f"simulate fuzzer {test.name} --seeds {test.seeds} --bug {test.entry.control} --max-shrink-events 1000"
     assert main([*search.split(), "--save", path]) == 1
     assert main(["replay", path]) == 1
 

@@ -1,6 +1,6 @@
 """The simplest kind of subject: a function that tries one property with random input, and says what is wrong.
 
-def wrong_sort(run: TrialRun) -> str:
+def wrong_sort(run: SeededRun) -> str:
 numbers = [run.choices.choose(9, "number") for _ in range(5)]
 run.note(f"sort {numbers}")
 run.count(Examined(1, "list"))
@@ -22,8 +22,8 @@ from logproof.checkers.search.table import Entry, Seeds
 
 
 @dataclass(slots=True)
-class TrialRun:
-    """One run of a trial: its choices, and what it has done so far."""
+class SeededRun:
+    """One run of a test: its choices, and what it has done so far."""
 
     choices: Choices
     steps: list[object] = field(default_factory=list)
@@ -38,13 +38,13 @@ class TrialRun:
         self.counted += cases
 
 
-Play = Callable[[TrialRun], str]
+Play = Callable[[SeededRun], str]
 """Performs a run, and returns the first thing that is wrong, or an empty text."""
 
 
 @dataclass(frozen=True, slots=True)
 class Counts:
-    """What some runs of a trial have counted."""
+    """What some runs of a test have counted."""
 
     counted: Scope
 
@@ -57,9 +57,9 @@ class Counts:
         return replace(self.counted, not_examined=tuple(missing))
 
 
-def play_trial(play: Play, rule: Property, choices: Choices) -> Outcome:
+def play_test(play: Play, rule: Property, choices: Choices) -> Outcome:
     """The outcome of one run. A problem is a violation of `rule`."""
-    run = TrialRun(choices)
+    run = SeededRun(choices)
     problem = play(run)
     return Outcome(
         violation=rule.violated(problem) if problem else None,
@@ -71,8 +71,8 @@ def play_trial(play: Play, rule: Property, choices: Choices) -> Outcome:
 
 
 @dataclass(frozen=True, slots=True)
-class SeededTrial:
-    """A trial of which each seed gives one run."""
+class SeededTest:
+    """A test of which each seed gives one run."""
 
     name: str
     """For `logproof simulate fuzzer`, and in saved runs."""
@@ -80,7 +80,7 @@ class SeededTrial:
     seeds: int
     play: Play
     control: Play
-    """The same trial with an injected bug, which these seeds must find. The bug has the name of this function."""
+    """The same test with an injected bug, which these seeds must find. The bug has the name of this function."""
 
     @property
     def entry(self) -> Entry:
@@ -96,4 +96,4 @@ class SeededTrial:
         )
 
     def run(self, choices: Choices, bug: str | None) -> Outcome:
-        return play_trial(self.play if bug is None else self.control, self.rule, choices)
+        return play_test(self.play if bug is None else self.control, self.rule, choices)
