@@ -10,6 +10,7 @@ from __future__ import annotations
 import sys
 from collections.abc import Iterator
 from itertools import pairwise
+from pathlib import Path
 
 import msgspec
 
@@ -23,7 +24,7 @@ from logproof.checkers.explore.property_parts.witnesses import (
     read_witnesses,
     state_with,
 )
-from logproof.checkers.prove.every_size.stored_claims import Claims
+from logproof.checkers.prove.every_size.stored_claims import Claims, read_claims
 from logproof.checkers.prove.weakening import (
     SEARCHED_BOUNDS,
     claims_file,
@@ -83,11 +84,19 @@ def write_claims(spec: Spec) -> None:
     bounds = {**SEARCHED_BOUNDS[spec.name], **{bound.name: max(bound.default, 2) for bound in sizes}}
     properties = Claims(spec, bounds)
     properties.add_properties(own_properties(spec))
-    properties.store(claims_file(spec, "properties"))
+    replace_claims(properties, claims_file(spec, "properties"))
     switches = {bound.name: 1 for bound in spec.bounds if bound.high == 1 and bound.name not in KEPT_BOUNDS}
     steps = Claims(spec, bounds | switches)
     steps.add_steps(set(steps.fields))
-    steps.store(claims_file(spec, "steps"))
+    replace_claims(steps, claims_file(spec, "steps"))
+
+
+def replace_claims(claims: Claims, file: Path) -> None:
+    """Print what is lost, since the diff of a compressed file does not show it."""
+    if file.exists():
+        for difference in claims.differences_from(read_claims(file)):
+            print(f"warning: {file.name} is replaced, although {difference}", flush=True)
+    claims.store(file)
 
 
 if __name__ == "__main__":

@@ -4,11 +4,13 @@ from dataclasses import replace
 
 import pytest
 
+from logproof.checkers.prove.every_size.stored_claims import Claims
 from logproof.checkers.prove.weakening import lost_claims
 from logproof.specs.catalogue import find_spec
 from logproof.specs.language import action
 from logproof.specs.log import partition_log
 from logproof.specs.rebalancing.classic_group_offsets import liveness
+from tools.write_witnesses import replace_claims
 
 
 def with_an_excuse(s):
@@ -91,3 +93,14 @@ def test_liveness_gets_neither_an_easier_goal_nor_a_rarer_trigger():
     weaker = replace(first, goal=is_settled_or_disturbed, trigger=is_undisturbed, stays=False)
     problems = problems_of(replace(spec, liveness=(weaker, *others)))
     assert problems == [f"the {part} of {first.name} claims less than it did" for part in ("goal", "trigger")]
+
+
+def test_the_tool_warns_when_it_stores_a_weaker_property(tmp_path, monkeypatch, capsys):
+    monkeypatch.setattr(with_an_excuse, "__name__", "consumers_see_the_log")
+    for invariant in partition_log.consumers_see_the_log, with_an_excuse:
+        claims = Claims(replace(partition_log.SPEC, invariants=(invariant,)), {"log_size": 2})
+        claims.add_properties([invariant])
+        replace_claims(claims, tmp_path / "log")
+    assert (
+        capsys.readouterr().out == "warning: log is replaced, although consumers_see_the_log claims less than it did\n"
+    )
