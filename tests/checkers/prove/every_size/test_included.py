@@ -38,7 +38,7 @@ def test_each_protocol_is_proved_for_every_size_by_default():
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", ["group_offsets", "partition_log"])
+@pytest.mark.parametrize("name", ["group_offsets", "idempotent_producer"])
 def test_the_smaller_query_of_a_control_is_that_of_the_whole_theorem(name):
     def query(obligation, names):
         return name_of_query([*obligation.assumptions((*names, obligation.name)), obligation.goal], "")
