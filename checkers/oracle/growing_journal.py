@@ -12,7 +12,12 @@ from logproof.checkers.oracle.spec_checker import Journal
 
 
 class GrowingJournal(Journal):
-    """Most runs fit the small oracle, which is quicker to set up and to explain."""
+    """A journal that begins with a small oracle, and moves to a large one when a bound is exceeded.
+
+    Most runs fit the small oracle, which is quicker to set up and to explain. Call `ensure_capacity` before you write a
+    step that needs more, or the spec may refuse a legal step. For example, a log's journal moves to the large oracle
+    at its 129th record, and is `stopped` at its 4,097th.
+    """
 
     def __init__(self, small: Oracle, large: Callable[[], Oracle], events: Sized) -> None:
         super().__init__(small, events)

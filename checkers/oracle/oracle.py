@@ -49,7 +49,14 @@ class WrongStep:
 
 
 class Oracle:
-    """A spec at given bounds, compiled to check steps."""
+    """A spec at given bounds, compiled to check steps.
+
+    The oracle sees a state as a *row*: a flat array of integers, with one *column* for each scalar field. For example,
+    `column_of["replicas", 1, "high_watermark"]` is the column of `s.replicas[1].high_watermark`. The fields that the
+    implementation has come first, so one comparison of memory checks the result of a step.
+
+    An oracle is slow to build and holds nothing of a run, so runs share it. Copy `initial` before you change it.
+    """
 
     def __init__(  # noqa: PLR0913 - the last two are keywords
         self,
@@ -63,7 +70,7 @@ class Oracle:
     ) -> None:
         """The bounds may be above what exploring allows: nothing is enumerated.
 
-        A variant or an ablation is for implementations that follow its rule, not the right one.
+        `variant` selects an injected bug or a historic version of the spec, for an implementation that behaves so.
         `history` names the fields at the end of the state that an implementation lacks. They are the spec's own.
         With `checks_properties`, the loops of the properties should end where the state's data ends: they run after
         many steps, at large bounds.
@@ -164,7 +171,12 @@ class JournalStep:
 
 
 class TraceCheck:
-    """The check of one run. It can be continued while the run goes on."""
+    """The check of one journal. It can be continued while the run goes on.
+
+    It keeps two states. Steps change `expected` by the spec's actions, and `reported` by the journal's writes. After
+    each right step of the journal, the two are equal in their first `oracle.compared` columns. After a wrong step,
+    either state may be half updated, so the check can't be continued.
+    """
 
     def __init__(self, oracle: Oracle) -> None:
         """Begin in the spec's first initial state."""
@@ -189,7 +201,7 @@ class TraceCheck:
         return Counter({action: count for action, count in counts if count or action in self.oracle.expected})
 
     def check(self, new_steps: Sequence[int], position: int, waived: Collection[str] = ()) -> WrongStep | None:
-        """The first wrong step in the next part of the journal, which begins at a position of it.
+        """Check the part of the journal that begins at `position`, and return its first wrong step, if any.
 
         The properties whose names are in `waived` are not evaluated.
         """

@@ -1,6 +1,6 @@
 """The compiled code of an oracle: the spec's actions and properties, and the loop that checks a journal.
 
-The code gets an array `flags`. Its first word has the ablations, and the others have the bounds that are read at run
+The code gets an array `flags`. Its first word has the injected bugs, and the others the bounds that are read at run
 time. So instances that differ only in these share their machine code.
 """
 

@@ -24,7 +24,10 @@ class Refused(Exception):
 
 
 class Ids:
-    """Numbers from 0 on for the few values that occur in a step. Raises TooLarge."""
+    """Numbers the values that occur in one step from 0 on, in their order, so that they fit a small spec.
+
+    For example, 17, 4 and 90 become 1, 0 and 2, and `bound` is 4. Raises TooLarge for more values than a spec allows.
+    """
 
     def __init__(self, values: Iterable[Any]) -> None:
         distinct = sorted({value for value in values if value is not None})
@@ -60,7 +63,7 @@ class SmallSpec:
             return [(path, shape) for path, shape in instance.struct.leaves() if show_path(path).startswith(compared)]
 
         self.at = instance_at
-        """Returns the spec with room for so many members and partitions."""
+        """Returns the instance of the spec for a number of members and a number of partitions."""
         self._fields_of = fields_of
 
     @staticmethod

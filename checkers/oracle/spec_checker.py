@@ -41,7 +41,16 @@ def property_of_changes(spec: Spec) -> Property:
 
 
 class Journal(ABC):
-    """What a system does, in the state of its spec."""
+    """The steps that one part of a system has taken, such as a partition, in the terms of its spec.
+
+    A subclass observes the system and calls `add` for each step. A `SpecChecker` judges the steps later. All steps are
+    in one flat list of integers, which compiled code can read, and a *position* is an index into that list. Here action
+    7 has the argument 1, and makes one write, which sets the two columns from 40 on to 5 and 3:
+
+        7, 1,  1,  40, 2, 5, 3
+
+    Applied to `initial`, the writes must give the system's state in all compared columns. See `full_row`.
+    """
 
     def __init__(self, oracle: Oracle, events: Sized = ()) -> None:
         """`events` are those of the run, which grow while it goes on."""
@@ -54,7 +63,7 @@ class Journal(ABC):
         self.events_before: list[int] = []
         """For each step, how many events had ended before it."""
         self.stopped = ""
-        """Why the system is not checked from the end of the journal on, if it is not."""
+        """Why the journal has ended early, so that the spec checks no later step. Empty while it goes on."""
         self.narrowing: tuple[int, str] | None = None
         """After how many events, and why, the journal has ended while the spec goes on to check single steps."""
         self.is_excused = False
@@ -71,7 +80,11 @@ class Journal(ABC):
         self.events_before.append(len(self.events))
 
     def widen(self, wider: Oracle) -> None:
-        """Go on with the same spec at larger bounds. No write may span two fields that move apart."""
+        """Go on with the same spec at larger bounds, and renumber the columns of all earlier writes.
+
+        Only the first column of a write is stored. So a write must not span two fields that larger bounds move apart,
+        such as the last entry of a log and the field after that log.
+        """
         columns = self.oracle.columns_in(wider)
         for position in self.write_positions():
             self.journal[position] = columns[self.journal[position]]
@@ -89,7 +102,10 @@ class Journal(ABC):
                 position += 2 + max(journal[position + 1], 0)
 
     def sections(self, start: int, end: int) -> Iterator[tuple[Oracle, int, int]]:
-        """A part of the journal, cut where a constant of the spec changes. Each oracle has the state of `oracle`."""
+        """Split a range of positions where a setting changes, and yield each part with the oracle that checks it.
+
+        All these oracles have the same columns as `self.oracle`, so the state carries over from part to part.
+        """
         yield self.oracle, start, end
 
     @abstractmethod
@@ -101,7 +117,15 @@ class Journal(ABC):
 
 
 class SpecChecker:
-    """The journal of a system, and the spec that checks it."""
+    """Checks a growing journal against its spec, and turns the first wrong step into a `Violation`.
+
+    `find_wrong_step` runs compiled code on the steps that are new since its last call. It keeps no earlier states,
+    since most runs have no wrong step. To name the refusing guard or the wrong fields, `describe` replays the journal
+    up to the wrong step, and runs that one action in plain Python.
+
+    A journal of right steps may still be incomplete: a leader could raise its high watermark without notifying its
+    observer. So the checker also compares the journal's state with `full_row`, periodically and at the end.
+    """
 
     def __init__(self, system: str, states: Journal, readings_once_in: int = 10, place: Place = NOWHERE) -> None:
         """Explanations call the system by this name. Its whole state is read once in this many checks."""
@@ -156,9 +180,9 @@ class SpecChecker:
         return row is not None and bool((row != self.trace_check.reported.columns[: len(row)]).any())
 
     def event_of(self, wrong_step: WrongStep) -> int:
-        """The number of events up to the one with a wrong step.
+        """The number of the event that has caused a wrong step, counted from 1.
 
-        A change that was not reported may be in the last one.
+        The time of an unreported change is unknown, so it is attributed to the last event.
         """
         states = self.states
         if wrong_step.reason == UNREPORTED_CHANGE:
@@ -300,7 +324,7 @@ class SpecChecker:
         return str(names[value]) if 0 <= value < len(names) else shape.show(value)
 
     def show_path(self, path: Path) -> str:
-        """The place of a field, with the system's names for ids."""
+        """The path of a field, with the system's names for ids."""
         shape: Shape = self.oracle.instance.struct
         text = ""
         for step in path:

@@ -366,7 +366,7 @@ def reason_of(failure: Failure, theorem: Theorem) -> str:
 
 
 def overflows_of(theorem: Theorem) -> list[Obligation]:
-    """The obligations that a container has room, as far as they don't follow from the conjuncts."""
+    """The obligations that no container overflows, as far as they don't follow from the conjuncts."""
     of_room = (obligation for obligation in Obligations(theorem).all() if obligation.name.startswith(ROOM))
     return [one for one in of_room if not Prover().follows(one, tuple(one.hypotheses), QUICK)]
 

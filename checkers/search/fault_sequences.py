@@ -48,7 +48,7 @@ class Offer(NamedTuple):
     state: Hashable
     """The state that the fault leads to. Of the sequences that lead to equal states, only the first is tried."""
     weight: int = 1
-    """A budget that can't try all sequences takes this many times as many that end like this one."""
+    """The relative share of a limited budget for the sequences that end with this kind of fault. See `spread`."""
 
 
 class Played(NamedTuple):
@@ -112,7 +112,12 @@ def describe_bounds(bounds: Sequence[Bound]) -> str:
 
 @dataclass(frozen=True, slots=True)
 class FaultSequence:
-    """Some faults, and the number from which `faults_of` finds them again."""
+    """Some faults, and the number from which `faults_of` finds them again.
+
+    The number has one digit for each fault, with the first fault lowest. A digit counts from 1, and its base is the
+    number of offers. For example, if the run without faults has 10 offers, the third has the number 3. That fault,
+    followed by the second offer of its own run, has the number 3 + 2 * 10 = 23.
+    """
 
     faults: Faults = ()
     number: int = 0
@@ -216,7 +221,11 @@ def extend(sequence: FaultSequence, offers: Sequence[Offer], states: set[Hashabl
 
 
 def spread(sequences: Sequence[FaultSequence]) -> list[FaultSequence]:
-    """An order in which each beginning has all kinds of sequences, such as "delay, then kill", by their weights."""
+    """Order sequences so that any prefix is a fair sample of their kinds, such as "delay, then kill".
+
+    A budget tries only a prefix. So the kinds take turns, and a kind of weight 3 gets three times the turns of a kind
+    of weight 1. Within a kind, a hash decides the order, which is the same in every process.
+    """
     shuffled = sorted(sequences, key=lambda sequence: blake2b(repr(sequence.faults).encode(), digest_size=8).digest())
     earlier_of_kind = Counter[tuple[str, ...]]()
     ranks = []

@@ -1,10 +1,12 @@
-"""The simplest kind of subject: a function that tries one property with random input, and says what is wrong.
+"""The simplest kind of subject: a function that tests one property with random input, and says what is wrong.
 
-def wrong_sort(run: SeededRun) -> str:
-numbers = [run.choices.choose(9, "number") for _ in range(5)]
-run.note(f"sort {numbers}")
-run.count(Examined(1, "list"))
-return "" if my_sort(numbers) == sorted(numbers) else f"the result is {my_sort(numbers)}"
+For example:
+
+    def wrong_sort(run: SeededRun) -> str:
+        numbers = [run.choices.choose(9, "number") for _ in range(5)]
+        run.note(f"sort {numbers}")
+        run.count(Examined(1, "list"))
+        return "" if my_sort(numbers) == sorted(numbers) else f"the result is {my_sort(numbers)}"
 """
 
 from __future__ import annotations
@@ -72,7 +74,7 @@ def play_test(play: Play, rule: Property, choices: Choices) -> Outcome:
 
 @dataclass(frozen=True, slots=True)
 class SeededTest:
-    """A test of which each seed gives one run."""
+    """A property test that runs once for each seed."""
 
     name: str
     """For `logproof simulate fuzzer`, and in saved runs."""

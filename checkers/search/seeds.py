@@ -37,7 +37,11 @@ class FailingRun:
 
 @dataclass(slots=True)
 class Totals:
-    """What came of some runs."""
+    """The sum of the outcomes of some runs, from which the verdict of a search follows.
+
+    The absence of a violation is not enough for "holds". For example, if 60 of 100 runs had nothing to examine, the
+    verdict is unknown. Otherwise a change that makes a fuzzer do nothing would pass.
+    """
 
     runs: int = 0
     skipped_runs: int = 0
@@ -79,7 +83,7 @@ class Totals:
             self.account = outcome.account if self.account is None else self.account + outcome.account
 
     def note_failure(self, failure: FailingRun) -> bool:
-        """Keep the first harm, or else the first failure. Returns whether a search for harm is over."""
+        """Keep a violation of safety, or else the first failure. Returns whether the search should end."""
         is_harm = not failure.violation.is_about_progress
         if self.failure is None or is_harm:
             self.failure = failure

@@ -83,7 +83,11 @@ class ClusterHealing:
         return convergence.clients_pending(self.run, stalled) or next(filter(None, others), None)
 
     def converge(self, missing: tuple[int, ...], events_max: int | None) -> Violation | None:
-        """Let the system do its work without some nodes, in time."""
+        """Isolate the `missing` nodes, and run until nothing is pending. Return a violation if the system is stuck.
+
+        None does not mean that the system has converged. Another check may have found a violation meanwhile. Or the
+        budget of events has ended while a long timeout was still running, which `run.gaps` records as not examined.
+        """
         run = self.run
         scheduler = self.run.scheduler
         # Time limits count from when the last effect of a fault is over: a slow message, its timeout, a wrong clock.
@@ -122,7 +126,7 @@ class ClusterHealing:
         return replace(pending, check="time" if is_late(pending) else "convergence", event=start, missing=missing)
 
     def peek(self, missing: Collection[int]) -> Violation | None:
-        """What is pending. Only the last look is a case, so this one counts for nothing."""
+        """Return what is pending, without counting an examined case or an excuse. Only the final check counts."""
         with count_examined(), collect_excuses():
             return self.pending(missing)
 
@@ -203,7 +207,7 @@ class QuorumHealing:
         return *(number for number in nodes if number not in connected), *working
 
     def is_hopeless(self) -> bool:
-        """Whether the spec has little room left for entries or epochs."""
+        """Whether the spec has little capacity left for entries or epochs."""
         nodes = self.run.quorum.nodes.values()
         return any(node.log.end_offset > ENTRIES - RESERVE or node.epoch > EPOCHS - RESERVE for node in nodes)
 

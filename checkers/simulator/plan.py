@@ -59,7 +59,11 @@ class Plan:
 
 
 class Replay:
-    """Takes steps in a run. The messages and timers that they cause wait until a later step delivers them."""
+    """Takes steps in a run. The messages and timers that they cause wait until a later step delivers them.
+
+    The shrinker deletes steps from a plan, which makes others impossible, such as the response to a request that is no
+    longer sent. `take` skips such a step, so any subsequence of a plan can be replayed.
+    """
 
     def __init__(self, run: Run, perform: Callable[[Event, int], bool] | None = None) -> None:
         """`perform` carries out each single event, in place of the scheduler. Any exception ends the run."""
@@ -111,7 +115,11 @@ class Replay:
         effects += queue
 
     def find_request(self, step: Step, event: HandleRequest | ReceiveResponse | GiveUp) -> Step:
-        """The step with the request that it means. A correlation id shows when a request was sent, which can change."""
+        """Return the step with the correlation id that its request has in this replay.
+
+        Shrinking can change correlation ids. If the client has no request with the step's id, the step gets the nearest
+        id among the requests of the same API to which its event can happen.
+        """
         client = self.run.deployment.clients.get(event.client)
         exchanges = {} if client is None else client.exchanges
         if (exchange := exchanges.get(event.correlation_id)) is not None:

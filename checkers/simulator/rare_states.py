@@ -181,7 +181,7 @@ class RareStates(Observer):
             listener(broker, partition)
 
     def partition_for(self, request: Any, index: int = 0) -> int | None:
-        """The partition behind a request, or behind its part with the index `index`."""
+        """The partition that a request is for. If it names several, `index` selects one."""
         if isinstance(request, protocol.GroupRequest):
             return partition_of_key(self.cluster.metadata, OFFSETS_TOPIC, request.group_id)
         if isinstance(request, protocol.TransactionRequest):

@@ -89,7 +89,7 @@ class Search:
         return is_same_rule and self.origin in ("", origin_of(violation))
 
     def violations_at(self, simulation: Simulation, replay: Replay, phase: Phase) -> list[Violation]:
-        """All violations that show at a phase."""
+        """All violations that show in one phase of the replay."""
         if simulation.scheduler.error is not None and (phase is not Phase.AT_AN_EVENT or simulation.error_of_check):
             return []
         if phase is Phase.IN_HISTORIES:

@@ -98,7 +98,7 @@ class Run:
         self.affected: tuple[int, int | None] | None = None
         """The broker and the partition of the rare state at which a fault is triggered right now."""
         self.lasting: list[Callable[[], object]] = []
-        """What ends each fault that lasts."""
+        """For each active fault, the function that ends it."""
         self.noted_faults = 0
         """How many lasting faults a history shows. It shows the crashes of clients in their own events."""
         self.cut_count = 0
@@ -118,7 +118,7 @@ class Run:
         return self.scheduler.now
 
     def draw(self, amount: Amount, what: str) -> int:
-        """One of some numbers."""
+        """Return a number as it is, or draw one from a range. `what` is the label of the choice."""
         return amount if isinstance(amount, int) else self.choices.pick(amount, what)
 
     def report(self, violation: Violation) -> None:
@@ -167,7 +167,7 @@ class Run:
         return nodes
 
     def name_of(self, node: int) -> str:
-        """A node for people, with the number that it has everywhere."""
+        """The name of a node in reports, such as "broker 2"."""
         if node < CLIENT:
             return f"{'broker' if node < CONTROLLER else 'controller'} {node}"
         deployment = self.deployment
@@ -184,9 +184,10 @@ class Run:
     def begin_fault(
         self, text: str | None, duration_ms: Amount | None, end: Callable[[], object]
     ) -> Callable[[], None]:
-        """Note a fault that begins now, and end it after a time or with all others. Returns what ends it sooner.
+        """Register a fault that begins now, and return a function that ends it early.
 
-        Histories show it unless it has no text.
+        `end` undoes the fault. It is called only once, by whichever comes first: the end of `duration_ms`, the returned
+        function, or `Simulation.end_faults`. The history shows the fault as `text`, unless that is None.
         """
 
         def finish() -> None:

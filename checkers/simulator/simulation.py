@@ -80,7 +80,7 @@ class Simulation:
         self._counts = [0] * len(self._actions)
         """How often each action has happened."""
         self._doubts: dict[str, NotExamined] = {}
-        """What a caller has asked for and not got, by the name of the action."""
+        """The calls of `apply` that were impossible or came after `heal`, by the name of the action."""
         self._refused: dict[SpecChecker, tuple[WrongStep, Violation]] = {}
         self._final_violations: list[Violation] = []
         self.events_at_once = EVENTS_AT_ONCE
@@ -394,7 +394,7 @@ class Simulation:
             yield from self._find_unpromised()
 
     def _find_unpromised(self) -> Iterator[NotExamined]:
-        """What the author of a scenario may take for checked, although no check had anything to say of it."""
+        """The guarantees that don't apply to this run, although its author may assume that they were checked."""
         log_tracker = self.state.log_tracker
         rule = "Apache Kafka does not promise it"
         if self._has_no_records():

@@ -107,7 +107,11 @@ class Site(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class CheckOutcome:
-    """The result of a check; it passed if there is no problem."""
+    """The result of a check; it passed if there is no problem.
+
+    `verdict` is what the engine has found, and does not say whether the check passed. A check with an injected bug
+    passes with "violated". If it gets "holds", it has a `problem`, since the engine has missed the bug.
+    """
 
     verdict: VerdictName
     summary: str
@@ -173,7 +177,11 @@ class Division(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class GuaranteeCheck:
-    """Compares what an engine finds with what it must find."""
+    """One unit of work of `verify`, such as a search or a proof, which compares a result with the expected one.
+
+    Creating a check runs nothing, so `verify` can select checks and look them up in the cache first. The `repr` of
+    `run` is part of the cache key, so it must show every argument that affects the result.
+    """
 
     name: str
     """Unique among all checks."""

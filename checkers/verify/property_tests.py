@@ -32,7 +32,7 @@ CLAUSE_OF: Final[dict[PropertyTest, str]] = {}
 
 
 def tries(clause: str) -> Callable[[PropertyTest], PropertyTest]:
-    """Declare a test as a property of a clause. Its checks can support no other one."""
+    """Declare the clause that a test is evidence for. A test can have only one clause."""
 
     def declare(test: PropertyTest) -> PropertyTest:
         if CLAUSE_OF.setdefault(test, clause) != clause:
@@ -45,7 +45,7 @@ def tries(clause: str) -> Callable[[PropertyTest], PropertyTest]:
 def property_test_checks(
     kind: Kind, subject: str, test: PropertyTest, *injected_bugs: PropertyTest
 ) -> Iterator[GuaranteeCheck]:
-    """The check that a test finds no problem, and for each injected bug the check that it finds that.
+    """Yield a check that the test passes, and for each injected bug a check that the test fails with the bug.
 
     A test has the name of the property that it tries; a test with an injected bug has the name of the bug.
     """

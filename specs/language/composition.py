@@ -54,14 +54,19 @@ def compose(*parts: Include, expects: Mapping[str, tuple[Expect, ...]] | None = 
 
 
 class Composition:
-    """Collects what the parts give to the whole."""
+    """Collects the actions, properties and injected bugs that a composed spec (the whole) gets from its parts.
+
+    A joint action replaces each action that it takes, and whatever names that action must follow. For example, the
+    whole has `together(LOG["append"], count_write)`. Then `append` no longer happens alone, fairness to `append`
+    applies to the joint action, and a variant that replaces `append` replaces it within the joint action.
+    """
 
     def __init__(self, parts: Sequence[Include], own: Spec) -> None:
         self.parts = parts
         self.own = own
         of_parts = (one for part in parts for action in part.spec.actions for one in self.in_whole(part, action))
         self.actions = tuple(dict.fromkeys((*of_parts, *own.actions)))
-        """A joint action is at the place of its first action of a part."""
+        """In the order of the parts. A joint action has the position of the earliest action that it replaces."""
 
     def in_whole(self, part: Include, function: Function) -> list[Function]:
         """What a function of a part becomes: the joint actions that take it, or itself, or nothing."""
@@ -99,7 +104,7 @@ class Composition:
         return {**defaults, **self.own.defaults}
 
     def liveness(self) -> Iterator[Eventually]:
-        """The whole is as fair to a joint action as the part is to its half."""
+        """The liveness properties of the parts, with their fairness applied to the joint actions."""
         for part in self.parts:
             for eventually in part.spec.liveness:
                 if eventually not in part.without:
@@ -128,7 +133,7 @@ class Composition:
         return (replace(bug, expects=expects.get(name, ())) for name, bug in bugs.items())
 
     def bugs_of(self, part: Include) -> Iterator[Variant]:
-        """The ablations that the whole still reads, and the variants that have no other ones."""
+        """The injected bugs of a part, except those with a flag that the whole no longer reads."""
         for flag in map(part.substitute, part.spec.ablations):
             if not part.without or flag.name in self.ablations_read:
                 yield Variant(flag.name, flag.doc, (flag,))

@@ -18,7 +18,12 @@ from logproof.specs.language.spec import Eventually, Spec, Variant
 
 @dataclass(frozen=True)
 class Edition:
-    """A spec at some release. `changes` has all changes since then, and none for today's edition."""
+    """A spec at some release. `changes` has all changes since then, and none for today's edition.
+
+    For example, in release 0.9 a member of `group_offsets` could hand over its partition while a commit was under way.
+    Today's spec refuses that step, which would turn a stored trace into a violation. The edition "0.9" has the earlier
+    `member_hand_over`, and lacks `member_give_up_commit`, which was added later.
+    """
 
     current: Spec
     changes: ChangesSince
@@ -69,7 +74,11 @@ class Edition:
         return replace(eventually, fairness=tuple(fair for fair in fairness if fair.actions))
 
     def fits(self, names: Collection[str]) -> bool:
-        """Whether the edition has some actions, bounds and parameters, which are in the form of `later_names`."""
+        """Whether a file or a class that uses these names may have been written for this edition.
+
+        It may use no name that was added later, and no action that was removed earlier. The names are those of actions,
+        bounds and parameters, in the form of `later_names`.
+        """
         removed = {action.__name__ for action in self.current.all_changes.all_removed_actions}
         present = {action.__name__ for action in (*self.current.actions, *self.changes.all_removed_actions)}
         return self.changes.later_names().isdisjoint(names) and (removed - present).isdisjoint(names)

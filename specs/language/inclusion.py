@@ -98,6 +98,11 @@ class Include:
         return self._lifted[function]
 
     def _lift(self, function: Function) -> Function:
+        """Wrap a function of the part, so that it takes the state of the whole.
+
+        With `under="log"` and `prefix="a_"`, `append(s, record)` becomes `a_append(s, record)`, which calls
+        `append(s.log, record)`. The wrapper is generated as source text, since the compiler and the prover read source.
+        """
         inner: Function = self.substitute(function)
         if self.under is None and inner is function:
             return function

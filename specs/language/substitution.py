@@ -1,4 +1,4 @@
-"""Copies of a spec's functions and records that have other bounds, ids and names of ablations.
+"""Copies of a spec's functions and records that have other bounds, ids and names of injected bugs.
 
 The functions keep their code, and only the names of their modules get other values (see `rebinding`).
 
@@ -19,10 +19,14 @@ from logproof.specs.language.rebinding import is_from_python, rebind_names
 
 
 class Substitution:
-    """Gives the copy of any value of a spec's modules. A type in which nothing is replaced stays the same type."""
+    """Copies any value of a spec's modules, with some bounds and ids replaced.
+
+    With `bounds={"log_size": MAX_OFFSET}`, the type `Int(0, LOG_SIZE)` becomes `Int(0, MAX_OFFSET)`. Functions and
+    record classes are compared by identity, so each is copied only once, and a type without a change is not copied.
+    """
 
     def __init__(self, bounds: Mapping[str, Operand], ids: Mapping[Id, Id], prefix: str) -> None:
-        """To replace an id also replaces the bound that counts it. `prefix` is for the names of ablations."""
+        """Replacing an id also replaces the bound that counts it. `prefix` goes before the names of injected bugs."""
         counts = {old.count.name: new.count for old, new in ids.items() if isinstance(old.count, Bound)}
         self.bounds = {**counts, **bounds}
         self.ids = {old.kind: new for old, new in ids.items()}

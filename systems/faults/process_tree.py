@@ -52,7 +52,7 @@ def command_line_of(pid: int) -> str:
 
 
 def has_called_write(pid: int) -> bool:
-    """For a file or anything else. Its ended children count too; see proc_pid_io(5). True if that is not known."""
+    """Whether the process or an exited child has written any byte; see proc_pid_io(5). True if that is not known."""
     with suppress(OSError):
         return b"\nwchar: 0\n" not in (PROC / str(pid) / "io").read_bytes()
     return True

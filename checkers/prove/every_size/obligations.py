@@ -22,9 +22,9 @@ from logproof.specs.language.instance import Instance
 FAULTS = "no faults"
 NO_REPETITIONS = "no record twice in a set"
 ROOM = "room in "
-"""How the name of the obligation begins that a container never overflows."""
+"""The prefix in the name of an obligation which says that a container never overflows."""
 AFTER_STEP = " after the step"
-"""How the name of a hypothesis ends that is the goal of an earlier obligation."""
+"""The suffix in the name of a hypothesis about the state after the step, such as the goal of an earlier obligation."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -88,7 +88,12 @@ class Theorem:
 
 @dataclass(frozen=True, slots=True)
 class Obligation:
-    """The goal must follow from what is given, and from any of the hypotheses."""
+    """One implication of a proof by induction: the goal follows from `given` and from some of the `hypotheses`.
+
+    For example, "leader_append: logs_are_filled" says that this conjunct holds after that action. `given` says that the
+    action is enabled, and the hypotheses include each conjunct before the step. Any subset of the hypotheses is sound,
+    and a small one is faster. `earlier_goals` has only conjuncts that come before this one, so no proof is circular.
+    """
 
     section: str
     """The name of an action, "initial" or "safety"."""
@@ -217,7 +222,7 @@ class Obligations:
 
 
 def by_obligation(requirements: Sequence[Requirement]) -> dict[str, list[Requirement]]:
-    """The room in each container is an obligation of its own. All other requirements are one together."""
+    """Group requirements into obligations: one for the capacity of each container, and one for all the rest."""
     groups: dict[str, list[Requirement]] = {}
     for requirement in requirements:
         groups.setdefault(ROOM + requirement.container if requirement.container else FAULTS, []).append(requirement)

@@ -40,7 +40,11 @@ class Outcome:
 
 @dataclass(frozen=True, slots=True)
 class Prover:
-    """`small` are the same theorem at some sizes, the smallest first."""
+    """Decides one obligation at a time: proved, refuted by a counterexample to induction, or unknown.
+
+    `small` has the same theorem at some fixed sizes, the smallest first. These only suggest hypotheses and supply
+    counterexamples. An obligation counts as proved only when Z3 has shown it for every size.
+    """
 
     small: Sequence[SmallProof] = ()
     seed: int = 0
@@ -125,7 +129,11 @@ class Prover:
 
 
 def cases_of(goal: Term, parameters: Sequence[Term]) -> Iterator[Term]:
-    """Goals that together imply a goal. One about all ids is split by whether each is the action's last id."""
+    """Split a goal into simpler goals that together imply it.
+
+    An action mostly changes the node that its last id names. So for `leader_append(leader)`, the goal "P(r) for all
+    replicas r" becomes "P(leader)" and "r == leader or P(r)", where r is a new constant.
+    """
     for part in terms.conjuncts(goal):
         if part is terms.FALSE:  # it has no disjuncts
             yield part

@@ -56,7 +56,7 @@ class SmallProof:
         return [one for one in self._section(section) if one.name == name]
 
     def counterexample(self, section: str, name: str) -> CounterexampleToInduction | None:
-        """A counterexample to an obligation. A container that overflows is one only to the obligation of room."""
+        """A counterexample to an obligation. An overflow counts only against an obligation about capacity."""
         try:
             obligations = self._obligations(section, name)
         except (TooManyPaths, SpecError):
@@ -69,7 +69,7 @@ class SmallProof:
         return None
 
     def first_counterexample(self) -> CounterexampleToInduction | None:
-        """A counterexample to any obligation but those of room."""
+        """A counterexample to any obligation but those about the capacity of containers."""
         try:
             failures = [one for name in self._invariant.sections for one in self._induction.section(name).failures]
         except SpecError:
@@ -99,7 +99,7 @@ class SmallProof:
 
 
 def is_overflow(fault: str) -> bool:
-    """Whether the message of a fault says that a container has no room. An occupied `Maybe` is an ordinary fault."""
+    """Whether the message of a fault says that a container is full. An occupied `Maybe` is an ordinary fault."""
     return "is full at its capacity" in fault
 
 

@@ -36,7 +36,13 @@ class Hint(NamedTuple):
 
 
 class Hints:
-    """The hints of one proof, and what its small queries share."""
+    """The stored hints of one proof, and the solvers that its small queries share.
+
+    A wrong hint can't prove a false goal. It only selects clauses of the query, and if a subset of the clauses is
+    unsatisfiable, so is the query. One goal may have several hints, since it may occur with different hypotheses.
+
+    The given table is never changed. `used` returns its successor, without the hints that no query has needed.
+    """
 
     def __init__(self, table: Table, *, learns: bool = False) -> None:
         """With `learns`, a query without a hint gets one, which takes as long again."""
@@ -47,13 +53,13 @@ class Hints:
         self._solvers: dict[Options, z3.Solver] = {}
 
     def for_goal(self, goal: str) -> list[Hint]:
-        """An entry that is no hint is skipped."""
+        """The stored and the newly learned hints for the digest of a goal. Malformed entries are skipped."""
         texts = dict.fromkeys((*self._table.get(goal, ()), *sorted(self._used.get(goal, ()))))
         entries = (text.partition(" ") for text in texts)
         return [Hint(int(first), frozenset(rest.split())) for first, _, rest in entries if first.isdecimal()]
 
     def is_unproved(self, query: str) -> bool:
-        """Whether no attempt has refuted it. The prover then goes on at once, for example by splitting it."""
+        """Whether all attempts at a query have failed before. The prover then skips them, and may split the query."""
         return query in self._unproved
 
     def keep(self, key: str, entry: object) -> None:
@@ -69,7 +75,7 @@ class Hints:
         return z3.Context()
 
     def refutes_at_once(self, script: str, options: Options) -> bool:
-        """Ask a solver that is used again. Most cores take less time than a new solver does."""
+        """Whether a shared solver quickly refutes a script. Creating a solver takes longer than most cores do."""
         if options not in self._solvers:
             self._solvers[options] = z3.SimpleSolver(ctx=z3.Context())
             self._solvers[options].set(rlimit=SMALL_RLIMIT, ctrl_c=False, **dict(options))

@@ -71,7 +71,11 @@ class Solver:
         return Solver(self.seed)
 
     def follows(self, hypotheses: Sequence[Term], goal: Term, effort: Effort) -> bool:
-        """Try each part of the goal with each strategy, and with rising limits. After False, it may still be true."""
+        """Whether Z3 proves the goal from the hypotheses. False means "not proved", and the goal may still be true.
+
+        Each conjunct of the goal is proved alone, by refuting its negation. A query with quantifiers may be easy for
+        one strategy and hopeless for another, so all strategies get a small limit before any gets the next one.
+        """
         assumed = dict.fromkeys(part for hypothesis in hypotheses for part in terms.conjuncts(hypothesis))
         for part in terms.conjuncts(goal):
             cases = () if part in assumed else cases_by_counts([*assumed, *negation_of(part)], SPLITS_MAX)
@@ -192,7 +196,11 @@ def needed_clauses(clauses: Sequence[Term], attempt: Attempt, context: z3.Contex
 
 
 def first_success(attempts: Sequence[Attempt], script: Callable[[Attempt], str]) -> int:
-    """The position of the first attempt in which Z3 answers unsat, or NO_ATTEMPT."""
+    """The position of the first attempt in which Z3 answers unsat, or NO_ATTEMPT.
+
+    The answer sat is no counterexample, since an attempt may have only some of the axioms of counting. It shows that
+    these axioms are too weak, so later attempts are skipped unless they have more.
+    """
     too_few_axioms = -1
     for position, attempt in enumerate(attempts):
         if attempt.counting > too_few_axioms:

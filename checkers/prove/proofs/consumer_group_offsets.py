@@ -1,8 +1,8 @@
 """The proof of `consumer_group_offsets`: a partition has one owner in KIP-848, and fenced members change nothing.
 
 The invariant is that of `inductive_invariant` and `commit_invariant` in `consumer_group_offsets`, with the
-conjuncts of `specs.rebalancing.handover_invariant`. Each ablation in `BREAKS` must break the proof. It says where, so
-that a negative control checks only one obligation.
+conjuncts of `specs.rebalancing.handover_invariant`. Each injected bug in `BREAKS` must break the proof. The table
+says where, so that a negative control checks only one obligation.
 """
 
 from __future__ import annotations
@@ -48,7 +48,7 @@ BREAKS = {
     "fenced_heartbeat_counts": ("coordinator_handle_heartbeat", "fenced_heartbeats_change_nothing"),
     "owned_partition_released": ("coordinator_accept_heartbeat", "consumers_have_what_is_assigned"),
 }
-"""The section and the obligation that each ablation breaks, with two members and one partition."""
+"""The section and the obligation that each injected bug breaks, with two members and one partition."""
 
 
 def ownership_invariant(variant: str, members: int, partitions: int) -> Invariant:
@@ -58,7 +58,7 @@ def ownership_invariant(variant: str, members: int, partitions: int) -> Invarian
 
 
 def prove_owners(*, deep: bool) -> ProofResult:
-    """All sections, and all ablations in `BREAKS` if `deep`, otherwise two of them."""
+    """All sections, and all injected bugs in `BREAKS` if `deep`, otherwise two of them."""
     started = now()
     build = partial(ownership_invariant, FIXED, MEMBERS, PARTITIONS)
     tasks = [Task(build, section) for section in build().sections]

@@ -1,7 +1,7 @@
 """Proofs of the KRaft quorum: one leader per epoch, and no committed record is lost or replaced.
 
-The invariant is that of `specs.quorum.inductive_invariant`. Each ablation of that spec must break the proof. `BREAKS`
-says where, so that a negative control checks only one obligation.
+The invariant is that of `specs.quorum.inductive_invariant`. Each injected bug in `BREAKS` must break the proof. The
+table says where, so that a negative control checks only one obligation.
 """
 
 from __future__ import annotations
@@ -28,12 +28,12 @@ BREAKS = {
     "incomplete_leader_elected": ("elect_leader", "later_logs_hold_commits"),
     "old_records_committed": ("leader_commit", "later_logs_hold_commits"),
 }
-"""The section and the obligation that each ablation breaks, with three voters and logs of two records."""
+"""The section and the obligation that each injected bug breaks, with three voters and logs of two records."""
 BROKEN_LEMMAS = {
     "incomplete_leader_elected": ("elect_leader", "new_leaders_hold_commits"),
     "old_records_committed": ("leader_commit", "only_the_newest_leader_commits"),
 }
-"""For every size, the conjuncts follow from the step lemmas, so these ablations break a lemma instead."""
+"""For every size, the conjuncts follow from the step lemmas, so these injected bugs break a lemma instead."""
 
 
 def quorum_invariant(variant: str, voters: int, log_size: int) -> Invariant:
@@ -45,7 +45,7 @@ def quorum_invariant(variant: str, voters: int, log_size: int) -> Invariant:
 
 
 def prove_quorum(voters: int, log_size: int, log_size_deep: int, *, deep: bool) -> ProofResult:
-    """All sections and all ablations. A deep run may have longer logs."""
+    """All sections and all injected bugs in `BREAKS`. A deep run may have longer logs."""
     started = now()
     build = partial(quorum_invariant, FIXED, voters, log_size_deep if deep else log_size)
     tasks = [Task(build, section) for section in build().sections]

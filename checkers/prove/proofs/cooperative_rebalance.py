@@ -1,8 +1,7 @@
 """The proof of cooperative rebalances: no member gets a partition before the other has revoked it.
 
-The invariant is that of `specs.rebalancing.small.cooperative.inductive_invariant`. Each ablation of
-`specs.rebalancing.small.cooperative` must break the proof. `BREAKS` says where, so that a negative control checks only
-one obligation.
+The invariant is that of `specs.rebalancing.small.cooperative.inductive_invariant`. Each injected bug in `BREAKS` must
+break the proof. The table says where, so that a negative control checks only one obligation.
 """
 
 from __future__ import annotations
@@ -30,7 +29,7 @@ BREAKS = {
     "claims_what_was_assigned": ("join", "claims_are_true"),
     "expelled_keeps_partitions": ("join", "one_owner"),
 }
-"""The section and the obligation that each ablation breaks, with two members and one partition."""
+"""The section and the obligation that each injected bug breaks, with two members and one partition."""
 
 
 def handover_invariant(variant: str, members: int, partitions: int) -> Invariant:
@@ -42,7 +41,7 @@ def handover_invariant(variant: str, members: int, partitions: int) -> Invariant
 
 
 def prove_handovers(*, deep: bool) -> ProofResult:
-    """All sections and all ablations. A deep run has one more partition."""
+    """All sections and all injected bugs in `BREAKS`. A deep run has one more partition."""
     started = now()
     build = partial(handover_invariant, FIXED, MEMBERS, PARTITIONS_DEEP if deep else PARTITIONS)
     tasks = [Task(build, section) for section in build().sections]

@@ -1,4 +1,4 @@
-"""Derives the controls of a proof from the ablations of its spec. A proof names only those that differ."""
+"""Derives the controls of a proof from the injected bugs of its spec. A proof names only those that differ."""
 
 from __future__ import annotations
 
@@ -13,9 +13,9 @@ from logproof.specs.language.properties import properties
 def declared_controls(
     spec: Spec, chosen: Mapping[str, Control] | None = None, without: Spec | None = None
 ) -> dict[str, Control]:
-    """The controls that the ablations of a spec declare, by their clauses.
+    """The controls that the injected bugs of a spec declare, by their clauses.
 
-    The first `Expect` of an ablation names a property, whose docstring begins with a clause. The first such ablation
+    The first `Expect` of an injected bug names a property, whose docstring begins with a clause. The first such bug
     is the control of that clause, unless `chosen` has another. `without` is an included spec, whose properties have a
     proof of their own. The clauses of each area are in the order of the catalogue.
     """

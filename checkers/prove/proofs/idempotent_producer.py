@@ -1,7 +1,7 @@
 """The proof of the idempotent producer: each record is appended once and in order.
 
-The invariants of `specs.transactions.sequence_window` are inductive as they are. Each of its ablations must break the
-proof.
+The invariants of `specs.transactions.sequence_window` are inductive as they are. Each injected bug in `BREAKS` must
+break the proof.
 """
 
 from __future__ import annotations
@@ -28,11 +28,11 @@ BREAKS = {
     "any_first_sequence": ("handle_produce", "written_once_and_in_order"),
     "acknowledged_before_replication": ("acknowledge", "logs_end_within_the_window"),
 }
-"""The section and the obligation that each ablation breaks."""
+"""The section and the obligation that each injected bug breaks."""
 
 
 def producer_invariant(variant: str, replicas: int) -> Invariant:
-    """All properties of the spec. An ablation has its bounds, since Z3 finds no counterexample under quantifiers."""
+    """All properties. With an injected bug all bounds stay, since Z3 finds no counterexample under quantifiers."""
     unbounded = UNBOUNDED if variant == FIXED else ()
     return Invariant(at(SPEC, variant, replicas=replicas), SPEC.invariants, unbounded=unbounded)
 

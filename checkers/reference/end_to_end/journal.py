@@ -63,7 +63,12 @@ class Reader:
 
 
 class EndToEndStates(GrowingJournal):
-    """Writes the journal."""
+    """Merges the steps of a partition's log and of a group's offset, in the order in which they happen.
+
+    `group_offsets` knows only how far a member has processed, but the theorem is about each record. So `process` splits
+    such a step. For example, a member at offset 3 processes up to 6, and compaction has removed offset 4. This journal
+    gets `member_process` for offset 3, `member_pass` over offset 4, and `member_process` for offset 5.
+    """
 
     def __init__(self, events: Sized, log: LogStates, offsets: OffsetStates) -> None:
         super().__init__(end_to_end_oracle(is_large=False), partial(end_to_end_oracle, is_large=True), events)
@@ -87,7 +92,7 @@ class EndToEndStates(GrowingJournal):
         offsets.listeners.append(self.add_offset_step)
 
     def follow_parts(self) -> None:
-        """Make as much capacity as the journals of the parts have, and end with the first of them."""
+        """Grow when the journal of the offset has grown, and end as soon as either of the two journals has ended."""
         for part in self.log, self.offsets:
             self.stopped = self.stopped or part.stopped
             self.is_ended |= part.is_ended

@@ -27,7 +27,14 @@ QUICK_BROKERS: Final = {
 
 @dataclass(frozen=True, slots=True)
 class Scene:
-    """A test on `start_cluster`, without assertions: the specs and the checkers of histories judge its runs."""
+    """A test on `start_cluster`, without assertions: the specs and the checkers of histories judge its runs.
+
+    Random runs seldom hit a race that needs two faults at particular messages. A scene plays one step of a protocol,
+    such as an election, and is so short that `enumerate_faults` can try every fault that `FaultPoints` offers.
+
+    The script must be deterministic, and must reach its end when there is no fault. Otherwise some faults would never
+    be tried, so the verdict is unknown.
+    """
 
     step: str
     """The step of the protocol, such as "join"."""
@@ -61,7 +68,7 @@ class Scene:
             violation = result.violation or self._check_the_end(run.cluster)
             outcome = outcome_of_result(run.cluster, result, violation, examined)
         if len(faults) > 1:
-            # Two kills may leave a partition without a leader, by right. Any share of the sequences may be like that.
+            # Two kills may legally leave a partition without a leader, so the share of such runs has no limit.
             counts = {**outcome.counts, STALLED_RUNS: result.stalled_runs}
             outcome = replace(outcome, account=replace(result, stalled_runs=0), counts=counts)
         gaps = *outcome.not_examined, *self._find_gaps(run)

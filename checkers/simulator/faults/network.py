@@ -45,7 +45,7 @@ class Network(Action):
 
     def apply(self, run: Run) -> bool:
         slow, lost, repeated = map(count_outcomes, (self.slow, self.lost, self.repeated))
-        # Each message draws a outcome: its latency, LOST or REPEATED. The latencies are spread evenly.
+        # Each message draws a delivery outcome: its latency, LOST or REPEATED. The latencies are spread evenly.
         unusual = [
             *(LATENCY_MS_MAX * (number + 1) // slow for number in range(slow)),
             *[LOST] * lost,

@@ -1,4 +1,4 @@
-"""What has become of the records of each partition: which were committed, and which a setting has let go."""
+"""Tracks which records each partition has committed, and which of them retention or compaction may remove."""
 
 from __future__ import annotations
 
@@ -51,7 +51,14 @@ def read_log(partition: Partition) -> list[ConsumedRecord]:
 
 
 class LogTracker(Observer):
-    """Watches all partitions. It keeps the records of those that producers write to."""
+    """The committed records of each partition that producers write to. Checks compare reads and logs with them.
+
+    The brokers' logs can't serve for that, since a bug may have removed a record from all replicas. So the tracker
+    keeps each batch from its first commit on, and works out from settings and requests which records may be gone.
+
+    `ends` and `expired` never decrease. So if a leader commits other records below `ends` after an unclean election,
+    the tracker keeps the earlier ones. A check learns from `broken_in` whether that may have happened.
+    """
 
     def __init__(self, *, has_transactions: bool) -> None:
         self.ignored_topics = COORDINATOR_AND_OUTPUT_TOPICS if has_transactions else COORDINATOR_TOPICS
@@ -61,7 +68,7 @@ class LogTracker(Observer):
         self.partitions: dict[int, Partition] = {}
         self.topics: dict[int, Topic] = {}
         self.keys: dict[int, str] = {}
-        """The topics of the partitions that producers write to, and their names in histories, such as t-0."""
+        """The partitions that producers write to, with their names in histories, such as t-0."""
         self.creations = Counter[str]()
         self.exact = set[int]()
         """The partitions that must keep all records."""
@@ -71,7 +78,7 @@ class LogTracker(Observer):
         self.changed = set[str]()
         """The topics that have grown or were deleted."""
         self.committed: dict[int, list[EncodedBatch]] = {}
-        """The batches whose records nobody has asked for yet."""
+        """The committed batches that `records` has not decoded yet."""
         self._records = defaultdict[int, list[ConsumedRecord]](list)
         self.batches = 0
         """How many batches were committed, in all partitions."""
@@ -122,7 +129,7 @@ class LogTracker(Observer):
         return next((place for place in self.places.values() if str(place) == name), NOWHERE)
 
     def delete_partition(self, partition: Partition) -> None:
-        """Nobody needs to read its records."""
+        """Note the deletion, after which no consumer has to receive the partition's records."""
         self.deleted.add(partition.id)
 
     def commit(self, partition: Partition, batch: EncodedBatch) -> None:
@@ -136,7 +143,7 @@ class LogTracker(Observer):
                 listener(partition, batch)
 
     def elect_uncleanly(self, partition: Partition) -> None:
-        """Records may be lost."""
+        """Note the unclean election, after which the partition may lack committed records."""
         self.unclean.add(partition.id)
 
     def receive_request(self, broker: int, request_id: RequestId, request: Request, now: int) -> None:
@@ -167,7 +174,11 @@ class LogTracker(Observer):
         return self._records[partition]
 
     def required_records(self, partition: int) -> Sequence[ConsumedRecord]:
-        """The records that every reader must get: those that neither retention nor compaction may remove."""
+        """The records that every reader must get: those that neither retention nor compaction may remove.
+
+        For example, if the offsets 0 to 3 have the keys a, b, c, b and `expired` is 1, the offsets 1 to 3 are required.
+        In a compacted topic, only 2 and 3 are.
+        """
         retained = [record for record in self.records(partition) if record.offset >= self.expired[partition]]
         if not self.topics[partition].is_compacted:
             return retained

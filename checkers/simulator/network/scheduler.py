@@ -43,7 +43,15 @@ are functions."""
 
 
 class Scheduler:
-    """A heap of events in simulated time."""
+    """A discrete-event scheduler: a heap of messages and timers, ordered by simulated time.
+
+    An event takes no time, and `run` advances `now` to the next item. Items of the same time are ordered by a sequence
+    number, so the same choices give the same run. Each message draws its own latency, and may overtake an earlier one.
+
+    An item for a paused node waits until the node resumes, and an item for a crashed node is lost. For example, a
+    broker crashes at 10 ms and restarts at 30 ms. A message that arrives at 20 ms is lost, and one that arrives at 40
+    ms is delivered, even if it was sent before the crash. No timer from before the crash fires.
+    """
 
     shell: Shell
     """The system. It is set when it has been created, since its observers need `events` before."""
@@ -147,7 +155,11 @@ class Scheduler:
         return True
 
     def schedule_effects(self) -> None:
-        """Decide when what follows from the last event will happen."""
+        """Move the messages and timers that the system has emitted into the heap.
+
+        Each message draws its delivery outcome here, when it is sent. For a lost message, the heap gets the message's
+        `loss` event instead, if it has one: the timeout by which the waiting node notices the loss.
+        """
         heap = self._heap
         delivery_outcomes = self.delivery_outcomes
         now = self.now
@@ -216,7 +228,7 @@ class Scheduler:
             self.lose(loss)
 
     def lose(self, loss: Event | None) -> None:
-        """Let the node that waits for a message notice in time that it is lost."""
+        """Let the node that waits for a lost message time out after `timeout_ms`."""
         self._number += 1
         self._notice_loss(self._number, loss)
 

@@ -73,7 +73,12 @@ class Arrival:
 
 
 class FaultPoints:
-    """Watches the messages of a run, begins the given faults at their points, and notes which could follow them."""
+    """Watches the messages of a run, begins the given faults at their points, and notes which could follow them.
+
+    A point has a name such as "the Fetch request for orders-0 from broker 1 to broker 0 (no. 2)". Runs are
+    deterministic, so a run with the same earlier faults reaches the same point under the same name. Faults are offered
+    only once `waiting` is empty, so each sequence is built in the order in which its faults happen.
+    """
 
     def __init__(self, cluster: ScriptedCluster, faults: Faults, apis: Collection[str] | None = None) -> None:
         """With `apis`, only the messages of these APIs are points. Call this before the first event."""
@@ -178,7 +183,7 @@ class FaultPoints:
                 yield Fault(what, target, point)
 
     def _version_of(self, node: int) -> Hashable:
-        """A broker changes with each write, and with its groups. Of another node, only the time is known."""
+        """A value that changes with a broker's logs, metadata or group. For any other node, it is the time."""
         cluster = self.cluster
         if node >= CONTROLLER:
             return cluster.now

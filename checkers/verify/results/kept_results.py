@@ -64,7 +64,15 @@ class Kept(msgspec.Struct, frozen=True):
 
 
 class KeptResults:
-    """The results in a folder. They compare the files of logproof with those that were there when this was made."""
+    """The cache of passed checks: a folder with one file for each check.
+
+    A stale pass would be a wrong "holds", so every doubt counts as a miss: an unreadable file, or a library or an input
+    of unknown version. The files that a check uses are known only after it has run. So each result lists them, and
+    `find` computes the key again from that list. For example, a check reads a file outside its `roots`. An edit of that
+    file then makes the check run again, although no import leads there.
+
+    Keys are computed from logproof's files as they were when this object was created.
+    """
 
     def __init__(self, folder: Path, *, reuse: bool = True) -> None:
         """Without `reuse`, earlier results are replaced."""

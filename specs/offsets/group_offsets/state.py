@@ -90,6 +90,7 @@ class Position(Record):
     """The coordinator's answer, until the member begins to read."""
     received = OFFSET
     processed = OFFSET
+    """How far the application has processed. Both `processed` and `sent` are at most `received`."""
     sent = Maybe(OFFSET)
     """The offset of the member's last commit."""
     acknowledged = OFFSET
@@ -108,10 +109,16 @@ class Offsets(Record):
     log = Array(Write, MAX_WRITES + 1)
     """What each version says. Version 0 has no offset."""
     end = VERSION
+    """The newest version, at the high watermark of the coordinator's log. It never decreases."""
     known = VERSION
     """The version that the current coordinator has shown to be committed."""
     inherited = VERSION
-    """The version that the earlier coordinators have left."""
+    """The version that the earlier coordinators have left.
+
+    The coordinator answers with a version from `max(known, inherited)` to `end`. For example, version 1 is acknowledged
+    and version 2 is only stored, so a fetch may get either. After a fail-over it must get version 2, since the new
+    coordinator can't tell which commits were acknowledged.
+    """
     answered = Maybe(VERSION)
     """The version of the current coordinator's last answer, if no commit was acknowledged since."""
     commits = Array(Commit, MAX_COMMITS)

@@ -85,7 +85,10 @@ def keepers_have_claimed(s: State) -> bool:
 
 
 def readers_are_the_assignee(s: State) -> bool:
-    """Whoever reads in the generation of the log or later, or can bring its position there, is the assignee."""
+    """Only the assigned member consumes in the last persisted generation or a later one.
+
+    A member that can carry its position into that generation counts as consuming there.
+    """
     return all(
         is_entitled_assignee(s, m)
         for m in range(MEMBERS)

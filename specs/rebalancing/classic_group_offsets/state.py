@@ -120,6 +120,11 @@ class State(Record):
     """The last generation that has begun. Its number goes to the log at once, so that no other one gets it."""
     group = Nested(GroupMetadata)
     log = Nested(GroupMetadata)
+    """The group as it was last persisted, to which a fail-over returns. It equals `group` in EMPTY and STABLE.
+
+    `log.generation <= group.generation <= last_generation`. For example, generation 3 is stable, and the coordinator
+    fails before the assignment of generation 4 is written. The group returns to generation 3, and the next one is 5.
+    """
     consumers = Array(Consumer, MEMBER)
     responses = Array(Response, MEMBER)
     late_requests = Array(LateJoin, MEMBER)

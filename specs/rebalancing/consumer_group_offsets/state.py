@@ -48,11 +48,12 @@ class Member(Record):
 
     epoch = EPOCH
     previous_epoch = EPOCH
+    """Its epoch before the last change. A heartbeat may still name it, since the response may have been lost."""
     assigned = OWNED
     pending_revocation = OWNED
     """The partitions that it has to give up before it gets others."""
     assignment_epochs = Array(EPOCH, PARTITION)
-    """The epochs in which it got its partitions."""
+    """The epoch in which it got each partition. A commit from an earlier epoch is refused (KIP-1251)."""
     instance_id = INSTANCE
     """The instance id of a static member."""
 
@@ -106,6 +107,11 @@ class State(Record):
     away = SetOf(MEMBER)
     """The static members that have said that they stop for a while. They keep their partitions, but have no epoch."""
     members = Array(Member, MEMBER)
+    """A partition is in `assigned | pending_revocation` of at most one member.
+
+    So when the target moves a partition from A to B, the coordinator first tells A to give it up. B can get it only
+    after a heartbeat of A no longer names it, or A has left or was fenced.
+    """
     consumers = Array(Consumer, MEMBER)
     heartbeats = Array(Heartbeat, MEMBER)
     responses = Array(Response, MEMBER)

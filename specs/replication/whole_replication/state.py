@@ -104,7 +104,13 @@ class Replica(Record):
     entries = Array(Entry, LOG_SIZE)
     log_end_offset = OFFSET
     high_watermark = OFFSET
+    """The end of the records that the replica knows to be committed, and never below `log_start_offset`.
+
+    A leader's never decreases within its epoch. A new leader's may be lower than its predecessor's, so a follower must
+    also reach `epoch_start_offset` before it joins the ISR.
+    """
     broker_epoch = BROKER_EPOCH
+    """Rises with each restart, so that a fetch from before a crash can't bring the replica into the ISR (KIP-903)."""
     partition_epoch = PARTITION_EPOCH
     epoch_start_offset = OFFSET
     followers = Array(Follower, REPLICA)
@@ -169,6 +175,11 @@ class Controller(Record):
 
     partition_epoch = PARTITION_EPOCH
     elr = SetOf(REPLICA)
+    """The eligible leader replicas (KIP-966): outside the ISR, but safe to elect.
+
+    The ELR is empty while the ISR has min.insync.replicas members. For example, that minimum is 2, and the ISR shrinks
+    from {0, 1} to {0}. The leader can commit nothing more, so replica 1 misses no committed record, and joins the ELR.
+    """
     fenced = SetOf(REPLICA)
 
 

@@ -184,7 +184,7 @@ class GroupSpecs(Check):
         return self.groups[group_id].observers if group_id in self.groups else GroupObserver()
 
     def create_partition(self, partition: Partition) -> None:
-        """End the journals that have no room for the new partition."""
+        """End the journals whose bounds are too small for the new partition."""
         self.partitions.append(str(self.run.log_tracker.places[partition.id]))
         if partition.id < PARTITIONS:
             return

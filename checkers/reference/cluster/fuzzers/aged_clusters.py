@@ -1,7 +1,7 @@
 """The usual runs of a cluster, whose offsets, leader epochs, producer ids and clock begin near powers of two.
 
 The spec of replication numbers batches and epochs by their order, and those of the log and of offsets count from the
-first offset, so they follow these runs. The specs of consumers, groups and share groups have no room for such numbers.
+first offset, so they follow these runs. The specs of consumers, groups and share groups can't hold such numbers.
 """
 
 from __future__ import annotations

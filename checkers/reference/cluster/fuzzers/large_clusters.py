@@ -2,7 +2,7 @@
 
 A bug may need a ninth partition, an offset above 65,535, or a clock beyond 32 bits. Each size is drawn just above a
 power of two, and the clock begins just below one. The specs of replication and of the quorum follow these runs.
-Those of clients and groups have no room for such sizes.
+Those of clients and groups lack the capacity for such sizes.
 """
 
 from __future__ import annotations

@@ -103,7 +103,7 @@ class OddRequests:
         yield protocol.OffsetForLeaderEpochRequest((protocol.EpochQuery(replica.partition, requested_epoch, epoch),))
 
     def choose_border(self, replica: Replica) -> Border:
-        """A place at a border of a log, or of some of its batches. It may be off by one."""
+        """An offset, a time and a size at a boundary of a log, or of some of its batches. They may be off by one."""
         one_of = self.choices.one_of
         log = replica.log
         first = self.choices.choose(len(log.batches) + 1, "first batch")

@@ -36,7 +36,7 @@ from logproof.model.log.validation import InvalidRecord, StaleLeaderEpoch, Unexp
 
 IDEMPOTENT = 0, 2
 TRANSACTIONAL = 3, 4, 5
-"""The places of the producers among their ids."""
+"""The indexes of the producers among their ids."""
 KEYS: Final = b"key0", b"", b"\0\0\0\0", b"\0\0\0\1"
 """An empty key is a key, too. The last two are also the keys of the markers, which must not supersede them."""
 SEQUENCES: Final = 1 << 31

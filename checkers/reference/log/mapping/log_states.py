@@ -35,7 +35,11 @@ def log_oracle(*, is_large: bool) -> Oracle:
 
 
 class LogStates(GrowingJournal):
-    """Writes the journal of a partition."""
+    """Writes the journal of one partition's log: commits, acknowledgements, reads, and moves of the log start.
+
+    A record has the same number in all steps, so the spec can compare what brokers, producers and consumers say of it.
+    If record 7 is committed at offset 3, the spec refuses a step in which a consumer receives record 8 at offset 3.
+    """
 
     def __init__(self, events: Sized, *, is_compacted: bool) -> None:
         super().__init__(log_oracle(is_large=False), partial(log_oracle, is_large=True), events)
@@ -63,7 +67,7 @@ class LogStates(GrowingJournal):
             listener(action, arguments)
 
     def record_of(self, value: bytes | None) -> int:
-        """An application writes the number of a record into its value."""
+        """The number of a record in the spec: the ticket in its value, or else a number from `TICKETS` on."""
         if value is not None and value.isdigit() and len(value) < len(str(TICKETS)):
             return int(value)
         return TICKETS + self.other_values.setdefault(value, len(self.other_values))

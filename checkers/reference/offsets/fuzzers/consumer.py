@@ -34,7 +34,7 @@ FOLLOWER: Final = BROKERS
 STEPS: Final = 150
 OFFSETS_MAX: Final = 1 << 20
 EPOCH_BITS: Final = 30
-"""The spec has no room for higher leader epochs."""
+"""Higher leader epochs exceed the bounds of the spec."""
 LEADER_ERRORS: Final = Error.NOT_LEADER_OR_FOLLOWER, Error.FENCED_LEADER_EPOCH, Error.UNKNOWN_LEADER_EPOCH
 FETCH_ERRORS: Final = *LEADER_ERRORS, Error.OFFSET_OUT_OF_RANGE, Error.OFFSET_OUT_OF_RANGE
 

@@ -34,7 +34,12 @@ def offsets_of(message: OffsetCommitRequest | OffsetFetchResponse) -> Iterator[t
 
 
 class GroupJournals(GroupObserver):
-    """Watches the members of a group. The members of transactional processors commit like other clients."""
+    """Passes what a group's members and coordinators do to the journals of the partitions concerned.
+
+    `group_offsets` describes one partition. So an OffsetCommit request for three partitions becomes a commit in each of
+    three journals, and `commits` remembers their numbers. A journal begins when its partition is first used. The
+    members of transactional processors count as clients outside the group.
+    """
 
     def __init__(self, begin_journal: Callable[[int], OffsetStates], clients: Collection[int]) -> None:
         """`clients` are the consumers of the group."""
@@ -70,7 +75,7 @@ class GroupJournals(GroupObserver):
             self.journals[deleted].write("operator_create_topic")
 
     def send_commit(self, request_id: RequestId, request: OffsetCommitRequest, client: int | None) -> None:
-        """A member may send a queued commit after it has lost the partition.
+        """Note an OffsetCommit request. A member may send a queued one after it has lost the partition.
 
         If the commit was in its queue by then, the spec has it already. Otherwise its step waits for its write, since a
         commit that the coordinator fences changes nothing that the spec has.
@@ -106,7 +111,7 @@ class GroupJournals(GroupObserver):
             if predecessor is not None and journal.is_uncommitted:
                 predecessor.answer_for_new_topic(value)
 
-    # -- the coordinator's look for the offsets of deleted topics counts when its log is committed
+    # -- a coordinator's search for the offsets of deleted topics counts once its log is committed
 
     def check_offsets(self, metadata: Metadata) -> None:
         self.checked_deletions = [partition for partition in self.journals if metadata.is_deleted(partition)]
@@ -146,7 +151,7 @@ class GroupJournals(GroupObserver):
         self.give_up(consumer, partitions, "member_drop")
 
     def note_queued_commit(self, client: int, request: OffsetCommitRequest) -> None:
-        """For the spec, a commit in a member's queue is in the network. It hears of a poll only when that has ended."""
+        """Count a queued commit as sent, unless it covers records that the journal does not have as processed yet."""
         for partition, value in offsets_of(request):
             journal = self[partition]
             reader = journal.readers.get(client)

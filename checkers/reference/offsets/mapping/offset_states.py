@@ -74,7 +74,12 @@ def within_bounds(number: int) -> int:
 
 
 class OffsetStates(GrowingJournal):
-    """Writes the journal of one partition of one group."""
+    """Writes the journal of `group_offsets` for one partition of one group.
+
+    A successful commit takes four calls, since a fail-over may come between any two: `send_commit`, `write_commit` (the
+    coordinator appends it), `store_commit` (the high watermark passes it), and `acknowledge`. The first returns the
+    number by which the others name the commit.
+    """
 
     def __init__(self, events: Sized, settings: Settings, first_offset: int, now_ms: int, unit_ms: int = 1) -> None:
         """`first_offset` is where the log of the partition has begun, which is offset 0 of the spec.
@@ -92,6 +97,7 @@ class OffsetStates(GrowingJournal):
         self.first_ms = now_ms - PAST_MS * unit_ms
         self.metadata_numbers = {ABSENT: 0}
         self.versions = [ABSENT]
+        """Item n is the committed offset after n stored commits and tombstones, like `log[n]` in the spec."""
         self.earliest_version = 0
         """The coordinator may answer with no version before this one."""
         self.sent = 0
@@ -188,7 +194,14 @@ class OffsetStates(GrowingJournal):
     # -- fetches
 
     def version_with(self, value: Offset, earliest: int) -> int:
-        """The first version from `earliest` on that has a value, or else the last one before, or else any."""
+        """Choose the version of the log that explains the value in an OffsetFetch response.
+
+        The first match from `earliest` on is best, since it leaves the most versions for later responses. For example,
+        the versions 1 to 3 have the offsets 5, 8 and 5. A response with 5 gets version 1 if `earliest` allows that, so
+        that the next response may have 8.
+
+        Without such a match, the result is the last older match, or else `earliest`. The spec refuses both.
+        """
         candidates = *range(earliest, len(self.versions)), *reversed(range(earliest))
         return next((version for version in candidates if self.versions[version] == value), earliest)
 

@@ -26,7 +26,7 @@ BOUNDS: Final = {
 
 
 def bounds_of(capacity: int = CAPACITY_MAX) -> dict[str, int]:
-    """The bounds with room for this many entries and epochs."""
+    """The bounds of the spec for this many entries and epochs."""
     return BOUNDS | {"max_epoch": capacity, "log_size": capacity}
 
 

@@ -181,7 +181,7 @@ class QuorumStates(Observer, Journal):
         return self.logs[number - CONTROLLER] + ENTRY_COLUMNS * offset, len(entries), *entries
 
     def blank_parts(self, number: int) -> tuple[Part, ...]:
-        """The capacity before the start and after the end of a node's log."""
+        """The writes that clear the entries before the start and after the end of a node's log."""
         log = self.quorum.nodes[number].log
         column = self.logs[number - CONTROLLER]
         before_start = column, -ENTRY_COLUMNS * log.start_offset

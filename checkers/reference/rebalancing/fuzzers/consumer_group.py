@@ -225,7 +225,7 @@ class ConsumerGroupDriver:
         GROUP_KEEPS_ITS_SIZE.require(len(self.members) <= self.settings.group_max_size, "a member joins a full group")
 
     def check_move(self, request: Heartbeat, before: Member) -> None:
-        """The spec checks the epoch and the new partitions too, but has no room for a large group."""
+        """The spec checks the epoch and the new partitions too, but a large group exceeds its bounds."""
         member_id = request.member_id
         member = self.members[member_id]
         is_recent = request.member_epoch in (JOINS, before.epoch, before.previous_epoch)

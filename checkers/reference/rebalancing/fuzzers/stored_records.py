@@ -10,7 +10,7 @@ from logproof.model.group.coordinator.records import Record
 
 
 def read_while_compacted(records: Sequence[Record], choices: Choices) -> Sequence[Record]:
-    """The records after they were encoded. From some place on, compaction has removed those that are replaced."""
+    """The records after they were encoded. From some index on, compaction has removed those that are replaced."""
     if not records:
         return ()
     last_indexes = {record.key: index for index, record in enumerate(records)}

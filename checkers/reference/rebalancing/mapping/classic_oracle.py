@@ -17,7 +17,7 @@ INSTANCES: Final = 5
 
 @cache
 def oracle_of_both(partitions: int, *, is_large: bool) -> Oracle:
-    """The spec with room for every run. What it says of disturbances only limits a search."""
+    """The spec at bounds that are large enough for runs. Its bound on disturbances only serves to limit a search."""
     bounds = {
         "members": MEMBERS,
         "partitions": partitions,

@@ -54,7 +54,7 @@ def id_of(consumer: GroupMember) -> int:
 
 
 class ClassicGroupStates(GroupStates):
-    """Writes the journal of a group."""
+    """Writes the journal of a group of the classic protocol, eager or cooperative."""
 
     def __init__(self, oracle: Oracle, events: Sized = ()) -> None:
         super().__init__(oracle, events)
@@ -174,7 +174,11 @@ class ClassicGroupStates(GroupStates):
         self.coordinate("coordinator_complete_join", (leader,), *self.group_parts(group), *logged, *responses)
 
     def assign_partitions(self, group: Generations) -> None:
-        """The leader has assigned the partitions of the subscribed topics that it knows, one after the other."""
+        """Translate the assignment in the leader's SyncGroup into one `leader_assign` for each partition.
+
+        The spec has a fixed set of partitions. So `leader_omit` first takes out those that are in no subscribed topic
+        which the leader knows. Any other partition without an owner is assigned to NONE, and the spec judges that.
+        """
         leaders = (consumer for consumer in self.consumers_now() if id_of(consumer) == group.leader)
         assignments = (
             leader.assigned_topics for leader in leaders if isinstance(leader, ClassicMember) and leader.assigned_topics

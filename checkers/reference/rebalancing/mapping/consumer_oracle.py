@@ -21,13 +21,13 @@ INSTANCES: Final = 8
 
 
 def bounds_of_offsets(*, is_large: bool) -> dict[str, int]:
-    """As much capacity for the offsets of one partition as their own journal has."""
+    """The bounds for the offsets that a spec of groups includes. They match those of the journal of offsets."""
     return {"reading": 1} | UNLIMITED | (MANY_COMMITS if is_large else FEW_COMMITS)
 
 
 @cache
 def consumer_oracle(max_size: int = 0, partitions: int = PARTITIONS, *, is_large: bool = False) -> Oracle:
-    """The spec with room for every run, for groups that may have this many members; 0: no limit.
+    """The spec at bounds that are large enough for runs, for groups that may have this many members; 0: no limit.
 
     What the spec says of disturbances only limits a search.
     """

@@ -76,7 +76,11 @@ def move_of(member: Member, group_epoch: int) -> Move:
 
 
 class ConsumerGroupStates(GroupStates):
-    """Writes the journal of a group."""
+    """Writes the journal of a group of the consumer protocol (KIP-848).
+
+    The protocol leaves open how far one heartbeat moves a member towards its target. So the journal passes the
+    coordinator's choice as arguments (`Move`), and the spec checks that the choice is safe.
+    """
 
     def __init__(self, oracle: Oracle, events: Sized = ()) -> None:
         super().__init__(oracle, events)

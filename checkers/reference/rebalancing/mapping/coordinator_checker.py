@@ -62,7 +62,12 @@ class Observation(NamedTuple):
 
 
 class CoordinatorChecker(GroupObserver):
-    """The checker of one group."""
+    """Checks each step of one group's coordinator, from snapshots of the group before and after the step.
+
+    Call `see(group, request)` before the coordinator handles a request, and `see(group, None)` afterwards. One request
+    may cause several steps, such as `add_member`, `assign` and `handle_heartbeat`. Each begins at the snapshot with
+    which the last one has ended. The spec's invariants are not evaluated, since the consumers' state is unknown.
+    """
 
     def __init__(self, on_step: Callable[[str, Refused | None], None] = lambda *_: None) -> None:
         """`on_step` gets the action of each checked step, and the spec's refusal if there is one."""

@@ -42,7 +42,7 @@ CHANGES_OF_OWNERSHIP: Final = "member_take", "member_drop"
 
 
 def oracle_of(group: Settings, *, is_large: bool) -> Oracle:
-    """The main spec of a group's protocol, with room for few commits or for many."""
+    """The main spec of a group's protocol, with bounds for few commits or for many."""
     if group.protocol is Protocol.CONSUMER:
         return consumer_oracle(min(group.group_max_size, MEMBERS), PARTITIONS, is_large=is_large)
     return classic_oracle(PARTITIONS, is_cooperative=group.protocol is Protocol.COOPERATIVE, is_large=is_large)
@@ -72,7 +72,11 @@ def active_group(cluster: Cluster, group_id: str) -> Group | None:
 
 
 class GroupFollower(GroupObserver):
-    """Follows one group. The group must notify `observers`."""
+    """Lets the main spec follow one group. The group must notify `observers`.
+
+    `observers` has either `journal` or `coordinator_checker`, never both. `end_journal` switches to the second for the
+    rest of the run, since a journal that has missed a step no longer has the state of the group.
+    """
 
     def __init__(self, settings: Settings, events: Sized) -> None:
         self.settings = settings
@@ -140,7 +144,7 @@ class GroupFollower(GroupObserver):
         return None if hosted is None else hosted.group
 
     def check_capacity(self, consumer: GroupMember) -> None:
-        """End the journal unless its spec has room for the next member id of a consumer."""
+        """End the journal if it is too long, or a consumer's ids are about to exceed the bounds of the spec."""
         is_too_long = len(self.journal.step_ends) > 2 * GENERATIONS
         next_id = consumer.spare_ids[1]  # the first one may be about to be used
         is_instance_too_large = consumer.instance is not None and consumer.instance >= INSTANCES
@@ -162,6 +166,6 @@ class GroupFollower(GroupObserver):
             self.journal.is_excused = True
 
     def request_in_vain(self, request: Request) -> None:
-        """The specs have no such requests. A heartbeat of the classic protocol changes nothing that they have."""
+        """End the journal at a request that its sender has given up, except at a harmless classic heartbeat."""
         if not isinstance(request, HeartbeatRequest):
             self.end_journal("a request about membership has arrived after it was given up")

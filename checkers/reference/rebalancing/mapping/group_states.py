@@ -22,7 +22,16 @@ Part = tuple[int, ...]
 
 
 class GroupStates(GroupObserver, Journal):
-    """Writes the journal of a group."""
+    """Writes the journal of a group, and holds back each step of a coordinator until its records are committed.
+
+    Such a step moves from `new_steps` to `undecided` when its records are appended, and from there to the journal.
+    Steps of consumers queue behind it, so the journal keeps their order. For example:
+
+    1. The coordinator of leader epoch 4 adds a member, in a batch that ends at offset 10. The step waits.
+    2. Another consumer sends a heartbeat. That step waits behind the first.
+    3. If the batch is committed, the journal gets both steps. If a batch of epoch 5 is committed instead, it gets only
+       the heartbeat.
+    """
 
     def __init__(self, oracle: Oracle, events: Sized = ()) -> None:
         Journal.__init__(self, oracle, events)

@@ -32,7 +32,7 @@ NO_WRITES: Final = 0
 
 
 def offsets_for(replicas: int) -> int:
-    """For how many records the spec has room. The memories of all leaders share `MAX_VALUES`."""
+    """The capacity of the spec, in records. The memories of all leaders share `MAX_VALUES`."""
     return min(OFFSETS, (MAX_VALUES // replicas - LEADER_COLUMNS) // RECORD_COLUMNS)
 
 

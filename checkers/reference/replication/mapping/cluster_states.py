@@ -79,7 +79,14 @@ WITH_OTHER_HIGH_WATERMARK: Final = {
 
 
 class PartitionStates(PartitionObserver, Journal):
-    """Writes the journal of a partition: each change, and the columns of the spec's state that it touches."""
+    """Writes the journal of a partition: each change, and the columns of the spec's state that it touches.
+
+    The written values must come from the partition. If they were computed as the spec computes them, the oracle would
+    compare the spec with itself.
+
+    One change may take the spec several steps. For example, a leader may answer a fetch at the end of its log at once,
+    where the spec parks it. The journal then gets `leader_handle_fetch` and `leader_answer_parked_fetch`.
+    """
 
     def __init__(
         self,
@@ -476,7 +483,11 @@ class PartitionStates(PartitionObserver, Journal):
         self.write("controller_add_replica", number, arguments, *parts)
 
     def keep_metadata(self) -> None:
-        """Take back the writes that have cleared the metadata log. The spec keeps what a new replica has not read."""
+        """Rewrite the earlier writes that have cleared records of the metadata log, so that they keep these records.
+
+        The spec clears a record when every replica has read past it. After `add_replica`, the journal is checked again
+        from its start, with one more replica that has read nothing. So these steps now clear no record.
+        """
         mapping = self.mapping
         epochs = mapping.partition_epochs.until(self.partition.state.partition_epoch)
         for position in self.write_positions():

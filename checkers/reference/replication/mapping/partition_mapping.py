@@ -50,7 +50,7 @@ from logproof.specs.replication.whole_replication import state
 Part = tuple[int, ...]
 """A write: a column, the number of values, and the values from there on. A negative number clears this many columns."""
 STAGES: Final[Mapping[Error | None, int]] = {Error.NONE: state.ACCEPTED, Error.INELIGIBLE_REPLICA: state.REFUSED}
-"""The stages of a request for another ISR by the controller's response. With any other, it is still a request."""
+"""The `stage` of an AlterPartition request for each response of the controller. Any other response means REQUEST."""
 NO_FETCH: Final = (state.NOTHING, 0, 0, 0, NONE, 0, 0)
 UNHEARD: Final = FollowerState()
 
@@ -118,7 +118,14 @@ class Crossing(NamedTuple):
 
 
 class PartitionMapping:
-    """Translates a partition into columns, and remembers what the spec keeps but the partition forgets."""
+    """Translates a partition into columns, and remembers what the spec keeps but the partition forgets.
+
+    Methods take the cluster's broker ids, and `index` has each broker's number in the spec. A method whose name ends in
+    `_part` returns one write for the journal. For example, a log has batches of 3 and 2 records, and the first is
+    committed. Then `end_part` writes the log end offset 5 as 2, and the high watermark 3 as 1.
+
+    Columns such as `heads` are valid for one oracle, so `find_columns` must follow each `Journal.widen`.
+    """
 
     def __init__(self, partition: Partition, metadata: Metadata, oracle: Oracle) -> None:
         self.leader_epochs = Ranks()
@@ -147,7 +154,7 @@ class PartitionMapping:
         """By partition epoch, as far as `unassigned_at` has been asked."""
 
     def add_replica(self, number: int) -> None:
-        """Give a new replica the next index. `find_columns` must follow, with a spec that has room for it."""
+        """Give a new replica the next index. `find_columns` must follow, with bounds that include it."""
         replica = self.replicas[number]
         self.index[number] = len(self.index)
         self.whole[number] = WholeLog(replica.log)
@@ -230,7 +237,7 @@ class PartitionMapping:
         return fields
 
     def cut_parts(self, number: int) -> tuple[Part, Part]:
-        """The capacity after the end of a log, which may have become shorter, and the gap that is left."""
+        """Cut the `WholeLog` to the replica's log. Return the writes that clear later entries and update the gap."""
         whole = self.whole[number]
         whole.truncate(whole.log.end_offset)
         unused_part = self.logs[number] + len(whole.entries), len(whole.entries) - ENTRY_COLUMNS * self.capacity
@@ -281,7 +288,7 @@ class PartitionMapping:
         return self.gaps[number] + IS_AHEAD_AT, 1, int(self.replicas[number].is_ahead_of_metadata)
 
     def registration_part(self, number: int, stage: int = state.REQUEST) -> Part:
-        """The registration for which a broker waits, at a stage."""
+        """The write for a broker's pending registration. `stage` is the value of the spec's field of that name."""
         is_unclean = self.partition.registrations.get(number)
         fields = (state.NOTHING, 0) if is_unclean is None or stage == state.NOTHING else (stage, int(is_unclean))
         return self.registrations[number], len(fields), *fields

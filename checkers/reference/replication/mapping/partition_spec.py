@@ -12,7 +12,7 @@ from logproof.specs.replication.whole_replication import spec as whole_protocol
 from logproof.specs.replication.whole_replication import state
 
 RECORDS: Final = 512
-"""For how many batches and changes of a partition the spec has room at first."""
+"""The initial capacity of the spec, in batches and in changes of a partition."""
 CAPACITY_MAX: Final = 4096
 """The capacity of the spec that takes over when `RECORDS` is used up, unless a spec can't have that much."""
 FAULTS: Final = 1 << 14
@@ -24,7 +24,7 @@ SETTINGS: Final = "min_insync_replicas", "parked_fetches"
 def bounds_of(
     settings: Settings, replicas: int, min_insync_replicas: int, capacity: int = CAPACITY_MAX
 ) -> dict[str, int]:
-    """The bounds of the spec, with room for this many batches and changes of the partition."""
+    """The bounds of the spec, for up to `capacity` batches and changes of the partition."""
     return {
         "replicas": replicas,
         "min_insync_replicas": min_insync_replicas,
@@ -60,7 +60,7 @@ def oracle_with(**bounds: int) -> Oracle:
 
 
 def capacity_max(replicas: int) -> int:
-    """The most room that the spec can have for a partition."""
+    """The largest capacity that the spec can have for a partition."""
     # All replicas share `MAX_VALUES`. Each needs two for a batch, and some more for its followers and other fields.
     for_batches = MAX_VALUES // (2 * replicas) - 2 * replicas - 3
     for_metadata = MAX_VALUES // len(state.Partition.fields) - 1

@@ -9,7 +9,14 @@ from logproof.specs.language import NONE
 
 
 class WholeLog:
-    """All batches up to the end of a log, whether the replica holds them, has removed them, or never got them."""
+    """All batches up to the end of a log, whether the replica holds them, has removed them, or never got them.
+
+    The spec's properties compare logs from offset 0 on, so they need the removed batches, too. For example, batches of
+    3, 2 and 4 records give `ends == [3, 5, 9]`. When retention deletes the first batch, `ends` and `entries` stay as
+    they are, and `removed_batches` becomes 1.
+
+    `len(entries) == 2 * len(ends)`. Change `ends` only in place, since `PartitionMapping.batch_ends` shares the list.
+    """
 
     def __init__(self, log: Log) -> None:
         """The log is empty."""

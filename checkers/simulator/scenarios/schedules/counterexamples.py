@@ -1,8 +1,8 @@
 """Counterexamples of the spec as schedules: a cluster with the same bug must go wrong where the fixed spec says so.
 
-A counterexample of an ablation breaks a property at its end. Before that, it takes a step that the fixed spec refuses.
-At this step the spec must catch the cluster. A cluster without the bug can't follow the counterexample any further, and
-must do nothing wrong.
+The counterexample of an injected bug breaks a property at its end. Before that, it takes a step that the fixed spec
+refuses. At this step the spec must catch the cluster. A cluster without the bug can't follow the counterexample any
+further, and must do nothing wrong.
 """
 
 from __future__ import annotations
