@@ -27,9 +27,6 @@ def summary_of(parser: ArgumentParser) -> str:
 
 def index_of_commands() -> Iterator[str]:
     yield exit_codes()
-    yield "## All commands"
-    parsers = parsers_below(make_parser(*COMMANDS))
-    yield table(("command", ""), [(f"`{name}`", summary_of(parser)) for name, parser in parsers if name in COMMANDS])
 
 
 def describe_commands() -> Iterator[str]:

@@ -21,11 +21,15 @@ def rows_of_area(area: str, with_clauses: Collection[str]) -> Iterator[tuple[str
             yield from ((f"`{clause.id}`", clause.sentence, "") for clause in guarantee.clauses)
 
 
-def describe_guarantees(with_clauses: Collection[str] = GUARANTEES) -> Iterator[str]:
+def describe_areas(with_clauses: Collection[str]) -> Iterator[str]:
     yield table(("kind", "evidence"), KINDS.items())
     for area, title in AREAS.items():
         yield f"## {area}: {title}"
         yield table(("id", "guarantee and clauses", "needs"), rows_of_area(area, with_clauses))
+
+
+def describe_guarantees() -> Iterator[str]:
+    yield from describe_areas(with_clauses=GUARANTEES)
     yield "## Assumptions"
     rows = [
         (f"`{name}`", assumption.sentence, ", ".join(clauses_assuming(name)), f"{assumption.share_max:.0%}")
@@ -35,4 +39,7 @@ def describe_guarantees(with_clauses: Collection[str] = GUARANTEES) -> Iterator[
 
 
 def index_of_guarantees() -> Iterator[str]:
-    return describe_guarantees(with_clauses=CORE_GUARANTEES)
+    yield from describe_areas(with_clauses=CORE_GUARANTEES)
+    yield "## Assumptions"
+    rows = [(f"`{name}`", assumption.sentence) for name, assumption in ASSUMPTIONS.items()]
+    yield table(("name", "assumption"), rows)

@@ -11,7 +11,7 @@ from logproof.specs.catalogue.followed import MAIN_SPECS
 from logproof.specs.language import Spec
 from logproof.specs.language.properties import properties
 
-from .tables import anchored, table
+from .tables import anchored, code_list, table
 
 
 def describe_spec(spec: Spec) -> Iterator[str]:
@@ -35,19 +35,20 @@ def main_specs_and_contracts() -> list[Spec]:
     return [*map(find_spec, MAIN_SPECS), *(spec for spec in all_specs() if spec.name.endswith("_contract"))]
 
 
-def list_other_specs() -> Iterator[str]:
+def other_specs() -> list[Spec]:
     described = {spec.name for spec in main_specs_and_contracts()}
-    yield "## The other specs"
-    yield table(("spec", ""), [(f"`{spec.name}`", spec.doc) for spec in all_specs() if spec.name not in described])
+    return [spec for spec in all_specs() if spec.name not in described]
 
 
 def index_of_specs() -> Iterator[str]:
     yield "## The main specs and the contracts"
     yield table(("spec", ""), [(anchored(spec.name), spec.doc) for spec in main_specs_and_contracts()])
-    yield from list_other_specs()
+    yield "## The other specs"
+    yield code_list(spec.name for spec in other_specs()) + "."
 
 
 def describe_specs() -> Iterator[str]:
     for spec in main_specs_and_contracts():
         yield from describe_spec(spec)
-    yield from list_other_specs()
+    yield "## The other specs"
+    yield table(("spec", ""), [(f"`{spec.name}`", spec.doc) for spec in other_specs()])

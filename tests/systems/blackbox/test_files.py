@@ -1,7 +1,6 @@
 """Scripts, their files, the file of expected failures, and the options that name a broker."""
 
 import json
-from pathlib import Path
 
 import pytest
 
@@ -18,6 +17,7 @@ from logproof.systems.blackbox.suite import VISIBLE
 from logproof.systems.kafka_client.raw_client import Cluster
 from logproof.systems.kafka_client.versions import USUAL
 from tests.command_line import logproof
+from tools.reference_pages.broker_scripts import describe_cases
 
 
 def cluster_without(*apis):
@@ -148,7 +148,7 @@ def test_an_entry_accepts_only_the_scripts_with_its_cause(failure, is_accepted):
 
 
 def test_each_aspect_with_a_pattern_has_a_script_and_the_page_lists_them_all():
-    page = (Path(__file__).parents[3] / "docs/guides/brokers.md").read_text(encoding="utf-8")
+    page = "".join(describe_cases())
     written = list(written_scripts())
     for name in VISIBLE:
         tried = [aspect for aspect, pattern in ASPECTS[name].items() if pattern]
