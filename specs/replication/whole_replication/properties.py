@@ -109,7 +109,7 @@ def log_matching(s: State) -> bool:
 
     It is enough that they have the same record there and just before, since the rule then applies to that offset.
 
-    Harm: Two controllers have different records at the same offset and in the same epoch.
+    Harm: Two replicas have different records at the same offset and in the same epoch.
     """
     return all(
         same_entry(s.replicas[a], s.replicas[b], offset)
@@ -190,7 +190,7 @@ def leader_is_in_isr(s: State) -> bool:
 def one_leader_per_epoch(s: State) -> bool:
     """REP-7: no two brokers believe that they lead in the same epoch.
 
-    Harm: Two controllers have been elected in the same epoch.
+    Harm: Two leaders have been elected in the same epoch.
     """
     return all(
         state.view(s, a).leader_epoch != state.view(s, b).leader_epoch

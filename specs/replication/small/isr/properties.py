@@ -91,7 +91,7 @@ def leader_completeness(s: State) -> bool:
 def one_leader_per_epoch(s: State) -> bool:
     """REP-7: no two replicas believe that they are the leader in the same epoch.
 
-    Harm: Two controllers have been elected in the same epoch.
+    Harm: Two leaders have been elected in the same epoch.
     """
     return all(
         s.replicas[a].leader_epoch != s.replicas[b].leader_epoch
