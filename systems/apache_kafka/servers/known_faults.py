@@ -80,9 +80,13 @@ def skipped_markers(record: ServersRecord) -> Iterator[Cause]:
                 yield Cause(name, event.seconds, event.seconds, skipped["id"])
 
 
+def has_transactions_of_version_2(record: ServersRecord) -> bool:
+    return record.script.transaction_version > 1 and record.release >= FIRST_WITH_FEATURES
+
+
 def abandoned_requests(record: ServersRecord, api: str) -> list[Event]:
     """The requests of version 1 of transactions that may have arrived after their senders had given them up."""
-    if record.script.transaction_version > 1 and record.release >= FIRST_WITH_FEATURES:
+    if has_transactions_of_version_2(record):
         return []
     return [event for event in record.events if event.kind == "abandoned" and event.words[0] == api]
 
@@ -292,15 +296,28 @@ def states_until_leader(states: Sequence[PartitionState], since: float, until: f
     return states[max(earlier, default=0) : last]
 
 
+def next_takeover(record: ServersRecord, host: str, since: float) -> float:
+    """When another program asks for the transactional id of a host, with version 2 of transactions, or infinity."""
+    if not has_transactions_of_version_2(record):
+        return inf
+    ids = transactional_ids(record)
+    successors = {other for other in ids if other != host and ids[other] == ids.get(host)}
+    requests = (event for event in record.events if event.kind == "request" and event.words[0] == "InitProducerId")
+    times = (event.seconds for event in requests if host_of(event.process) in successors)
+    return min((seconds for seconds in times if seconds >= since), default=inf)
+
+
 def is_fatal_late_commit(record: ServersRecord, symptom: Symptom) -> bool:
-    """A commit was refused, since the coordinator had aborted that very transaction for its timeout."""
+    """A commit was refused, since the coordinator had aborted that very transaction for its timeout or a successor."""
     if symptom.violation.property not in OF_INVALID_STATES:
         return False
     *earlier, error = record.events[: symptom.events]
     begins = [event.seconds for event in earlier if (event.process, event.kind) == (error.process, "begins")]
     refusals = record.log_lines(f"TransactionalId: {transactional_ids(record).get(host_of(error.process))}'s state is ")
     program = next(program for program in record.script.programs if program.name == host_of(error.process))
-    due = max(begins, default=0) + int(program.settings.get("transaction.timeout.ms", 60_000)) / 1000
+    begun_at = max(begins, default=0)
+    timeout_at = begun_at + int(program.settings.get("transaction.timeout.ms", 60_000)) / 1000
+    due = min(timeout_at, next_takeover(record, program.name, begun_at))
     return any(due <= event.seconds <= error.seconds and "ABORT," in event.words[0].upper() for event in refusals)
 
 

@@ -165,6 +165,17 @@ class Recovery:
         self._record.stored = {name: [] for name in self._ends}
         for name, offset, key, *value in found:
             self._record.stored[name].append(Stored(int(offset), key, value[-1]))
+        return self._update_log_starts()
+
+    def _update_log_starts(self) -> list[str]:
+        """Retention may have removed records during the read. Returns the partitions whose start is now unknown."""
+        record = self._record
+        first_offsets = {name: log[0].offset if log else self._ends[name] for name, log in record.stored.items()}
+        names = [name for name, first in first_offsets.items() if record.log_starts[name] < first]
+        found = self._cluster.ask("offsets", dict.fromkeys(names, "")) if names else []
+        if found is None:
+            return names
+        record.log_starts = {**record.log_starts, **{name: int(start) for name, start, _, _ in found}}
         return []
 
     def _committed_offsets(self) -> Mapping[str, int] | None:

@@ -23,6 +23,7 @@ from logproof.systems.apache_kafka.scenarios.fault_points import (
 from logproof.systems.apache_kafka.scenarios.known_outcomes import KNOWN_OUTCOMES, find_known_outcome
 from logproof.systems.apache_kafka.scenarios.stage import stage_for
 from logproof.systems.apache_kafka.scenarios.story import tell_run
+from logproof.systems.apache_kafka.servers.recovery import Recovery
 from tests.command_line import logproof_json
 
 
@@ -108,3 +109,23 @@ def test_the_threads_that_a_scene_holds_exist(on_kafka, name, further):
     held = {fault.what.removeprefix("hold ") for fault in faults if fault.what.startswith("hold ")}
     names = " ".join(threads_of(stage.cluster.kafka_run, "n0"))
     assert {thread for thread in held if thread in names} == {*THREADS, *further}
+
+
+def findings_under(build, scene, description):
+    player = scenes.ScenePlayer(stage_for(build.argument))
+    (fault,) = (one for one in player.play(SCENES[scene], ()).next_faults if str(one) == description)
+    return {finding for _, finding in player.play(SCENES[scene], (fault,)).violations}
+
+
+@pytest.mark.real
+def test_a_takeover_can_make_a_commit_fatal(on_kafka):
+    fault = "kill broker 1 at the WriteTxnMarkers response of broker 1 to broker 0, number 1"
+    assert findings_under(on_kafka, "txn-takeover-v2", fault) == {"fatal-late-commit"}
+
+
+@pytest.mark.real
+def test_a_record_that_expires_during_the_last_read_is_not_lost(on_kafka, monkeypatch):
+    fault = "move unnoticed the leader of orders-0 at the Produce response of broker 0 to producer 200, number 1"
+    assert findings_under(on_kafka, "retention", fault) == set()
+    monkeypatch.setattr(Recovery, "_update_log_starts", lambda _: [])
+    assert findings_under(on_kafka, "retention", fault) == {None}, "the record no longer expires at that moment"

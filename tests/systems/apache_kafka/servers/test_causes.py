@@ -6,12 +6,13 @@ from logproof.model.log.records.batch import Batch, Producer, encode
 from logproof.model.log.records.control import ControlType, EndTransaction, encode_control
 from logproof.model.log.records.record import Record
 from logproof.systems.apache_kafka.jvm.world import EPOCH_MS
+from logproof.systems.apache_kafka.scenarios.layout import ScenarioProgram
 from logproof.systems.apache_kafka.servers.markers import markers_in
 from logproof.systems.apache_kafka.servers.record import Stored
 from logproof.systems.apache_kafka.servers.recovery import STABLE, WRITE
 from logproof.systems.apache_kafka.servers.story import tell
 from tests.systems.apache_kafka.clients.test_checks import wrong_and_right
-from tests.systems.apache_kafka.servers.test_judge import COMMITTED, LOST, SKIPPED, causes, record_of
+from tests.systems.apache_kafka.servers.test_judge import COMMITTED, LOST, PROGRAMS, SKIPPED, causes, record_of
 
 
 def leads(host, epoch, end, high_watermark, partition="a-0"):
@@ -111,3 +112,20 @@ def test_a_story_has_the_loaded_decision_and_the_marker_that_ends_the_harmed_rec
         "n1 loads the decision ABORT for p1, and sends its markers",
         "a-0 stores the marker ABORT of coordinator epoch 2 at offset 3, for the offsets [0]",
     ]
+
+
+@pytest.mark.parametrize(
+    ("steps", "transactional_id", "version", "finding"),
+    [
+        ("p1 begins; p4 request InitProducerId to n1", "p1", 2, "fatal-late-commit"),
+        ("p1 begins; p4 request InitProducerId to n1", "p4", 2, None),
+        ("p1 begins; p4 request InitProducerId to n1", "p1", 1, None),
+        ("p4 request InitProducerId to n1; p1 begins", "p1", 2, None),
+        ("p1 begins; p1 request InitProducerId to n1", "p1", 2, None),
+    ],
+)
+def test_only_a_takeover_of_the_open_transaction_explains_its_fatal_commit(steps, transactional_id, version, finding):
+    successor = ScenarioProgram("p4", "transactions", {"transactional.id": transactional_id})
+    refusal = "n1 output TransactionalId: p1's state is COMPLETE_ABORT, but"
+    lines = f"p1 opens; {steps}; p1 commits; {refusal}; p1 error commitTransaction InvalidTxnStateException:"
+    assert findings_of(record_of(lines, programs=(*PROGRAMS, successor), transaction_version=version)) == {finding}

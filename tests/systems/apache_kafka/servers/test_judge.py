@@ -38,7 +38,8 @@ def record_of(lines, log_start=0, programs=PROGRAMS, stored=None, **fields):
     With `offsets` or `transactions` in place of `state`, it is a change of that coordinator's partition.
     """
     topics = dict.fromkeys(("a", "b", "out"), ((1, 2, 3),))
-    record = ServersRecord(Script(topics=topics, programs=programs, transaction_version=1, **fields), (4, 4), [], [])
+    fields.setdefault("transaction_version", 1)
+    record = ServersRecord(Script(topics=topics, programs=programs, **fields), (4, 4), [], [])
     record.stored = stored or {"a-0": [Stored(7, "key-0", "update-1")], "b-0": []}
     record.log_starts = {"a-0": log_start, "b-0": 0, "out-0": 0}
     for second, line in enumerate(filter(str.strip, f"p0 starts; p1 starts; p2 assigned -1 a-0; {lines}".split(";"))):
