@@ -20,6 +20,7 @@ import zstandard
 from logproof.checkers.host.cache_key import digest_of
 from logproof.checkers.host.cache_key.code import PACKAGE, all_files, changed_at, folders
 from logproof.checkers.host.cache_key.imports import imported_files
+from logproof.checkers.host.cache_key.stale_bytecode import refuse_stale_bytecode
 from logproof.checkers.host.cache_key.syntax import mean_the_same
 from logproof.checkers.host.files.atomic_write import write_atomically
 from logproof.checkers.results.verdict import UserError
@@ -77,6 +78,7 @@ class SourceTree:
         for name, path in sorted(paths.items()):
             with suppress(FileNotFoundError):  # such as the swap file of an editor
                 self._add(name, path.read_bytes(), earlier.get(name))
+        refuse_stale_bytecode(paths[name] for name, copy in self.copies.items() if copy != earlier.get(name))
         self.is_new = versions_of(self.copies) != versions_of(earlier)
         """Whether the code means something else than at the last run, or there was none."""
         if self.copies != earlier:
