@@ -373,7 +373,7 @@ class ScriptedCluster(Simulation):
         replicas = self._find_partition(topic, index).replicas
         if broker not in replicas:
             raise ValueError(f"broker {broker} has no replica of this partition; these brokers have: {list(replicas)}")
-        return ReplicaView.of(replicas[broker])
+        return ReplicaView.of(replicas[broker], self.deployment.supervisor)
 
     def group(self) -> GroupView | None:
         """The generation and the members, as the coordinator knows them. None if no coordinator has loaded them."""

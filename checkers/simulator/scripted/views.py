@@ -5,8 +5,9 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from logproof.checkers.simulator.history.log_tracker import records_of
-from logproof.checkers.simulator.statistics.messages import numbers_of
+from logproof.checkers.simulator.history.log_tracker import COORDINATOR_TOPICS, records_of
+from logproof.checkers.simulator.statistics.messages import inputs_by_output, numbers_of
+from logproof.model.client.processor import Supervisor
 from logproof.model.cluster.replica import Replica
 from logproof.model.group.coordinator.consumer_group import ConsumerGroup
 from logproof.model.group.coordinator.coordinator import HostedGroup
@@ -41,12 +42,17 @@ class ReplicaView:
     high_watermark: int
 
     @classmethod
-    def of(cls, replica: Replica) -> ReplicaView:
-        records = records_of(replica.log.batches)
+    def of(cls, replica: Replica, supervisor: Supervisor | None = None) -> ReplicaView:
+        """An output of a transaction has the number of its input. Markers are left out."""
+        records = records_of(batch for batch in replica.log.batches if not batch.header.is_control)
+        topic = replica.state.topic.name
+        if records and topic in COORDINATOR_TOPICS:
+            raise ValueError(f"the records of {topic} are no messages of the test; `partition` has its leader and ISR")
+        inputs = {} if supervisor is None else inputs_by_output(supervisor)
         return cls(
             leads=replica.leads,
             leader_epoch=replica.state.leader_epoch,
-            log=numbers_of(records),
+            log=numbers_of(inputs.get(record.value, record) for record in records),
             epochs=[record.leader_epoch for record in records],
             log_start_offset=replica.log.start_offset,
             high_watermark=replica.high_watermark,

@@ -9,6 +9,7 @@ from logproof.checkers.simulator.history.log_tracker import read_log
 from logproof.checkers.simulator.run import Run
 from logproof.model.client.applications import Delivered, Polled
 from logproof.model.client.fetcher import ConsumedRecord
+from logproof.model.client.processor import Supervisor
 from logproof.model.client.producer_batch import SendOutcome
 
 
@@ -65,14 +66,20 @@ def numbers_of(records: Iterable[ConsumedRecord]) -> list[int]:
     return [int(record.value) for record in records if record.value]
 
 
-def inputs_of_outputs(run: Run) -> list[ConsumedRecord]:
-    """For each output that was read, the input that its transaction has made it from."""
-    if (supervisor := run.deployment.supervisor) is None:
-        return []
+def inputs_by_output(supervisor: Supervisor) -> dict[bytes | None, ConsumedRecord]:
+    """For the value of each output, committed or not, the record that it was made from."""
     inputs: dict[bytes | None, ConsumedRecord] = {}
     for attempt in supervisor.attempts:
         polled = (record for _, records in attempt.inputs for record in records)
         inputs.update(zip((output for _, output in attempt.transaction.records), polled, strict=True))
+    return inputs
+
+
+def inputs_of_outputs(run: Run) -> list[ConsumedRecord]:
+    """For each output that was read, the input that its transaction has made it from."""
+    if (supervisor := run.deployment.supervisor) is None:
+        return []
+    inputs = inputs_by_output(supervisor)
     return [
         inputs[record.value]
         for report in supervisor.reported

@@ -10,6 +10,7 @@ from logproof.checkers.simulator.actions import ActiveController, Coordinator, L
 from logproof.checkers.simulator.run import Amount
 from logproof.systems.apache_kafka.classes.build import CLIENTS_JAR
 from logproof.systems.apache_kafka.classes.jvm import DriverError
+from logproof.systems.apache_kafka.clients.producers import OUTPUT
 from logproof.systems.apache_kafka.clients.record import Event
 from logproof.systems.apache_kafka.scenarios.admin import Admin
 from logproof.systems.apache_kafka.scenarios.applications import Applications
@@ -149,10 +150,12 @@ class KafkaRun:
         return [state for name, state in self.cluster.metadata.partitions().items() if split_name(name)[0] in topics]
 
     def require_partition(self, name: str) -> None:
-        """Raises ValueError unless the run has had a partition with a name such as "orders-0"."""
+        """Raises ValueError unless the run has had a partition that consumers read, such as "orders-0"."""
         names = dict.fromkeys(
             state.name for state in self.cluster.metadata.changes() if not state.name.startswith("__")
         )
+        if self.layout.processors:
+            names.pop(OUTPUT, None)
         if name not in names:
             raise ValueError(f"there is no partition {name!r}; this system has {', '.join(names)}")
 

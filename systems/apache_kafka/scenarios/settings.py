@@ -39,6 +39,9 @@ CLIENT_ASSIGNORS: Final = {
     "sticky": "Sticky",
     "cooperative-sticky": "CooperativeSticky",
 }
+TIMES_OF_CLIENTS: Final = "request_timeout_ms", "retry_backoff_ms", "metadata_max_age_ms"
+TOPIC_CONFIGS: Final = "max.message.bytes", "message.timestamp.type"
+"""The reference and the judge know nothing of any other entry of `Topic.configs`."""
 AS_IN_KAFKA: Final = "takes_isr_from_response", "restarts_before_fencing", "disk"
 """These make the reference more like Kafka."""
 LACKING: Final = {
@@ -122,6 +125,9 @@ def of_coordinators(group: GroupSettings) -> Properties:
 
 
 def of_topic(topic: Topic) -> Properties:
+    for name, _ in topic.configs:
+        if name not in TOPIC_CONFIGS:
+            raise NotOnKafka(f"{name} in `configs`, which takes only {' and '.join(TOPIC_CONFIGS)}; use topic_settings")
     names = "min_insync_replicas", "unclean_leader_election_enable", "min_compaction_lag_ms"
     properties = same_names(topic, names)
     properties["retention.ms"] = -1 if topic.retention_ms is None else scaled(topic.retention_ms)
@@ -153,7 +159,7 @@ def of_producer(producer: ProducerSettings) -> Properties:
     if producer.acks == 0:
         raise NotOnKafka("acks=0: the simulated network needs a response to each request")
     sizes = "acks", "enable_idempotence", "batch_size", "buffer_memory", "retries"
-    times = [field.name for field in fields(producer) if field.name.endswith("_ms")]
+    times = *TIMES_OF_CLIENTS, "linger_ms", "max_block_ms", "delivery_timeout_ms", "retry_backoff_max_ms"
     require_usual(producer, USUAL.producers[0], (*sizes, *times, "max_in_flight_requests"))
     limits = {"max.in.flight.requests.per.connection": producer.max_in_flight_requests, "max.request.size": 1 << 20}
     connections = of_connections(producer.retry_backoff_ms, producer.retry_backoff_max_ms)
@@ -161,8 +167,7 @@ def of_producer(producer: ProducerSettings) -> Properties:
 
 
 def of_consumer(consumer: ConsumerSettings) -> Properties:
-    names = ["auto_offset_reset", "isolation_level"]
-    names += (field.name for field in fields(consumer) if field.name.endswith("_ms"))
+    names = ["auto_offset_reset", "isolation_level", *TIMES_OF_CLIENTS, "fetch_max_wait_ms"]
     names += (name for name in ("client_rack", "group_instance_id") if getattr(consumer, name) is not None)
     require_usual(consumer, USUAL.consumers[0], (*names, "topics", "group_id", "subscription"))
     if consumer.auto_offset_reset == "none":

@@ -266,3 +266,19 @@ def test_a_topic_may_have_the_name_of_the_output_of_transactions():
     with start_cluster("out") as cluster:
         cluster.send(2)
         assert cluster.messages.stored == [0, 1]
+
+
+def test_the_output_of_transactions_has_replicas_but_no_consumer():
+    with start_cluster("orders", transactions=2) as cluster:
+        cluster.send(2)
+        cluster.run_for(300)
+        output = cluster.replica(0, "out")
+        assert (output.log, output.epochs) == ([0, 1], [0, 0])
+        assert output.high_watermark > 2, "a marker follows"
+        with pytest.raises(ValueError, match="there is no partition 'out-0'"):
+            cluster.polled_by(cluster.consumers[0], "out-0")
+
+
+def test_a_log_of_a_coordinator_has_no_messages():
+    with start_cluster(members=1) as cluster, pytest.raises(ValueError, match="no messages of the test"):
+        cluster.replica(0, "__consumer_offsets")

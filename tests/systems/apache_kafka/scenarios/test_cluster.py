@@ -32,6 +32,7 @@ from logproof.systems.apache_kafka.classes.build import find_build
 from logproof.systems.apache_kafka.scenarios.limits import NotOnKafka
 from logproof.systems.apache_kafka.scenarios.stage import Stage
 from logproof.systems.brokers.kafka_install import java
+from tests.checkers.simulator import test_scripted
 from tests.systems.apache_kafka.classes.agent import fetch_jar
 
 pytestmark = [pytest.mark.real, pytest.mark.usefixtures("on_kafka")]
@@ -209,3 +210,12 @@ def test_what_only_the_reference_has_skips_the_test_with_the_reason():
     for reason, call in calls.items():
         with pytest.raises(NotOnKafka, match=reason):
             call()
+
+
+def test_the_output_of_transactions_looks_as_on_the_reference():
+    test_scripted.test_the_output_of_transactions_has_replicas_but_no_consumer()
+
+
+def test_a_retention_that_the_judge_would_not_know_skips_the_test():
+    with pytest.raises(NotOnKafka, match=r"retention\.ms in `configs`"):
+        start_cluster(Topic("orders", configs=(("retention.ms", "2000"),)))
