@@ -194,6 +194,7 @@ def renamed_record(record: ServersRecord, aliases: Mapping[str, str], left_out: 
         changes=[replace(state, name=with_aliases(state.name)) for state in record.changes],
         stored={aliases[name]: log for name, log in record.stored.items() if name not in left_out},
         log_starts={aliases[name]: start for name, start in record.log_starts.items()},
+        markers=[marker._replace(partition=with_aliases(marker.partition)) for marker in record.markers],
         symptoms=[renamed_symptom(aliases, symptom) for symptom in record.symptoms],
         expired_below=lambda partition: deleted.get(partition, 0),
     )

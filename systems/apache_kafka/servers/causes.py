@@ -21,6 +21,7 @@ from logproof.systems.apache_kafka.servers.cluster import host_of
 from logproof.systems.apache_kafka.servers.record import ServersRecord
 
 ALL_OFFSETS: Final = range(sys.maxsize)
+PARTITION: Final = re.compile(r"\b(?:a|b|c|out|__consumer_offsets|__transaction_state)-\d+")
 NAMED_OFFSET: Final = re.compile(r"(?:\boffset|not at) (\d+)")
 OF_LOST_OFFSETS: Final = frozenset({
     "leaders_have_acknowledged_records", "keys_keep_their_last_values", "polls_return_the_log",

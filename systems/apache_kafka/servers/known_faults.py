@@ -14,7 +14,7 @@ from logproof.checkers.results.excuses import excuses
 from logproof.systems.apache_kafka.clients.exceptions import DOCUMENTED, OF_PRODUCERS, named_after
 from logproof.systems.apache_kafka.clients.known_faults import STALE_LISTENER
 from logproof.systems.apache_kafka.clients.partitions import partitions_in, words_of
-from logproof.systems.apache_kafka.clients.record import Event, Symptom, first_symptoms
+from logproof.systems.apache_kafka.clients.record import Symptom, first_symptoms
 from logproof.systems.apache_kafka.servers.assumptions import (
     ANOTHER_REPLICA_SURVIVES,
     OLD_OFFSETS_COME_IN_TIME,
@@ -22,11 +22,11 @@ from logproof.systems.apache_kafka.servers.assumptions import (
 )
 from logproof.systems.apache_kafka.servers.causes import (
     ALL_OFFSETS,
+    PARTITION,
     Cause,
     harms_of,
     leaderships_of,
     loss_of,
-    transactional_ids,
     writes_of,
 )
 from logproof.systems.apache_kafka.servers.cluster import HAS_STARTED, host_of
@@ -39,14 +39,20 @@ from logproof.systems.apache_kafka.servers.files import NO_LEADER, PartitionStat
 from logproof.systems.apache_kafka.servers.former_coordinators import OFFSETS
 from logproof.systems.apache_kafka.servers.judge import whole_logs
 from logproof.systems.apache_kafka.servers.record import ServersRecord
-from logproof.systems.apache_kafka.servers.settings import FIRST_WITH_FEATURES
+from logproof.systems.apache_kafka.servers.transaction_faults import (
+    OF_INVALID_STATES,
+    abandoned_requests,
+    aborted_last_offsets,
+    delayed_markers,
+    is_fatal_late_commit,
+    lost_verifications,
+    skipped_markers,
+    uncommitted_decisions,
+)
 
 FATAL_LATE_COMMIT: Final = "fatal-late-commit"
 INVALID_OFFSET_COMMIT: Final = "TxnOffsetCommitResponse: The producer attempted a transactional operation in an invalid"
-PARTITION: Final = re.compile(r"\b(?:a|b|c|out|__consumer_offsets|__transaction_state)-\d+")
 ROLE_CHANGE: Final = re.compile(r"\b(Leader|Follower) (\S+) .*starts at leader epoch")
-SKIPPED_MARKERS: Final = re.compile(r"while trying to send transaction markers for (?P<id>[^,]+)")
-LOADED_DECISION: Final = re.compile(r"\b(?P<result>COMMIT|ABORT),.*?transactionalId=(?P<id>[^,]+)")
 REFUSED_SEQUENCE: Final = re.compile(
     r"in partition (?P<partition>\S+): (?P<incoming>\d+) \(incoming seq. number\), (?P<last>\d+) \(current end"
 )
@@ -59,8 +65,6 @@ OF_TRANSACTIONS: Final = OF_WRONG_MARKERS | {"no_transaction_hangs", "groups_cat
 """What a missing marker violates."""
 OF_WRONG_OFFSETS: Final = frozenset({"inputs_are_copied_once", "inputs_are_not_passed_over", "groups_catch_up"})
 """What a transaction violates that commits the offsets of an earlier one."""
-OF_INVALID_STATES: Final = frozenset(named_after(OF_PRODUCERS, "InvalidTxnState", call).name for call in DOCUMENTED)
-"""What a coordinator or a leader violates that has another state of a transaction than its producer."""
 OF_UNKNOWN_IDS: Final = frozenset(named_after(OF_PRODUCERS, "InvalidPidMapping", call).name for call in DOCUMENTED)
 """What a coordinator violates that has lost the record of a transactional id."""
 OF_SECOND_WRITES: Final = frozenset({"sends_are_written_once", "sends_keep_their_order"})
@@ -71,48 +75,6 @@ OF_LOSSES: Final = OF_TRANSACTIONS | OF_INVALID_STATES | OF_UNKNOWN_IDS | OF_SEC
     "no_group_id_not_found_exception_from_poll",
 }  # fmt: skip
 """What the loss of committed records violates. The producers' sequence numbers are lost with them."""
-
-
-def skipped_markers(record: ServersRecord) -> Iterator[Cause]:
-    for event in record.log_lines("Couldn't find leader endpoint for partitions"):
-        if skipped := SKIPPED_MARKERS.search(event.words[0]):
-            for name in PARTITION.findall(event.words[0]):
-                yield Cause(name, event.seconds, event.seconds, skipped["id"])
-
-
-def has_transactions_of_version_2(record: ServersRecord) -> bool:
-    return record.script.transaction_version > 1 and record.release >= FIRST_WITH_FEATURES
-
-
-def abandoned_requests(record: ServersRecord, api: str) -> list[Event]:
-    """The requests of version 1 of transactions that may have arrived after their senders had given them up."""
-    if has_transactions_of_version_2(record):
-        return []
-    return [event for event in record.events if event.kind == "abandoned" and event.words[0] == api]
-
-
-def delayed_markers(record: ServersRecord) -> Iterator[Cause]:
-    """No event says when such a marker arrives, so it can end any transaction from the time at which it was sent."""
-    requests = [event for event in record.events if event.kind == "request"]
-    for event in abandoned_requests(record, "WriteTxnMarkers"):
-        times = (sent.seconds for sent in requests if (sent.process, sent.words) == (event.process, event.words))
-        sent_at = max((seconds for seconds in times if seconds <= event.seconds), default=event.seconds)
-        broker = record.script.nodes[event.words[-1]]
-        names = {state.name for state in record.changes if state.leader == broker} - {TRANSACTION_STATES}
-        yield from (Cause(name, since=sent_at) for name in sorted(names))
-
-
-def uncommitted_decisions(record: ServersRecord) -> Iterator[Cause]:
-    """A coordinator has loaded records above its high watermark and sent markers, and a successor lacks records."""
-    leaderships = list(leaderships_of(record, TRANSACTION_STATES))
-    for event in record.log_lines("Sending txn markers for"):
-        decision = LOADED_DECISION.search(event.words[0])
-        own = [one for one in leaderships if one.host == event.process and one.seconds <= event.seconds]
-        if decision and own:
-            loader = own[-1]
-            later_ends = (one.end_offset for one in leaderships if one.epoch > loader.epoch)
-            if any(loader.high_watermark <= end < loader.end_offset for end in later_ends):
-                yield Cause(TRANSACTION_STATES, event.seconds, event.seconds, decision["id"])
 
 
 def returning_leaders(record: ServersRecord) -> Iterator[Cause]:
@@ -253,22 +215,6 @@ def late_epoch_checkpoints(record: ServersRecord) -> Iterator[str]:
                 yield name
 
 
-def lost_verifications(record: ServersRecord) -> Iterator[Cause]:
-    """A leader has refused a batch as unverified, and has got a new replica since a failing record was sent."""
-    sends = {}
-    for event in record.events:
-        if event.kind == "sends":
-            sends[event.process, event.words[0]] = event
-        elif event.kind == "failed" and "InvalidTxnStateException:" in event.words:
-            send = sends[event.process, event.words[0]]
-            name = send.words[1]
-            during = send.seconds, event.seconds
-            refusal = f"{name} <- InvalidTxnStateException: Record was not part of an ongoing transaction"
-            creation = f"Created log for partition {name} "
-            if record.hosts_that_log(refusal, *during) & record.hosts_that_log(creation, *during):
-                yield Cause(name, *during, transactional_ids(record).get(host_of(event.process)))
-
-
 def lost_last_replicas(record: ServersRecord) -> Iterator[str]:
     """The partitions whose last replica in sync was a broker that had lost its power, and that had no other candidate.
 
@@ -294,31 +240,6 @@ def states_until_leader(states: Sequence[PartitionState], since: float, until: f
     while 0 < last < len(states) and states[last - 1].leader == NO_LEADER:
         last += 1
     return states[max(earlier, default=0) : last]
-
-
-def next_takeover(record: ServersRecord, host: str, since: float) -> float:
-    """When another program asks for the transactional id of a host, with version 2 of transactions, or infinity."""
-    if not has_transactions_of_version_2(record):
-        return inf
-    ids = transactional_ids(record)
-    successors = {other for other in ids if other != host and ids[other] == ids.get(host)}
-    requests = (event for event in record.events if event.kind == "request" and event.words[0] == "InitProducerId")
-    times = (event.seconds for event in requests if host_of(event.process) in successors)
-    return min((seconds for seconds in times if seconds >= since), default=inf)
-
-
-def is_fatal_late_commit(record: ServersRecord, symptom: Symptom) -> bool:
-    """A commit was refused, since the coordinator had aborted that very transaction for its timeout or a successor."""
-    if symptom.violation.property not in OF_INVALID_STATES:
-        return False
-    *earlier, error = record.events[: symptom.events]
-    begins = [event.seconds for event in earlier if (event.process, event.kind) == (error.process, "begins")]
-    refusals = record.log_lines(f"TransactionalId: {transactional_ids(record).get(host_of(error.process))}'s state is ")
-    program = next(program for program in record.script.programs if program.name == host_of(error.process))
-    begun_at = max(begins, default=0)
-    timeout_at = begun_at + int(program.settings.get("transaction.timeout.ms", 60_000)) / 1000
-    due = min(timeout_at, next_takeover(record, program.name, begun_at))
-    return any(due <= event.seconds <= error.seconds and "ABORT," in event.words[0].upper() for event in refusals)
 
 
 def in_partitions(find: Callable[[ServersRecord], Iterator[str]]) -> Callable[[ServersRecord], Iterator[Cause]]:
@@ -347,6 +268,7 @@ KNOWN_FAULTS: Final = (
     KnownFault("P08", overtaken_first_batches, OF_SECOND_WRITES),
     KnownFault("lost-verification", lost_verifications, OF_INVALID_STATES),
     KnownFault("delayed-marker", delayed_markers, OF_WRONG_MARKERS | OF_INVALID_STATES),
+    KnownFault("delayed-marker", aborted_last_offsets, frozenset({"groups_catch_up"})),
     KnownFault("uncommitted-decision", uncommitted_decisions, OF_TRANSACTIONS | {"writers_recover"}),
     KnownFault("outdated-completion", in_partitions(outdated_completions), frozenset({"writers_recover"})),
     KnownFault("unregistered-leader", in_partitions(unregistered_writers), frozenset({"replicas_get_in_sync"})),

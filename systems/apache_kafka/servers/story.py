@@ -10,10 +10,11 @@ from typing import Final
 
 from logproof.checkers.search.story import number_steps
 from logproof.systems.apache_kafka.clients.record import Event, Symptom
-from logproof.systems.apache_kafka.servers.causes import Write, harmed_writes, writes_of
-from logproof.systems.apache_kafka.servers.known_faults import LOADED_DECISION, PARTITION, partitions_behind
+from logproof.systems.apache_kafka.servers.causes import PARTITION, Write, harmed_writes, writes_of
+from logproof.systems.apache_kafka.servers.known_faults import partitions_behind
 from logproof.systems.apache_kafka.servers.operations import OPERATIONS
 from logproof.systems.apache_kafka.servers.record import CALM, ServersRecord
+from logproof.systems.apache_kafka.servers.transaction_faults import LOADED_DECISION
 
 ALWAYS_TOLD: Final = ("fault", "awaited", "killed", "exit", "uncaught", "error", "missed:", CALM, *OPERATIONS)
 """The beginnings of kinds of event."""

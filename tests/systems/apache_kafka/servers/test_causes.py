@@ -7,10 +7,12 @@ from logproof.model.log.records.control import ControlType, EndTransaction, enco
 from logproof.model.log.records.record import Record
 from logproof.systems.apache_kafka.jvm.world import EPOCH_MS
 from logproof.systems.apache_kafka.scenarios.layout import ScenarioProgram
-from logproof.systems.apache_kafka.servers.markers import markers_in
+from logproof.systems.apache_kafka.servers.markers import Marker, markers_in
 from logproof.systems.apache_kafka.servers.record import Stored
 from logproof.systems.apache_kafka.servers.recovery import STABLE, WRITE
+from logproof.systems.apache_kafka.servers.script import Program
 from logproof.systems.apache_kafka.servers.story import tell
+from logproof.systems.apache_kafka.servers.transaction_faults import aborted_last_offsets
 from tests.systems.apache_kafka.clients.test_checks import wrong_and_right
 from tests.systems.apache_kafka.servers.test_judge import COMMITTED, LOST, PROGRAMS, SKIPPED, causes, record_of
 
@@ -129,3 +131,22 @@ def test_only_a_takeover_of_the_open_transaction_explains_its_fatal_commit(steps
     refusal = "n1 output TransactionalId: p1's state is COMPLETE_ABORT, but"
     lines = f"p1 opens; {steps}; p1 commits; {refusal}; p1 error commitTransaction InvalidTxnStateException:"
     assert findings_of(record_of(lines, programs=(*PROGRAMS, successor), transaction_version=version)) == {finding}
+
+
+@pytest.mark.parametrize(
+    ("edit", "marker_fields", "count"),
+    [
+        (("", ""), {}, 1),
+        (("to n1", "to n2"), {}, 0),
+        (("p4 committed", "p4 aborted"), {}, 0),
+        (("p4 committed", "p4 committed; p4 begins"), {}, 0),
+        (("", ""), {"seconds": 5.5}, 0),
+        (("", ""), {"result": "COMMIT"}, 0),
+        (("", ""), {"ended_offsets": ()}, 0),
+    ],
+)
+def test_a_delayed_marker_keeps_a_group_behind_only_if_it_aborts_the_last_offsets(edit, marker_fields, count):
+    lines = "p4 opens; offsets 1 123 123 -; n3 abandoned WriteTxnMarkers to n1; p4 begins; p4 commits; p4 committed"
+    record = record_of(lines.replace(*edit), programs=(*PROGRAMS, Program("p4", "pipeline")), stored={"out-0": []})
+    record.markers = [Marker("__consumer_offsets-0", 1, 6.5, "ABORT", 0, (0,))._replace(**marker_fields)]
+    assert len(list(aborted_last_offsets(record))) == count
