@@ -607,6 +607,7 @@ _TABLE = (
             "OFF-3",
             "An offset expires only when the retention time has passed, and the group is empty or no member "
             "subscribes to its topic.",
+            only_forbids=True,
         ),
         needs="ES",
         source="KIP-186, KIP-211, KIP-496; OffsetMetadataManager",

@@ -31,6 +31,14 @@ def answers_may_lag(before: State, s: State, _commit: int) -> None:
     s.offsets.known = before.offsets.known
 
 
+def record_is_not_processed(before: State, s: State, *_: int) -> None:
+    s.offsets.times_processed = before.offsets.times_processed
+
+
+def position_stays(before: State, s: State, member: int, *_: int) -> None:
+    s.offsets.positions[member].processed = before.offsets.positions[member].processed
+
+
 def member_begins_at_the_end(_before: State, s: State, member: int, *_: int) -> None:
     members.move(s.offsets.positions[member], MAX_OFFSET)
 
@@ -51,6 +59,8 @@ EVERY_SIZE = ProtocolProof(
             coordinator.coordinator_acknowledge, answers_may_lag, "answers_have_acknowledged_commits"
         ),
         "OFF-1.kept": DroppedEffect(coordinator.log_store_commit, nothing_is_written, "acknowledged_commits_are_kept"),
+        "OFF-2.all": DroppedEffect(members.member_process, record_is_not_processed, "no_record_is_skipped"),
+        "OFF-2.once": DroppedEffect(members.member_process, position_stays, "no_record_is_processed_twice"),
         "OFF-2.next": DroppedEffect(members.member_begin, member_begins_at_the_end, "next_owner_goes_on"),
         "OFF-5": DroppedEffect(
             removal.coordinator_clean_deleted_topic,

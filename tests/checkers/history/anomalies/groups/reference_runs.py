@@ -82,7 +82,7 @@ def events_of(simulation):
 def findings_in(simulation):
     """What `check` finds. None if the run breaks an assumption, as by deleting a topic, which no event says."""
     run = simulation.state
-    if any(map(run.ledger.broken_in, run.ledger.keys)):
+    if any(map(run.log_tracker.broken_in, run.log_tracker.keys)):
         return None
     if not any(isinstance(check, RecordedGroup) for check in simulation.checks):
         return names_in(check_history(simulation.history))
