@@ -45,9 +45,9 @@ def test_the_smaller_query_of_a_control_is_that_of_the_whole_theorem(name):
 
     theorem = PROOFS[name].theorem(FIXED)
     stored = included.read_table(PROOFS[name].file)
-    sample = [one for one in Obligations(theorem).all() if one.key in stored][::5]
-    assert len(sample) > 3
-    for whole in sample:
+    with_stored_hypotheses = [one for one in Obligations(theorem).all() if one.key in stored]
+    assert len(with_stored_hypotheses) > 3
+    for whole in with_stored_hypotheses:
         names = stored[whole.key]
         of_section = Obligations(theorem.reduced_to((whole.name, *names))).of_section(whole.section)
         assert [query(one, names) for one in of_section if one.name == whole.name] == [query(whole, names)]
