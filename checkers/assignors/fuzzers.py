@@ -3,7 +3,7 @@
 Our assignors are those of Apache Kafka, with their faults. So these runs leave out what is known to break a promise:
 - In a history, a member that was removed from the group returns without claims.
 - Only groups with equal subscriptions have outdated or double claims, and are then held only to the rules of ownership.
-- Cooperative sticky may need more than two rounds.
+- Cooperative sticky may need more than two rounds. With racks and different subscriptions, it may never settle.
 - The sticky assignors may depend on the order of members whose ids have the same bucket in Java's HashMap.
 """
 
@@ -11,14 +11,25 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
-from functools import partial
+from functools import partial, wraps
 from typing import Final
 
+from logproof.checkers.assignors.exhaustive import one_owner_at_most
 from logproof.checkers.assignors.histories import draw_history
 from logproof.checkers.assignors.injected_bugs import BUGS, with_faults_as_errors
 from logproof.checkers.assignors.player import Player
-from logproof.checkers.assignors.promises import ALWAYS, GUARANTEES_OF_RULES, RULES, Rebalance, Rule, revoked_first
-from logproof.checkers.assignors.quality import format_partition, latest_claimants
+from logproof.checkers.assignors.promises import (
+    ALWAYS,
+    GUARANTEES_OF_RULES,
+    RULES,
+    Rebalance,
+    Rule,
+    balanced_overall,
+    revoked_first,
+    revokes,
+    valid,
+)
+from logproof.checkers.assignors.quality import format_partition, has_equal_subscriptions, latest_claimants
 from logproof.checkers.assignors.samples import Outline, draw_outline, fill_in
 from logproof.checkers.assignors.subject import Subject, Traits
 from logproof.checkers.environment.choices import Choices
@@ -92,8 +103,36 @@ def rules_of(name: str) -> dict[str, Rule]:
     names = [*ALWAYS, *(RULES_OF_PROMISES[promise] for promise in entry.promises if promise in RULES_OF_PROMISES)]
     if entry.is_sticky:
         names = [*(rule for rule in names if rule != "order-independent"), "balanced-overall"]
-    rules = {**RULES, "revoked-first": revoked_by_all_claimants}
+    rules = {
+        **RULES,
+        "valid": valid_if_settled,
+        "balanced-overall": balanced_if_settled,
+        "revoked-first": revoked_by_all_claimants,
+    }
     return {rule: rules[rule] for rule in names}
+
+
+def is_excused_as_endless(rebalance: Rebalance) -> bool:
+    """Whether a rebalance goes round in a cycle, in a group like that of the finding endless-rebalance."""
+    has_racks = any(member.rack for member in rebalance.group.members)
+    if not rebalance.is_cooperative or not has_racks or has_equal_subscriptions(rebalance.group):
+        return False
+    *earlier_rounds, (last_group, final) = rebalance.rounds
+    is_repeated = any(assignment == final for _, assignment in earlier_rounds)
+    return excuses(assumptions.REBALANCES_SETTLE, is_repeated and revokes(last_group, final))
+
+
+@wraps(valid)  # reports show a rule's docstring
+def valid_if_settled(rebalance: Rebalance) -> str:
+    if not is_excused_as_endless(rebalance):
+        return valid(rebalance)
+    violations = (one_owner_at_most(rebalance.assign, group, assignment) for group, assignment in rebalance.rounds)
+    return next(filter(None, violations), "")
+
+
+@wraps(balanced_overall)
+def balanced_if_settled(rebalance: Rebalance) -> str | None:
+    return None if is_excused_as_endless(rebalance) else balanced_overall(rebalance)
 
 
 def revoked_by_all_claimants(rebalance: Rebalance) -> str:

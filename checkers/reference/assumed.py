@@ -39,6 +39,7 @@ ASSUMED_ELSEWHERE: Final[Mapping[Assumption, tuple[str, ...]]] = {
         "ASSIGN-3.stale",
         "ASSIGN-4.others",
     ),
+    assumptions.REBALANCES_SETTLE: ("ASSIGN-1.mixed", "ASSIGN-2.mixed"),
 }
 """The clauses for which the rules of assignors make an assumption."""
 

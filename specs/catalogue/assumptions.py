@@ -127,6 +127,12 @@ CURRENT_CLAIMS: Final = Assumption(
     "checked.",
     share_max=0.35,
 )
+REBALANCES_SETTLE: Final = Assumption(
+    "rebalances_settle",
+    "A cooperative rebalance of members with racks and different subscriptions does not repeat its assignments "
+    "forever. If one does, partitions may stay without an owner, but none may get two.",
+    share_max=0.01,
+)
 ONLY_MEMBERS_COMMIT: Final = Assumption(
     "only_members_commit",
     "Only the group's members change its offset. A commit from outside, a deletion or an expiry can make the group "
@@ -189,6 +195,7 @@ ASSUMPTIONS: Final[Mapping[str, Assumption]] = {
         REPLACED_COORDINATORS_ARE_SILENT,
         LAST_BATCHES_STAY_LAST,
         CURRENT_CLAIMS,
+        REBALANCES_SETTLE,
         ONLY_MEMBERS_COMMIT,
         NO_POSITION_RESET,
         CURRENT_COORDINATOR_ANSWERS,

@@ -32,6 +32,8 @@ public class JavaMember implements ConsumerRebalanceListener {
         Map<String, Object> settings = Map.of(
             "bootstrap.servers", arguments[0],
             "group.id", arguments[1],
+            "client.id", System.getenv("MEMBER"), // member ids begin with it, and their order matters
+            "client.rack", System.getenv("RACK"),
             "partition.assignment.strategy", assignor.getName(),
             "enable.auto.commit", false,
             "heartbeat.interval.ms", 500);

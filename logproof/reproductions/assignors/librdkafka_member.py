@@ -1,4 +1,4 @@
-"""A consumer of librdkafka in a rack, which is its first argument; `members` describes the rest. It subscribes once."""
+"""A consumer of librdkafka as a member; `members` describes its arguments and output. It subscribes once."""
 
 from __future__ import annotations
 
@@ -14,9 +14,10 @@ def report(word: str, _consumer: object, partitions: Any) -> None:
     print(word, *(f"{partition.topic}-{partition.partition}" for partition in partitions))
 
 
-def main(rack: str, servers: str, group: str, assignor: str, _instance: str) -> None:
+def main(servers: str, group: str, assignor: str, _instance: str) -> None:
     """Consume until the process is killed."""
-    settings = {"client.rack": rack, "partition.assignment.strategy": assignor, "heartbeat.interval.ms": 500}
+    settings = {"partition.assignment.strategy": assignor, "heartbeat.interval.ms": 500}
+    settings["client.rack"] = os.environ["RACK"]
     settings["client.id"] = os.environ["MEMBER"]  # member ids begin with it, and their order matters
     consumer = import_module("confluent_kafka").Consumer({"bootstrap.servers": servers, "group.id": group, **settings})
     print("ready")

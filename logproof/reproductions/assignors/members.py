@@ -3,7 +3,7 @@
 A member's arguments are the brokers, the group, the assignor and an instance id, which may be empty. It prints `ready`,
 and then `done` for each line of input: `subscribe TOPIC...`, `unsubscribe`, `pause` or `resume`. While it is paused, it
 stays in the group, but does not join again. It also prints `takes PARTITION...`, `releases PARTITION...` and
-`fails ERROR`.
+`fails ERROR`. The variables MEMBER and RACK have its name and its rack, which may be empty.
 """
 
 from __future__ import annotations
@@ -38,12 +38,12 @@ class Members:
         cluster.delete_topic(topic, *cluster.brokers)
         self._trial.create_topic(topic, partitions)
 
-    def start(self, names: str, static: str = "") -> None:
+    def start(self, names: str, static: str = "", rack: str = "") -> None:
         """Start a member for each letter. It does not subscribe yet."""
         for name in names:
             command = [*self._command, name if name in static else ""]
             self.processes[name] = Process(
-                command, {"MEMBER": name}, self._trial.directory / name, kept_bytes=0, takes_input=True
+                command, {"MEMBER": name, "RACK": rack}, self._trial.directory / name, kept_bytes=0, takes_input=True
             )
         self.wait_until(lambda: all("ready" in self.lines(name) for name in names))
 
@@ -73,6 +73,10 @@ class Members:
     def loads(self) -> list[int]:
         """The number of partitions of each member."""
         return [len(self.owned(name)) for name in self.processes]
+
+    def revocations(self) -> int:
+        """How often the members have released partitions."""
+        return sum(line.startswith("releases ") for name in self.processes for line in self.lines(name))
 
     def describe(self) -> str:
         """What each member owns, and its last error."""

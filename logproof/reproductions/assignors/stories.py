@@ -133,25 +133,45 @@ def count_shared_after(members: Members, let_b_join: Callable[[], None]) -> int:
 def play_one_rack(trial: Trial) -> None:
     """Two members share one of three racks. In the control, each rack has all replicas. The remedy is to name none."""
     assert trial.cluster is not None
-    rack = "" if trial.case == "remedy" else "r0"
-    program = sys.executable, str(HERE / "librdkafka_member.py"), rack
+    program = sys.executable, str(HERE / "librdkafka_member.py")
     topic = trial.directory.name
     replicas = [(0, 1, 2) if trial.case == "control" else (number % 3,) for number in range(7)]
     requests.create_topic(trial.cluster.brokers[0].port, topic, replicas)
     with closing(Members(trial, program, "cooperative-sticky")) as members:
-
-        def revocations() -> int:
-            return sum(line.startswith("releases ") for name in "ab" for line in members.lines(name))
-
-        members.start("ab")
+        members.start("ab", rack="" if trial.case == "remedy" else "r0")
         members.send("a", "subscribe", topic)
         members.wait_until(lambda: members.owned("a"))
         members.send("b", "subscribe", topic)
         members.wait_until(lambda: members.owned("b"))
-        sleep(JOIN_SECONDS)
-        before = revocations()
-        sleep(WATCH_SECONDS)
-        record(trial, members, "revocations in an unchanged group", promised=0, seen=revocations() - before)
+        watch_unchanged_group(trial, members)
+
+
+def play_rack_without_reader(trial: Trial) -> None:
+    """The only subscriber of x in one rack leaves. In the control, it stays. The remedy is to name no racks."""
+    assert trial.cluster is not None
+    x, y, z = (f"{trial.directory.name}.{name}" for name in "xyz")
+    replicas_of_topics: dict[str, list[tuple[int, ...]]] = {x: [(0,), (1,), (2,)], y: [(1, 2)], z: [(1,)]}
+    for topic, replicas in replicas_of_topics.items():
+        requests.create_topic(trial.cluster.brokers[0].port, topic, replicas)
+    racks = {"a": "r0", "b": "r1", "c": "r2", "d": "r0"}
+    subscriptions = {"a": (y, z), "b": (x, y, z), "c": (x, y, z), "d": (x,)}
+    with closing(Members(trial, java_member(trial), "cooperative-sticky")) as members:
+        for name, topics in subscriptions.items():
+            members.start(name, rack="" if trial.case == "remedy" else racks[name])
+            members.send(name, "subscribe", *topics)
+            members.wait_until(lambda: all(members.loads()))
+            sleep(JOIN_SECONDS)
+        if trial.case != "control":
+            members.send("d", "unsubscribe")
+        watch_unchanged_group(trial, members)
+
+
+def watch_unchanged_group(trial: Trial, members: Members) -> None:
+    """Give the last rebalance time to end, and record the revocations that follow."""
+    sleep(JOIN_SECONDS)
+    before = members.revocations()
+    sleep(WATCH_SECONDS)
+    record(trial, members, "revocations in an unchanged group", promised=0, seen=members.revocations() - before)
 
 
 def play_missing_topic(trial: Trial) -> None:
@@ -330,6 +350,7 @@ def kafka_python_story(play: Callable[[Trial], None]) -> Story:
 STORIES = {
     "former-owner": Story(play_return_with_java, "register", lambda: "the Java consumer", SETTINGS),
     "shrunken-topic": Story(play_shrunken_topic, "register", lambda: "the Java consumer", SETTINGS),
+    "endless-rebalance": Story(play_rack_without_reader, "register", lambda: "the Java consumer", SETTINGS),
     "kafka-python-round-robin": kafka_python_story(play_different_topics),
     "kafka-python-idle-members": kafka_python_story(play_static_and_dynamic),
     "kafka-python-former-owner": kafka_python_story(partial(play_return_with_other_topic, KAFKA_PYTHON)),

@@ -96,6 +96,12 @@ class Usage(NamedTuple):
         in_racks = (client for client in self.clients_of("librdkafka") if client.value("client.rack"))
         return any("cooperative" in client.value("partition.assignment.strategy") for client in in_racks)
 
+    def has_java_cooperative_members_in_racks(self) -> bool:
+        """Whether a consumer has a client.rack, and Apache Kafka's CooperativeStickyAssignor as its first choice."""
+        in_racks = (client for client in self.clients if client.value("client.rack"))
+        strategies = (client.value("partition.assignment.strategy") for client in in_racks)
+        return any("cooperativestickyassignor" in strategy.partition(",")[0] for strategy in strategies)
+
     def has_eager_sticky_members(self) -> bool:
         """Whether a consumer has Apache Kafka's StickyAssignor."""
         return any(".stickyassignor" in client.value("partition.assignment.strategy") for client in self.clients)
@@ -197,6 +203,7 @@ CONDITIONS: Final[Mapping[str, tuple[Callable[[Usage], bool], tuple[str, ...]]]]
     "static members with the cooperative assignor": (Usage.has_static_cooperative_members, ("abandoned-partition",)),
     "the eager StickyAssignor": (Usage.has_eager_sticky_members, ("former-owner",)),
     "a sticky assignor of the Java consumer": (Usage.has_java_sticky_members, ("shrunken-topic",)),
+    "cooperative Java consumers in a rack": (Usage.has_java_cooperative_members_in_racks, ("endless-rebalance",)),
     "share groups": (
         lambda usage: usage.has_topic("__share_group_state"),
         ("forgotten-share-state", "returning-share-leader", "share-group-start"),
@@ -216,6 +223,7 @@ CLIENT_FEATURES: Final = (
     "consumers of aiokafka",
     "consumers of aiokafka or kafka-python",
     "cooperative consumers of librdkafka in a rack",
+    "cooperative Java consumers in a rack",
 )
 """The features whose findings are in a client alone, so that they apply with any broker."""
 

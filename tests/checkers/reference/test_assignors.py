@@ -1,15 +1,19 @@
 """The assignors are subjects of the engine: seeds find each injected bug, and a run is shrunk, saved and replayed."""
 
+from dataclasses import replace
+
 import pytest
 
+from logproof.checkers.assignors.fuzzers import rules_of
 from logproof.checkers.assignors.injected_bugs import with_faults_as_errors
 from logproof.checkers.assignors.player import Player, describe_member
 from logproof.checkers.assignors.promises import RULES
-from logproof.checkers.assignors.subject import AssignorError, Subject
+from logproof.checkers.assignors.subject import AssignorError, Subject, Traits
 from logproof.checkers.reference.fuzzers import FUZZERS
+from logproof.checkers.results.excuses import collect_excuses
 from logproof.checkers.search.seeds import run_seeds
 from logproof.cli.main import main
-from logproof.model.group.assignors.assignment import Group, Member, Topic, TopicPartition
+from logproof.model.group.assignors.assignment import Assignment, Group, Member, Topic, TopicPartition
 from logproof.model.group.assignors.catalogue import ASSIGNORS
 
 BROKEN = {
@@ -91,3 +95,52 @@ def test_an_assertion_in_an_assignor_is_an_error_of_that_assignor():
 
     with pytest.raises(AssignorError, match=r"assign raises AssertionError\(.*nobody is here"):
         with_faults_as_errors(assign, Group((Member("a", ("t",)),), ()))
+
+
+# The group of the finding endless-rebalance, after its fourth member has left.
+ENDLESS = Group(
+    (
+        Member("a", ("y", "z"), (TopicPartition("y", 0),), generation=1, rack="r0"),
+        Member("b", ("x", "y", "z"), (TopicPartition("x", 1), TopicPartition("z", 0)), generation=1, rack="r1"),
+        Member("c", ("x", "y", "z"), (TopicPartition("x", 2),), generation=1, rack="r2"),
+    ),
+    (Topic("x", 3, (("r0",), ("r1",), ("r2",))), Topic("y", 1, (("r1", "r2"),)), Topic("z", 1, (("r1",),))),
+)
+COOPERATIVE = "cooperative-sticky"
+
+
+def violation_of(assign, group, rules):
+    player = Player(Subject(COOPERATIVE, assign, Traits(is_cooperative=True)), rules)
+    return player.play_group(group, tuple(rules)).violation
+
+
+def test_only_the_fuzzers_excuse_kafkas_endless_rebalance():
+    assert "does not settle" in violation_of(ASSIGNORS[COOPERATIVE], ENDLESS, RULES).found
+    with collect_excuses() as excused:
+        assert violation_of(ASSIGNORS[COOPERATIVE], ENDLESS, rules_of(COOPERATIVE)) is None
+    assert excused == {"rebalances_settle": True}
+
+
+@pytest.mark.parametrize("change", [{"rack": None}, {"topics": ("x", "y", "z")}])
+def test_the_same_cycle_is_not_excused_without_racks_or_with_equal_subscriptions(change):
+    def assign_as_before(group):
+        pairs = zip(group.members, ENDLESS.members, strict=True)
+        members = tuple(replace(member, rack=before.rack, topics=before.topics) for member, before in pairs)
+        return ASSIGNORS[COOPERATIVE](Group(members, group.topics))
+
+    changed = Group(tuple(replace(member, **change) for member in ENDLESS.members), ENDLESS.topics)
+    assert "does not settle" in violation_of(assign_as_before, changed, rules_of(COOPERATIVE)).found
+
+
+def test_an_endless_rebalance_may_not_give_a_partition_two_owners():
+    shared = TopicPartition("y", 0)
+
+    def assign(group):
+        _, _, c = group.members
+        without_shared = replace(c, owned=tuple(partition for partition in c.owned if partition != shared))
+        owned = ASSIGNORS[COOPERATIVE](Group((*group.members[:2], without_shared), group.topics)).by_member()
+        return Assignment.of({**owned, "c": (*owned["c"], shared)})
+
+    with collect_excuses() as excused:
+        assert "y-0 has 2 owners" in violation_of(assign, ENDLESS, rules_of(COOPERATIVE)).found
+    assert excused == {"rebalances_settle": True}

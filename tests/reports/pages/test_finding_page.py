@@ -21,7 +21,7 @@ WITHOUT_RECORDING = {
     "librdkafka-reused-sequence",
     *OF_ASSIGNORS,
 }
-WITHOUT_RECORDING -= {"former-owner", "shrunken-topic"}
+WITHOUT_RECORDING -= {"endless-rebalance", "former-owner", "shrunken-topic"}
 
 
 @pytest.mark.parametrize("name", [finding.name for finding in FINDINGS])

@@ -104,6 +104,14 @@ def test_what_was_not_read_is_unknown(facts):
             "group.id=g\npartition.assignment.strategy=org.apache.kafka.clients.consumer.CooperativeStickyAssignor",
             "shrunken-topic",
         ),
+        (
+            cluster(),
+            (
+                "group.id=g\nclient.rack=a\n"
+                "partition.assignment.strategy=org.apache.kafka.clients.consumer.CooperativeStickyAssignor"
+            ),
+            "endless-rebalance",
+        ),
         (cluster(topic("__share_group_state")), "acks=all", "share-group-start"),
     ],
 )
@@ -193,7 +201,7 @@ def test_librdkafka_repeats_without_retries_and_needs_some_to_be_idempotent():
 
 def test_the_findings_in_clients_apply_with_any_broker():
     in_clients = {finding.name for finding in FINDINGS if finding.system != "Apache Kafka"}
-    in_clients |= {"early-auto-commit", "interrupted-rebalance", "stale-listener"}  # in the consumer of Apache Kafka
+    in_clients |= {"early-auto-commit", "endless-rebalance", "interrupted-rebalance", "stale-listener"}  # of Java
     assert {feature for feature, (_, names) in CONDITIONS.items() if in_clients.issuperset(names)} == set(
         CLIENT_FEATURES
     )
