@@ -412,7 +412,10 @@ class Cluster:
         if broker not in self.metadata.shutting_down:
             return False
         others = (other for other in self.brokers if other.number not in self.metadata.fenced)
-        if all(replica.state.leader != broker for other in others for replica in other.replicas.values()):
+        is_replaced = all(replica.state.leader != broker for other in others for replica in other.replicas.values())
+        # A second restart of a broker that waits for its registration would count as unclean.
+        is_restarting = self.settings.restarts_before_fencing and self.brokers[broker].has_stopped
+        if is_replaced and not is_restarting:
             return self.restart(broker)
         self.effects.append(Timer(broker, self.settings.broker_heartbeat_interval_ms, events.EndShutdown(broker)))
         return True

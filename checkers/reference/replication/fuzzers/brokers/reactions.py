@@ -64,7 +64,8 @@ class Reactions:
         unfenced = [broker for broker in self.cluster.brokers if broker.number not in before.fenced]
         leaders = {replica.state.leader for broker in unfenced for replica in broker.replicas.values()}
         has_restarted = self.cluster.metadata.broker_epochs[number] > before.broker_epochs[number]
-        may_stop = number in before.shutting_down and number not in leaders
+        is_restarting = self.cluster.settings.restarts_before_fencing and self.cluster.brokers[number].has_stopped
+        may_stop = number in before.shutting_down and number not in leaders and not is_restarting
         note_convention("whether a broker that shuts down has restarted", has_restarted, may_stop)
 
     def check_shrinking(self, event: events.CheckIsr, now: int) -> None:
