@@ -128,3 +128,9 @@ def test_a_bug_beyond_the_usual_values_is_found_by_the_wide_seeds_alone(name, pl
     assert run_seeds(fuzzer.with_bug(), (0, 1, 2, 5, 6, 7)).verdict == "holds"
     wide_seeds = [seed for seed in range(fuzzer.seeds.default) if seed % 5 >= 3]
     assert run_seeds(fuzzer.with_bug(), wide_seeds).verdict == "violated"
+
+
+def test_a_transactional_id_outlives_the_fetch_of_a_processor():
+    drawn = [system.cluster.transactions for system in systems_of(range(101, 161, 2)) if system.cluster.transactions]
+    assert drawn
+    assert all(one.transactional_id_expiration_ms >= 2 * one.request_timeout_ms for one in drawn)

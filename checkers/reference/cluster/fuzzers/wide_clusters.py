@@ -81,6 +81,16 @@ def widen_producer(domains: Domains, usual: ProducerSettings, first_sequence: in
     )
 
 
+def widen_transactions(domains: Domains, usual: TransactionSettings) -> TransactionSettings:
+    """A transactional id outlives a processor's fetch, which waits for as long as the request timeout.
+
+    Otherwise the id can expire during each fetch. The processor then gets a new producer id, rewinds, and waits again.
+    """
+    transactions = domains.settings(usual, wide_bounds(TransactionSettings))
+    expiration_ms = max(transactions.transactional_id_expiration_ms, 2 * transactions.request_timeout_ms)
+    return replace(transactions, transactional_id_expiration_ms=expiration_ms)
+
+
 def widen_brokers(domains: Domains, usual: Settings) -> Settings:
     cluster = domains.settings(usual, wide_bounds(Settings))
     longest_ms = cluster.broker_session_timeout_ms // 2
@@ -99,7 +109,7 @@ def widen_cluster(domains: Domains, usual: Settings) -> Settings:
     by_name = {topic.name: topic for topic in (*usual.topics, usual.offsets_topic)}
     topics = {name: widen_topic(domains, topic, usual.brokers) for name, topic in by_name.items()}
     transactions = usual.transactions and replace(
-        domains.settings(usual.transactions, wide_bounds(TransactionSettings)),
+        widen_transactions(domains, usual.transactions),
         topic=topics[usual.transactions.topic.name],
         output_topic=topics[usual.transactions.output_topic.name],
         group=widen_group(domains, usual.transactions.group),
