@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
+from typing import Final
 
 from logproof.checkers.oracle.oracle import Oracle
 from logproof.checkers.reference.cluster.checks.specs import PartitionSpecs
@@ -17,6 +18,9 @@ from logproof.model.cluster.switches import Switches
 from logproof.model.deployment import System
 from logproof.specs.language.instance import Step
 
+ALSO_LOGGED_AS: Final[Mapping[str, tuple[str, ...]]] = {"controller_alter_partition": ("controller_refuse_isr_change",)}
+"""In a schedule, one action accepts or refuses a request. The cluster logs a refusal as another action."""
+
 
 @dataclass(frozen=True, slots=True)
 class PlannedStep:
@@ -24,8 +28,8 @@ class PlannedStep:
 
     action: str
     arguments: tuple[int, ...]
-    journal: list[int]
-    """The beginning of the journal entry for this step."""
+    entries: list[list[int]]
+    """The possible beginnings of the journal entry for this step. The first has the step's own action."""
     is_refusal: bool = False
     """Whether this step loses a fetch by delivering an outdated message, which its receiver refuses.
 
@@ -47,7 +51,7 @@ class PlannedStep:
             )
         else:
             is_done = run.scheduler.perform_at(event_of(run.cluster, self.action, self.arguments), now=0)
-        return is_done and journal[before : before + len(self.journal)] == self.journal
+        return is_done and any(journal[before : before + len(entry)] == entry for entry in self.entries)
 
 
 def planned_steps(steps: Iterable[Step], oracle: Oracle) -> list[PlannedStep]:
@@ -55,7 +59,9 @@ def planned_steps(steps: Iterable[Step], oracle: Oracle) -> list[PlannedStep]:
     planned = []
     for step in steps:
         arguments = tuple(value for _, value in step.parameters)
-        planned.append(PlannedStep(step.action, arguments, [oracle.numbers[step.action], *arguments]))
+        actions = step.action, *ALSO_LOGGED_AS.get(step.action, ())
+        entries = [[oracle.numbers[action], *arguments] for action in actions]
+        planned.append(PlannedStep(step.action, arguments, entries))
     return planned
 
 

@@ -121,10 +121,10 @@ class Offers:
 
     def __init__(self, steps: Sequence[PlannedStep]) -> None:
         """Collect the events of some steps."""
-        self.steps = np.zeros((len(steps), max(len(step.journal) for step in steps)), np.int64)
+        self.steps = np.zeros((len(steps), max(len(step.entries[0]) for step in steps)), np.int64)
         steps_of_event: dict[Event, list[int]] = {}
         for number, step in enumerate(steps):
-            self.steps[number, : len(step.journal)] = step.journal
+            self.steps[number, : len(step.entries[0])] = step.entries[0]
             for event in offers_of(step.action, step.arguments):
                 steps_of_event.setdefault(event, []).append(number)
         self.events = tuple(steps_of_event)
@@ -170,6 +170,6 @@ def add_refusals(graph: Graph, steps: Sequence[PlannedStep]) -> tuple[Graph, Seq
     indptr = np.concatenate([[0], np.cumsum(np.bincount(all_sources, minlength=graph.nodes))])
 
     # The new labels, one for each follower.
-    action = next(step.journal[0] for step in steps if step.action == LOST)
-    refusals = [PlannedStep(LOST, (follower,), [action, follower], is_refusal=True) for follower in range(followers)]
+    action = next(step.entries[0][0] for step in steps if step.action == LOST)
+    refusals = [PlannedStep(LOST, (follower,), [[action, follower]], is_refusal=True) for follower in range(followers)]
     return Graph(indptr, targets, labels, graph.initial, graph.label_count + followers), [*steps, *refusals]
