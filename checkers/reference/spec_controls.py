@@ -5,19 +5,20 @@ The saved run of a bug goes on to the harm, and is replayed without the specs. S
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
-from itertools import islice
+from itertools import islice, product
 from typing import Final
 
 from logproof.checkers.host.files.json_input import read_json
-from logproof.checkers.reference.bugs import REPAIRS_MAX, all_bugs, further_runs
+from logproof.checkers.reference.bugs import REPAIRS_MAX, SavedBugRun, all_bugs, further_runs
 from logproof.checkers.results.verdict import UserError
 from logproof.checkers.results.violation import Violation
 from logproof.checkers.simulator.plan import Plan
 from logproof.checkers.simulator.reproduce import repeat
 from logproof.checkers.simulator.saved.file import read_run
 from logproof.checkers.simulator.shrinking.repair import CRASHES, repairs, without_bug
+from logproof.checkers.simulator.shrinking.shrink import EventsCase
 
 SPEC_CONTROLS: Final[Mapping[str, tuple[str, ...]]] = {
     "whole_replication": ("high_watermark_is_furthest", "kip_101_lookup", "last_replica_standing"),
@@ -41,17 +42,27 @@ FURTHER_SPEC_CONTROLS: Final = (
 
 
 def find_refusal(spec: str, bugs: Sequence[str] = ()) -> tuple[str, Violation] | None:
-    """A bug, and a step that the spec refuses in one of its saved runs, but not in the same events without the bug."""
-    runs = (run for bug in bugs or SPEC_CONTROLS[spec] for run in (*all_bugs(), *further_runs()) if run.name == bug)
-    for run in runs:
-        bug = run.name
+    """A bug, and a step that the spec refuses in one of its runs, but not in the same events without the bug."""
+    runs = [run for bug in bugs or SPEC_CONTROLS[spec] for run in (*all_bugs(), *further_runs()) if run.name == bug]
+    for plans_of, run in product((saved_plans, new_plans), runs):
         with suppress(UserError):
-            saved = read_run(read_json(run.path))
-            for plan in islice(repairs(saved.read_plan(requires_all_steps=False)), REPAIRS_MAX):
+            for plan in plans_of(run):
                 violation = refusal_in(plan, spec)
-                if violation and not refusal_in(Plan(without_bug(plan.system, bug), plan.steps), spec):
-                    return bug, violation
+                if violation and not refusal_in(Plan(without_bug(plan.system, run.name), plan.steps), spec):
+                    return run.name, violation
     return None
+
+
+def saved_plans(run: SavedBugRun) -> Iterator[Plan]:
+    saved = read_run(read_json(run.path))
+    return islice(repairs(saved.read_plan(requires_all_steps=False)), REPAIRS_MAX)
+
+
+def new_plans(run: SavedBugRun) -> Iterator[Plan]:
+    """The run of a new search, if the model has changed so that the saved run no longer shows the bug."""
+    rediscovery = None if run.is_shown() else run.find_again()
+    if rediscovery is not None and isinstance(rediscovery.case, EventsCase):
+        yield rediscovery.case.plan
 
 
 def refusal_in(plan: Plan, spec: str) -> Violation | None:
