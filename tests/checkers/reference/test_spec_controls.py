@@ -26,3 +26,11 @@ def test_the_spec_refuses_a_step_of_each_control(spec):
 def test_a_spec_that_allows_everything_has_no_control(monkeypatch):
     monkeypatch.setattr(SpecChecker, "find_wrong_step", lambda *_, **_named: None)
     assert find_refusal("quorum") is None
+
+
+@pytest.mark.slow
+def test_a_control_whose_saved_run_no_longer_shows_its_bug_is_found_again(monkeypatch):
+    monkeypatch.setattr("logproof.checkers.reference.spec_controls.saved_plans", lambda _run: ())
+    assert find_refusal("end_to_end") is None
+    monkeypatch.setattr("logproof.checkers.reference.bugs.SavedBugRun.is_shown", lambda _run: False)
+    assert find_refusal("end_to_end")[0] == "position_at_end_of_batch"
