@@ -103,7 +103,7 @@ def rules_of(name: str) -> dict[str, Rule]:
     names = [*ALWAYS, *(RULES_OF_PROMISES[promise] for promise in entry.promises if promise in RULES_OF_PROMISES)]
     if entry.is_sticky:
         names = [*(rule for rule in names if rule != "order-independent"), "balanced-overall"]
-    rules = {
+    rules: dict[str, Rule] = {
         **RULES,
         "valid": valid_if_settled,
         "balanced-overall": balanced_if_settled,
