@@ -26,7 +26,7 @@ from typing import TYPE_CHECKING
 
 from logproof import old_names
 
-__version__ = "0.9.0"
+__version__ = "0.10.0"
 
 old_names.install()
 _FOLDER = Path(__file__).resolve().parent
