@@ -4,6 +4,7 @@ from dataclasses import replace
 
 import msgspec
 import pytest
+from hypothesis.internal.conjecture import providers
 from hypothesis.statistics import collector, describe_statistics
 
 from logproof.checkers.counterexample.file_format import from_violation, save
@@ -27,6 +28,18 @@ from tests.guarantees.injected_bugs import find_injected_bug
 from tests.guarantees.machines import run_machine
 from tests.guarantees.shared_outcomes import outcome_of, verified_outcome
 from tests.guarantees.summary import BROKEN, CAUSE, CHECK, FAILING_SEED, OUTCOME
+
+
+@pytest.fixture(autouse=True)
+def without_imported_constants(request, monkeypatch):
+    """Keep the examples of a seed independent of the tests that a worker has run before.
+
+    Newer versions of Hypothesis also draw the constants in all imported modules, and have no setting against that.
+    A session with `--hypothesis-profile` keeps these constants.
+    """
+    if hasattr(providers, "Constants") and not request.config.option.hypothesis_profile:
+        monkeypatch.setattr(providers, "_get_local_constants", providers.Constants, raising=False)
+        monkeypatch.setattr(providers, "CONSTANTS_CACHE", {}, raising=False)
 
 
 @pytest.fixture
