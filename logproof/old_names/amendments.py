@@ -8,7 +8,8 @@ from importlib import import_module
 from types import ModuleType
 from typing import TYPE_CHECKING, Any, Final, TypeVar
 
-from logproof.old_names.tables import MEMBERS, MOVED_NAMES, NAMES, pairs
+from logproof.old_names.moved_names import MOVED_NAMES
+from logproof.old_names.tables import MEMBERS, NAMES, pairs
 
 if TYPE_CHECKING:
     import ast
@@ -32,7 +33,8 @@ def add_old_names(module: ModuleType) -> None:
 
 def add_moved_names(module: ModuleType) -> None:
     """Let a module find, at their first use, the names that it has passed on to other modules."""
-    places = pairs(MOVED_NAMES[module.__name__.removeprefix("logproof.")])
+    successors = MOVED_NAMES[module.__name__.removeprefix("logproof.")]
+    places = {name: successor for successor, names in successors.items() for name in names.split()}
 
     def find_moved_name(name: str) -> object:
         if name not in places:

@@ -91,7 +91,7 @@ def find_moved_module(name: str) -> ModuleSpec | None:
     if name in DISSOLVED:
         return ModuleSpec(name, None, is_package=True)
     new_name = moved_to(name)
-    today = find_spec(new_name) if new_name else None
+    today = find_todays_module(new_name) if new_name else None
     if today is None:
         return None
     is_package = today.submodule_search_locations is not None
@@ -174,11 +174,16 @@ def is_of_the_user(module_spec: ModuleSpec) -> bool:
     return not Path(module_spec.origin).parents[1].joinpath("logproof", "old_names").exists()
 
 
-def exists(module: str) -> bool:
+def find_todays_module(name: str) -> ModuleSpec | None:
+    """Like `find_spec`, but None also if a package on the way is missing."""
     try:
-        return find_spec(module) is not None
+        return find_spec(name)
     except ModuleNotFoundError:
-        return False
+        return None
+
+
+def exists(module: str) -> bool:
+    return find_todays_module(module) is not None
 
 
 def install() -> None:

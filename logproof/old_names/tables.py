@@ -167,26 +167,6 @@ NAMES: Final[Mapping[str, str]] = {
     "systems.system": "Sent=SendResult key_of=format_key topic_partition=parse_key",
 }
 """For an old module, what was renamed in it besides properties, as old=new."""
-MOVED_NAMES: Final[Mapping[str, str]] = {
-    "specs.catalogue": " ".join(
-        f"{name}=specs.language.properties"
-        for name in (
-            "DEADLOCK",
-            "FAULTS",
-            "Property",
-            "PropertyKind",
-            "doc_of",
-            "first_sentence",
-            "name_of",
-            "properties",
-        )
-    ),
-    "specs.rebalancing.classic_group_offsets": "SPEC=specs.rebalancing.classic_group_offsets.spec",
-    "specs.rebalancing.classic_group_offsets.with_offsets": ("SPEC=specs.rebalancing.classic_group_offsets.spec"),
-    "specs.rebalancing.consumer_group_offsets": "SPEC=specs.rebalancing.consumer_group_offsets.spec",
-    "specs.rebalancing.consumer_group_offsets.with_offsets": ("SPEC=specs.rebalancing.consumer_group_offsets.spec"),
-}
-"""For a module of today, the names that it used to have, as name=the module that has it now."""
 MEMBERS: Final[Mapping[str, str]] = {
     "checkers.results.verdict:Violated": "run=trace",
     "model.log.local_log:LocalLog": "cleaned_segment=create_cleaned_segment",

@@ -20,7 +20,7 @@ from logproof import Ablation, Spec
 from logproof.checkers.host.load_spec import load_spec
 from logproof.checkers.search.subject import Subject
 from logproof.cli.main import main
-from logproof.old_names import modules, moved_modules, tables
+from logproof.old_names import modules, moved_modules, moved_names, tables
 from logproof.specs.catalogue import find_spec
 from logproof.specs.language.properties import properties
 from logproof.specs.language.renamed_properties import current_property
@@ -55,6 +55,31 @@ def test_a_module_that_has_moved_is_todays_module(monkeypatch, capsys):
     with pytest.raises(SystemExit, match="0"):
         runpy.run_module("logproof.reports.cli.program", run_name="__main__")
     assert "acks-1" in capsys.readouterr().out
+
+
+def test_a_name_that_has_moved_is_todays_object():
+    for module, successors in moved_names.MOVED_NAMES.items():
+        for successor, names in successors.items():
+            for name in names.split():
+                assert resolve_name(f"logproof.{module}:{name}") is resolve_name(f"logproof.{successor}:{name}")
+
+
+@pytest.mark.parametrize(
+    ("spec", "action"),
+    [
+        ("replication_messages", "replication.kraft.controller:broker_restart_uncleanly"),
+        ("unclean_election", "replication.kraft.unclean_election:leader_advance_high_watermark"),
+        ("classic_group_offsets", "rebalancing.classic.with_offsets:consumer_leave"),
+        ("consumer_group_offsets", "rebalancing.consumer.group_log:coordinator_fence"),
+    ],
+)
+def test_an_action_of_a_split_module_is_the_one_that_its_spec_has(spec, action):
+    assert resolve_name(f"logproof.specs.{action}") in find_spec(spec).actions
+
+
+def test_the_error_for_a_deleted_module_has_the_name_that_was_imported():
+    with pytest.raises(ModuleNotFoundError, match=r"logproof\.checkers\.fuzzers\.coordinators\.offset_rules"):
+        import_module("logproof.checkers.fuzzers.coordinators.offset_rules")
 
 
 def test_an_object_has_its_old_members(tmp_path: Path) -> None:

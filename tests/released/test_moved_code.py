@@ -1,0 +1,59 @@
+"""The modules of release 0.9, and the functions of its specs, keep their old names unless they are deleted."""
+
+import ast
+from importlib import import_module
+
+import pytest
+
+from logproof.old_names import modules
+from tests.released.comparison.release import COMMITS, unpack
+
+pytestmark = pytest.mark.slow
+DELETED_MODULES = {
+    "checkers.counterexample.offsets_migration",
+    "checkers.evidence.kafka_assignments",
+    "checkers.fuzzers.coordinators.expected_classic_group",
+    "checkers.fuzzers.coordinators.offset_rules",
+    "checkers.prove.proofs.committed_offsets",
+    "checkers.prove.proofs.log_order",
+    "checkers.prove.proofs.replication",
+    "specs.language.renamed_bounds",
+    "specs.offsets.acknowledged_commits",
+}
+"""Inner parts: no page of the API names them, and `logproof list` has none of them as a spec."""
+DELETED_HELPERS = {
+    "specs.rebalancing.committed_offsets:send_commit",
+    "specs.rebalancing.consumer.with_offsets:publish_assignment",
+    "specs.replication.kraft.controller:register",
+    "specs.replication.kraft.gaps:keeps_common_records",
+    "specs.replication.kraft.unclean_election:is_outdated",
+}
+"""None of them is an action or a property of a spec."""
+
+
+@pytest.fixture(scope="module")
+def files_by_module(tmp_path_factory):
+    checkout = unpack(COMMITS["0.9"], tmp_path_factory.mktemp("release"))
+    parts = "checkers", "model", "reports", "specs", "systems"
+    files = [file for part in parts for file in (checkout / part).rglob("*.py")]
+    names = [".".join(file.relative_to(checkout).with_suffix("").parts) for file in files]
+    return {name.removesuffix(".__init__"): file for name, file in zip(names, files, strict=True)}
+
+
+def public_definitions(file):
+    statements = ast.parse(file.read_bytes()).body
+    names = [statement.name for statement in statements if isinstance(statement, ast.FunctionDef | ast.ClassDef)]
+    return [name for name in names if not name.startswith("_")]
+
+
+def test_each_module_is_found(files_by_module):
+    assert {name for name in files_by_module if not modules.exists(f"logproof.{name}")} == DELETED_MODULES
+
+
+def test_each_function_and_class_of_a_spec_is_in_its_old_module(files_by_module):
+    missing = set()
+    for name, file in files_by_module.items():
+        if name.startswith("specs.") and name not in DELETED_MODULES:
+            module = import_module(f"logproof.{name}")
+            missing |= {f"{name}:{member}" for member in public_definitions(file) if not hasattr(module, member)}
+    assert missing == DELETED_HELPERS
