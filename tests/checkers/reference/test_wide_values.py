@@ -134,3 +134,8 @@ def test_a_transactional_id_outlives_the_fetch_of_a_processor():
     drawn = [system.cluster.transactions for system in systems_of(range(101, 161, 2)) if system.cluster.transactions]
     assert drawn
     assert all(one.transactional_id_expiration_ms >= 2 * one.request_timeout_ms for one in drawn)
+
+
+def test_a_fetch_waits_no_longer_than_a_follower_may_lag():
+    clusters = [system.cluster for system in systems_of(range(200, 230))]
+    assert all(cluster.replica_fetch_wait_max_ms <= cluster.replica_lag_time_max_ms for cluster in clusters)
