@@ -24,6 +24,7 @@ from typing import Any, Final, cast
 
 import numpy as np
 
+from logproof.checkers.compiler.llvm.entry import Call
 from logproof.checkers.compiler.specs.bit_fields import paths_in_memory
 from logproof.checkers.compiler.specs.dtypes import dtype_of
 from logproof.checkers.oracle.oracle_code import FALSE_PROPERTY, FAULT, OracleCode
@@ -36,6 +37,10 @@ from logproof.specs.language.schema import struct_of, write_field
 Array = np.ndarray[Any, np.dtype[Any]]
 MEMCMP: Final = ctypes.cast(ctypes.CDLL(None).memcmp, ctypes.c_void_p).value
 """The address of C's comparison of memory, which is faster than any loop."""
+STEP_WORDS_MIN: Final = 4096
+"""The room for the new steps of a check. Most checks need far less."""
+LENGTH_OF_JOURNAL: Final = 1
+"""The word of a call that has the length of its first argument."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -189,6 +194,10 @@ class TraceCheck:
         """For each action, how many right steps there were so far."""
         self.broken_conditions = np.zeros(len(oracle.conditions), np.bool_)
         """For each condition that the spec's properties take for granted, whether it was ever false."""
+        self._before = self.expected.columns.copy()
+        self._steps = np.empty(0, np.int64)
+        self._call: Call | None = None
+        self._setting_of_call: tuple[Oracle, tuple[str, ...]] | None = None
 
     @property
     def steps(self) -> int:
@@ -205,26 +214,43 @@ class TraceCheck:
 
         The properties whose names are in `waived` are not evaluated.
         """
+        if not new_steps:
+            return None
+        call = self._call_for(new_steps, waived)
         self.cursor[0] = 0
-        oracle = self.oracle
-        promises = oracle.properties
-        are_waived = np.array([promise.name in waived for promise in promises], np.bool_)
-        before = self.expected.columns.copy()
-        changed = np.empty(len(before), np.int64)
+        self._before[:] = self.expected.columns
         try:
-            # Compiled code takes no keywords. `CHECK_SOURCE` has the parameters.
-            journal = np.array(new_steps, np.int64), self.cursor, self.counts, self.reported.columns[: oracle.compared]
-            states = self.expected.states, self.expected.columns, before.view(oracle.dtype), before
-            evaluation = changed, oracle.readers, are_waived, self.broken_conditions
-            reason = oracle.check(*journal, *states, *evaluation, oracle.flags, MEMCMP, before.itemsize)
+            reason = call()
         except (ArithmeticError, AssertionError, IndexError):
             reason = FAULT
         if reason < 0:
             return None
         position += int(self.cursor[0])
         if reason >= FALSE_PROPERTY:
-            return WrongStep(position, FALSE_PROPERTY, promises[reason - FALSE_PROPERTY])
-        return WrongStep(position, int(reason))
+            return WrongStep(position, FALSE_PROPERTY, self.oracle.properties[reason - FALSE_PROPERTY])
+        return WrongStep(position, reason)
+
+    def _call_for(self, new_steps: Sequence[int], waived: Collection[str]) -> Call:
+        """The call of the compiled loop for some steps. To convert its arguments takes longer than most calls do."""
+        setting = self.oracle, tuple(waived)
+        if self._call is None or setting != self._setting_of_call or len(new_steps) > len(self._steps):
+            self._steps = np.empty(max(len(new_steps), STEP_WORDS_MIN), np.int64)
+            self._call = self._prepare_call(waived)
+            self._setting_of_call = setting
+        self._steps[: len(new_steps)] = new_steps
+        self._call.words[LENGTH_OF_JOURNAL] = len(new_steps)
+        return self._call
+
+    def _prepare_call(self, waived: Collection[str]) -> Call:
+        """Compiled code takes no keywords. `CHECK_SOURCE` has the parameters."""
+        oracle = self.oracle
+        before = self._before
+        are_waived = np.array([promise.name in waived for promise in oracle.properties], np.bool_)
+        changed = np.empty(len(before), np.int64)
+        journal = self._steps, self.cursor, self.counts, self.reported.columns[: oracle.compared]
+        states = self.expected.states, self.expected.columns, before.view(oracle.dtype), before
+        evaluation = changed, oracle.readers, are_waived, self.broken_conditions
+        return oracle.check.prepare(*journal, *states, *evaluation, oracle.flags, MEMCMP, before.itemsize)
 
     def allowed(self, steps: Array) -> Array:
         """Which steps the spec allows now. Each row has the number of an action, and its arguments."""

@@ -21,6 +21,8 @@ USUAL_SECONDS_PER_BYTE = 6e-6
 
 Compiling takes three times as long, but most searches that get this far go much further.
 """
+USUAL_SECONDS_PER_BYTE_ALONE = 6e-5
+"""One thread stands still while it compiles. By this time, faster code would have saved more than that takes."""
 THOROUGH_SECONDS_PER_BYTE = 1.5e-4
 """A search whose first thread has run this long for each byte compiles it again, thoroughly.
 
@@ -74,6 +76,9 @@ class Optimiser:
         if self.expand.optimisation != "quick":
             return "usual"
         _quick_seconds[self.module] = self._earlier_quick_seconds + seconds
+        if helpers is None:
+            has_paid = self._earlier_quick_seconds + seconds > USUAL_SECONDS_PER_BYTE_ALONE * len(self.module.text)
+            return "usual" if has_paid else "quick"
         # Extrapolate to the states that are not expanded yet.
         expected_seconds = self._earlier_quick_seconds + seconds / max(expanded_share(), EXPANDED_SHARE_MIN)
         return "usual" if expected_seconds > USUAL_SECONDS_PER_BYTE * len(self.module.text) else "quick"
