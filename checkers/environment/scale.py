@@ -32,6 +32,10 @@ LARGE_VALUE_BYTES: Final = (1 << 20) - 120
 ID_STRIDES: Final = 1, 1 << 8, 1 << 16, 1 << 32
 
 
+def is_crowded_seed(seed: int) -> bool:
+    return SCALES_BY_SEED[seed % len(SCALES_BY_SEED)] == CROWDED
+
+
 class Scale:
     """Draws the sizes of one run, logs those that are not small, and keeps the largest of each name."""
 

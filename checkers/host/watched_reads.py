@@ -19,7 +19,7 @@ import tempfile
 import threading
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
-from functools import wraps
+from functools import cache, wraps
 from importlib.util import source_from_cache
 from pathlib import Path
 from types import FrameType
@@ -54,6 +54,7 @@ EVENTS: Final = (
 BOOKKEEPERS: Final = ("tempfile", "multiprocessing", "importlib.metadata", f"{PACKAGE}.checkers.host.cache_folder")
 """The modules that look at the environment and at files only to find places for their own, or installed packages."""
 CACHE_KEYS: Final = f"{PACKAGE}.checkers.host.cache_key"
+OLD_NAMES_FINDER: Final = f"{PACKAGE}.old_names.modules"
 NEW_FILE: Final = os.O_TRUNC | os.O_EXCL
 
 
@@ -71,7 +72,9 @@ def module_of(frame: FrameType) -> str:
 
 
 def is_pythons(frame: FrameType) -> bool:
-    return module_of(frame).partition(".")[0] in sys.stdlib_module_names
+    """Whether a frame is Python's own, or is that of the finder which only passes an import on to Python."""
+    module = module_of(frame)
+    return module == OLD_NAMES_FINDER or module.partition(".")[0] in sys.stdlib_module_names
 
 
 def reader() -> tuple[str, list[FrameType]]:
@@ -95,6 +98,7 @@ def is_importing() -> bool:
     return any(frame.f_code.co_name == "_find_and_load" for frame in reader()[1])
 
 
+@cache
 def tree_name(path: str) -> str:
     """The name that `source_tree` has for a portable path. Empty if it has none, as for a file in a linked folder."""
     placeholder, _, rest = path.partition(os.sep)

@@ -106,6 +106,7 @@ class ProtocolProof:
             spec=(self.oracle or theorem.instance.spec).name,
             left_out=self._actions_left_out(theorem),
             is_divisible=True,
+            violated_by_controls=tuple(dict.fromkeys(control.violates for _, control in self._clause_controls())),
         )
 
     def _actions_left_out(self, theorem: Theorem) -> tuple[str, ...]:
@@ -123,6 +124,14 @@ class ProtocolProof:
 
     def __call__(self, *, deep: bool, seed: int = 0, share: Share = WHOLE) -> ProofResult:
         started = now()
+        result = self._prove(share, seed, deep=deep) if share.has_obligations else ProofResult("holds", 0, 0, 0)
+        usual_variants = [] if self.clauses else list(self.breaks)[:1]
+        variants = list(self.breaks) if deep else usual_variants
+        controls = (*self.traced_controls(deep=deep, share=share), *map(self.control, share.of_controls(variants)))
+        return replace(result, controls=controls, seconds=now() - started)
+
+    def _prove(self, share: Share, seed: int, *, deep: bool) -> ProofResult:
+        """The obligations and the stored claims."""
         obligations = Obligations(self.theorem(FIXED))
         theorem = obligations.theorem
         if deep and share.number == 0:
@@ -133,9 +142,6 @@ class ProtocolProof:
         prover = replace(self._prover(theorem, seed), hints=None if deep else Hints(read_table(self.cores_file)))
         every = list(obligations.all())
         outcomes = [prover.check(obligation, stored.get(obligation.key)) for obligation in share.of(every)]
-        usual_variants = [] if self.clauses else list(self.breaks)[:1]
-        variants = list(self.breaks) if deep else usual_variants
-        controls = (*self.traced_controls(deep=deep, share=share), *map(self.control, share.of(variants)))
         weakened = list(weakened_properties(theorem.instance.spec.name)) if share.number == 0 else []
         detail = "\n".join((*(str(outcome) for outcome in outcomes if outcome.hypotheses is None), *weakened))
         verdict = verdict_of(outcomes)
@@ -144,8 +150,7 @@ class ProtocolProof:
             "unknown" if weakened and verdict == "holds" else verdict,
             obligations=len(outcomes),
             paths=0,
-            seconds=now() - started,
-            controls=controls,
+            seconds=0,
             detail=detail,
             divided=keys,
         )
@@ -173,7 +178,7 @@ class ProtocolProof:
     def traced_controls(self, *, deep: bool, share: Share = WHOLE) -> Iterator[NegativeControl]:
         """A bug counts if a real trace violates its property, and Z3 does not prove the first false obligation."""
         is_proved = cache(self._is_proved)
-        for control in share.of(self._controls(deep=deep).values()):
+        for control in share.of_controls(self._controls(deep=deep).values()):
             broken = BrokenTheorem(self._theorem_of(control.variant), control)
             trace = self._trace_of(control, broken)
             clauses = tuple(clause for clause, own in self._clause_controls() if own == control)

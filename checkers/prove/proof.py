@@ -24,18 +24,25 @@ class Share(NamedTuple):
 
     number: int = 0
     total: int = 1
+    has_obligations: bool = True
+    has_controls: bool = True
 
     def of(self, items: Iterable[T]) -> Iterator[T]:
         return islice(items, self.number, None, self.total)
 
+    def of_controls(self, controls: Iterable[T]) -> Iterator[T]:
+        return self.of(controls if self.has_controls else ())
+
 
 WHOLE = Share()
+OBLIGATIONS = Share(has_controls=False)
+CONTROLS = Share(has_obligations=False)
 
 
-def shares_for(processes: int) -> list[Share]:
-    """The shares that together are a whole proof."""
+def shares_for(processes: int, part: Share = WHOLE) -> list[Share]:
+    """The shares that together are a whole proof, or all its obligations."""
     total = max(1, min(processes, SHARES_MAX))
-    return [Share(number, total) for number in range(total)]
+    return [part._replace(number=number, total=total) for number in range(total)]
 
 
 @dataclass(frozen=True, slots=True)
@@ -122,6 +129,8 @@ class Proof:
     """Whether `run` is also a `RunShare`."""
     unfounded: tuple[str, ...] = ()
     """What it takes for granted without a proof or a declared assumption; see `hypotheses`. Then it is unknown."""
+    violated_by_controls: tuple[str, ...] = ()
+    """The properties of its spec that its controls must violate."""
 
     def with_controls_required(self, result: ProofResult) -> ProofResult:
         """A proof of several clauses is unknown unless each of them has a control of its own."""
@@ -166,8 +175,8 @@ def carry_out_share(proof: Proof, share: Share, *, deep: bool) -> ProofResult:
         return ProofResult("unknown", obligations=0, paths=0, seconds=now() - started, detail=detail)
 
 
-def join_shares(proof: Proof, results: Sequence[ProofResult]) -> ProofResult:
-    """The result of a proof from those of all its shares, which have run at the same time."""
+def join_shares(proof: Proof, results: Sequence[ProofResult], part: Share = WHOLE) -> ProofResult:
+    """The result of a proof, or of a part of it, from those of all its shares. They have run at the same time."""
     whole = ProofResult(
         worst(result.verdict for result in results),
         obligations=sum(result.obligations for result in results),
@@ -180,4 +189,4 @@ def join_shares(proof: Proof, results: Sequence[ProofResult]) -> ProofResult:
         return replace(whole, verdict="unknown", detail="its processes have found different obligations")
     if whole.verdict == "holds" and proof.unfounded:
         return replace(whole, verdict="unknown", detail="\n".join(proof.unfounded))
-    return proof.with_controls_required(whole)
+    return proof.with_controls_required(whole) if part.has_controls else whole

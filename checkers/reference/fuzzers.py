@@ -100,12 +100,13 @@ def of_component(  # noqa: PLR0913 - one for each column of the table
 ) -> Entry:
     """A fuzzer of one component. `examines` has the guarantees that rest on its rules; see also `driven_code`."""
     run = partial(run_driver, driver)
-    return Entry(name, summary, seeds, run, frozenset(examines.split()), bugs_beside(control), control)
+    guarantees = frozenset(examines.split())
+    return Entry(name, summary, seeds, run, guarantees, bugs_beside(control), control, has_crowded_seeds=True)
 
 
 def of_log(focus: Focus, summary: str, seeds: Seeds, control: str) -> Entry:
     run = partial(run_driver, partial(LogDriver, focus))
-    return Entry(f"log-{focus}", summary, seeds, run, LOG_GUARANTEES, LOG_BUGS, control)
+    return Entry(f"log-{focus}", summary, seeds, run, LOG_GUARANTEES, LOG_BUGS, control, has_crowded_seeds=True)
 
 
 def of_assignors(name: str, summary: str, seeds: Seeds, run: Run, control: str) -> Entry:

@@ -13,7 +13,7 @@ Source: iterative context bounding (Musuvathi and Qadeer, 2007), with faults in 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Hashable, Iterator, Sequence
+from collections.abc import Collection, Hashable, Iterator, Sequence
 from dataclasses import dataclass, field
 from hashlib import blake2b
 from typing import Final, NamedTuple, Protocol
@@ -209,6 +209,33 @@ def enumerate_faults(play: Play, budgets: Sequence[int], judged_before: Sequence
         if length:
             enumeration.bounds.append(bound)
         waiting = spread(longer)
+    return enumeration
+
+
+def try_sequences(play: Play, chosen: Collection[Faults]) -> Enumeration | None:
+    """Try some sequences, and the shorter ones with which they begin, up to the first violation.
+
+    The run without faults is not judged. Returns None if a run no longer offers one of the faults.
+    """
+    enumeration = Enumeration()
+    states = set[Hashable]()
+    offers_after = {FaultSequence(): play((), is_judged=False).offers}
+    for length in range(1, max(map(len, chosen), default=1) + 1):
+        wanted = {faults[:length] for faults in chosen if len(faults) >= length}
+        known = [longer for sequence, offers in offers_after.items() for longer in extend(sequence, offers, states)]
+        waiting = [sequence for sequence in known if sequence.faults in wanted]
+        if len(waiting) < len(wanted):
+            return None
+        skipped = sum(map(len, offers_after.values())) - len(known)
+        offers_after = {}
+        for sequence in waiting:
+            offers_after[sequence] = enumeration.judge(play, sequence)
+            if enumeration.is_over:
+                return enumeration
+        if enumeration.totals.failure is not None:
+            break
+        are_all_known = all(bound.is_complete for bound in enumeration.bounds)
+        enumeration.bounds.append(Bound(length, len(waiting), len(known), skipped, are_all_known))
     return enumeration
 
 

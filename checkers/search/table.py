@@ -47,6 +47,8 @@ class Entry:
     """The one of them that its seeds must find. Otherwise its runs might be unable to fail, and give no verdict."""
     is_whole_system: bool = False
     """Whether it runs a whole system. Such a run takes far longer than that of a component."""
+    has_crowded_seeds: bool = False
+    """Whether its runs draw a `Scale`, so that a few seeds take far longer than the others."""
 
     def __post_init__(self) -> None:
         if self.control not in self.bugs:

@@ -5,7 +5,6 @@ from __future__ import annotations
 import sys
 from collections.abc import Collection, Iterator
 from contextlib import contextmanager
-from cProfile import Profile
 from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
@@ -13,6 +12,7 @@ from types import CodeType, FrameType
 from typing import Final
 
 from logproof.checkers.host.cache_key.code import PACKAGE, folders
+from logproof.checkers.host.cache_key.used_functions import function_name, record_codes
 from logproof.checkers.search.shrinking import SavableCase
 
 FUNCTIONS_NAMED_MAX: Final = 3
@@ -27,28 +27,17 @@ def file_in_model(filename: str) -> str | None:
 
 
 def name_in_model(code: CodeType) -> str | None:
-    """A name such as `model/log/segment.py:Segment.flush`. An inner function counts as the one around it."""
+    """A name such as `model/log/segment.py:Segment.flush`."""
     file = file_in_model(code.co_filename)
-    return file and f"{file}:{code.co_qualname.partition('.<locals>')[0]}"
+    return file and f"{file}:{function_name(code)}"
 
 
 @contextmanager
 def record_calls() -> Iterator[set[str]]:
     """After the block, the set has the functions of the model that it has called. Under a profiler it stays empty."""
     names = set[str]()
-    profile = Profile(subcalls=False, builtins=False)
-    try:
-        is_free = sys.getprofile() is None
-        if is_free:
-            profile.enable()
-    except ValueError:  # how Python says since 3.12 that another profiler is active
-        is_free = False
-    try:
+    with record_codes() as codes:
         yield names
-    finally:
-        if is_free:
-            profile.disable()
-    codes = (entry.code for entry in profile.getstats() if isinstance(entry.code, CodeType))
     names.update(filter(None, map(name_in_model, codes)))
 
 

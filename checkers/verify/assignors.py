@@ -41,7 +41,7 @@ from logproof.checkers.assignors.search import Search
 from logproof.checkers.assignors.subject import Subject, Traits
 from logproof.checkers.results.verdict import worst
 from logproof.checkers.simulator.exceptions import violation_from
-from logproof.checkers.verify.check import CheckOutcome, Evidence, GuaranteeCheck
+from logproof.checkers.verify.check import CheckOutcome, Evidence, GuaranteeCheck, Stage
 from logproof.model.group.assignors import by_sets
 from logproof.model.group.assignors.assignment import Assignment, Group
 from logproof.model.group.assignors.catalogue import CATALOGUE, Assignor
@@ -86,10 +86,13 @@ def checks() -> Iterator[GuaranteeCheck]:
         for suffix, run in (("", try_clause), (f"-{scope.control.__name__}", try_control)):
             yield GuaranteeCheck(
                 name=name + suffix,
-                group="assignors",
+                group=f"assignors of {guarantee_id(clause)}",
                 command=f"logproof verify {guarantee_id(clause)}",
                 evidence=tuple(Evidence(clause, "S", assignor, rule) for assignor, rule in scope.rules.items()),
                 run=partial(run, clause),
+                family="assignors",
+                stage=Stage.ENUMERATION,
+                is_control=run is try_control,
             )
 
 

@@ -72,5 +72,5 @@ def checks() -> Iterator[GuaranteeCheck]:
             evidence=(simulated(bug.guarantee, bug.breaks),),
             run=partial(find_from_seeds, bug.name),
             effort="deep",
-            family="fuzzers",
+            family="clusters",
         )

@@ -43,19 +43,23 @@ SLOW: Final = frozenset({
 
 An engine may also ask for more effort itself. `logproof verify --fresh --junit FILE` measures each check.
 """
-REFERENCE: Final = "model/", "specs/", "checkers/reference/", "checkers/simulator/"
+REFERENCE: Final = "checkers/reference/", "checkers/simulator/"
 """The roots of runs. Fuzzers are imported by name, and a rule is known once its module is loaded."""
 
 
 def all_checks() -> tuple[GuaranteeCheck, ...]:
     """The checks of all engines that concern a guarantee. The others are only tests."""
     checks = (check for check in engine_checks() if check.guarantees)
-    return tuple(replace(check, effort="default") if check.name in SLOW else check for check in checks)
+    return tuple(replace(check, effort="default") if is_slow(check) else check for check in checks)
+
+
+def is_slow(check: GuaranteeCheck) -> bool:
+    return check.name.removesuffix(proofs.CONTROLS_SUFFIX) in SLOW
 
 
 def engine_checks() -> Iterator[GuaranteeCheck]:
     """The checks as the engines give them. An engine adds its own here."""
-    yield from of_engine(model_checking, "specs/")
+    yield from of_engine(model_checking)
     yield from of_engine(histories, "checkers/verify/recorded/")
     yield from of_engine(stated_rules, "checkers/verify/recorded/")
     yield from proofs.checks()

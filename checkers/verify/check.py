@@ -5,6 +5,7 @@ from __future__ import annotations
 import builtins
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
+from enum import IntEnum
 from typing import Any, Final, Literal, NamedTuple, get_args
 
 from logproof.checkers.results.spec_runs import SpecRun
@@ -74,14 +75,6 @@ class Goals(NamedTuple):
     missed: tuple[str, ...]
 
 
-class Reach(NamedTuple):
-    """The functions of the model that some seeds of a fuzzer have run."""
-
-    fuzzer: str
-    functions_by_seed: dict[int, tuple[str, ...]]
-    """Each function is named with its file, as in `model/log/segment.py:Segment.flush`."""
-
-
 class FailingSeed(NamedTuple):
     """A run with a violation. Whoever reports it repeats and shrinks it, once for each property."""
 
@@ -91,6 +84,7 @@ class FailingSeed(NamedTuple):
     difficulty: int = 0
     """How hard its story is likely to be to read. Of several failing runs, the easiest is told."""
     is_at_internal_topic: bool = False
+    """The files of shards have this field."""
 
     @property
     def command(self) -> str:
@@ -132,7 +126,6 @@ class CheckOutcome:
     """The lines that describe the shrunk run of a violation."""
     sites: tuple[Site, ...] = ()
     """The changed functions that this run has called, and the code that has refused it."""
-    reach: Reach | None = None
     violated: tuple[str, str] | None = None
     """The clause and the property that an injected bug has violated in a run. They replace what the check declares."""
     advice: str = ""
@@ -164,6 +157,15 @@ class CheckOutcome:
         """The exit code for one guarantee: 2 if another one is broken first, or a control no longer fails."""
         is_refuted = self.is_violation and self.breaks in (None, guarantee)
         return self.exit_code if is_refuted or self.problem is None else UNKNOWN
+
+
+class Stage(IntEnum):
+    """The order of the checks. What catches most bugs for its time comes first."""
+
+    ENUMERATION = 0
+    SCENE_WITHOUT_FAULTS = 1
+    FIRST_SEEDS = 2
+    REST = 3
 
 
 class Division(NamedTuple):
@@ -203,8 +205,13 @@ class GuaranteeCheck:
     """The files or folders with its code. A change elsewhere keeps its result, unless they import or read that file."""
     is_long: bool = False
     """Whether it takes so long that it would run alone at the end, unless it starts early."""
-    urgency: float = 0.0
-    """Above 0 if its runs reach a function that has just changed. The most urgent check runs first."""
+    stage: Stage = Stage.REST
+    is_urgent: bool = False
+    """Whether its fuzzer drives a file that has just changed."""
+    is_control: bool = False
+    """Whether it injects bugs, to show that other checks of its evidence can fail."""
+    also_controls: tuple[Evidence, ...] = ()
+    """Further evidence that its bugs violate. The controls of a proof do so for the properties of an explored spec."""
     division: Division | None = None
     scene: str | None = None
     """The scene in which it enumerates faults. Its figures then have the `bounds` that it has completed."""

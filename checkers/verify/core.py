@@ -22,7 +22,7 @@ def is_in_quick_core(check: GuaranteeCheck) -> bool:
     if check.effort == "deep" or not check.guarantees & CORE_GUARANTEES:
         return False
     if proof := next((evidence.property for evidence in check.evidence if evidence.kind == "P"), None):
-        return is_core_proof(proof)
+        return is_core_proof(proof) and not check.is_control
     if check.effort != "quick" or check.name.startswith(SUPPORTING_CHECKS):
         return False
     if check.name.startswith("fuzz-"):

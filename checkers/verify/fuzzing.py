@@ -7,23 +7,21 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
-from itertools import islice
+from itertools import count, filterfalse, islice
 from typing import Final
 
-from logproof.checkers.environment.choices import Choices
+from logproof.checkers.environment.scale import is_crowded_seed
 from logproof.checkers.reference.bugs import SavedBugRun, all_bugs, further_runs
 from logproof.checkers.reference.cluster.fuzzers import fault_table
 from logproof.checkers.reference.cluster.fuzzers.aimed_faults import seed_aimed_at
-from logproof.checkers.reference.driven_code import driven_files, guarantees_resting_on
+from logproof.checkers.reference.driven_code import guarantees_resting_on
 from logproof.checkers.reference.fuzzers import CLUSTER_GUARANTEES, FUZZERS, is_of_cluster
 from logproof.checkers.reference.spec_controls import FURTHER_SPEC_CONTROLS, SPEC_CONTROLS, find_refusal
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.verdict import UserError
 from logproof.checkers.results.violation import Property
 from logproof.checkers.search.seeds import Totals, run_seeds, run_seeds_to_harm
-from logproof.checkers.search.subject import Outcome
 from logproof.checkers.search.table import CONTROL_SEEDS, Entry
-from logproof.checkers.search.watched_calls import record_calls
 from logproof.checkers.simulator.result import Result
 from logproof.checkers.verify.check import (
     EFFORTS,
@@ -32,24 +30,26 @@ from logproof.checkers.verify.check import (
     Excused,
     Goals,
     GuaranteeCheck,
-    Reach,
+    Stage,
     simulated,
 )
 from logproof.checkers.verify.seeded_tests import outcome_of_failure
 from logproof.specs.catalogue.action_clauses import guarantees_of
 from logproof.specs.catalogue.followed import FOLLOWED_SPECS
 
-FAMILY: Final = "fuzzers"
+FAMILY: Final = "clusters"
+"""Runs of whole clusters share processes. A component has its own, so its results depend on no other functions."""
+FIRST_SEEDS: Final = 20
+"""So many seeds of each component run before the rest of any."""
 SEEDS_OF_A_CHECK: Final = 20
 """The seeds per check of a cluster fuzzer. A component fuzzer or a deep check gets ten times as many."""
+CROWDED_SUFFIX: Final = "-crowded"
 FEW_RUNS: Final = 2
 """A check of so few runs is skipped if they are idle or stall. Any change of the model can do that to a seed."""
 EXTRA_SEEDS_MAX: Final = 400
 """How many more runs the fuzzers may take for the goals that a budget has not reached."""
 FIRST_EXTRA_SEED: Final = 10_000
 FIRST_SEED_AFTER_A_CHANGE: Final = 20_000
-RECORDED_EVERY: Final = 20
-"""One of this many seeds records the functions that it runs. That makes its run about twice as slow."""
 REFRESH_COMMAND: Final = "python tools/refresh_known_runs.py"
 
 
@@ -65,48 +65,70 @@ def checks() -> Iterator[GuaranteeCheck]:
             command=f"logproof replay {bug.path.stem}",
             evidence=(evidence,),
             run=partial(catch_bug, bug),
+            effort="gate",
+            is_control=True,
         )
     controls = {f"control-of-{spec}": (spec, bugs) for spec, bugs in SPEC_CONTROLS.items()}
     controls |= {f"control-of-{spec}-{bug}": (spec, (bug,)) for spec, bug in FURTHER_SPEC_CONTROLS}
     for name, (spec, bugs) in controls.items():
         yield GuaranteeCheck(
             name=name,
-            group="bugs",
+            group="controls of specs",
             command=f"logproof replay {bugs[0]}",
             evidence=(),
             run=partial(catch_wrong_step, spec, bugs),
             may_examine=guarantees_of(FOLLOWED_SPECS[spec]),
+            family=FAMILY,
+            is_control=True,
         )
 
 
 def checks_of(fuzzer: Entry) -> Iterator[GuaranteeCheck]:
-    """Split the seeds that each budget adds to the smaller ones into checks."""
-    # Results are printed when their group ends, so the components of each folder of the model are a group.
-    folders = (file.split("/")[1] for file in driven_files(fuzzer.name))
-    quick_group = f"fuzz-quick-{min(folders, default='whole-clusters')}"
+    """Split the seeds that each budget adds to the smaller ones into checks. The first has the control beside it."""
     for effort, start, end in zip(EFFORTS, (0, *fuzzer.seeds), fuzzer.seeds, strict=False):
+        if effort == "quick" and end and not is_of_cluster(fuzzer):
+            yield from quick_checks_of_component(fuzzer)
+            continue
         seeds_per_check = SEEDS_OF_A_CHECK if is_of_cluster(fuzzer) and effort != "deep" else 10 * SEEDS_OF_A_CHECK
         for first in range(start, end, seeds_per_check):
             check = check_of_seeds(fuzzer.name, range(first, min(first + seeds_per_check, end)))
-            group = {"quick": quick_group, "deep": check.name}.get(effort, check.group)
+            group = check.name if effort == "deep" else f"{check.group}-{effort}"
             yield replace(check, group=group, effort=effort)
             if first == 0:
                 yield replace(check_of_control(fuzzer), group=group, effort=effort)
 
 
+def quick_checks_of_component(fuzzer: Entry) -> Iterator[GuaranteeCheck]:
+    """The first seeds, the control, the other ordinary seeds, and one crowded seed. The next budget has the rest."""
+    seeds = range(fuzzer.seeds.quick)
+    crowded = [seed for seed in seeds if is_crowded_seed(seed) and fuzzer.has_crowded_seeds]
+    first = [seed for seed in seeds[:FIRST_SEEDS] if seed not in crowded]
+    further = [seed for seed in seeds[FIRST_SEEDS:] if seed not in crowded]
+    for check in (check_of_seeds(fuzzer.name, tuple(first)), check_of_control(fuzzer)):
+        yield replace(check, group=f"{check.group}-first", stage=Stage.FIRST_SEEDS)
+    yield from (check_of_seeds(fuzzer.name, tuple(part)) for part in (further, crowded[:1]) if part)
+    if crowded[1:]:
+        check = check_of_seeds(fuzzer.name, tuple(crowded[1:]))
+        yield replace(check, name=f"{check.group}{CROWDED_SUFFIX}", group=f"{check.group}-gate", effort="gate")
+
+
 def check_of_control(fuzzer: Entry) -> GuaranteeCheck:
-    command = f"logproof simulate fuzzer {fuzzer.name} --seeds {len(CONTROL_SEEDS)} --bug {fuzzer.control}"
-    check = check_of_seeds(fuzzer.name, CONTROL_SEEDS)
-    return replace(check, name=f"fuzz-{fuzzer.name}-control", command=command, run=partial(find_control, fuzzer.name))
+    return replace(
+        check_of_seeds(fuzzer.name, CONTROL_SEEDS),
+        name=f"fuzz-{fuzzer.name}-control",
+        command=f"logproof simulate fuzzer {fuzzer.name} --seeds {len(CONTROL_SEEDS)} --bug {fuzzer.control}",
+        run=partial(find_control, fuzzer.name),
+        is_control=True,
+    )
 
 
-def check_of_extra_seeds(name: str) -> GuaranteeCheck:
-    """More seeds for a fuzzer whose runs reach a function that has just changed."""
-    count = SEEDS_OF_A_CHECK if is_of_cluster(FUZZERS[name]) else 10 * SEEDS_OF_A_CHECK
-    return check_of_seeds(name, range(FIRST_SEED_AFTER_A_CHANGE, FIRST_SEED_AFTER_A_CHANGE + count))
+def check_of_extra_seeds(name: str, seed_count: int) -> GuaranteeCheck:
+    """More ordinary seeds for a fuzzer whose runs execute a function that has just changed."""
+    seeds = filterfalse(is_crowded_seed, count(FIRST_SEED_AFTER_A_CHANGE))
+    return check_of_seeds(name, tuple(islice(seeds, seed_count)))
 
 
-def seeds_of(check: GuaranteeCheck) -> tuple[str, range] | None:
+def seeds_of(check: GuaranteeCheck) -> tuple[str, Sequence[int]] | None:
     """The fuzzer and the seeds of a check, if it is one of random runs without a bug."""
     if isinstance(check.run, partial) and check.run.func is fuzz:
         name, seeds = check.run.args
@@ -114,39 +136,25 @@ def seeds_of(check: GuaranteeCheck) -> tuple[str, range] | None:
     return None
 
 
-def check_of_seeds(name: str, seeds: range) -> GuaranteeCheck:
+def check_of_seeds(name: str, seeds: Sequence[int]) -> GuaranteeCheck:
+    """The seeds ascend. The command also has those that are missing between them."""
     return GuaranteeCheck(
-        name=f"fuzz-{name}-{seeds.start}",
+        name=f"fuzz-{name}-{seeds[0]}",
         group=f"fuzz-{name}",
-        command=f"logproof simulate fuzzer {name} --seed {seeds.start} --seeds {len(seeds)}",
+        command=f"logproof simulate fuzzer {name} --seed {seeds[0]} --seeds {seeds[-1] - seeds[0] + 1}",
         evidence=(),
         run=partial(fuzz, name, seeds),
         may_examine=guarantees_resting_on(name),
-        family=FAMILY,
+        family=FAMILY if is_of_cluster(FUZZERS[name]) else f"fuzz-{name}",
     )
 
 
-def fuzz(name: str, seeds: range, bug: str | None = None) -> CheckOutcome:
-    """Run a fuzzer. Some of its seeds record the functions of the model that they call."""
-    subject = FUZZERS[name].with_bug(bug)
-    upcoming_seeds = iter(seeds)
-    functions_by_seed: dict[int, tuple[str, ...]] = {}
-
-    def run_and_record(choices: Choices) -> Outcome:
-        seed = next(upcoming_seeds)
-        if seed % RECORDED_EVERY != 1 or len(seeds) == 1:  # not the first seed, which compiles the specs
-            return subject.run(choices)
-        with record_calls() as functions:
-            outcome = subject.run(choices)
-        functions_by_seed[seed] = tuple(sorted(functions))
-        return outcome
-
-    outcome = outcome_of(name, run_seeds_to_harm(replace(subject, run=run_and_record), seeds))
+def fuzz(name: str, seeds: Sequence[int], bug: str | None = None) -> CheckOutcome:
+    outcome = outcome_of(name, run_seeds_to_harm(FUZZERS[name].with_bug(bug), seeds))
     if undeclared := sorted({examination.guarantee for examination in outcome.examined} - FUZZERS[name].guarantees):
         problem = f"the fuzzer {name} examines {', '.join(undeclared)}; add that to its entry in the table of fuzzers"
         return CheckOutcome("unknown", "", problem)
-    has_record = functions_by_seed and outcome.verdict == "holds"
-    return replace(outcome, reach=Reach(name, functions_by_seed)) if has_record else outcome
+    return outcome
 
 
 def find_control(name: str) -> CheckOutcome:
@@ -176,9 +184,8 @@ def outcome_of(name: str, totals: Totals) -> CheckOutcome:
         "largest_sizes": dict(totals.sizes),
         "counts": dict(totals.counts),
     }
-    excused = tuple(
-        Excused(key, totals.excused_runs[key], count) for key, count in sorted(totals.assuming_runs.items())
-    )
+    assuming_runs = sorted(totals.assuming_runs.items())
+    excused = tuple(Excused(key, totals.excused_runs[key], run_count) for key, run_count in assuming_runs)
     return CheckOutcome(
         "holds",
         summary,

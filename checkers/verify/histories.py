@@ -28,6 +28,8 @@ from logproof.checkers.verify.check import CheckOutcome, Evidence, GuaranteeChec
 FOLDER = Path(__file__).parent / "recorded"
 MINIMAL = "minimal_"
 """How the names of minimal histories begin."""
+LONG_CONTROLS = "apache_kafka_acks_1_leader_cut_off", "tansu"
+"""Each takes seconds. The minimal histories show the same anomalies."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,6 +59,8 @@ def checks() -> Iterator[GuaranteeCheck]:
             command=" ".join(("logproof check", str(FOLDER / recording.file), *recording.settings)),
             evidence=tuple(piece for piece in evidence if recording.name in (piece.subject, *piece.catches)),
             run=partial(check_recording, recording),
+            effort="gate" if recording.name in LONG_CONTROLS else "quick",
+            is_control=recording.verdict != "holds",
         )
 
 

@@ -150,7 +150,7 @@ def larger_check(name: str, bounds: Mapping[str, int]) -> GuaranteeCheck:
         name="-".join((name, *values)),
         command=" ".join((check.command, *(f"--set {value}" for value in values))),
         run=partial(explore_fixed, name, **bounds),
-        roots=(file_name(explore_fixed.__module__), "specs/"),
+        roots=(file_name(explore_fixed.__module__),),
     )
 
 

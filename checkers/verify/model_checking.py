@@ -57,7 +57,7 @@ class ExpectedViolation:
 def checks() -> Iterator[GuaranteeCheck]:
     """The checks of all specs: the fixed version first, then what each variant must break, then liveness.
 
-    The variants replay their stored counterexamples. One of each spec is searched, as a control of the explorer.
+    The variants replay their stored counterexamples. One of each spec is also searched, as a control of the explorer.
     """
     for spec in all_specs():
         evidence = evidence_of(spec)
@@ -67,8 +67,9 @@ def checks() -> Iterator[GuaranteeCheck]:
         searched = min(violations, key=partial(cost_of_search, fixed.group), default=None)
         for expected in violations:
             check = violation_check(expected, evidence)
-            replayed = replace(check, group="gallery", family=None, run=partial(replay_variant, expected))
-            yield check if expected is searched else replayed
+            yield replace(check, group="gallery", family=None, run=partial(replay_variant, expected))
+            if expected is searched:
+                yield replace(check, name=f"{check.name}-searched", group=f"{check.group} searched", effort="gate")
         if spec.liveness:
             yield from liveness_checks(spec, evidence)
 
@@ -132,6 +133,7 @@ def violation_check(expected: ExpectedViolation, evidence: tuple[Evidence, ...])
         evidence=tuple(piece for piece in evidence if piece.property == breaks),
         run=partial(explore_variant, expected),
         family=expected.spec,
+        is_control=True,
     )
 
 

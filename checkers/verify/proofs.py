@@ -3,38 +3,62 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import replace
 from functools import partial
+from itertools import product
 from typing import Final
 
 from logproof.checkers.host.cache_key.used_modules import file_name
 from logproof.checkers.prove.catalogue import module_of, proofs
-from logproof.checkers.prove.proof import Proof
+from logproof.checkers.prove.proof import CONTROLS, OBLIGATIONS, WHOLE, Proof
 from logproof.checkers.verify.check import LEMMA, Evidence, GuaranteeCheck
 from logproof.checkers.verify.proof_outcome import division_of, run_proof
 from logproof.specs.catalogue.guarantees import guarantee_id
 
 LONGEST_QUICK_PROOF: Final = "sticky_any_group"
+CONTROLS_SUFFIX: Final = "-controls"
 
 
 def checks(*, is_deep: bool = False) -> Iterator[GuaranteeCheck]:
     """The checks of all proofs that are carried out by default, or of all at their larger sizes.
 
-    Z3's results depend on what it was asked before. So each proof has its own process.
+    Z3's results depend on what it was asked before. So each proof has its own process. If it can be divided, its
+    controls are a check of their own, which `--quick` leaves out.
     """
     for proof in proofs().values():
         if is_deep or not proof.deep_only:
             name = f"proof-{proof.name}{'-deep' if is_deep else ''}"
-            yield GuaranteeCheck(
+            part = OBLIGATIONS if proof.is_divisible and not is_deep else WHOLE
+            check = GuaranteeCheck(
                 name=name,
                 group=name,
                 command=f"logproof prove {proof.name}{' --deep' if is_deep else ''}",
                 evidence=evidence_of(proof),
-                run=partial(run_proof, proof, is_deep=is_deep),
+                run=partial(run_proof, proof, part, is_deep=is_deep),
                 effort="default" if proof.is_slow else "quick",
                 roots=(file_name(run_proof.__module__), file_name(module_of(proof))),
                 is_long=proof.is_slow or proof.name == LONGEST_QUICK_PROOF,
-                division=division_of(proof, is_deep=is_deep) if proof.is_divisible else None,
+                division=division_of(proof, part, is_deep=is_deep) if proof.is_divisible else None,
             )
+            yield check
+            if not part.has_controls:
+                yield check_of_controls(proof, check)
+
+
+def check_of_controls(proof: Proof, of_obligations: GuaranteeCheck) -> GuaranteeCheck:
+    name = of_obligations.name + CONTROLS_SUFFIX
+    violated = product(proof.guarantees, proof.violated_by_controls)
+    return replace(
+        of_obligations,
+        name=name,
+        group=name,
+        run=partial(run_proof, proof, CONTROLS),
+        effort="default" if proof.is_slow else "gate",
+        is_long=False,
+        is_control=True,
+        also_controls=tuple(Evidence(guarantee, "E", proof.spec or "", name) for guarantee, name in violated),
+        division=None,
+    )
 
 
 def evidence_of(proof: Proof) -> tuple[Evidence, ...]:

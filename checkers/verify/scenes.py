@@ -1,4 +1,4 @@
-"""The scenes as evidence: each under all single faults, and under as many longer sequences as a budget has."""
+"""The scenes as evidence: each without faults, under its part of the cover, and under the faults of each budget."""
 
 from __future__ import annotations
 
@@ -8,16 +8,21 @@ from functools import partial
 from typing import Final, NamedTuple
 
 from logproof.checkers.reference.cluster.checks.anomalies import checking_each_history_once
-from logproof.checkers.reference.scenes import transactions
+from logproof.checkers.reference.scenes import replication, transactions
 from logproof.checkers.reference.scenes.catalogue import ALL_SCENES, CONTROLS, SCENES, SUBJECT, seed_of
+from logproof.checkers.reference.scenes.cover import read_cover
 from logproof.checkers.results.spec_runs import merge_runs
-from logproof.checkers.search.fault_sequences import ALL, Enumeration, describe_bounds, enumerate_faults
-from logproof.checkers.verify.check import CheckOutcome, Effort, GuaranteeCheck
+from logproof.checkers.search.fault_sequences import ALL, Enumeration, describe_bounds, enumerate_faults, try_sequences
+from logproof.checkers.verify.check import CheckOutcome, Effort, GuaranteeCheck, Stage
 from logproof.checkers.verify.fuzzing import FAMILY, list_examinations
 from logproof.checkers.verify.seeded_tests import outcome_of_failure
 
 PREFIX: Final = "scene-"
 SOME_PAIRS: Final = 80
+OUTDATED_COVER: Final = (
+    "The messages of some scenes have changed, so these got all their single faults, which takes longer. "
+    "Run: python tools/write_scene_cover.py"
+)
 
 
 class Budget(NamedTuple):
@@ -29,11 +34,12 @@ class Budget(NamedTuple):
     judged_before: tuple[int, ...] = ()
 
 
-QUICK: Final = Budget("", "quick", (ALL, 8))
-PAIRS: Final = Budget("-pairs", "default", (ALL, SOME_PAIRS), QUICK.sequences)
+NO_FAULT: Final = Budget("", "quick", ())
+SINGLES: Final = Budget("-single-faults", "gate", (ALL, 8))
+PAIRS: Final = Budget("-pairs", "default", (ALL, SOME_PAIRS), SINGLES.sequences)
 ALL_PAIRS: Final = Budget("-all-pairs", "default", (ALL, ALL), PAIRS.sequences)
 TRIPLES: Final = Budget("-triples", "deep", (ALL, SOME_PAIRS, 500), PAIRS.sequences)
-OPTIONS: Final = {QUICK: " --quick", PAIRS: "", ALL_PAIRS: " --pairs all", TRIPLES: " --deep"}
+OPTIONS: Final = {NO_FAULT: " --quick", SINGLES: "", PAIRS: "", ALL_PAIRS: " --pairs all", TRIPLES: " --deep"}
 OPTIONS_OF_TRANSACTIONS: Final = {Budget("", "default", (8,)): "", Budget("-pairs", "deep", PAIRS.sequences): " --deep"}
 
 
@@ -41,10 +47,9 @@ def checks() -> Iterator[GuaranteeCheck]:
     """For each scene and each budget, the sequences that the smaller budgets lack. And the controls of the search."""
     for budget, option in OPTIONS.items():
         for name, scene in SCENES.items():
-            check_name = f"{PREFIX}{name}{budget.suffix}"
             check = GuaranteeCheck(
-                name=check_name,
-                group=f"{PREFIX}{scene.step}" if budget is QUICK else check_name,
+                name=f"{PREFIX}{name}{budget.suffix}",
+                group=f"{PREFIX}{scene.step if budget is SINGLES else name}{budget.suffix}",
                 command=f"logproof verify {min(scene.guarantees)}{option}",
                 evidence=(),
                 run=partial(search_scene, name, budget.sequences, budget.judged_before),
@@ -54,10 +59,21 @@ def checks() -> Iterator[GuaranteeCheck]:
                 scene=name,
                 tries_all_pairs=budget is ALL_PAIRS,
             )
-            yield check
-            if budget is QUICK and name in CONTROLS:
-                yield replace(check, name=f"{check_name}-control", run=partial(find_control, name), scene=None)
+            yield from quick_checks(name, check) if budget is NO_FAULT else (check,)
     yield from checks_of_transactions()
+
+
+def quick_checks(name: str, without_faults: GuaranteeCheck) -> Iterator[GuaranteeCheck]:
+    """The scenes of replication have processes of their own, so that no edit of a group's code repeats them."""
+    scene = SCENES[name]
+    family = "scenes of replication" if scene in replication.SCENES else FAMILY
+    group = f"{family}: {scene.variant}"
+    yield replace(without_faults, group=group, family=family, stage=Stage.SCENE_WITHOUT_FAULTS)
+    cover = replace(without_faults, name=f"{PREFIX}{name}-cover", group=f"{group}-cover", family=family)
+    yield replace(cover, run=partial(search_cover, name))
+    if name in CONTROLS:
+        control = replace(cover, name=f"{PREFIX}{name}-control", scene=None, is_control=True)
+        yield replace(control, run=partial(find_control, name))
 
 
 def checks_of_transactions() -> Iterator[GuaranteeCheck]:
@@ -86,13 +102,27 @@ def enumerate_scene(
 def search_scene(
     name: str, budgets: Sequence[int], judged_before: Sequence[int] = (), bug: str | None = None
 ) -> CheckOutcome:
-    """Try a scene under sequences of faults.
+    """Try a scene under sequences of faults."""
+    return outcome_of(name, enumerate_scene(name, budgets, judged_before, bug))
 
-    Its runs don't count for the share of runs that an assumption may excuse. There are so many of them that they would
+
+def search_cover(name: str, bug: str | None = None) -> CheckOutcome:
+    """Try a scene under its faults of the cover. If its points are no longer the stored ones, it gets all faults."""
+    stored = read_cover().get(name)
+    with checking_each_history_once():
+        enumeration = stored and try_sequences(partial(SCENES[name].play, bug=bug), stored.sequences)
+    if stored and enumeration and (enumeration.totals.failure or enumeration.bounds[0].known <= stored.single_faults):
+        return outcome_of(name, enumeration)
+    return replace(search_scene(name, (ALL,), bug=bug), advice=OUTDATED_COVER)
+
+
+def outcome_of(name: str, enumeration: Enumeration) -> CheckOutcome:
+    """The outcome of the runs of a scene.
+
+    They don't count for the share of runs that an assumption may excuse. There are so many of them that they would
     hide it if most random runs were excused.
     """
     scene = ALL_SCENES[name]
-    enumeration = enumerate_scene(name, budgets, judged_before, bug)
     totals = enumeration.totals
     if totals.failure is not None:
         failure = replace(totals.failure, seed=seed_of(scene, totals.failure.seed))
@@ -119,7 +149,9 @@ def search_scene(
 def find_control(name: str) -> CheckOutcome:
     """Search a scene with a bug, exactly as without one. If no fault shows the bug, the faults may have no effect."""
     bug = CONTROLS[name]
-    outcome = search_scene(name, (ALL,), bug=bug)
+    outcome = search_cover(name, bug)
+    if outcome.verdict != "violated":  # a legal change may have moved the bug's window to another point
+        outcome = search_scene(name, (ALL,), bug=bug)
     if outcome.verdict == "violated":
         return CheckOutcome("violated", f"caught: {outcome.problem}", caught=bug, violated=outcome.violated)
     problem = f"no single fault in the scene {name} shows its control {bug}, so the search may be broken"

@@ -19,11 +19,10 @@ import msgspec
 
 from logproof.checkers.host.clock import now
 from logproof.checkers.host.worker_processes import prepare_processes, processors
-from logproof.checkers.results.printable import printable
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.verdict import UserError
-from logproof.checkers.verify.check import Evidence, GuaranteeCheck, Site, simulated
-from logproof.checkers.verify.results.coverage import Coverage, all_evidence, coverage_of, overall_verdict, verdict_of
+from logproof.checkers.verify.check import GuaranteeCheck, Site
+from logproof.checkers.verify.results.coverage import Coverage, coverage_without, overall_verdict, verdict_of
 from logproof.checkers.verify.results.git_revisions import checkout_root, is_run_from_checkout
 from logproof.checkers.verify.results.kept_results import KeptResults
 from logproof.checkers.verify.results.main_spec_runs import count_main_spec_runs
@@ -62,12 +61,11 @@ RESULTS: Final = "results"
 FAILURES: Final = "failures"
 """The folder of the failing runs, beside that of the results."""
 UPLOADED_FAILURES: Final = Path("logproof-failures")
+PRELOADED_CHECKS: Final = "logproof.checkers.verify.preloaded"
 STORIES_MAX: Final = 3
 """One bug often violates many properties. For the others, the command that is printed tells the story."""
 FURTHER_STORY_LINES_MAX: Final = 60
 """A longer story is only saved, unless it is the first."""
-FIRST_SEEDS_SHARE: Final = 0.1
-"""The seeds that run first after an edit get at most this share of --max-seconds."""
 
 
 def add(parser: ArgumentParser) -> None:
@@ -76,7 +74,7 @@ def add(parser: ArgumentParser) -> None:
     add_flag(parser, "--list", "only print the guarantees, each with its sentence")
     effort = parser.add_mutually_exclusive_group()
     for name, text in (
-        ("quick", "fewer seeds, and no slow proofs; for core, all proofs but only the main specs"),
+        ("quick", "fewer seeds, faults and controls, and no slow proofs; for core, all proofs but only the main specs"),
         ("deep", "also the checks that take minutes"),
     ):
         effort.add_argument(f"--{name}", action="store_const", const=name, dest="effort", help=text)
@@ -163,40 +161,42 @@ def verify_reference(arguments: Namespace, ids: frozenset[str]) -> int:
     kept = KeptResults(results_folder(), reuse=not arguments.fresh)
     if arguments.shard is not None:
         checks, _ = start_checks(kept, arguments)
-        return verify_shard(arguments, checks, lambda own: results_of(own, kept, deadline, arguments))
+        return verify_shard(arguments, checks, lambda own: results_of(own, kept, deadline, arguments, ()))
     changes = ModelChanges(results_folder(), kept.sources.copies, arguments.since)
-    results = [] if arguments.merge else run_first_seeds(changes, ids, deadline)
-    left_out: list[GuaranteeCheck] = []
     if arguments.merge:
         checks, left_out = select_checks(arguments.ids, arguments.effort, all_pairs=tries_all_pairs(arguments))
         results = merged_results(arguments, checks)
         results += run_checks(goal_checks(results, arguments.effort), resources_of(arguments, deadline), kept)
-    elif not (results and arguments.exitfirst):
+    else:
         checks, left_out = start_checks(kept, arguments)
-        checks = changes.aim(checks, has_extra_seeds=arguments.effort != "quick")
-        results += results_of(checks, kept, deadline, arguments)
+        checks, follow_ups = plan(checks, changes, kept, arguments.effort)
+        results = results_of(checks, kept, deadline, arguments, follow_ups)
     results = with_stories(results, deadline, changes, failures_folder(arguments))
     warn_of_cache(kept)
 
-    omitted = left_out_evidence(left_out) if arguments.effort == "quick" else ()
-    covered = [coverage for coverage in coverage_of(results, omitted) if coverage.guarantee.id in ids]
+    left_out = left_out if arguments.effort == "quick" else []
+    covered = [coverage for coverage in coverage_without(left_out, results) if coverage.guarantee.id in ids]
     all_hold = all(verdict_of(coverage, results) == "holds" for coverage in covered)
     is_whole = ids == frozenset(GUARANTEES) and arguments.effort != "quick"
     advice = find_advice(changes, kept, results, deadline, arguments)
-    changes.remember(results, has_passed_all=is_whole and all_hold)
+    if is_whole and all_hold:
+        changes.remember_pass()
     result = Report(
         verdict=overall_verdict(results, has_enough_evidence=all_hold),
-        lines=lambda: [*lines_of(covered, results, arguments), *advice_lines(advice, is_verbose=arguments.verbose)],
-        json=partial(json_of, covered, results, advice),
+        lines=lambda: [
+            *lines_of(covered, results, left_out, arguments),
+            *advice_lines(advice, is_verbose=arguments.verbose),
+        ],
+        json=partial(json_of, covered, results, left_out, advice),
     )
     annotations = () if advice is None else annotate_advice(advice.notes, checkout_root())
     return publish(arguments, result, covered, results, annotations)
 
 
 def start_checks(kept: KeptResults, arguments: Namespace) -> tuple[list[GuaranteeCheck], list[GuaranteeCheck]]:
-    """Select the checks, while the processes for them start."""
+    """Select the checks. If the code is new, the processes for them start meanwhile."""
     if arguments.executor is None and (arguments.fresh or kept.sources.is_new):
-        prepare_processes("logproof.checkers.verify.preloaded")
+        prepare_processes(PRELOADED_CHECKS)
     return select_checks(arguments.ids, arguments.effort, all_pairs=tries_all_pairs(arguments))
 
 
@@ -212,15 +212,20 @@ def find_advice(
     return advice_on(changes, kept, arguments.effort, deadline, arguments.jobs or processors())
 
 
-def json_of(covered: Sequence[Coverage], results: Sequence[Result], advice: Advice | None) -> dict[str, object]:
+def json_of(
+    covered: Sequence[Coverage], results: Sequence[Result], left_out: Sequence[GuaranteeCheck], advice: Advice | None
+) -> dict[str, object]:
     fields: dict[str, object] = {"verified": VERIFIED, "guarantees": [as_json(each, results) for each in covered]}
     fields["main_specs"] = msgspec.to_builtins(count_main_spec_runs(results))
+    fields["left_out"] = [check.name for check in left_out]
     scenes = bounds_by_scene(results)
     fields["scenes"] = {name: [bound._asdict() for bound in bounds] for name, bounds in scenes.items()}
     return fields if advice is None else fields | {"advice": msgspec.to_builtins(advice.notes)}
 
 
-def lines_of(covered: Sequence[Coverage], results: Sequence[Result], arguments: Namespace) -> Iterator[str]:
+def lines_of(
+    covered: Sequence[Coverage], results: Sequence[Result], left_out: Sequence[GuaranteeCheck], arguments: Namespace
+) -> Iterator[str]:
     """With -x, only the violation. Otherwise the whole report, in which named guarantees have a paragraph."""
     violations = [result for result in results if result.outcome.is_violation]
     if arguments.exitfirst and violations:
@@ -228,37 +233,37 @@ def lines_of(covered: Sequence[Coverage], results: Sequence[Result], arguments: 
     if {name.lower() for name in arguments.ids} == {CORE} and not arguments.verbose:
         from logproof.reports.evidence.core import core_report  # noqa: PLC0415 - it imports the simulator
 
-        return core_report(covered, results)
+        return core_report(covered, results, left_out)
     detailed = GUARANTEES if arguments.verbose else {name.upper() for name in arguments.ids}
-    return report(covered, results, detailed, is_verbose=arguments.verbose)
+    return report(covered, results, detailed, left_out=left_out, is_verbose=arguments.verbose)
 
 
-def run_first_seeds(changes: ModelChanges, ids: frozenset[str], deadline: float) -> list[Result]:
-    """After an edit of the model, the first seed that reaches the edit and fails, if there is one."""
-    if not changes.needs_first_seeds(ids):
-        return []
-    from logproof.checkers.verify.results.first_seeds import find_first_violation  # noqa: PLC0415 - slow to import
+def plan(
+    checks: Sequence[GuaranteeCheck], changes: ModelChanges, kept: KeptResults, effort: str
+) -> tuple[list[GuaranteeCheck], list[FollowUp]]:
+    """The checks, of which an edit makes some urgent, and what follows them: extra seeds, and the check of goals."""
+    from logproof.checkers.verify.results.aiming import extra_seeds, mark_urgent  # noqa: PLC0415 - slow to import
 
-    failure = find_first_violation(changes, ids, FIRST_SEEDS_SHARE * (deadline - now()))
-    if failure is None:
-        changes.remember_first_seeds(ids)
-        return []
-    print(printable(f"violated in {failure.outcome.problem}"), file=sys.stderr, flush=True)
-    return [failure]
+    runs = frozenset(check.name for check in checks if check.may_examine and not check.tries_all_pairs)
+    goals = FollowUp(runs, partial(goal_checks, effort=effort))
+    return mark_urgent(checks, changes), [extra_seeds(checks, changes, kept), goals]
 
 
 def results_of(
-    checks: Sequence[GuaranteeCheck], kept: KeptResults, deadline: float, arguments: Namespace
+    checks: Sequence[GuaranteeCheck],
+    kept: KeptResults,
+    deadline: float,
+    arguments: Namespace,
+    follow_ups: Sequence[FollowUp],
 ) -> list[Result]:
-    """Run the checks, and then that of their goals. A shard leaves the goals to the merge."""
-    runs = frozenset(check.name for check in checks if check.may_examine and not check.tries_all_pairs)
-    goals = FollowUp(runs, partial(goal_checks, effort=arguments.effort)) if arguments.shard is None else None
-    return collect_results(checks, run_checks(checks, resources_of(arguments, deadline), kept, goals), arguments)
+    arriving = run_checks(checks, resources_of(arguments, deadline), kept, *follow_ups)
+    return collect_results(checks, arriving, arguments)
 
 
 def resources_of(arguments: Namespace, deadline: float) -> Resources:
     started = None if arguments.max_seconds is None else deadline - arguments.max_seconds
-    return Resources(arguments.jobs, arguments.executor, arguments.max_seconds, arguments.exitfirst, started)
+    limits = arguments.max_seconds, arguments.exitfirst, started
+    return Resources(arguments.jobs, arguments.executor, *limits, preloaded=PRELOADED_CHECKS)
 
 
 def list_guarantees(ids: Collection[str]) -> Report:
@@ -268,13 +273,6 @@ def list_guarantees(ids: Collection[str]) -> Report:
         lines=lambda: list_statements(listed),
         json=lambda: {"guarantees": [{"id": entry.id, "statement": entry.statement} for entry in listed]},
     )
-
-
-def left_out_evidence(checks: Sequence[GuaranteeCheck]) -> list[Evidence]:
-    """What checks that are not run could have shown."""
-    examinable = sorted({guarantee for check in checks for guarantee in check.may_examine})
-    clauses = (clause.id for guarantee in examinable for clause in GUARANTEES[guarantee].clauses)
-    return [*all_evidence(checks), *(simulated(clause, "") for clause in clauses)]
 
 
 def goal_checks(results: Sequence[Result], effort: str) -> list[GuaranteeCheck]:
@@ -352,8 +350,8 @@ def collect_results(checks: Sequence[GuaranteeCheck], arriving: Iterator[Result]
         for result in arriving:
             results.append(result)
             progress.add(result, is_planned=result.check.name in places)
-    # The check of the goals has no place among them, and comes last.
-    return sorted(results, key=lambda result: places.get(result.check.name, len(places)))
+    # The checks that follow from others have no place among them, and come last.
+    return sorted(results, key=lambda result: (places.get(result.check.name, len(places)), result.check.name))
 
 
 def report_at_interrupt(results: Sequence[Result], checks: int) -> Report:

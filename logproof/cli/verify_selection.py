@@ -33,6 +33,7 @@ def select_checks(
 ) -> tuple[list[GuaranteeCheck], list[GuaranteeCheck]]:
     """The checks that support the named guarantees: those to run at an effort, and the others of `verify`.
 
+    With --quick, a guarantee of the core gets only checks that `verify core --quick` has, unless others are named too.
     Raises UserError if there are none to run.
     """
     from logproof.checkers.verify import catalogue, core  # noqa: PLC0415 - they import all engines
@@ -40,7 +41,7 @@ def select_checks(
     ids = select_guarantees(names)
     other_names = [name for name in names if name.lower() != CORE]
     has_quick_core = effort == "quick" and len(other_names) < len(names)
-    other_ids = select_guarantees(other_names) if other_names else frozenset()
+    other_ids = select_guarantees(other_names) - CORE_GUARANTEES if other_names else frozenset()
     affordable = EFFORTS[: EFFORTS.index(effort) + 1]
 
     def is_run(check: GuaranteeCheck) -> bool:
@@ -48,6 +49,8 @@ def select_checks(
             return all_pairs
         if has_quick_core:
             return core.is_in_quick_core(check) or (check.effort in affordable and bool(check.guarantees & other_ids))
+        if effort == "quick" and ids <= CORE_GUARANTEES:
+            return check.effort == "quick" and core.is_in_quick_core(check)
         return check.effort in affordable
 
     supporting = [check for check in catalogue.all_checks() if check.guarantees & ids]

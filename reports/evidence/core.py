@@ -4,30 +4,39 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator, Sequence
+from textwrap import wrap
 from typing import Final
 
 from logproof.checkers.reference.cluster.history_rules import LINEARIZABLE
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.simulator.statistics.sizes import CRASHES, NETWORK_PARTITIONS, RUNS
+from logproof.checkers.verify.check import GuaranteeCheck
 from logproof.checkers.verify.results.coverage import Coverage
 from logproof.checkers.verify.results.runner import Result
 from logproof.checkers.verify.results.scene_bounds import describe_scenes
+from logproof.reports.evidence.left_out import describe_left_out
 from logproof.reports.evidence.table import REMARK, one_table
 from logproof.reports.evidence.text import describe_problems, summary
 from logproof.reports.paragraphs import indented, text_width
 
+LABEL_WIDTH: Final = 11
 NEXT_COMMANDS: Final = (
     "Next, see a record get lost:  logproof replay replication-kip_279-strong_isr --html lost.html",
     "or one guarantee in detail:   logproof verify OFF-1 --quick",
 )
 
 
-def core_report(covered: Sequence[Coverage], results: Sequence[Result]) -> Iterator[str]:
+def core_report(
+    covered: Sequence[Coverage], results: Sequence[Result], left_out: Sequence[GuaranteeCheck] = ()
+) -> Iterator[str]:
     """If a check has not passed, the report ends with its story and not with suggestions."""
     width = text_width()
     yield from ("", *one_table(covered, results))
     yield from indented(REMARK, indent=0, width=width)
     yield from ("", *work_lines(results))
+    if left_out:
+        text = f"left       to `logproof verify core`: {describe_left_out(left_out)}"
+        yield from wrap(text, width, subsequent_indent=" " * LABEL_WIDTH)
     if problems := list(describe_problems(covered, results, width)):
         yield from (*problems, "")
     yield from indented(summary(covered, results), indent=0, width=width)

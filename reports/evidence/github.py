@@ -22,12 +22,13 @@ from logproof.reports.evidence.advice import TITLES
 from logproof.reports.evidence.causes import cause_of, file_of, place_of
 from logproof.reports.evidence.known_breaks import closing_sentence
 from logproof.reports.evidence.table import HEADINGS, REMARK, by_area, cell_of, verdict_word
-from logproof.reports.evidence.text import QUICK_REMARK, summary
+from logproof.reports.evidence.text import summary
 from logproof.specs.catalogue.guarantees import Kind
 
 if TYPE_CHECKING:
     from logproof.checkers.verify.edits.advice import Note
 
+QUICK_REMARK = "Without --quick, `verify` adds the slow proofs and searches, more seeds and faults, and all controls."
 SUMMARY_VARIABLE = "GITHUB_STEP_SUMMARY"
 """The environment variable that names the file of the summary."""
 ESCAPED_IN_MESSAGES = {"%": "%25", "\n": "%0A"}

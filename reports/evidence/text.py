@@ -16,6 +16,7 @@ from logproof.checkers.verify.results.runner import Result
 from logproof.checkers.verify.results.scene_bounds import describe_scenes
 from logproof.reports.evidence.causes import cause_of
 from logproof.reports.evidence.known_breaks import describe_findings, findings_of
+from logproof.reports.evidence.left_out import describe_left_out
 from logproof.reports.evidence.main_specs import describe_main_specs
 from logproof.reports.evidence.table import (
     HEADINGS,
@@ -33,11 +34,15 @@ NAMED_MAX = 3
 """How many further checks that fail for the same cause are named."""
 CONSEQUENCE = ""
 """The cause of all checks of injected bugs that fail beside a violation in a run."""
-QUICK_REMARK = "Without --quick, `verify` adds the slow proofs and searches, more seeds, and the goals of coverage."
 
 
 def report(
-    covered: Sequence[Coverage], results: Sequence[Result], detailed: Collection[str] = (), *, is_verbose: bool = False
+    covered: Sequence[Coverage],
+    results: Sequence[Result],
+    detailed: Collection[str] = (),
+    *,
+    left_out: Sequence[GuaranteeCheck] = (),
+    is_verbose: bool = False,
 ) -> Iterator[str]:
     """The lines of the report: one for each guarantee, then the failed checks, and then a summary.
 
@@ -56,8 +61,8 @@ def report(
     yield ""
     if scenes := describe_scenes(results):
         yield from indented(f"Tried {scenes}.", indent=0, width=width)
-    if any(coverage.left_out for coverage in covered):
-        yield from indented(QUICK_REMARK, indent=0, width=width)
+    if left_out:
+        yield from indented(f"Left to `verify` without --quick: {describe_left_out(left_out)}.", indent=0, width=width)
     yield from indented(summary(covered, results), indent=0, width=width)
 
 
@@ -142,7 +147,12 @@ def paragraphs(coverage: Coverage, results: Sequence[Result], *, is_verbose: boo
     if breaking := sum(result.outcome.breaks == coverage.guarantee.id for result in results):
         yield f"violated in the runs of {quantity(breaking, 'check')}", 4
     missing = tuple(kind for kind in coverage.missing if kind not in coverage.untried)
-    for reason, kinds in (("missing", missing), ("left out by --quick", coverage.untried)):
+    gaps = {
+        "missing": missing,
+        "left out by --quick": coverage.untried,
+        "counted without the controls, which --quick leaves out": coverage.left_out_controls,
+    }
+    for reason, kinds in gaps.items():
         if kinds:
             yield f"{reason}: {', '.join(HEADINGS[kind] for kind in kinds)}", 4
     if not is_verbose:

@@ -29,6 +29,7 @@ from tests.command_line import logproof, logproof_json
 
 ROOT = Path(__file__).parents[2]
 STRONG_ISR = Evidence("REP-3", "E", "replication", "strong_isr", ("some_bug",))
+OF_THE_CORE = replace(STRONG_ISR, subject="whole_replication")
 HOLDS = CheckOutcome("holds", "holds at 3/2")
 CAUGHT = CheckOutcome("violated", "caught after 5 steps", caught="some_bug")
 LOST = CheckOutcome("violated", "", "strong_isr is violated\nafter 5 steps")
@@ -129,10 +130,10 @@ def test_only_what_holds_and_whose_injected_bugs_are_caught_counts_as_evidence(
 
 
 def test_a_quick_run_says_what_it_has_left_out(monkeypatch: pytest.MonkeyPatch) -> None:
-    proof = replace(STRONG_ISR, kind="P")
+    proof = replace(OF_THE_CORE, kind="P")
     checks = (
-        GuaranteeCheck("a", "", "", (STRONG_ISR,), partial(replace, HOLDS)),
-        GuaranteeCheck("control", "", "", (STRONG_ISR,), partial(replace, CAUGHT)),
+        GuaranteeCheck("a", "", "", (OF_THE_CORE,), partial(replace, HOLDS)),
+        GuaranteeCheck("control", "", "", (OF_THE_CORE,), partial(replace, CAUGHT)),
         GuaranteeCheck("b", "", "", (proof,), int, "default"),
     )
     monkeypatch.setattr(catalogue, "all_checks", lambda: checks)
@@ -140,6 +141,21 @@ def test_a_quick_run_says_what_it_has_left_out(monkeypatch: pytest.MonkeyPatch) 
     said = [line.strip() for line in lines if line.startswith(("    missing: ", "    left out by --quick: "))]
     assert code == 2
     assert said == ["missing: simulated", "left out by --quick: proved"]
+
+
+@pytest.mark.parametrize(
+    ("controlled", "counts"), [(OF_THE_CORE, True), (replace(OF_THE_CORE, property="other"), False)]
+)
+def test_a_quick_run_trusts_only_a_control_of_the_same_property_and_says_so(monkeypatch, controlled, counts):
+    checks = (
+        GuaranteeCheck("a", "", "", (OF_THE_CORE,), partial(replace, HOLDS)),
+        GuaranteeCheck("control", "", "", (controlled,), int, "gate", is_control=True),
+    )
+    monkeypatch.setattr(catalogue, "all_checks", lambda: checks)
+    text = " ".join(logproof("verify", "REP-3", "--quick")[1])
+    assert ("explored: whole_replication" in text, "counted without the controls" in text) == (counts, counts)
+    assert "Left to `verify` without --quick: the controls that show that checks can fail (1 for searches)." in text
+    assert logproof_json("verify", "REP-3", "--quick")[1]["left_out"] == ["control"]
 
 
 def test_a_proof_whose_control_passes_fails_the_run_but_violates_nothing(monkeypatch):
@@ -193,8 +209,8 @@ def test_paragraphs_have_the_main_areas_first(monkeypatch):
 
 
 def test_evidence_that_has_failed_is_not_said_to_be_left_out(monkeypatch):
-    failing = GuaranteeCheck("a", "", "", (STRONG_ISR,), partial(replace, LOST))
-    longer = GuaranteeCheck("b", "", "", (STRONG_ISR,), int, "default")
+    failing = GuaranteeCheck("a", "", "", (OF_THE_CORE,), partial(replace, LOST))
+    longer = GuaranteeCheck("b", "", "", (OF_THE_CORE,), int, "default")
     monkeypatch.setattr(catalogue, "all_checks", lambda: (failing, longer))
     code, lines = logproof("verify", "REP-3", "--quick")
     assert code == 1
@@ -405,7 +421,7 @@ def test_core_is_a_selection_like_an_area():
 
 
 @pytest.mark.slow
-def test_the_quick_core_has_the_main_specs_with_all_their_proofs_and_other_selections_keep_their_checks():
+def test_the_quick_core_has_the_main_specs_with_all_their_proofs_and_a_guarantee_of_it_has_a_part_of_them():
     def names(*selection, effort="quick"):
         return {check.name for check in verify.select_checks(selection, effort)[0]}
 
@@ -422,7 +438,8 @@ def test_the_quick_core_has_the_main_specs_with_all_their_proofs_and_other_selec
     components = {"brokers", "classic-group", "consumer-group", "group-offsets", "group-member", "assignor-groups"}
     assert {f"fuzz-{name}-0" for name in components} | {"scene-produce", "scene-join-consumer"} <= core
     assert "fuzz-log-crashes-0" in names("LOG-7")
-    assert names("core", "REP-3") == core | names("REP-3")
+    assert names("REP-3") < core == names("core", "REP-3")
+    assert names("core", "TXN-1") == core | names("TXN-1")
     assert names("core", effort="default") == names(*CORE_GUARANTEES, effort="default")
 
 

@@ -58,7 +58,7 @@ def test_a_merge_has_the_verdict_of_one_run_but_not_without_a_shard_or_with_othe
 def test_the_results_of_fuzzers_and_proofs_are_merged():
     selection = "verify", "PART-2", "--quick", "--jobs", "1"
     assert logproof(*selection, "--fresh", "--shard", "1/1")[0] == 0
-    assert any(outcome.reach for outcome, _ in shards.read_shard(shards.Shard(1, 1).file).checks.values())
+    assert any(outcome.examined for outcome, _ in shards.read_shard(shards.Shard(1, 1).file).checks.values())
     assert logproof(*selection, "--merge", ".")[0] == 0
 
 

@@ -1,7 +1,5 @@
 """How a check or a state machine becomes a test, and what its failure says."""
 
-from dataclasses import replace
-
 import msgspec
 import pytest
 from hypothesis.internal.conjecture import providers
@@ -69,7 +67,7 @@ def verify(request, run_check):
     def run(check):
         request.node.user_properties.append((CHECK, check.name))
         outcome = run_check(check)
-        request.node.user_properties.append((OUTCOME, msgspec.json.encode(replace(outcome, reach=None)).decode()))
+        request.node.user_properties.append((OUTCOME, msgspec.json.encode(outcome).decode()))
         return outcome
 
     return run

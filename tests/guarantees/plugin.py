@@ -59,7 +59,7 @@ def is_long(config):
 def fresh_seeds(seeds):
     """What a long session runs in place of some seeds: more of them, which count from its own."""
     first = int(os.environ[FIRST_SEED])
-    return range(first + LONGER * seeds.start, first + LONGER * seeds.stop)
+    return range(first + LONGER * seeds[0], first + LONGER * (seeds[-1] + 1))
 
 
 @pytest.hookimpl(tryfirst=True)

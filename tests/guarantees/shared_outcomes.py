@@ -1,6 +1,5 @@
 """Runs each check once, although several tests and processes need its outcome, and `logproof verify` may have it."""
 
-from dataclasses import replace
 from functools import cache
 from hashlib import sha256
 from multiprocessing.reduction import ForkingPickler
@@ -32,5 +31,5 @@ def outcome_of(check, folder):
         return msgspec.json.decode(path.read_bytes(), type=CheckOutcome)
     outcome = ForkingPickler.loads(ForkingPickler.dumps(check.run))()  # as another process gets it
     if not outcome.problem:
-        write_atomically(path, msgspec.json.encode(replace(outcome, reach=None)))
+        write_atomically(path, msgspec.json.encode(outcome))
     return outcome

@@ -12,9 +12,8 @@ import msgspec
 from logproof.checkers.results.clauses import IN_PART
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.verify.check import CheckOutcome
-from logproof.checkers.verify.results.coverage import coverage_of, status_of
+from logproof.checkers.verify.results.coverage import coverage_without, status_of
 from logproof.checkers.verify.results.runner import Result
-from logproof.cli.verify import left_out_evidence
 from logproof.reports.evidence.known_breaks import describe_findings, describe_subject
 from logproof.reports.evidence.table import clause_lines, describe_assumption
 from logproof.specs.catalogue.findings import findings_that_break
@@ -64,8 +63,8 @@ def judge(outcomes):
     checks = {check.name: check for check in CHECKS}
     results = [Result(checks[name], msgspec.json.decode(text, type=CheckOutcome)) for name, text in outcomes]
     ran = {name for name, _ in outcomes}
-    left_out = left_out_evidence([check for check in CHECKS if check.effort != "quick" and check.name not in ran])
-    return {covered.guarantee.id: covered for covered in coverage_of(results, left_out)}, results
+    left_out = [check for check in CHECKS if check.effort != "quick" and check.name not in ran]
+    return {covered.guarantee.id: covered for covered in coverage_without(left_out, results)}, results
 
 
 def evidence_in(reports):

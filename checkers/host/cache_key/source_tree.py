@@ -72,7 +72,7 @@ class SourceTree:
         paths = paths_by_name()
         self._change_times = {path: changed_at(path) for path in paths.values()}
         self._versions: dict[str, str] = {}
-        self._root_versions: dict[tuple[str, ...], str] = {}
+        self._files_by_roots: dict[tuple[str, ...], frozenset[str]] = {}
         self.copies: dict[str, Copy] = {}
         earlier = load_copies(copies_path)
         for name, path in sorted(paths.items()):
@@ -90,17 +90,17 @@ class SourceTree:
         if name.endswith(".py"):
             self.copies[name] = Copy(content, self._versions[name])
 
-    def version_for(self, roots: tuple[str, ...]) -> str:
-        """A digest of the files under some roots, also of those with data, and of the modules that they import."""
-        if roots not in self._root_versions:
+    def files_for(self, roots: tuple[str, ...]) -> frozenset[str]:
+        """The files under some roots, also those with data, and the modules that they import."""
+        if roots not in self._files_by_roots:
             imported = imported_files(roots, {name: copy.source for name, copy in self.copies.items()})
             names = (name for name in self._versions if name in imported or name.startswith(roots))
-            self._root_versions[roots] = self.version_of(names)
-        return self._root_versions[roots]
+            self._files_by_roots[roots] = frozenset(names)
+        return self._files_by_roots[roots]
 
     def version_of(self, names: Iterable[str]) -> str:
         """A digest of some files."""
-        return digest_of(text for name in names for text in (name, self._versions.get(name, "")))
+        return digest_of(text for name in sorted(names) for text in (name, self._versions.get(name, "")))
 
     def has_changed(self) -> bool:
         """Whether a file was touched since. Then a process may have run either version of it.

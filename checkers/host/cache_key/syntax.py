@@ -10,7 +10,7 @@ from typing import Final
 GUARANTEE_ID: Final = re.compile(r"\b[A-Z]+-[0-9]+(?:\.[a-z]+)?\b")
 """The only part of a docstring that has an effect: it makes a property evidence for a guarantee or a clause."""
 REST_OF_MODULE: Final = ""
-"""In `parts_of`, the name of all that stands outside of functions."""
+"""In `parts_of`, the name of all that stands outside of the bodies of functions."""
 
 
 class DocstringRemover(ast.NodeTransformer):
@@ -50,8 +50,16 @@ def parts_of(source: bytes) -> dict[str, str]:
     parts: dict[str, str] = {}
     for name, function in list(functions_in(tree, prefix="")):
         parts[name] = parts.get(name, "") + ast.dump(function)  # a property and its setter have one name
-        function.body = []
+        function.body = visible_without_a_call(function)
     return parts | {REST_OF_MODULE: ast.dump(tree)}
+
+
+def visible_without_a_call(function: ast.FunctionDef | ast.AsyncFunctionDef) -> list[ast.stmt]:
+    """What remains of a function's docstring, and a `yield` if it has one: a generator's call runs none of its code."""
+    first = function.body[:1]
+    texts = [node for node in first if isinstance(node, ast.Expr) and isinstance(node.value, ast.Constant)]
+    may_yield = any(isinstance(node, ast.Yield | ast.YieldFrom) for node in ast.walk(function))
+    return [*texts, *([ast.Expr(ast.Yield())] if may_yield else [])]
 
 
 def functions_in(

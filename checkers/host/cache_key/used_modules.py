@@ -14,6 +14,7 @@ import sys
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
+from functools import cache
 from pathlib import Path
 from types import FrameType
 from typing import Any, Final
@@ -28,8 +29,13 @@ ANYBODY: Final = ""
 """The importer of what any check may use."""
 PYTHON_ITSELF: Final = "multiprocessing itself"
 """The importer of what is loaded in advance for all checks. That alone makes no check depend on it."""
+SPEC_FINDER: Final = f"{PACKAGE}.specs.catalogue"
+OLD_NAMES: Final = f"{PACKAGE}.old_names"
+"""These two import a module each time that somebody asks for it. So the importer is whoever has asked."""
 LIBRARY_MODULES: Final = {"z3-solver": "z3", "pyyaml": "yaml", "python-hcl2": "hcl2"}
 """The required libraries whose modules have other names."""
+STARTERS: Final = "__main__", "__mp_main__", "_distutils_hack"
+"""What has only started the process. Each Python with setuptools loads the last, which only redirects `distutils`."""
 STANDARD_LIBRARY: Final = os.path.dirname(os.__file__)  # noqa: PTH120 - it is compared with text
 
 
@@ -79,12 +85,12 @@ class Record:
         if not self.is_started:
             return set(sys.modules)
         reached = {ANYBODY, *roots}
-        unread = list(reached)
+        unread = set(reached)
         while unread:
-            name = unread.pop()
-            new = {*self.imports.get(name, ()), name.rpartition(".")[0]} - reached
-            reached |= new
-            unread += new
+            imported = set[str]().union(*(self.imports.get(name, ()) for name in unread))
+            packages = (name.rpartition(".")[0] for name in unread)
+            unread = imported.union(packages) - reached
+            reached |= unread
         return reached & sys.modules.keys()
 
 
@@ -96,12 +102,14 @@ def importer_of(frame: FrameType | None) -> str:
     while frame is not None:
         name = frame.f_globals.get("__name__", "")
         is_pythons = name == "__main__" or name.partition(".")[0] in sys.stdlib_module_names
-        if name in sys.modules and not is_pythons:
+        is_intermediary = name == SPEC_FINDER or name.startswith(OLD_NAMES)
+        if name in sys.modules and not is_pythons and not is_intermediary:
             return str(name)
         frame = frame.f_back
     return PYTHON_ITSELF
 
 
+@cache
 def file_name(module: str) -> str:
     """The name that `source_tree` has for the file of a loaded module, such as `model/log/segment.py`."""
     path = module.removeprefix(f"{PACKAGE}.").replace(".", "/")
@@ -115,6 +123,7 @@ def used_files(roots: tuple[str, ...]) -> list[str]:
     return sorted(file for name, file in files.items() if name in used)
 
 
+@cache
 def required_modules() -> frozenset[str]:
     """The top modules of the libraries that logproof needs."""
     return frozenset(LIBRARY_MODULES.get(name.lower(), name.lower().replace("-", "_")) for name in libraries())
@@ -133,7 +142,7 @@ def outside_code() -> Iterator[str]:
             continue
         own_name = getattr(attributes.get("__spec__"), "name", name)
         top = own_name.partition(".")[0]
-        if top in ("__main__", "__mp_main__", *required) or is_pythons_own(file) or f"{own_name}.".startswith(TREE):
+        if top in (*STARTERS, *required) or is_pythons_own(file) or f"{own_name}.".startswith(TREE):
             continue
         yield own_name if is_module(own_name) else top
 

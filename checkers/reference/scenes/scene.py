@@ -58,7 +58,9 @@ class Scene:
 
     def play(self, faults: Faults, *, is_judged: bool, bug: str | None = None) -> Played:
         """Run the scene under some faults. See `Play`."""
-        run = self.begin_run(faults, bug)
+        return self.play_run(self.begin_run(faults, bug), is_judged=is_judged)
+
+    def play_run(self, run: RunUnderFaults, *, is_judged: bool) -> Played:
         with count_examined() as examined:
             run.play(self.script)
             if not is_judged:
@@ -67,7 +69,7 @@ class Scene:
             result = run.cluster.result
             violation = result.violation or self._check_the_end(run.cluster)
             outcome = outcome_of_result(run.cluster, result, violation, examined)
-        if len(faults) > 1:
+        if len(run.faults) > 1:
             # Two kills may legally leave a partition without a leader, so the share of such runs has no limit.
             counts = {**outcome.counts, STALLED_RUNS: result.stalled_runs}
             outcome = replace(outcome, account=replace(result, stalled_runs=0), counts=counts)

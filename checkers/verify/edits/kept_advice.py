@@ -17,8 +17,9 @@ from logproof.checkers.verify.results.model_changes import ModelChanges
 
 FILE: Final = "advice.json"
 SHARE_WITHOUT_RECORD: Final = 0.3
+SHARE_IF_REACHED: Final = 0.6
 SHARE_MIN: Final = 0.01
-"""Only a few seeds are recorded, so a fuzzer may reach the edit although its record does not."""
+"""The record is that of the first seeds, so a fuzzer may reach the edit although its record does not."""
 
 
 class KeptAdvice(msgspec.Struct, frozen=True):
@@ -34,24 +35,23 @@ def advice_on(changes: ModelChanges, kept: KeptResults, effort: str, deadline: f
     if not edit.added:
         return None
     sources = (source for version in (edit.old, edit.new) for _, source in sorted(version.sources.items()))
-    digest = digest_of([effort, kept.installed.digest, kept.sources.version_for(("checkers/", "specs/")), *sources])
+    checkers = kept.sources.version_of(kept.sources.files_for(("checkers/", "specs/")))
+    digest = digest_of([effort, kept.installed.digest, checkers, *sources])
     with suppress(OSError, msgspec.MsgspecError):
         earlier = msgspec.json.decode((changes.folder / FILE).read_bytes(), type=KeptAdvice)
         if kept.reuse and earlier.digest == digest:
             return earlier.advice
-    advice = Adviser(edit, BUDGETS[effort], deadline).advise(expected_shares(changes), processes)
+    advice = Adviser(edit, BUDGETS[effort], deadline).advise(expected_shares(changes, kept), processes)
     if advice.is_complete and not kept.sources.has_changed():
         with suppress(OSError, UserError):
             write_atomically(changes.folder / FILE, msgspec.json.encode(KeptAdvice(digest, advice)), is_durable=False)
     return advice
 
 
-def expected_shares(changes: ModelChanges) -> dict[str, float]:
+def expected_shares(changes: ModelChanges, kept: KeptResults) -> dict[str, float]:
     """For each fuzzer, the share of its runs that are likely to reach the changes."""
     from logproof.checkers.reference.fuzzers import FUZZERS  # noqa: PLC0415 - kept advice needs no fuzzer
 
-    shares = dict.fromkeys(FUZZERS, SHARE_WITHOUT_RECORD)
-    for name, record in changes.read_records().items():
-        if name in shares:
-            shares[name] = max(len(changes.reaching_seeds(record)) / len(record.functions_by_seed), SHARE_MIN)
-    return shares
+    records = {name: kept.used_functions(f"fuzz-{name}-0") for name in FUZZERS}
+    shares = {name: SHARE_IF_REACHED if changes.is_reached_by(used) else SHARE_MIN for name, used in records.items()}
+    return {name: share if records[name] else SHARE_WITHOUT_RECORD for name, share in shares.items()}

@@ -9,7 +9,7 @@ from typing import Final
 from logproof.checkers.reference.assumed import assumptions_of
 from logproof.checkers.results.clauses import IN_PART, ClauseVerdict, Status, judge_clauses
 from logproof.checkers.results.verdict import VerdictName
-from logproof.checkers.verify.check import FAILED, LEMMA, UNKNOWN, Evidence, Excused, GuaranteeCheck
+from logproof.checkers.verify.check import FAILED, LEMMA, UNKNOWN, Evidence, Excused, GuaranteeCheck, simulated
 from logproof.checkers.verify.results.runner import Result
 from logproof.specs.catalogue.assumptions import ASSUMPTIONS
 from logproof.specs.catalogue.guarantees import CLAUSES, GUARANTEES, KINDS, Guarantee, Kind
@@ -36,6 +36,8 @@ class Coverage:
     """The assumptions of its clauses, with their counts."""
     left_out_clauses: frozenset[str] = frozenset()
     """The clauses of which some checks were not run."""
+    left_out_controls: tuple[Kind, ...] = ()
+    """The kinds of evidence that count for some clause although its control was left to a larger budget."""
 
     def clauses(self, kind: Kind | None = None) -> ClauseVerdict:
         """The clauses with and without evidence of a kind, or of any kind."""
@@ -116,21 +118,38 @@ def coverage(
     )
 
 
-def coverage_of(results: Sequence[Result], left_out: Collection[Evidence] = ()) -> tuple[Coverage, ...]:
+def coverage_of(
+    results: Sequence[Result], left_out: Collection[Evidence] = (), left_out_controls: Collection[Evidence] = ()
+) -> tuple[Coverage, ...]:
     """The evidence that some results give to each guarantee.
 
     Seeds that were left out name no property. They could only have supported the clauses that have a control.
     """
     controls = (evidence for result in results if result.outcome.caught for evidence in result.evidence)
-    controlled = {evidence.clause for evidence in controls if evidence.kind == "S"}
-    left_out = [evidence for evidence in left_out if evidence.property or evidence.clause in controlled]
+    controlled = {evidence.clause for evidence in (*controls, *left_out_controls) if evidence.kind == "S"}
+    left_out = [piece for piece in left_out if piece.property or controlled & {piece.clause, piece.guarantee}]
     evidence = dict.fromkeys(evidence for result in results for evidence in result.evidence)
+    refuted = refuted_evidence(results, left_out_controls)
+    uncontrolled = refuted_evidence(results).keys() - refuted.keys() if left_out_controls else set()
+    uncontrolled |= {piece for piece in left_out_controls if piece.kind == "P"}
     return tuple(
         replace(
-            covered, excused=tuple(count_excused(one.name, results) for one in assumptions_of(covered.guarantee.id))
+            covered,
+            excused=tuple(count_excused(one.name, results) for one in assumptions_of(covered.guarantee.id)),
+            left_out_controls=tuple(sorted({piece.kind for piece in uncontrolled.intersection(covered.evidence)})),
         )
-        for covered in coverage(evidence, refuted_evidence(results), left_out)
+        for covered in coverage(evidence, refuted, left_out)
     )
+
+
+def coverage_without(left_out: Sequence[GuaranteeCheck], results: Sequence[Result]) -> tuple[Coverage, ...]:
+    """The evidence of some results, if `--quick` has left other checks to a larger budget."""
+    searches = [check for check in left_out if not check.is_control]
+    examinable = sorted({guarantee for check in searches for guarantee in check.may_examine})
+    clauses = (clause.id for guarantee in examinable for clause in GUARANTEES[guarantee].clauses)
+    omitted = *all_evidence(searches), *(simulated(clause, "") for clause in clauses)
+    controls = (check for check in left_out if check.is_control)
+    return coverage_of(results, omitted, {piece for one in controls for piece in (*one.evidence, *one.also_controls)})
 
 
 def count_excused(assumption: str, results: Sequence[Result]) -> Excused:
@@ -138,12 +157,12 @@ def count_excused(assumption: str, results: Sequence[Result]) -> Excused:
     return Excused(assumption, sum(count.excused_runs for count in counts), sum(count.runs for count in counts))
 
 
-def refuted_evidence(results: Sequence[Result]) -> dict[Evidence, str]:
+def refuted_evidence(results: Sequence[Result], left_out_controls: Collection[Evidence] = ()) -> dict[Evidence, str]:
     """The evidence that does not count, and why.
 
     A property that no bug violates may be unable to fail. So a kind of evidence counts for a clause only if it has
-    examined one of the clause's properties that a control violates. A proof runs its own controls. Runs count only if
-    none that could examine the guarantee has ended early.
+    examined one of the clause's properties that a control violates. A proof has its own controls. Runs count only if
+    none that could examine the guarantee has ended early. A control that was left to a larger budget is trusted.
     """
     failed = set[Evidence]()
     held = set[Evidence]()
@@ -157,7 +176,8 @@ def refuted_evidence(results: Sequence[Result]) -> dict[Evidence, str]:
             held.update(result.evidence)
         else:
             violated_by_bugs.update(result.evidence)
-    controlled = {(evidence.clause, evidence.kind) for evidence in (held & violated_by_bugs) - failed}
+    may_fail = violated_by_bugs.union(piece for piece in held if is_among(piece, left_out_controls))
+    controlled = {(evidence.clause, evidence.kind) for evidence in (held & may_fail) - failed}
     controlled |= {(evidence.clause, evidence.kind) for evidence in controlled_by_proofs(held - failed, results)}
     reasons = dict.fromkeys(violated_by_bugs - held, "only injected bugs were checked")
     for evidence in held:
@@ -168,6 +188,11 @@ def refuted_evidence(results: Sequence[Result]) -> dict[Evidence, str]:
         elif evidence.kind != "P" and (evidence.clause, evidence.kind) not in controlled:
             reasons[evidence] = f"no injected bug has violated {evidence.clause}"
     return reasons | dict.fromkeys(failed, "a check has not passed")
+
+
+def is_among(piece: Evidence, controls: Collection[Evidence]) -> bool:
+    """A control that has not run may name only the guarantee of the property that it violates."""
+    return piece in controls or replace(piece, clause=piece.guarantee, catches=()) in controls
 
 
 def controlled_by_proofs(held: Iterable[Evidence], results: Sequence[Result]) -> list[Evidence]:

@@ -69,11 +69,14 @@ def join(division: Division, parts: Sequence[Part]) -> GroupOutcome:
 
 
 def join_used_code(parts: Sequence[UsedCode]) -> UsedCode:
-    """All that any part has run or read."""
+    """All that any part has run or read. A file that counts as a whole for one part does so for the check."""
+    partly_used = (file for file in parts[0].functions if all(file in part.functions for part in parts))
+    functions = {file: {name for part in parts for name in part.functions[file]} for file in partly_used}
     return UsedCode(
         files=tuple(sorted({file for part in parts for file in part.files})),
         outside_versions=join_versions(part.outside_versions for part in parts),
         inputs=join_versions(part.inputs for part in parts),
+        functions={file: tuple(sorted(names)) for file, names in functions.items()},
     )
 
 

@@ -3,17 +3,20 @@
 The cache key of a check is the function that it calls with its arguments, the versions of Python and the libraries, and
 the version of the code: the files of its engine (`GuaranteeCheck.roots`), and the modules that these import.
 The process of a check also reports the code that it has really used, wherever that is, and all else that it has read
-(`checkers.host.watched_reads`). All of it must be unchanged.
+(`checkers.host.watched_reads`). All of it must be unchanged, except for the bodies of the functions in the model and in
+the specs that the process has not used (`checkers.host.cache_key.used_functions`).
 
-Only results that are as expected are kept, and a check that fails deletes its earlier result. A result is not kept if
-a file was changed while the checks ran. `logproof verify --fresh` repeats every check.
+Only results that are as expected are used again. A failure replaces the earlier result, and makes its check the first
+of the next run. A result is not kept if a file was changed while the checks ran. `logproof verify --fresh` repeats
+every check.
 """
 
 from __future__ import annotations
 
 import os
 import re
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
+from enum import IntEnum
 from functools import cache
 from pathlib import Path
 from typing import Any, Final
@@ -24,15 +27,30 @@ from logproof.checkers.host.cache_key import CacheKey, digest_of
 from logproof.checkers.host.cache_key.code import installed_versions
 from logproof.checkers.host.cache_key.inputs import input_version
 from logproof.checkers.host.cache_key.source_tree import SourceTree
-from logproof.checkers.host.cache_key.used_modules import outside_code, outside_version, used_files
+from logproof.checkers.host.cache_key.syntax import REST_OF_MODULE
+from logproof.checkers.host.cache_key.used_functions import USED
+from logproof.checkers.host.cache_key.used_modules import file_name, outside_code, outside_version, used_files
 from logproof.checkers.host.files.atomic_write import write_atomically
 from logproof.checkers.host.watched_reads import READS
 from logproof.checkers.results.verdict import UserError
 from logproof.checkers.verify.check import CheckOutcome, GuaranteeCheck
+from logproof.checkers.verify.results.function_versions import FunctionVersions
 
 COPIES: Final = "sources.zst"
 RUNNER: Final = "checkers/verify/results/runner.py"
 """Each result depends on it, and so on the code of the cache."""
+FUNCTIONS: Final = "used functions"
+NOT_PASSED: Final = CheckOutcome("unknown", "", "it has not passed")
+
+
+class Change(IntEnum):
+    """What has happened since a check last ran. The likeliest reason for a failure comes first."""
+
+    OWN_FUNCTION = 0
+    """It has failed, or a function that it has used has changed."""
+    OTHER_CODE = 1
+    NONE = 2
+    """Nothing has changed, or it has never run."""
 
 
 class UsedCode(msgspec.Struct, frozen=True):
@@ -43,15 +61,19 @@ class UsedCode(msgspec.Struct, frozen=True):
     """For the names of `outside_code`."""
     inputs: dict[str, str] = {}
     """For the names of `checkers.host.cache_key.inputs`."""
+    functions: dict[str, tuple[str, ...]] = {}
+    """The used functions of the files in which no other function counts."""
 
 
 def used_code(roots: tuple[str, ...]) -> UsedCode:
     """What this process has run so far for the checks with some roots."""
     with READS.paused():
         read_files, inputs = READS.versions()
-        files = {*used_files((*roots, RUNNER)), *read_files}
+        called_files = map(file_name, USED.called_modules())
+        files = {*used_files((*roots, RUNNER, *called_files)), *read_files}
         outside = {name: outside_version(name) for name in set(outside_code())}
-    return UsedCode(tuple(sorted(files)), outside, inputs)
+    functions = {file: names for file, names in USED.by_file().items() if file not in read_files}
+    return UsedCode(tuple(sorted(files)), outside, inputs, functions)
 
 
 class Kept(msgspec.Struct, frozen=True):
@@ -82,33 +104,43 @@ class KeptResults:
         """Why results could not be written or deleted."""
         self.sources = SourceTree(folder / COPIES)
         self.installed = installed_versions()
+        self._functions = FunctionVersions(self.sources.copies)
         self._outside_version = cache(outside_version)
         self._input_version = cache(input_version)
-        self._version_of_files = cache(self.sources.version_of)
+        self._versions_of_code: dict[tuple[tuple[str, ...], bytes], dict[str, str]] = {}
 
     def find(self, check: GuaranteeCheck) -> CheckOutcome | None:
         """The kept result of a check, if nothing that it depends on has changed."""
         kept = self._read(check.name) if self.reuse else None
         return kept.outcome if kept and self._is_valid(kept, check) else None
 
-    def has_changed(self, check: GuaranteeCheck) -> bool:
-        """Whether a check has passed before, and something that it depends on has changed since."""
+    def change_of(self, check: GuaranteeCheck) -> Change:
+        """Why a check must run."""
         kept = self._read(check.name)
-        return kept is not None and not self._is_valid(kept, check)
+        if kept is None or self._is_valid(kept, check):
+            return Change.NONE
+        has_other_functions = FUNCTIONS in kept.cache_key.differences(self._cache_key(check, kept.used))
+        return Change.OWN_FUNCTION if has_other_functions or kept.outcome.problem else Change.OTHER_CODE
+
+    def used_functions(self, name: str) -> Mapping[str, Sequence[str]]:
+        """The functions of the model and the specs that a check has used when it last ran, by their files."""
+        kept = self._read(name)
+        return kept.used.functions if kept else {}
 
     def seconds(self, name: str) -> float:
-        """How long a check took when it last passed; 0 if it never has."""
+        """How long a check took when it last passed; 0 if it never has, or has failed since."""
         kept = self._read(name)
-        return kept.seconds if kept else 0.0
+        return kept.seconds if kept and kept.outcome.problem is None else 0.0
 
     def keep(self, results: Sequence[tuple[GuaranteeCheck, CheckOutcome, float]], used: UsedCode) -> None:
-        """Keep the outcomes that are as expected, each with its seconds, unless a file has changed meanwhile."""
+        """Keep outcomes, each with its seconds, unless a file has changed meanwhile."""
         is_code_known = all(self.installed.parts.values()) and not self.sources.has_changed()
         for check, outcome, seconds in results:
             if outcome.problem is not None:
                 self.forget(check.name)
-            elif is_code_known:
-                self._write(check.name, Kept(self._cache_key(check, used), outcome, seconds, used))
+            if is_code_known:
+                kept_outcome = outcome if outcome.problem is None else NOT_PASSED
+                self._write(check.name, Kept(self._cache_key(check, used), kept_outcome, seconds, used))
 
     def forget(self, *names: str) -> None:
         """Delete the results of some checks."""
@@ -142,8 +174,19 @@ class KeptResults:
         return kept.outcome.problem is None and is_outside_same and kept.cache_key == self._cache_key(check, kept.used)
 
     def _cache_key(self, check: GuaranteeCheck, used: UsedCode) -> CacheKey:
-        code = digest_of([self.sources.version_for((*check.roots, RUNNER)), self._version_of_files(used.files)])
-        return self.installed | {"the code": code, "the call": describe_call(check.run)}
+        identity = check.roots, msgspec.msgpack.encode((used.files, used.functions))
+        if identity not in self._versions_of_code:
+            self._versions_of_code[identity] = self._version_code(check.roots, used)
+        return self.installed | self._versions_of_code[identity] | {"the call": describe_call(check.run)}
+
+    def _version_code(self, roots: tuple[str, ...], used: UsedCode) -> dict[str, str]:
+        files = self.sources.files_for((*roots, RUNNER)).union(used.files)
+        functions = {file: names for file, names in used.functions.items() if file in files}
+        return {
+            "whole files": self.sources.version_of(files - functions.keys()),
+            "code outside of functions": self._functions.version_of(dict.fromkeys(functions, (REST_OF_MODULE,))),
+            FUNCTIONS: self._functions.version_of(functions),
+        }
 
 
 def describe_call(run: Callable[..., Any]) -> str:

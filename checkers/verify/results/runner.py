@@ -20,12 +20,12 @@ from logproof.checkers.host.cache_key.code import installed_versions
 from logproof.checkers.host.cache_key.used_modules import RECORD
 from logproof.checkers.host.clock import now
 from logproof.checkers.host.watched_reads import READS
-from logproof.checkers.host.worker_processes import FamilyTask, open_executor, processors
+from logproof.checkers.host.worker_processes import FamilyTask, open_executor, prepare_processes, processors
 from logproof.checkers.results.verdict import UserError
-from logproof.checkers.verify.check import EFFORTS, CheckOutcome, Evidence, GuaranteeCheck, simulated
+from logproof.checkers.verify.check import EFFORTS, CheckOutcome, Evidence, GuaranteeCheck, Stage, simulated
 from logproof.checkers.verify.results.costs import expected_seconds
 from logproof.checkers.verify.results.divided import GroupOutcome, submit_in_parts
-from logproof.checkers.verify.results.kept_results import KeptResults, used_code
+from logproof.checkers.verify.results.kept_results import Change, KeptResults, used_code
 
 Group = list[GuaranteeCheck]
 STOPPED: Final = "not run, since -x stops at the first violation"
@@ -75,6 +75,8 @@ class Resources:
     stops_at_violation: bool = False
     started: float | None = None
     """When `seconds_max` began, if that was before the checks."""
+    preloaded: str | None = None
+    """A module that is imported once for all workers of this machine."""
 
 
 UNLIMITED = Resources()
@@ -92,11 +94,10 @@ class FollowUp:
 class Backlog:
     """The groups that have not started."""
 
-    def __init__(self, kept: KeptResults | None, follow_up: FollowUp | None) -> None:
+    def __init__(self, kept: KeptResults | None, follow_ups: Sequence[FollowUp]) -> None:
         self.groups = list[Group]()
         self._kept = kept
-        self._follow_up = follow_up
-        self._needed = list[Result]()
+        self._needed = [(follow_up, list[Result]()) for follow_up in follow_ups]
 
     def add(self, checks: Sequence[GuaranteeCheck]) -> Iterator[Result]:
         """Put some checks in front, except those whose results were kept. Yields these results."""
@@ -110,30 +111,33 @@ class Backlog:
         self.groups[:0] = groups_of(waiting, self._kept)
 
     def finish(self, results: Iterable[Result]) -> Iterator[Result]:
-        """Pass results on, and add the follow-up when it has all that it needs."""
+        """Pass results on, and add each follow-up when it has all that it needs."""
         for result in results:
             yield result
-            if self._follow_up is not None and result.check.name in self._follow_up.needs:
-                self._needed.append(result)
-                if len(self._needed) == len(self._follow_up.needs):
-                    yield from self.add(self._follow_up.checks(self._needed))
+            for follow_up, needed in self._needed:
+                if result.check.name in follow_up.needs:
+                    needed.append(result)
+                    if len(needed) == len(follow_up.needs):
+                        yield from self.add(follow_up.checks(needed))
 
 
 def run_checks(
     checks: Sequence[GuaranteeCheck],
     resources: Resources = UNLIMITED,
     kept: KeptResults | None = None,
-    follow_up: FollowUp | None = None,
+    *follow_ups: FollowUp,
 ) -> Iterator[Result]:
     """The results of all checks, as they come. Those that were kept come first.
 
     Raises UserError if the workers of a Dask cluster have other code, or if none is left.
     """
     started = now() if resources.started is None else resources.started
-    backlog = Backlog(kept, follow_up)
+    backlog = Backlog(kept, follow_ups)
     yield from backlog.add(checks)
     if not backlog.groups:
         return
+    if resources.preloaded is not None and resources.executor is None:
+        prepare_processes(resources.preloaded)
     workers = resources.workers or processors()
     submitted_max = 2 * workers if resources.executor is None else inf  # so that no worker waits for this process
     running: dict[Future[GroupOutcome], Group] = {}
@@ -168,14 +172,15 @@ def is_divisible(group: Group) -> bool:
 class Rank(NamedTuple):
     """The order in which groups start, by the first field that differs. False and small numbers come first."""
 
-    calm: float
-    """The negative of the urgency."""
+    is_calm: bool
+    """False if it has failed, has used a function that has changed since, or drives an edited file."""
     tries_all_pairs: bool
     is_proof: bool
     is_unchanged: bool
     effort: int
+    stage: Stage
     seconds_of_area: float
-    """Searches come first, and give the first verdicts. So they begin with the area whose searches are the shortest."""
+    """Within a stage, searches come first. The area whose searches are the shortest gives the first verdicts."""
     has_no_runs: bool
     """Runs of the reference show most edits of it within seconds."""
     is_short: bool
@@ -201,12 +206,13 @@ def groups_of(checks: Sequence[GuaranteeCheck], kept: KeptResults | None) -> lis
             seconds_by_area[area] += sum(map(seconds_of, group))
 
     def rank(group: Group) -> Rank:
-        has_changed = kept is not None and any(kept.has_changed(check) for check in group)
+        change = Change.NONE if kept is None else min(map(kept.change_of, group))
         return Rank(
-            calm=-max(check.urgency for check in group),
+            is_calm=change is not Change.OWN_FUNCTION and not any(check.is_urgent for check in group),
             tries_all_pairs=group[0].tries_all_pairs,
-            is_unchanged=not has_changed,
+            is_unchanged=change is Change.NONE,
             effort=min(EFFORTS.index(check.effort) for check in group),
+            stage=min(check.stage for check in group),
             seconds_of_area=min((seconds_by_area[area] for area in searched_areas(group)), default=inf),
             has_no_runs=not group[0].may_examine,
             is_short=not group[0].is_long,

@@ -6,8 +6,9 @@ import pytest
 
 from logproof.checkers.host.files.json_input import read_json
 from logproof.checkers.reference.scenes.catalogue import ALL_SCENES, CONTROLS, SCENES, SUBJECT
+from logproof.checkers.reference.scenes.cover import SceneCover, read_cover
 from logproof.checkers.reference.scenes.scene import Scene
-from logproof.checkers.search.fault_sequences import ALL, enumerate_faults
+from logproof.checkers.search.fault_sequences import ALL, Fault, enumerate_faults
 from logproof.checkers.search.report import report_failure
 from logproof.checkers.search.seeds import run_seeds
 from logproof.checkers.simulator.saved.file import read_run
@@ -111,6 +112,37 @@ def test_a_control_needs_a_fault_and_repeats_from_its_seed_and_its_file(name, bu
     assert (failure.violation.clause, failure.violation.property) == outcome.violated
     report_failure(subject, failure, budget=1).save(tmp_path / "run.json")
     assert read_run(read_json(tmp_path / "run.json")).replay().violation.property == failure.violation.property
+
+
+@pytest.mark.parametrize(("name", "bug"), CONTROLS.items())
+def test_the_cover_shows_each_control_with_a_seed_that_repeats_it(name, bug):
+    outcome = scenes.search_cover(name, bug)
+    failure = run_seeds(SUBJECT.with_bug(bug), [outcome.failing_seed.seed]).failure
+    assert (failure.violation.clause, failure.violation.property) == outcome.violated
+
+
+@pytest.mark.parametrize("change", ["none", "a point no longer comes", "a new point", "a new scene"])
+def test_a_scene_gets_all_single_faults_if_its_cover_no_longer_fits(change, monkeypatch):
+    first, *_ = SCENES["produce"].play((), is_judged=False).offers
+    covers = {
+        "none": {"produce": SceneCover(ALL, ((first.fault,),))},
+        "a point no longer comes": {"produce": SceneCover(ALL, ((first.fault,), (Fault("lose", "a letter", ""),)))},
+        "a new point": {"produce": SceneCover(1, ((first.fault,),))},
+        "a new scene": {},
+    }
+    monkeypatch.setattr(scenes, "read_cover", lambda: covers[change])
+    outcome = scenes.search_cover("produce")
+    (bound,) = outcome.figures["bounds"]
+    assert (bound["tried"], bool(outcome.advice)) == ((1, False) if change == "none" else (bound["known"], True))
+
+
+@pytest.mark.parametrize("name", SCENES)
+def test_the_stored_cover_fits_each_scene(name):
+    """Otherwise the first command is right, but takes longer than its recorded costs say."""
+    stored = read_cover()[name]
+    offers = SCENES[name].play((), is_judged=False).offers
+    assert len({offer.state for offer in offers}) <= stored.single_faults, scenes.OUTDATED_COVER
+    assert {faults[0] for faults in stored.sequences} <= {offer.fault for offer in offers}, scenes.OUTDATED_COVER
 
 
 def test_the_report_has_the_largest_bound_below_which_everything_has_passed():

@@ -38,8 +38,8 @@ def add_fuzzer(monkeypatch, run):
     return toy
 
 
-def run_here(checks, _resources, _kept, follow_up):
-    backlog = Backlog(None, follow_up)
+def run_here(checks, _resources, _kept, *follow_ups):
+    backlog = Backlog(None, follow_ups)
     yield from backlog.add(checks)
     while backlog.groups:
         yield from backlog.finish(Result(check, *run_one(check.run)) for check in backlog.groups.pop(0))
@@ -160,8 +160,8 @@ def test_with_the_assertions_switched_off_there_is_no_verdict(guarantee, monkeyp
     monkeypatch.setattr(Property, "require", lambda rule, *_, **_named: rule.count())
     monkeypatch.setattr(Property, "require_equal", lambda rule, *_: rule.count())
     monkeypatch.setattr(fuzzing, "CONTROL_SEEDS", range(2))
-    quick_checks = (check for check in fuzzing.checks() if check.group.startswith("fuzz-quick-"))
-    checks = tuple(check for check in quick_checks if check.group != "fuzz-quick-whole-clusters")
+    quick_checks = (check for check in fuzzing.checks() if check.effort == "quick")
+    checks = tuple(check for check in quick_checks if check.family != fuzzing.FAMILY)
     monkeypatch.setattr(catalogue, "all_checks", lambda: checks)
     monkeypatch.setattr(verify, "run_checks", run_here)
     code, lines = logproof("verify", guarantee)

@@ -95,7 +95,7 @@ def prove_assignors(
     obligations = sum(len(goals.formulas) for conditions in proofs.values() for goals in conditions.goals_of(share))
     paths = sum(conditions.paths for conditions in proofs.values())
     solver = Solver(seed, None if deep or cores_file is None else Hints(read_table(cores_file)))
-    for name, conditions in proofs.items():
+    for name, conditions in proofs.items() if share.has_obligations else ():
         for goal in islice(conditions.unproved(solver, THOROUGH, share), 1):
             violation = first_violation(list(subjects.values()), plan.clauses)
             lines = [f"{name}: not proved: {describe_goal(goal)}", violation or NO_GROUP_FOUND]
@@ -105,7 +105,7 @@ def prove_assignors(
                 "violated" if violation else "unknown", obligations, paths, now() - started, detail="\n".join(lines)
             )
     controls = (*plan.controls, *(plan.deep_controls if deep else ()))
-    results = tuple(run_control(control, proofs[control.subject]) for control in share.of(controls))
+    results = tuple(run_control(control, proofs[control.subject]) for control in share.of_controls(controls))
     names = tuple("; ".join(goals.formulas) for conditions in proofs.values() for goals in conditions.goals)
     return ProofResult("holds", obligations, paths, now() - started, results, divided=names)
 

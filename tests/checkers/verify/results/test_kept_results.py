@@ -9,7 +9,7 @@ import pytest
 from logproof.checkers.host.cache_key import code, source_tree
 from logproof.checkers.verify.check import GuaranteeCheck
 from logproof.checkers.verify.results import kept_results
-from logproof.checkers.verify.results.kept_results import COPIES, KeptResults, UsedCode
+from logproof.checkers.verify.results.kept_results import COPIES, Change, KeptResults, UsedCode
 from tests.checkers.verify.results.processes import fail, hold
 
 HOLDS = hold("fine")
@@ -74,6 +74,43 @@ def test_a_module_that_a_check_has_used_counts_although_its_source_does_not_name
     assert still_kept(tree) == []
 
 
+LOG = '''
+LIMIT = 1
+class Log:
+    size = 2
+    def append(self, count=3):
+        return 4
+    @property
+    def end(self, unit=5):
+        """LOG-1: where it ends."""
+        return 6
+'''
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "change"),
+    [
+        pytest.param("6", "7", Change.NONE, id="the body of an unused function"),
+        pytest.param("4", "7", Change.OWN_FUNCTION, id="the body of a used function"),
+        pytest.param("LIMIT = 1", "LIMIT = 7", Change.OTHER_CODE, id="a constant"),
+        pytest.param("2", "7", Change.OTHER_CODE, id="the body of a class"),
+        pytest.param("5", "7", Change.OTHER_CODE, id="a default of an unused function"),
+        pytest.param("@property", "@cached_property", Change.OTHER_CODE, id="its decorator"),
+        pytest.param("LOG-1", "LOG-2", Change.OTHER_CODE, id="the guarantee in its docstring"),
+        pytest.param("return 6", "yield 6", Change.OTHER_CODE, id="it becomes a generator"),
+        pytest.param("size = 2", "size = 2\n    def __len__(self): return 0", Change.OTHER_CODE, id="a new method"),
+        pytest.param("def append", "def extend", Change.OWN_FUNCTION, id="a used function is gone"),
+    ],
+)
+def test_only_the_bodies_of_unused_functions_may_change(tree, old, new, change):
+    file = "model/log/segment.py"
+    (tree / file).write_text(LOG)
+    KeptResults(tree / "results").keep([(OF_THE_MODEL, HOLDS, 0)], UsedCode(functions={file: ("Log.append",)}))
+    (tree / file).write_text(LOG.replace(old, new))
+    assert KeptResults(tree / "results").change_of(OF_THE_MODEL) is change
+    assert ("runs" in still_kept(tree)) == (change is Change.NONE)
+
+
 def test_a_file_that_is_renamed_or_removed_repeats_the_checks(tree):
     (tree / "checkers/explorer.py").rename(tree / "checkers/other.py")
     assert still_kept(tree) == []
@@ -111,6 +148,7 @@ def test_a_file_that_changes_while_the_checks_run_spoils_their_results(tree):
 def test_a_check_that_fails_in_a_fresh_run_deletes_its_earlier_result(tree):
     KeptResults(tree / "results", reuse=False).keep([(OF_A_SPEC, fail("wrong"), 0)], UsedCode())
     assert still_kept(tree) == ["runs"]
+    assert KeptResults(tree / "results").change_of(OF_A_SPEC) is Change.OWN_FUNCTION  # so it runs first next time
 
 
 def test_a_damaged_result_is_not_used(tree):
