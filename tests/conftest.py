@@ -1,4 +1,4 @@
-"""What all tests share: two processes, the folder for compiled specs, and the names of the cases."""
+"""What all tests share: two processes, their order, and the names of the cases."""
 
 from __future__ import annotations
 
@@ -6,13 +6,11 @@ import argparse
 import gc
 import os
 import zlib
-from contextlib import suppress
 from dataclasses import is_dataclass
 from pathlib import Path
 
 import pytest
 
-from logproof.systems.brokers.kafka_install import jars_folder
 from logproof.testing.pytest_plugin import NOTE_TITLE
 from logproof.testing.scenario_hooks import SECTION
 
@@ -22,11 +20,12 @@ pytest_plugins = (
     "tests.guarantees.plugin",
     "tests.long_tests",
     "tests.shared_collection",
+    "tests.tiers",
 )
 
 PROCESSES = 2
 """How many processes share the whole suite. `-n` asks for another number."""
-SELECTIONS = ("keyword", "lf", "trace", "bug", "benchmark_only", "start", "bootstrap", "long")
+SELECTIONS = ("keyword", "lf", "trace", "bug", "benchmark_only", "start", "bootstrap", "long", "touched")
 """Options that select a few tests, or tests that need the machine for themselves."""
 TESTING = Path(__file__).with_name("testing")
 BENCHMARKS = Path(__file__).with_name("benchmarks")
@@ -50,26 +49,12 @@ def pytest_xdist_auto_num_workers(config: pytest.Config) -> int:
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_configure(config: pytest.Config) -> None:
-    """Keep compiled specs out of the user's cache, unless told where to keep them; systems are found where they are.
-
-    All processes have one cache, since they inherit the environment of the first. It stays for the next run.
-    """
+    """The tests use the cache of `logproof`, so they share compiled specs and results with `verify`."""
     config.addinivalue_line("markers", "one_by_default(ID): all cases are deep but the first whose id begins with ID")
     config.addinivalue_line("markers", "ignores_notes: the summary does not say what this test has not examined")
     if hasattr(config, "workerinput"):
         os.environ.pop("COLUMNS", None)  # readline sets it in the first process, but here is no terminal
     os.environ.pop("PYTHONDONTWRITEBYTECODE", None)  # with it, each process compiles all modules
-    if "LOGPROOF_CACHE" in os.environ:
-        return
-    patch = pytest.MonkeyPatch()
-    config.add_cleanup(patch.undo)
-    folder = config.rootpath / ".pytest_cache" / "d" / "logproof"
-    folder.mkdir(parents=True, exist_ok=True)
-    installed = jars_folder().parent
-    if installed.is_dir():
-        with suppress(FileExistsError):
-            (folder / installed.name).symlink_to(installed, target_is_directory=True)
-    patch.setenv("LOGPROOF_CACHE", str(folder))
 
 
 def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
@@ -91,7 +76,7 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
         config.hook.pytest_deselected(items=list(benchmarks))
         items[:] = [item for item in items if item not in benchmarks]
     items.sort(key=lambda it: TESTING not in it.path.parents)
-    items.sort(key=lambda it: not (it.path.name == "test_installed.py" and it.get_closest_marker("slow")))
+    items.sort(key=lambda it: it.path.name != "test_installed.py")
     chosen = set()
     for item in items:
         if marker := item.get_closest_marker("one_by_default"):
@@ -100,6 +85,7 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
                 item.add_marker(pytest.mark.deep)
             else:
                 chosen.add(test)
+    config.pluginmanager.get_plugin("tests.tiers").select_tier(config, items)
 
 
 @pytest.hookimpl(wrapper=True, tryfirst=True)
@@ -130,6 +116,13 @@ def pytest_report_teststatus(report: pytest.TestReport, config: pytest.Config) -
         return None
     has_dot = zlib.crc32(report.nodeid.encode()) % TESTS_PER_DOT == 0
     return "passed", "." if has_dot else "", "PASSED"
+
+
+@pytest.fixture(scope="session")
+def session_folder(request, tmp_path_factory):
+    """A temporary folder that the workers of a session share."""
+    own_folder = tmp_path_factory.getbasetemp()
+    return own_folder.parent if hasattr(request.config, "workerinput") else own_folder
 
 
 def pytest_collection_finish() -> None:

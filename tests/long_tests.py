@@ -1,14 +1,16 @@
-"""A plugin for `pytest --long`: the deep and real tests, the most urgent first, for as long as there is time.
+"""A plugin for `pytest --long`: the slow, deep and real tests, the most urgent first, for as long as there is time.
 
 Each result is recorded at once, outside of the repository: the test, the commit, the outcome and the time. No edit
 voids a result. The tests that failed last run first, then those whose area has changed since they passed, then the
-oldest. A first pass runs the most urgent case of every test function, and only then do further cases get time.
-With `-n`, the workers order and run the tests, and the first process records the results.
+oldest. A first pass runs each slow case, and the most urgent case of every other test function. Only then do further
+cases get time. With `-n`, the workers order and run the tests, and the first process records the results.
 """
 
 import json
 import os
+import re
 import subprocess
+import zlib
 from collections import Counter, defaultdict
 from functools import cache
 from pathlib import Path
@@ -17,7 +19,7 @@ import pytest
 
 from logproof.checkers.host.clock import now
 
-LONG = "(deep and not in_verify) or real"
+LONG = "((slow or deep) and not in_verify) or real"
 """The checks of `logproof verify --deep` run once, in the test of their area."""
 SOURCES_OF_TESTS = {
     "tests/cli": ("logproof/cli/",),
@@ -27,13 +29,16 @@ SOURCES_OF_TESTS = {
     "tests/mutation": ("model/", "checkers/reference/", "checkers/simulator/", "checkers/oracle/"),
 }
 """The areas of the tests that don't mirror the source. Otherwise `tests/specs/log/` is about `specs/log/`."""
-FAILED_LAST, CHANGED, OTHER = range(3)
+FAILED_LAST, DONE, CHANGED, OTHER = range(4)
 
 
 def pytest_addoption(parser):
-    add = parser.getgroup("long", "the deep and real tests").addoption
+    add = parser.getgroup("long", "the slow, deep and real tests").addoption
     add("--long", action="store_true", help="run them, the most urgent first; with --co, only list them")
-    add("--first-pass", action="store_true", help="with --long: run only one case of each test function")
+    add("--first-pass", action="store_true", help="with --long: only one case of each deep or real function")
+    add("--touched", metavar="COMMIT", help="the first pass, without real tests, in the areas changed since a commit")
+    add("--resume", action="store_true", help="with --long: repeat no test that --results has as passed or skipped")
+    add("--shard", metavar="I/N", default="1/1", help="with --long: run only this part of the files, such as 2/4")
     add("--minutes", type=float, metavar="N", help="with --long: start no test after this time")
     add(
         "--since",
@@ -50,8 +55,10 @@ def pytest_addoption(parser):
 
 
 def pytest_configure(config):
+    if config.option.touched:
+        config.option.long = config.option.first_pass = True
     if config.option.long:
-        config.option.markexpr = LONG
+        config.option.markexpr = f"({LONG}) and not real" if config.option.touched else LONG
         config.pluginmanager.register(LongTests(config))
 
 
@@ -74,6 +81,13 @@ def area_of(test):
     folders = Path(file).parent.parts
     mirrored = ("/".join(folders[1:3]) + "/",) if len(folders) > 1 else ()
     return file, *SOURCES_OF_TESTS.get("/".join(folders[:2]), mirrored)
+
+
+def parse_shard(text):
+    match = re.fullmatch(r"([0-9]+)/([0-9]+)", text)
+    if match is None or not 1 <= int(match[1]) <= int(match[2]):
+        raise pytest.UsageError(f"--shard {text}: must be I/N with 1 <= I <= N, such as 2/4")
+    return int(match[1]), int(match[2])
 
 
 def read_results(path):
@@ -100,7 +114,14 @@ class LongTests:
         self.last = {result["test"]: result for result in self.earlier}
         self.last_pass = {result["test"]: result for result in self.earlier if result["outcome"] == "passed"}
         self.changed_files = cache(lambda commit: ask_git(self.root, "diff", "--name-only", commit, "--"))
+        self.touched = config.option.touched
+        if self.touched and self.changed_files(self.touched) is None:
+            raise pytest.UsageError(f"--touched {self.touched}: must be a commit that git knows, such as origin/main")
+        self.shard = parse_shard(config.option.shard)
+        ended = (test for test, result in self.last.items() if result["outcome"] != "failed")
+        self.done = set(ended) if config.option.resume else set()
         self.tests = []
+        self.whole_files = []
         self.reports = defaultdict(list)
         self.has_passed_any = False
 
@@ -108,11 +129,25 @@ class LongTests:
         files = self.changed_files(self.last_pass[test]["commit"] if test in self.last_pass else self.since)
         return files is None or any(file.startswith(area_of(test)) for file in files)
 
+    def is_in_shard(self, test):
+        """The tests of a file stay together, since they share brokers."""
+        number, total = self.shard
+        return zlib.crc32(test.partition("::")[0].encode()) % total == number - 1
+
+    def pytest_ignore_collect(self, collection_path):
+        """With --touched, only the files of the changed areas are imported."""
+        if not (self.touched and collection_path.match("test_*.py")):
+            return None
+        area = area_of(collection_path.relative_to(self.root).as_posix())
+        return None if any(file.startswith(area) for file in self.changed_files(self.touched)) else True
+
     def urgency(self, item):
         """Small values come first. Tests of equal age stay in their order, since they share brokers."""
         test = item.nodeid
         if test in self.last and self.last[test]["outcome"] == "failed":
             return FAILED_LAST, 0
+        if test in self.done:  # so that it stays the first case of its function
+            return DONE, 0
         return CHANGED if self.has_changed(test) else OTHER, self.last.get(test, {"at": 0})["at"]
 
     @pytest.hookimpl(trylast=True)
@@ -121,14 +156,23 @@ class LongTests:
         items[:] = sorted((item for item in items if "benchmark" not in item.fixturenames), key=self.urgency)
         first_cases = {}
         for item in items:
-            first_cases.setdefault(item.nodeid.partition("[")[0], item)
+            is_only_slow = not any(map(item.get_closest_marker, ("deep", "real")))
+            first_cases.setdefault(item.nodeid if is_only_slow else item.nodeid.partition("[")[0], item)
         first_pass = set(first_cases.values())
         further = [item for item in items if item not in first_pass]
         if config.option.first_pass:
             config.hook.pytest_deselected(items=further)
             further = []
-        items[:] = *first_cases.values(), *further
+        planned = *first_cases.values(), *further
+        items[:] = (item for item in planned if item.nodeid not in self.done and self.is_in_shard(item.nodeid))
         self.tests = [item.nodeid for item in items]
+        if config.option.results and getattr(config, "workerinput", {}).get("workerid", "gw0") == "gw0":
+            self.write_plan(planned)
+
+    def write_plan(self, items):
+        """The tests of all shards, so that the table of the release suite can count those that have not run."""
+        names = *(item.nodeid for item in items), *self.whole_files
+        self.path.with_suffix(".planned").write_text("\n".join(names), encoding="utf-8")
 
     @pytest.hookimpl(optionalhook=True)
     def pytest_configure_node(self, node):
@@ -162,8 +206,22 @@ class LongTests:
             "seconds": round(sum(phase.duration for phase in phases), 1),
             "at": report.stop,
         }
+        if result["outcome"] == "skipped":
+            result["reason"] = next((phase.longrepr[2] for phase in phases if phase.skipped), "")
         self.has_passed_any |= result["outcome"] == "passed"
-        self.last[report.nodeid] = result
+        self.record(result)
+
+    def pytest_collectreport(self, report):
+        """A file that can't be imported, or is skipped as a whole, counts as one test."""
+        if report.passed:
+            return
+        self.whole_files.append(report.nodeid)
+        if not self.is_worker:
+            reason = report.longrepr[2] if report.skipped else "it can't be collected"
+            self.record({"test": report.nodeid, "commit": self.commit, "outcome": report.outcome, "reason": reason})
+
+    def record(self, result):
+        self.last[result["test"]] = result
         with self.path.open("a", encoding="utf-8") as file:
             file.write(f"\n{json.dumps(result)}")
 

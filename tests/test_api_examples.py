@@ -9,8 +9,6 @@ import pytest
 import logproof
 from logproof import simulator
 
-pytestmark = pytest.mark.slow
-
 
 class State(logproof.Record):
     """A log of up to three records."""

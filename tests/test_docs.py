@@ -39,7 +39,6 @@ def test_the_example_holds_and_shows_its_bug(tmp_path: Path, monkeypatch: pytest
 
 
 @pytest.mark.parametrize(("fairness", "code"), [("strong=True", 0), ("strong=False", 1)])
-@pytest.mark.slow
 def test_the_example_of_the_language_needs_strong_fairness(tmp_path, fairness, code):
     (example,) = re.findall(
         r"```python\n(.*?)```", (DOCS / "reference/spec-language.md").read_text(encoding="utf-8"), re.DOTALL

@@ -102,7 +102,6 @@ def use(python: Path | str, project: Path) -> None:
     assert "holds: within_limit" in run(project, Path(python).with_name("logproof"), "explore", "specs/counter.py:SPEC")
 
 
-@pytest.mark.slow
 def test_a_project_with_packages_of_the_same_names_uses_logproof(project: Path) -> None:
     use(sys.executable, project)
 
@@ -206,7 +205,6 @@ def test_an_install_has_the_bytes_of_the_wheel(sources: Path, python: Path, proj
     assert "holds: within_limit" in run(project, python.with_name("logproof"), "explore", "specs/counter.py:SPEC")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("kind", ["wheel", pytest.param("editable clone without links", marks=pytest.mark.deep)])
 def test_an_install_works_in_another_folder(sources: Path, python: Path, project: Path, kind: str) -> None:
     run(project, python, "-m", "pip", "uninstall", "--yes", "logproof")
@@ -242,13 +240,11 @@ def test_a_wheel_is_the_same_after_an_editable_install(sources: Path, python: Pa
         assert sorted(one.namelist()) == sorted(other.namelist())
 
 
-@pytest.mark.slow
 def test_the_mypy_of_a_project_sees_the_types_of_an_editable_install(project: Path) -> None:
     (project / "typed.py").write_text("from logproof.model.events import snake_case\n\nreveal_type(snake_case)\n")
     assert "def (name: " in run(project, sys.executable, "-m", "mypy", "typed.py")
 
 
-@pytest.mark.slow
 def test_the_wheel_has_one_package_with_all_its_files(sources: Path) -> None:
     (wheel,) = sources.glob("dist/*.whl")
     with zipfile.ZipFile(wheel) as archive:
@@ -259,7 +255,6 @@ def test_the_wheel_has_one_package_with_all_its_files(sources: Path) -> None:
     assert names == wanted | {"logproof_old_names.pth"}
 
 
-@pytest.mark.slow
 def test_an_editor_finds_every_module_that_the_tree_imports(tmp_path: Path) -> None:
     """Pyright gets one file with all imports, since it would take minutes to infer the types of the tree."""
     others = (

@@ -3,16 +3,18 @@
 import json
 import os
 import re
+import runpy
 import subprocess
 import sys
+from collections import Counter
 
 import pytest
 
 from tests.long_tests import read_results
 from tests.tree import ROOT
 
-pytestmark = pytest.mark.slow
 HEAD = "import os, time, pytest\npytestmark = pytest.mark.deep\n"
+TABLE = runpy.run_path(str(ROOT / "tools" / "release_table.py"))
 GIT = "git", "-c", "user.name=test", "-c", "user.email=test@example.com"
 
 
@@ -26,7 +28,7 @@ def project(tmp_path):
         test = f"{HEAD}def test_{area}(): assert 'FAIL_{area}' not in os.environ\n"
         (root / "tests" / "specs" / area / f"test_{area}.py").write_text(test)
     (root / ".gitignore").write_text(".pytest_cache/\n__pycache__/\n")
-    (root / "pytest.ini").write_text("[pytest]\nmarkers = deep\n  in_verify\n")
+    (root / "pytest.ini").write_text("[pytest]\nmarkers = deep\n  slow\n  in_verify\n")
     for words in ("init",), ("add", "."), ("commit", "-m", "First"):
         subprocess.run([*GIT, *words], cwd=root, check=True, capture_output=True)  # noqa: S603
     return root
@@ -84,6 +86,45 @@ def test_the_first_pass_has_one_case_of_each_function_and_the_cases_take_turns(p
 
     assert cases_run("--first-pass") == ["x[1]", "y"]
     assert cases_run() == ["x[2]", "y", "x[1]"]
+
+
+def test_the_first_pass_has_every_slow_case(project):
+    cases = "@pytest.mark.slow\n@pytest.mark.parametrize('n', [1, 2])\ndef test_x(n): assert n\n"
+    (project / "tests/test_z.py").write_text(f"import pytest\n{cases}")
+    assert re.findall(r"::test_(\S+) PASSED", run(project, "tests/test_z.py", "--first-pass")) == ["x[1]", "x[2]"]
+
+
+def test_touched_imports_and_runs_only_the_areas_of_a_diff(project):
+    (project / "tests/specs/a/test_broken.py").write_text("raise ImportError")
+    (project / "specs/b/rules.py").write_text("CHANGED = True")
+    assert order_in(run(project, "--touched", "HEAD")) == "b"
+    assert "--touched nowhere: must be a commit" in run(project, "--touched", "nowhere")
+
+
+def test_shards_and_resumed_runs_give_one_table(project):
+    cases = "@pytest.mark.parametrize('n', [1, 2])\ndef test_x(n): assert n\ndef test_skips(): pytest.skip('no Java')\n"
+    (project / "tests/test_z.py").write_text(HEAD + cases)
+    folder = project.parent / "release"
+
+    def run_shard(number, **variables):
+        options = "--first-pass", "--resume", "--shard", f"{number}/2", f"--results={folder}/tests-{number}.jsonl"
+        return re.findall(r"::test_(\S+) (?:PASSED|FAILED|SKIPPED)", run(project, *options, **variables))
+
+    def counts():
+        return Counter(case.outcome for case in TABLE["cases_of_tests"](folder))
+
+    first = run_shard(1, FAIL_a="1", FAIL_b="1", FAIL_c="1")
+    assert counts()["not run"] == 5 - len(first) > 0
+    second = run_shard(2, FAIL_a="1", FAIL_b="1", FAIL_c="1")
+    assert sorted(first + second) == ["a", "b", "c", "skips", "x[1]"]
+    assert counts() == {"failed": 3, "passed": 1, "skipped": 1}
+    assert sorted(run_shard(1) + run_shard(2)) == ["a", "b", "c"]
+    assert counts() == {"passed": 4, "skipped": 1}
+    text = "\n".join(TABLE["table_lines"]({"tests": TABLE["cases_of_tests"](folder)}))
+    assert re.search(r"tests +4 +0 +1 +0\n(?s:.*)no Java", text), text
+    (project / "tests/test_broken.py").write_text("raise ImportError")
+    run_shard(1)
+    assert counts()["failed"] == 1
 
 
 def test_several_workers_record_each_result_once_and_a_crash_is_a_failure(project):

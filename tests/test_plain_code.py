@@ -6,7 +6,6 @@ import pytest
 
 from tests.test_source_rules import ROOT, sources
 
-pytestmark = pytest.mark.slow  # like the linters
 TAKE_ANY_NUMBER = {
     "zip",
     "pack",

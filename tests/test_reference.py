@@ -31,7 +31,6 @@ PAGES = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("name", "describe"), PAGES.items())
 def test_the_reference_is_up_to_date(name, describe, request):
     page = ROOT / "docs" / f"{name}.md"
@@ -42,7 +41,6 @@ def test_the_reference_is_up_to_date(name, describe, request):
     assert text == wanted, f'run pytest -m "" --rewrite-scenarios {Path(__file__).relative_to(ROOT)}'
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "detail"),
     [

@@ -112,7 +112,6 @@ class FirstSelectedTest:
             pytest.exit("a test is selected", returncode=0)
 
 
-@pytest.mark.slow
 def test_pytest_accepts_each_command_and_selects_tests(tmp_path, monkeypatch):
     """They run in one other process, which imports each file once. The last two are controls."""
     wrong = ["tests/cli/test_help.py -k REP-3", "tests/cli/test_help.py --gone"]
@@ -144,7 +143,7 @@ def test_the_commands_of_the_mutation_score_find_injected_bugs(monkeypatch):
 @pytest.mark.parametrize(
     "names",
     [
-        pytest.param(["group_size"], marks=pytest.mark.slow),
+        ["group_size"],
         pytest.param(catalogue.NAMES, marks=pytest.mark.deep, id="all"),
     ],
 )
@@ -156,7 +155,6 @@ def test_the_gallery_is_written(names, tmp_path, monkeypatch):
     assert {path.name for path in tmp_path.iterdir()} == wanted != set()
 
 
-@pytest.mark.slow
 def test_the_saved_run_of_a_bug_is_refreshed(tmp_path, monkeypatch):
     (bug,) = (bug for bug in bugs.all_bugs() if bug.name == "high_watermark_is_furthest")
     saved = json.loads(bug.path.read_text())

@@ -12,7 +12,6 @@ import pytest
 
 from tests.long_tests import ask_git
 
-pytestmark = pytest.mark.slow  # like the linters
 ROOT = Path(__file__).parents[1]
 PACKAGES = ("logproof", "reports", "systems", "checkers", "specs", "model")
 FUNCTION_LINES_MAX = 45

@@ -25,7 +25,6 @@ def test_the_line_to_break_is_in_the_reference():
     assert BREAK[0] in (ROOT / "model" / "cluster" / "replica.py").read_text(encoding="utf-8").splitlines()
 
 
-@pytest.mark.slow
 def test_the_scenario_fails_only_in_another_order_with_acks_1_and_its_run_is_drawn(pytester):
     pytester.makepyfile(
         test_as_shown=SCENARIO,
@@ -40,7 +39,6 @@ def test_the_scenario_fails_only_in_another_order_with_acks_1_and_its_run_is_dra
     assert "<svg" in (pytester.path / replay[-1]).read_text(encoding="utf-8")
 
 
-@pytest.mark.slow
 def test_the_small_implementation_fails_as_shown_and_passes_when_it_is_repaired(pytester):
     options = "-p", "no:asyncio", "-p", "no:benchmark"
     result = pytester.runpytest_subprocess(*options, pytester.makepyfile(test_wrong=OWN_LOG))
@@ -67,7 +65,7 @@ def test_the_reference_is_verified_broken_replayed_and_repaired(tmp_path):
     right = replica.read_text(encoding="utf-8")
     replica.write_text(right.replace(*BREAK), encoding="utf-8")
     broken = run(SECOND_COMMAND)
-    report = re.sub(r" at \w+-\d+", " at t-0", broken.stdout)  # the tutorial says that the partition may differ
+    report = re.sub(r" at \w+-\d+", " at orders-0", broken.stdout)  # the tutorial says that the partition may differ
     assert (broken.returncode, [part for part in REPORT if part not in report]) == (1, []), broken.stdout
     replay = re.search(r"logproof (replay .*)", broken.stdout)[1]
     assert run(replay).returncode == 1

@@ -39,7 +39,6 @@ def test_an_order_of_texts_is_recognised(code):
     assert any(map(orders_a_version_as_text, ast.walk(ast.parse(code))))
 
 
-@pytest.mark.slow
 def test_no_source_orders_versions_as_text():
     assert places_of(orders_a_version_as_text, sources()) == []
 

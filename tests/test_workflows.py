@@ -58,7 +58,15 @@ def test_workflows_use_current_actions_and_always_save_their_cache(workflows: li
         assert not BY_NAME.search(text.encode())
 
 
-@pytest.mark.slow
+def test_a_job_that_annotates_uploads_the_runs_that_it_names_and_a_second_attempt_has_its_own_cache(workflows):
+    own = [path.read_text(encoding="utf-8") for path in (ROOT / ".github" / "workflows").glob("*.yml")]
+    text = "\n".join((*workflows, *own))
+    jobs = [job for job in text.split("runs-on:") if re.search(r"logproof verify .*--format github", job)]
+    assert len(jobs) >= 3
+    assert all("path: logproof-failures" in job for job in jobs)
+    assert all("run_attempt" in key for key in re.findall(r" key: .*run_id.*", text))
+
+
 def test_workflows_pass_actionlint(workflows: list[str]) -> None:
     own = [path.read_text(encoding="utf-8") for path in (ROOT / ".github" / "workflows").glob("*.yml")]
     assert own

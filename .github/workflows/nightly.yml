@@ -19,7 +19,7 @@ jobs:
       - uses: actions/cache/restore@v6
         with:
           path: ~/.cache/logproof
-          key: long-tests-${{ github.run_id }}
+          key: long-tests-${{ github.run_id }}-${{ github.run_attempt }}
           restore-keys: long-tests-
       - run: pip install -e '.[dev,browser,plot]' && logproof systems install kafka
       - run: pytest --long --minutes 240 -n 2
@@ -27,7 +27,7 @@ jobs:
         if: always()
         with:
           path: ~/.cache/logproof
-          key: long-tests-${{ github.run_id }}
+          key: long-tests-${{ github.run_id }}-${{ github.run_attempt }}
   shards:
     runs-on: ubuntu-latest
     timeout-minutes: 90
@@ -63,6 +63,11 @@ jobs:
           path: shards
       - run: pip install .
       - run: logproof verify --merge shards --format github
+      - uses: actions/upload-artifact@v7
+        if: failure()
+        with:
+          name: logproof-failures
+          path: logproof-failures
   platforms:
     runs-on: ubuntu-latest
     timeout-minutes: 90

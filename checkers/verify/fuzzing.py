@@ -17,6 +17,7 @@ from logproof.checkers.reference.cluster.fuzzers.aimed_faults import seed_aimed_
 from logproof.checkers.reference.driven_code import guarantees_resting_on
 from logproof.checkers.reference.fuzzers import CLUSTER_GUARANTEES, FUZZERS, is_of_cluster
 from logproof.checkers.reference.spec_controls import FURTHER_SPEC_CONTROLS, SPEC_CONTROLS, find_refusal
+from logproof.checkers.results.conventions import collect_changed_conventions
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.verdict import UserError
 from logproof.checkers.results.violation import Property
@@ -43,6 +44,7 @@ FIRST_SEEDS: Final = 20
 """So many seeds of each component run before the rest of any."""
 SEEDS_OF_A_CHECK: Final = 20
 """The seeds per check of a cluster fuzzer. A component fuzzer or a deep check gets ten times as many."""
+CHANGED_CONVENTION: Final = "changed_convention"
 CROWDED_SUFFIX: Final = "-crowded"
 FEW_RUNS: Final = 2
 """A check of so few runs is skipped if they are idle or stall. Any change of the model can do that to a seed."""
@@ -150,7 +152,10 @@ def check_of_seeds(name: str, seeds: Sequence[int]) -> GuaranteeCheck:
 
 
 def fuzz(name: str, seeds: Sequence[int], bug: str | None = None) -> CheckOutcome:
-    outcome = outcome_of(name, run_seeds_to_harm(FUZZERS[name].with_bug(bug), seeds))
+    with collect_changed_conventions() as changes:
+        outcome = outcome_of(name, run_seeds_to_harm(FUZZERS[name].with_bug(bug), seeds))
+    if changes:
+        outcome = replace(outcome, figures={**outcome.figures, CHANGED_CONVENTION: changes[0]})
     if undeclared := sorted({examination.guarantee for examination in outcome.examined} - FUZZERS[name].guarantees):
         problem = f"the fuzzer {name} examines {', '.join(undeclared)}; add that to its entry in the table of fuzzers"
         return CheckOutcome("unknown", "", problem)

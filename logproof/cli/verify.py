@@ -9,6 +9,7 @@ import os
 import sys
 from argparse import ArgumentParser, Namespace
 from collections.abc import Collection, Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from functools import partial
 from math import inf
@@ -319,8 +320,11 @@ def explain(result: Result, changes: ModelChanges, folder: Path, deadline: float
     assert seed is not None
     path = folder / f"{seed.fuzzer}-{seed.seed}.json"
     _, rule = result.outcome.violated or ("", "")
-    if not old_code.old_code_violates(changes, seed.fuzzer, seed.seed, rule, deadline):
-        return explain_seed(seed, path, changes.functions)
+    with ThreadPoolExecutor(1) as waiter:  # the old code runs in another process meanwhile
+        is_older_fault = waiter.submit(old_code.old_code_violates, changes, seed.fuzzer, seed.seed, rule, deadline)
+        explanation = explain_seed(seed, path, changes.functions)
+    if not is_older_fault.result():
+        return explanation
     explanation = explain_seed(seed, path, changed=())
     return explanation._replace(story=[old_code.OLDER_FAULT, *explanation.story])
 

@@ -7,7 +7,7 @@ import pytest
 from tests.tree import ROOT
 
 RELEASE_0_3 = "3793b38"
-RELEASE_0_9 = "efd21ca1"
+RELEASE_0_10 = "ce88a697"
 
 
 def clone(commit, folder):

@@ -24,7 +24,7 @@ SEED = 2812
 """That of a sample whose harmless mutants are known."""
 SECONDS_MAX = 20
 VERIFY = sys.executable, "-c", "from logproof.cli.program import main; raise SystemExit(main())", "verify"
-PROBLEM = re.compile(r"violated in | *\d+ s  \S+: ")
+PROBLEM = re.compile(r" *\d+ s  \S+: ")
 
 
 def time_first_violation(checkout):

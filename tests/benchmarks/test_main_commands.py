@@ -1,4 +1,4 @@
-"""`logproof verify`, `pytest` and `.ci/run` of the last commit, beside those of release 0.9.
+"""`logproof verify`, `pytest` and `.ci/run` of the last commit, beside those of release 0.10.
 
     pytest -o addopts= --benchmark-only -s tests/benchmarks/test_main_commands.py
 
@@ -13,11 +13,12 @@ from functools import cache
 import pytest
 
 from logproof.checkers.host.clock import now
-from tests.benchmarks.releases import RELEASE_0_9, clone
+from tests.benchmarks.releases import RELEASE_0_10, clone
 
 INSTALL = "pip install ."
 COMMANDS = {
     "core": (INSTALL, "logproof verify core --quick"),
+    "one": (INSTALL, "logproof verify LOG-1 --quick"),
     "quick": (INSTALL, "logproof verify --quick"),
     "verify": (INSTALL, "logproof verify"),
     "tests": ("pip install -e .[test]", "pytest"),
@@ -41,12 +42,12 @@ def seconds_of(name, commit, folder):
 
 @pytest.fixture(scope="module")
 def seconds_of_release(tmp_path_factory):
-    return cache(lambda name: seconds_of(name, RELEASE_0_9, tmp_path_factory.mktemp("release")))
+    return cache(lambda name: seconds_of(name, RELEASE_0_10, tmp_path_factory.mktemp("release")))
 
 
 @pytest.mark.parametrize("name", COMMANDS)
 def test_beside_the_release(benchmark, tmp_path, seconds_of_release, name):
     seconds = benchmark.pedantic(seconds_of, (name, "HEAD", tmp_path / "now"))
     release_seconds = seconds_of_release(name)
-    benchmark.extra_info |= {"now": seconds, RELEASE_0_9: release_seconds}
-    print(f"\n{name}: {seconds:.0f} s, {RELEASE_0_9}: {release_seconds:.0f} s, ratio {seconds / release_seconds:.2f}")
+    benchmark.extra_info |= {"now": seconds, RELEASE_0_10: release_seconds}
+    print(f"\n{name}: {seconds:.0f} s, {RELEASE_0_10}: {release_seconds:.0f} s, ratio {seconds / release_seconds:.2f}")

@@ -11,7 +11,6 @@ from tests.command_line import logproof
 from tests.tree import ROOT
 
 
-@pytest.mark.slow
 def test_the_example_is_refuted_and_then_proved_as_the_manual_shows(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     manual = (ROOT / "docs" / "guides/assignors.md").read_text(encoding="utf-8")
@@ -36,7 +35,6 @@ def test_the_example_is_refuted_and_then_proved_as_the_manual_shows(tmp_path, mo
     assert (code, set(proof) - set(lines)) == (0, set())
 
 
-@pytest.mark.slow
 def test_claims_that_no_history_produces_are_marked():
     code, lines = logproof("assignor", f"{functions.__file__}:rejects_ties", "--promise", "valid")
     assert code == 1

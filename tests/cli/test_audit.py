@@ -20,7 +20,6 @@ def audit(kafka_cluster):
     return "audit", "--bootstrap", kafka_cluster.bootstrap_servers
 
 
-@pytest.mark.slow
 def test_it_only_reads_and_prints_what_the_manual_shows(audit, monkeypatch, tmp_path):
     requested = set()
     for key, api in APIS.items():
@@ -41,14 +40,12 @@ def test_it_only_reads_and_prints_what_the_manual_shows(audit, monkeypatch, tmp_
     assert len(logproof_json(*audit)[1]["answers"][1]["topics"]) == 2, "no topic was created by asking for it"
 
 
-@pytest.mark.slow
 def test_the_page_does_not_promise_that_a_slow_restart_keeps_transactions_whole(audit, tmp_path):
     (tmp_path / "producer.properties").write_text("transactional.id=orders\n")
     logproof(*audit, "--client", tmp_path / "producer.properties", "--html", tmp_path / "page.html")
     assert "no setting prevents it after a reassignment" in (tmp_path / "page.html").read_text("utf-8")
 
 
-@pytest.mark.slow
 def test_each_command_shows_its_harm_also_to_the_history_checkers(audit, tmp_path):
     (tmp_path / "f").write_text("acks=0")
     _, found = logproof_json(*audit, "--topic", "clicks", "--client", "librdkafka", "aiokafka", tmp_path / "f")

@@ -28,7 +28,6 @@ def options(*steps, redirection=">> {trace}"):
     return "verify", "OFF-5", "--in-memory", "--start", start, "--spec", "log_contract"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("redirection", [">> {trace}", ""])
 def test_right_steps_hold_in_a_file_or_in_the_output(redirection):
     code, result = logproof_json(*options(SEND, ACKNOWLEDGE, redirection=redirection))
@@ -37,7 +36,6 @@ def test_right_steps_hold_in_a_file_or_in_the_output(redirection):
     assert not Path("logproof-scripts").exists()
 
 
-@pytest.mark.slow
 def test_a_wrong_step_fails_the_run_is_saved_and_can_be_expected():
     code, lines = logproof(*options(ACKNOWLEDGE), "--junit", "junit.xml", "--html", "page.html")
     assert code == 1
@@ -51,14 +49,12 @@ def test_a_wrong_step_fails_the_run_is_saved_and_can_be_expected():
     assert logproof(*options(ACKNOWLEDGE), "--expected-failures", "known.txt")[0] == 0
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("steps", [[], [{"action": "send", "parameters": {"recrod": "a"}}]])
 def test_a_trace_without_a_verdict_costs_no_other_verdict(steps):
     code, result = logproof_json(*options(*steps))
     assert (code, result["trace"]["status"], result["guarantees"][0]["status"]) == (2, "not checked", "holds")
 
 
-@pytest.mark.slow
 def test_a_step_that_a_kill_has_torn_is_removed_before_the_restart():
     Path("steps").write_text(json.dumps(SEND) + '\n{"action": "se')
     started = LogFile(Path("started"))

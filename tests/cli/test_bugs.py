@@ -62,7 +62,6 @@ def test_a_bug_that_ends_no_election_is_shown_as_liveness() -> None:
     )
 
 
-@pytest.mark.slow
 def test_a_bug_that_no_spec_shows_is_found_by_random_runs() -> None:
     simulated = [shown_by for bug in KNOWN_BUGS for shown_by in bug.simulated_by]
     assert len(simulated) == 6

@@ -20,12 +20,10 @@ def test_a_misspelled_property_is_no_pass():
     assert (code, "did you mean clients_keep_the_newest_leaders" in " ".join(lines)) == (2, True)
 
 
-@pytest.mark.slow
 def test_more_processes_give_the_same_result():
     assert logproof_json(*RUNS, "--jobs", "2") == logproof_json(*RUNS)
 
 
-@pytest.mark.slow
 def test_a_rule_of_release_0_9_still_selects_the_cases_that_another_rule_has_taken_over():
     options = "--bug", "commits_stop_after_failure", "--seeds", "10", "--jobs", "1", "--max-shrink-events", "1"
     code, lines = logproof("simulate", "groups", *options, "--property", "groups_catch_up")

@@ -18,13 +18,11 @@ EASY, RUNS = "revocation_forgotten", 50
 """A bug that many runs show, and more than enough of them."""
 
 
-@pytest.mark.slow
 def test_every_known_bug_of_groups_has_a_saved_run_and_a_row_for_its_source() -> None:
     assert [bug for bug in bug_names("groups") if known_run(bug) is None] == ["own_revocation_awaited"]
     assert all(of_switches(type(getattr(NO_BUGS, PARTS[bug])))[bug] for bug in bug_names("groups"))
 
 
-@pytest.mark.slow
 def test_a_bug_is_found_and_shrunk(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(bugs, "bug_names", lambda _: (EASY,))
     code, measured = logproof_json("simulate", "bugs", "groups", "--seeds", RUNS)

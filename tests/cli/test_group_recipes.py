@@ -29,7 +29,6 @@ def test_the_drawing_in_the_docs_is_what_the_command_prints(
     assert drawing in text
 
 
-@pytest.mark.slow
 def test_the_comparison_shows_that_an_eager_group_stops_as_a_whole() -> None:
     _, lines = logproof(*RECIPE, "protocols", "--set", "members=3")
     rows = {cells[0]: cells[2:] for line in lines if " / " in line for cells in [list(map(str.strip, line.split("│")))]}
@@ -83,7 +82,6 @@ def test_what_makes_no_sense_is_refused(
     assert error in capsys.readouterr().err
 
 
-@pytest.mark.slow
 def test_the_page_has_a_lane_for_each_partition(tmp_path: Path) -> None:
     path = tmp_path / "page.html"
     options = "--set", "group.protocol=classic", "--set", "members=2"
@@ -98,7 +96,6 @@ def test_the_page_has_a_lane_for_each_partition(tmp_path: Path) -> None:
     assert any("nobody owns it" in box["title"] for box in page.of_class("nobody") if "title" in box)
 
 
-@pytest.mark.slow
 def test_a_recorded_group_loses_nothing_unless_it_has_a_bug(tmp_path: Path) -> None:
     sizes = "--operations", 150, "--set", "session.timeout.ms=5000"
     for setting, code, verdict in (

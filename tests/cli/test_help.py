@@ -75,7 +75,6 @@ def listed_lines(name):
                         yield ["kafka", "--plan", option, value]
 
 
-@pytest.mark.slow
 def test_each_listed_value_is_accepted(tmp_path, monkeypatch, capsys):
     def accept(*_, **__):
         raise Accepted
@@ -99,7 +98,6 @@ def test_each_listed_value_is_accepted(tmp_path, monkeypatch, capsys):
     assert not is_accepted(["record", "cluster", "--out", "history", "--set", "client=4"])
 
 
-@pytest.mark.slow
 def test_each_choice_and_each_default_in_a_help_text_is_accepted():
     tried = 0
     for name, parser in leaves().items():
@@ -114,7 +112,6 @@ def test_each_choice_and_each_default_in_a_help_text_is_accepted():
     assert tried > 100
 
 
-@pytest.mark.slow
 def test_a_help_text_names_only_options_that_it_has_and_uses_the_usual_words():
     for name, parser in leaves().items():
         text = re.sub(r"`logproof [^`]*`|kafka-topics --describe|\n+examples:\n(?:  .*\n)+", "", unwrapped(parser))
@@ -128,7 +125,6 @@ def unwrapped(parser):
         return parser.format_help()
 
 
-@pytest.mark.slow
 def test_one_thing_has_one_spelling_and_each_command_has_its_exit_codes():
     for name, parser in leaves().items():
         assert "--json" in options_of(parser)
@@ -147,7 +143,6 @@ def test_the_help_of_simulate_has_its_subcommands_and_no_bugs(capsys):
     assert "--mutant" not in text
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("failure", "harm"),
     [
@@ -186,7 +181,6 @@ def test_an_option_for_which_a_spec_declares_nothing_is_named():
     assert (code, "--refine checks nothing: the spec declares none" in lines) == (0, True)
 
 
-@pytest.mark.slow
 def test_bash_completes_commands_options_and_values_but_no_old_spellings(capsys, monkeypatch):
     def complete(*words):
         call = f"COMP_WORDS=(logproof {' '.join(words)}); COMP_CWORD={len(words)}; _shtab_logproof"
@@ -214,7 +208,6 @@ def test_the_commands_that_write_files_print_json(tmp_path, monkeypatch):
     assert logproof_json("findings", "returning-leader", "--html", "page.html")[1]["name"] == "returning-leader"
 
 
-@pytest.mark.slow
 def test_the_gallery_is_listed_as_json():
     entries = {it["name"]: it for it in logproof_json("gallery")[1]}
     assert entries["replication-kip_279-strong_isr"]["property"] == "strong_isr"

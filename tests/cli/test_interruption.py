@@ -134,7 +134,6 @@ main()
 """The program, in which the function that does a command's work gives something that never ends."""
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("stand_in", "arguments"),
     [
@@ -151,7 +150,6 @@ def test_an_interrupted_command_prints_json_if_it_should(stand_in: str, argument
     assert report["reason"].startswith("interrupted")
 
 
-@pytest.mark.slow
 def test_the_process_of_which_workers_are_copies_ignores_ctrl_c_during_its_imports(tmp_path: Path) -> None:
     (tmp_path / "interrupts.py").write_text("import os, signal\nos.kill(os.getpid(), signal.SIGINT)")
     program = """

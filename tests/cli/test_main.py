@@ -84,7 +84,6 @@ def test_ablations_are_named() -> None:
     assert {"holds": 0, "violated": 1}[found["verdict"]] == code
 
 
-@pytest.mark.slow
 def test_results_are_printed_as_text() -> None:
     code, lines = logproof(*REPLICATION)
     assert code == 0
@@ -401,7 +400,6 @@ def test_list_shows_a_spec_with_its_actions_fields_bounds_properties_and_variant
     assert "  invariant  strong_isr: " in text
 
 
-@pytest.mark.slow
 def test_list_as_json_is_for_machines() -> None:
     code, lines = logproof("list", "--json")
     specs = {spec["name"]: spec for spec in json.loads("\n".join(lines))}
@@ -415,7 +413,6 @@ def test_list_as_json_is_for_machines() -> None:
 # ---------------------------------------------------------------------------------------------------------- the program
 
 
-@pytest.mark.slow
 def test_the_program_runs() -> None:
     environment = os.environ | {"LOGPROOF_CACHE": str(cache_folder())}
     root = Path(__file__).parents[2]
@@ -448,7 +445,6 @@ def test_sys_exit_in_the_code_of_a_user_is_no_verdict(code, tmp_path, capsys):
 
 
 @pytest.mark.parametrize("command", ["explore", "prove", "prove --max-steps 2"])
-@pytest.mark.slow
 def test_a_spec_that_reads_the_environment_is_refused_without_showing_it(command, tmp_path, capsys, monkeypatch):
     monkeypatch.setenv("PASSWORD", "very secret")
     (tmp_path / "own.py").write_text(

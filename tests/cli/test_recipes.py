@@ -14,7 +14,6 @@ from tests.command_line import logproof, logproof_json
 FEW = "--operations", 300, "--set", "pause_milliseconds_max=400"
 
 
-@pytest.mark.slow
 def test_the_recipe_of_the_guide_tells_the_story_of_the_manual(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     text = (Path(__file__).parents[2] / "docs/guides/recordings.md").read_text(encoding="utf-8")
     (command,) = re.findall(r"`logproof (record cluster [^`]*)` prints:", text)

@@ -28,7 +28,6 @@ def saved(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return file
 
 
-@pytest.mark.slow
 def test_a_saved_run_replays_to_the_same_wrong_step(saved: Path) -> None:
     code, lines = logproof("replay", saved)
     run = json.loads(saved.read_bytes())
@@ -38,7 +37,6 @@ def test_a_saved_run_replays_to_the_same_wrong_step(saved: Path) -> None:
     assert [name for name, is_on in run["settings"]["cluster"]["switches"].items() if is_on] == ["stale_fetch_response"]
 
 
-@pytest.mark.slow
 def test_a_saved_run_has_all_settings_and_the_seed_that_gives_it_again(saved: Path, tmp_path: Path) -> None:
     run, again = json.loads(saved.read_bytes()), tmp_path / "again.json"
     assert (run["format"], run["version"]) == ("logproof-run", 5)
@@ -57,7 +55,6 @@ def test_a_saved_run_has_all_settings_and_the_seed_that_gives_it_again(saved: Pa
     ("kind", "code"),
     [("spec", 1), ("clients", 1), ("convergence", 2), pytest.param("quorum", 1, marks=pytest.mark.deep)],
 )
-@pytest.mark.slow
 def test_the_evidence_of_a_run_outlives_the_cluster(tmp_path: Path, kind: str, code: int) -> None:
     file = tmp_path / "run.json"
     assert logproof("replay", RELEASED / f"run-{kind}.json", "--save", file)[0] == 1
@@ -67,7 +64,6 @@ def test_the_evidence_of_a_run_outlives_the_cluster(tmp_path: Path, kind: str, c
     assert (found, run["property"] in lines[0 if code == 1 else -1]) == (code, True)
 
 
-@pytest.mark.slow
 def test_a_trace_is_checked_and_not_believed(saved: Path, tmp_path: Path) -> None:
     run, other = json.loads(saved.read_bytes()), tmp_path / "other"
     code = 1
@@ -92,7 +88,6 @@ def test_a_trace_is_checked_and_not_believed(saved: Path, tmp_path: Path) -> Non
         (("version",), 6, "version = 6: a newer logproof has written this file"),
     ],
 )
-@pytest.mark.slow
 def test_damaged_evidence_is_refused(
     saved: Path, capsys: pytest.CaptureFixture[str], path: tuple[str | int, ...], value: object, message: str
 ) -> None:
@@ -103,7 +98,6 @@ def test_damaged_evidence_is_refused(
     assert message in capsys.readouterr().err
 
 
-@pytest.mark.slow
 def test_a_run_with_a_warning_of_clients_can_be_saved(tmp_path: Path) -> None:
     """`simulate` would stop at the step that a spec refuses, so the run has only the other checks."""
     file = tmp_path / "run.json"
@@ -113,7 +107,6 @@ def test_a_run_with_a_warning_of_clients_can_be_saved(tmp_path: Path) -> None:
     assert logproof("replay", file)[0] == 1
 
 
-@pytest.mark.slow
 def test_a_run_that_only_gets_stuck_can_be_saved(tmp_path: Path) -> None:
     file = tmp_path / "run.json"
     command = "simulate", "cluster", "--events", 200, "--bug", "unfenced_only_at_log_end", "--seeds", 20
@@ -127,7 +120,6 @@ def test_a_run_that_only_gets_stuck_can_be_saved(tmp_path: Path) -> None:
     assert logproof("replay", file)[0] == 2
 
 
-@pytest.mark.slow
 def test_a_run_without_its_bug_no_longer_applies(saved: Path, tmp_path: Path) -> None:
     run, other = json.loads(saved.read_bytes()), tmp_path / "other"
     del run["settings"]["cluster"]["switches"]
@@ -183,13 +175,11 @@ def test_a_damaged_file_is_refused(
     assert message in capsys.readouterr().err
 
 
-@pytest.mark.slow
 def test_two_workers_print_the_same_as_one() -> None:
     command = "simulate", "cluster", "--seeds", 4, "--events", 200
     assert logproof_json(*command, "--jobs", 2) == logproof_json(*command)
 
 
-@pytest.mark.slow
 def test_the_page_of_a_run_has_the_command_that_repeats_it(tmp_path):
     page = tmp_path / "run.html"
     _, lines = logproof("simulate", "cluster", "--seeds", 20, "--bug", "append_below_min_isr", "--html", page)

@@ -10,7 +10,6 @@ from tests.command_line import logproof, logproof_json
 COMMAND = "simulate", "counterexamples", "--bug"
 
 
-@pytest.mark.slow
 def test_a_bug_that_only_the_spec_finds_is_a_gap() -> None:
     code, lines = logproof(*COMMAND, "fenced_replica_rejoins_isr")
     assert code == 0
@@ -21,7 +20,6 @@ def test_a_bug_that_only_the_spec_finds_is_a_gap() -> None:
     assert "gap: clients see nothing of fenced_replica_rejoins_isr" in lines
 
 
-@pytest.mark.slow
 def test_a_bug_that_both_checkers_find() -> None:
     code, (found,) = logproof_json(*COMMAND, "high_watermark_below_min_isr")
     assert code == 0
@@ -34,7 +32,6 @@ def test_a_bug_without_a_counterexample_is_refused(capsys: pytest.CaptureFixture
     assert "--bug high_watermark_is_furthest: the spec has no counterexample of it" in capsys.readouterr().err
 
 
-@pytest.mark.slow
 def test_a_bug_that_random_runs_miss_is_shown_by_its_saved_run(monkeypatch: pytest.MonkeyPatch) -> None:
     row = {"mutant": "deposed_controller_refuses", "spec": "isr_grows_back (saved run)", "clients": "nothing"}
     monkeypatch.setattr(bugs, "bug_names", lambda _: (row["mutant"],))

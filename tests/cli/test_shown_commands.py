@@ -4,7 +4,7 @@ The commands are collected from the site's pages, which have all help texts. So 
 entry here, and must exit with 0. The tables say what differs. A name without values, such as `logproof audit
 --bootstrap`, is only a mention: its command and its options must exist.
 
-CI runs these tests after `logproof verify`, whose results the commands that verify some guarantees then reuse.
+CI runs these tests after `logproof verify --quick`, whose results the commands that verify some guarantees then reuse.
 """
 
 import json
@@ -79,7 +79,7 @@ EXIT_CODES = {
     r"^audit --bootstrap|--pipeline orders:invoices": {1},
 }
 NEED_OTHER_SOFTWARE = r"^groups|^record (kafka|tansu)|--reproduce|^systems install|--executor|--kafka"
-TAKE_MINUTES = r"--deep|^simulate (cover|bugs)|--checkpoint"
+TAKE_MINUTES = r"^verify (?!.*--(quick|start|bootstrap|list))|--deep|^simulate (cover|bugs)|--checkpoint"
 SHORTER = {
     r"^(simulate (?!fuzzer).*)--seeds \d+": r"\1--events 300",
     r"(--recipe (slow-member|member-pauses --set).*)": r"\1 --set group.protocol=consumer",
@@ -100,8 +100,9 @@ RUN_ELSEWHERE = {
     "simulate bugs groups --seeds 1000",  # tests/cli/test_group_bugs.py, with fewer seeds
     "simulate cover",  # tests/checkers/simulator/scenarios/schedules/test_state_cover.py, as a deep test
     *(it.values[0] for it in test_models_page.COMMANDS if not it.marks),
-    *re.findall(r"logproof (verify --pairs some) --jobs", (ROOT / ".ci" / "run").read_text()),
     "verify",  # the nightly workflow, in shards
+    "verify --pairs some",  # a part of it
+    "verify core",
     "verify --shard ${{ matrix.shard }}/4",
     "verify --merge shards --format github",  # tests/cli/test_verify_shards.py, with a small selection
 }
@@ -151,7 +152,7 @@ def cases():
         elif re.search(TAKE_MINUTES, command):
             markers[command] = pytest.mark.deep
         else:
-            markers |= {command: pytest.mark.deep, short: pytest.mark.slow}
+            markers |= {command: pytest.mark.deep, short: ()}
     return [pytest.param(it, id=it, marks=marker) for it, marker in markers.items() if it not in RUN_ELSEWHERE]
 
 
@@ -237,7 +238,6 @@ def test_a_shown_command_runs(command, files, request):
             assert main(words) in codes
 
 
-@pytest.mark.slow
 def test_all_that_is_shown_or_mentioned_has_todays_spelling():
     assert len(SHOWN) > 100
     for command in (it for it in (*SHOWN, *MENTIONED) if not it.startswith("--")):

@@ -10,7 +10,6 @@ import pytest
 from tests.command_line import logproof, logproof_json
 
 
-@pytest.mark.slow
 def test_the_same_seed_records_the_same_bytes_and_they_hold(tmp_path: Path) -> None:
     first, second = tmp_path / "first", tmp_path / "second"
     codes = (logproof("record", "cluster", "--out", first, "--operations", 100, "--seed", seed)[0] for seed in range(9))
@@ -21,7 +20,6 @@ def test_the_same_seed_records_the_same_bytes_and_they_hold(tmp_path: Path) -> N
     assert logproof("check", first)[0] == 0
 
 
-@pytest.mark.slow
 def test_a_cluster_with_a_bug_records_a_history_that_shows_it(tmp_path: Path) -> None:
     file, bug = tmp_path / "history", "one_batch_remembered"
 
@@ -33,7 +31,6 @@ def test_a_cluster_with_a_bug_records_a_history_that_shows_it(tmp_path: Path) ->
     assert any(map(is_seen, range(20)))
 
 
-@pytest.mark.slow
 def test_messages_that_a_leader_alone_has_acknowledged_can_be_gone(tmp_path: Path) -> None:
     file = tmp_path / "history"
 
@@ -65,7 +62,6 @@ def test_what_the_simulated_cluster_does_not_have_is_refused(
     assert message in capsys.readouterr().err
 
 
-@pytest.mark.slow
 def test_a_bug_of_the_clients_is_found() -> None:
     code, found = logproof_json("simulate", "cluster", "--bug", "one_batch_remembered", "--seeds", 10)
     assert (code, found["judge"]) == (1, "service")

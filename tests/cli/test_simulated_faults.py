@@ -10,7 +10,6 @@ from tests.command_line import logproof, logproof_json
 COMMAND = "simulate", "cluster", "--events", 300
 
 
-@pytest.mark.slow
 def test_runs_that_go_wrong_in_the_same_way_are_one_group() -> None:
     code, found = logproof_json("simulate", "cluster", "--seeds", 12, "--bug", "stale_fetch_response", "--keep-going")
     assert (code, found["runs"]) == (1, 12)
@@ -54,12 +53,10 @@ def test_an_option_without_an_effect_is_refused(command: str, error: str, capsys
 
 
 @pytest.mark.parametrize("system", ["cluster", "groups"])
-@pytest.mark.slow
 def test_a_run_in_which_nothing_happens_has_no_verdict(system: str, capsys: pytest.CaptureFixture[str]) -> None:
     assert logproof("simulate", system, "--events", 1, "--seeds", 3) == (2, [])
     assert "--events 1: too few, since no broker has heard of a leader yet" in capsys.readouterr().err
 
 
-@pytest.mark.slow
 def test_a_cluster_without_a_leader_may_have_had_too_little_time() -> None:
     assert logproof("simulate", "cluster", "--events", 50, "--seeds", 12)[0] == 0

@@ -40,7 +40,6 @@ def assert_harmless(text):
     assert not re.search(r"[\x00-\x08\x0b-\x1f]|^\s*::", text, re.MULTILINE)
 
 
-@pytest.mark.slow
 def test_odd_names_of_a_spec_stay_text_everywhere(tmp_path, monkeypatch, capsys):
     monkeypatch.chdir(tmp_path)
     (tmp_path / "odd.py").write_text(SPEC)

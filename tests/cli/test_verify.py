@@ -347,7 +347,6 @@ def test_an_internal_error_is_annotated_where_it_was_raised(monkeypatch):
         (MISSED, "REP-3    unknown  "),
     ],
 )
-@pytest.mark.slow
 def test_a_guarantee_has_one_line_unless_it_is_named_or_all_is_asked_for(monkeypatch, outcome, begins):
     give(monkeypatch, outcome, CAUGHT)
     rows = rows_of(logproof("verify")[1])
@@ -420,7 +419,6 @@ def test_core_is_a_selection_like_an_area():
     assert len(listed) == 27
 
 
-@pytest.mark.slow
 def test_the_quick_core_has_the_main_specs_with_all_their_proofs_and_a_guarantee_of_it_has_a_part_of_them():
     def names(*selection, effort="quick"):
         return {check.name for check in verify.select_checks(selection, effort)[0]}

@@ -71,7 +71,6 @@ def test_each_rule_of_the_controller_has_its_finding():
     }
 
 
-@pytest.mark.slow
 def test_a_violation_is_told_saved_and_replayed(bugs):
     code, text = text_of(*CONTROLLER, "--html", "page.html", "--junit", "junit.xml")
     assert code == 1
@@ -90,7 +89,6 @@ def test_a_violation_is_told_saved_and_replayed(bugs):
     assert (code, "the violation is gone" in text) == (2, True)
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("bugs")
 def test_a_file_never_names_the_code_that_runs():
     text_of(*CONTROLLER, "-x")
@@ -101,7 +99,6 @@ def test_a_file_never_names_the_code_that_runs():
     assert text_of("replay", str(saved), "--kafka", "4.4.0")[0] == 1
 
 
-@pytest.mark.slow
 def test_a_lost_record_also_breaks_the_finality_of_the_log(bugs):
     bugs[:] = CONTROLLER_BUGS
     code, text = text_of(*CONTROLLER, "--html", "page.html")
@@ -109,7 +106,6 @@ def test_a_lost_record_also_breaks_the_finality_of_the_log(bugs):
     assert "<h1>LOG-1, REP-1" in Path("page.html").read_text(encoding="utf-8")
 
 
-@pytest.mark.slow
 def test_a_clause_that_was_not_examined_is_named(bugs):
     bugs.clear()
     code, text = text_of(*CONTROLLER)
@@ -119,14 +115,12 @@ def test_a_clause_that_was_not_examined_is_named(bugs):
     assert (fencing["verdict"], fencing["clauses_not_examined"]) == ("holds", ["REP-5.leader"])
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("bugs")
 def test_a_known_finding_is_told_in_full_only_on_request():
     assert "an operator moves" not in text_of(*CONTROLLER)[1]
     assert "an operator moves" in text_of(*CONTROLLER, "--verbose")[1]
 
 
-@pytest.mark.slow
 def test_only_what_has_occurred_is_suggested_and_one_more_line_accepts_the_other_findings(bugs):
     _, lines = logproof(*CONTROLLER)
     first = next(number for number, line in enumerate(lines, 1) if line.startswith("To accept"))
@@ -138,7 +132,6 @@ def test_only_what_has_occurred_is_suggested_and_one_more_line_accepts_the_other
     assert (code, "(expected)" in text) == (0, True)
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("bugs")
 def test_a_file_for_the_servers_does_not_start_the_clients(monkeypatch):
     def start_clients(_build):
@@ -153,7 +146,6 @@ def test_a_file_for_the_servers_does_not_start_the_clients(monkeypatch):
     assert "they have started" in with_expected(FINDING, "OFF-2")[1]
 
 
-@pytest.mark.slow
 def test_an_expected_failure_passes_until_it_is_gone(bugs):
     code, text = with_expected(f"{FINDING}  # known\n")
     assert (code, f"{FINDING} (expected)" in text) == (0, True)
@@ -166,7 +158,6 @@ def test_an_expected_failure_passes_until_it_is_gone(bugs):
     assert with_expected(f"{FINDING} sometimes")[0] == 0
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("bugs")
 def test_a_violation_without_a_finding_is_new(monkeypatch):
     monkeypatch.setattr(parts, "find_cause", lambda *_: None)
@@ -176,7 +167,6 @@ def test_a_violation_without_a_finding_is_new(monkeypatch):
     assert with_expected("REP-8 reassignments_reach_their_target")[0] == 0
 
 
-@pytest.mark.slow
 def test_a_fault_that_has_got_a_name_keeps_its_entry_and_its_saved_run(bugs, monkeypatch):
     monkeypatch.setattr(parts, "find_cause", lambda *_: None)
     text_of(*CONTROLLER)
@@ -187,7 +177,6 @@ def test_a_fault_that_has_got_a_name_keeps_its_entry_and_its_saved_run(bugs, mon
     assert text_of("replay", str(saved))[0] == 1
 
 
-@pytest.mark.slow
 def test_a_difference_from_the_reference_passes_and_too_many_excuses_do_not(bugs, monkeypatch):
     class Different(ReferenceController):
         def perform(self, call):
@@ -311,7 +300,6 @@ def test_classes_that_do_not_fit_give_no_verdict(kafka, tmp_path):
     assert (code, "the driver does not fit the classes" in text) == (2, True)
 
 
-@pytest.mark.slow
 def test_a_guarantee_without_any_case_is_no_pass(bugs, monkeypatch):
     bugs.clear()
     (part,) = verify_kafka.list_parts(verify_kafka.FOLDER).values()

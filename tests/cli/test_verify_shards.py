@@ -33,7 +33,6 @@ def test_four_shards_have_each_check_once_and_equal_costs():
     assert len(stored_costs().keys() & {check.name for check in checks}) > 100, "run tools/refresh_costs.py"
 
 
-@pytest.mark.slow
 def test_a_merge_has_the_verdict_of_one_run_but_not_without_a_shard_or_with_other_code(folder):
     for number in (1, 2):
         code, lines = logproof(*SELECTION, "--shard", f"{number}/2")
@@ -53,7 +52,6 @@ def test_a_merge_has_the_verdict_of_one_run_but_not_without_a_shard_or_with_othe
     assert (code, "is of other code" in " ".join(map(str.strip, lines))) == (2, True)
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("folder")
 def test_the_results_of_fuzzers_and_proofs_are_merged():
     selection = "verify", "PART-2", "--quick", "--jobs", "1"

@@ -21,10 +21,10 @@ from logproof.testing.kept_files import shorten_path
 from logproof.testing.message import message_look
 from logproof.testing.pytest_plugin import kept_file
 from logproof.testing.spec_assertion import explore_everything
-from tests.guarantees.claims import Claim
 from tests.guarantees.injected_bugs import find_injected_bug
 from tests.guarantees.machines import run_machine
-from tests.guarantees.shared_outcomes import outcome_of, verified_outcome
+from tests.guarantees.plugin import is_long
+from tests.guarantees.shared_outcomes import outcome_of
 from tests.guarantees.summary import BROKEN, CAUSE, CHECK, FAILING_SEED, OUTCOME
 
 
@@ -48,16 +48,10 @@ def bug(request):
 
 
 @pytest.fixture(scope="session")
-def session_folder(request, tmp_path_factory):
-    """A temporary folder that the workers of a session share."""
-    own_folder = tmp_path_factory.getbasetemp()
-    return own_folder.parent if hasattr(request.config, "workerinput") else own_folder
-
-
-@pytest.fixture
-def claim(request, run_check):
-    """The clause that `@clause` names, with the steps that check it."""
-    return Claim(request.param, run_check)
+def selected_checks(request):
+    """They all start with the first that has no result. A session with a bug is meant to fail before that."""
+    items = () if request.config.option.bug or is_long(request.config) else request.session.items
+    return [item.callspec.params["check"] for item in items if item.get_closest_marker("in_catalogue")]
 
 
 @pytest.fixture
@@ -74,7 +68,7 @@ def verify(request, run_check):
 
 
 @pytest.fixture
-def run_check(request, bug, session_folder):
+def run_check(request, bug, session_folder, selected_checks):
     """Run a check. If a spec is violated, the test fails with the shortest counterexample, which is saved."""
 
     def fail_if_violated(instance, verdict):
@@ -88,8 +82,8 @@ def run_check(request, bug, session_folder):
     def run(check):
         for expected in bug.violations_of(check) if bug else ():
             fail_if_violated(expected.instance, search_violation(expected).verdict)
-        outcome = None if bug else verified_outcome(check)
-        outcome = outcome or outcome_of(check, session_folder)
+        is_as_in_verify = check is request.node.callspec.params["check"]
+        outcome = outcome_of(check, session_folder, selected_checks) if is_as_in_verify else check.run()
         subject = check.evidence[0].subject if check.evidence else None
         if outcome.problem and outcome.verdict == "violated" and outcome.caught is None and subject in NAMES:
             instance = at(find_spec(subject), **outcome.figures.get("bounds", {}))

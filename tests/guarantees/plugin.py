@@ -10,7 +10,7 @@ from hypothesis import settings
 from logproof.checkers.verify.results.kept_results import KeptResults
 from logproof.checkers.verify.results.model_changes import ModelChanges
 from logproof.cli.verify import results_folder
-from logproof.specs.catalogue.guarantees import GUARANTEES
+from logproof.specs.catalogue.guarantees import CORE_GUARANTEES, GUARANTEES
 from logproof.testing.kept_files import shorten_path
 from tests.guarantees import driving
 from tests.guarantees.on_kafka import has_kafka
@@ -18,6 +18,7 @@ from tests.guarantees.summary import (
     ABOUT,
     FAILING_SEED,
     GOALS,
+    evidence_in,
     first_of_each_cause,
     missing_checks,
     properties_of,
@@ -67,7 +68,8 @@ def pytest_configure(config):
     """A long session has fresh seeds, unless it is given the first one."""
     config.addinivalue_line("markers", "guarantees(ID, ...): -k selects the test for these, and its failure fails them")
     config.addinivalue_line("markers", "gate: plain `pytest` leaves it to `pytest tests/guarantees` and to `verify`")
-    config.addinivalue_line("markers", "in_verify: `pytest --long` leaves this deep test to `verify --deep`")
+    config.addinivalue_line("markers", "in_verify: `pytest --long` leaves this test to `verify --deep`")
+    config.addinivalue_line("markers", "in_catalogue: it runs a check of `verify`, or takes its result from the cache")
     driving.OPTIONS.update(profile=config.option.hypothesis_profile, seed=config.option.hypothesis_seed)
     if is_long(config) and not hasattr(config, "workerinput"):
         os.environ[FIRST_SEED] = config.option.hypothesis_seed or str(secrets.randbits(40))
@@ -85,13 +87,6 @@ def selected_guarantee(config):
 def keep_only(config, items, wanted):
     config.hook.pytest_deselected(items=[item for item in items if not wanted(item)])
     items[:] = [item for item in items if wanted(item)]
-
-
-def is_plain(config):
-    """Whether the usual tests of the whole tree run. The guarantees then get the budget of `verify --quick`."""
-    asks_for_more = config.option.keyword or config.option.bug or is_long(config)
-    is_whole = config.args_source is pytest.Config.ArgsSource.TESTPATHS
-    return is_whole and not asks_for_more and "not slow" in config.option.markexpr
 
 
 def is_about_most_guarantees(item):
@@ -119,8 +114,6 @@ def pytest_collection_modifyitems(config, items):
         if scenario := getattr(getattr(item, "function", None), "scenario", None):
             item.extra_keyword_matches.add(scenario.clause)
     keep_only(config, items, lambda item: (OF_BROKER in item.nodeid) == has_broker(config))
-    if is_plain(config):
-        keep_only(config, items, lambda item: item.get_closest_marker("gate") is None)
     if selected := selected_guarantee(config):
         keep_only(config, items, lambda item: selected in guarantees_of(item))
         if not (is_long(config) or config.option.bug):
@@ -130,7 +123,7 @@ def pytest_collection_modifyitems(config, items):
 
         keep_only(config, items, find_injected_bug(config.option.bug).concerns)
         for item in items:
-            item.own_markers = [marker for marker in item.own_markers if marker.name != "deep"]
+            item.own_markers = [marker for marker in item.own_markers if marker.name not in ("deep", "slow")]
     else:
         keep_only(config, items, lambda item: item.name != "test_fuzzers_with_the_injected_bug")
 
@@ -201,6 +194,13 @@ def report_run(reporter, config, fields):
         reporter.line(line)
 
 
+def work_of(reports):
+    from logproof.reports.evidence.core import work_lines  # noqa: PLC0415 - it imports the cluster
+
+    _, results = evidence_in(reports)
+    return work_lines(results)
+
+
 def print_guarantees(reporter, config, reports, goals):
     if has_kafka(config):  # these verdicts would be about the reference
         return
@@ -208,6 +208,8 @@ def print_guarantees(reporter, config, reports, goals):
     missing = {} if has_broker(config) or config.option.bug else missing_checks(reports)
     if selected and reports:
         lines = sentence_lines(selected, reports, missing)
+    elif config.pluginmanager.get_plugin("tests.tiers").is_plain(config) and reports:
+        lines = [*summary_lines(reports, missing, CORE_GUARANTEES), *work_of(reports)]
     else:
         lines = list(summary_lines(reports, missing))
     if lines and not has_broker(config):

@@ -1,35 +1,57 @@
-"""Runs each check once, although several tests and processes need its outcome, and `logproof verify` may have it."""
+"""The outcomes of checks, which pytest shares with `logproof verify` through the cache.
 
+Checks without a result there run in another process, exactly as `verify` runs them, so that their results are kept.
+"""
+
+import fcntl
+import subprocess
+import sys
 from functools import cache
 from hashlib import sha256
-from multiprocessing.reduction import ForkingPickler
+from pathlib import Path
 
 import msgspec
 
-from logproof.checkers.host.files.atomic_write import write_atomically
+from logproof.checkers.host.worker_processes import prepare_processes
 from logproof.checkers.verify.check import CheckOutcome
 from logproof.checkers.verify.results.kept_results import KeptResults
-from logproof.cli.verify import results_folder
+from logproof.checkers.verify.results.runner import Resources, run_checks
+from logproof.cli.verify import PRELOADED_CHECKS, results_folder
+from tests.tree import ROOT
 
 
 @cache
 def results_of_verify():
-    """The results that `logproof verify` has kept in the cache of the tests. None if it has not run there."""
-    return KeptResults(results_folder()) if results_folder().is_dir() else None
+    return KeptResults(results_folder())
 
 
-def verified_outcome(check):
-    """The outcome of a check that `logproof verify` has passed for the same code, or None."""
-    kept = results_of_verify()
-    return None if kept is None else kept.find(check)
+def file_of(name, folder):
+    return folder / f"{sha256(name.encode()).hexdigest()}.outcome"
 
 
-def outcome_of(check, folder):
-    """`folder` is that of the session. A check that fails is run again by each test that needs it."""
-    path = folder / f"{sha256(f'{check.name} {check.command}'.encode()).hexdigest()}.outcome"
-    if path.exists():
-        return msgspec.json.decode(path.read_bytes(), type=CheckOutcome)
-    outcome = ForkingPickler.loads(ForkingPickler.dumps(check.run))()  # as another process gets it
-    if not outcome.problem:
-        write_atomically(path, msgspec.json.encode(outcome))
-    return outcome
+def outcome_of(check, folder, further=()):
+    """`folder` is that of the session. If the check must run, so do the `further` ones, on all processors."""
+    path = file_of(check.name, folder)
+    if not path.exists() and (outcome := results_of_verify().find(check)):
+        return outcome
+    with (folder / "checks.lock").open("w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not path.exists():
+            names = {one.name for one in (check, *further) if not file_of(one.name, folder).exists()}
+            command = [sys.executable, "-m", __name__, str(folder), *names]
+            done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)  # noqa: S603
+            assert done.returncode == 0, done.stderr
+    return msgspec.json.decode(path.read_bytes(), type=CheckOutcome)
+
+
+def write_outcomes(folder, names):
+    prepare_processes(PRELOADED_CHECKS)
+    from logproof.checkers.verify.catalogue import all_checks  # noqa: PLC0415 - the workers import it meanwhile
+
+    checks = [check for check in all_checks() if check.name in names]
+    for result in run_checks(checks, Resources(), KeptResults(results_folder())):
+        file_of(result.check.name, folder).write_bytes(msgspec.json.encode(result.outcome))
+
+
+if __name__ == "__main__":
+    write_outcomes(Path(sys.argv[1]), set(sys.argv[2:]))

@@ -17,7 +17,7 @@ from logproof.checkers.verify.results.runner import Result
 from logproof.reports.evidence.known_breaks import describe_findings, describe_subject
 from logproof.reports.evidence.table import clause_lines, describe_assumption
 from logproof.specs.catalogue.findings import findings_that_break
-from logproof.specs.catalogue.guarantees import AREAS, AREAS_IN_ORDER, GUARANTEES
+from logproof.specs.catalogue.guarantees import AREAS, AREAS_IN_ORDER, CORE_GUARANTEES, GUARANTEES
 
 ABOUT = "is about these guarantees"
 OUTCOME = "has this outcome"
@@ -44,13 +44,13 @@ def missing_checks(reports):
     """For each guarantee, the checks of `verify --quick` that it needs and that no test among the reports has run."""
     if not any(ABOUT in properties_of(report) for report in reports):
         return {}
-    from tests.guarantees.cases import CHECKS, is_quick  # noqa: PLC0415 - it imports all engines
+    from tests.guarantees.cases import CHECKS, is_needed_by  # noqa: PLC0415 - it imports all engines
 
     ran = {properties_of(report).get(CHECK) for report in reports}
     missing = defaultdict(list)
     for check in CHECKS:
-        if is_quick(check) and check.name not in ran:
-            for name in check.guarantees:
+        for name in check.guarantees if check.name not in ran else ():
+            if is_needed_by(name, check):
                 missing[name].append(check.name)
     return dict(missing)
 
@@ -58,12 +58,13 @@ def missing_checks(reports):
 @cache
 def judge(outcomes):
     """The coverage of each guarantee, and the results, from pairs of a check's name and its outcome."""
-    from tests.guarantees.cases import CHECKS  # noqa: PLC0415 - it imports all engines
+    from tests.guarantees.cases import CHECKS, CORE_CHECKS  # noqa: PLC0415 - it imports all engines
 
     checks = {check.name: check for check in CHECKS}
     results = [Result(checks[name], msgspec.json.decode(text, type=CheckOutcome)) for name, text in outcomes]
-    ran = {name for name, _ in outcomes}
-    left_out = [check for check in CHECKS if check.effort != "quick" and check.name not in ran]
+    planned = CORE_CHECKS.union(name for name, _ in outcomes)
+    not_run = (check for check in CHECKS if check.name not in planned)
+    left_out = [check for check in not_run if check.effort != "quick" or check.guarantees & CORE_GUARANTEES]
     return {covered.guarantee.id: covered for covered in coverage_without(left_out, results)}, results
 
 
@@ -95,8 +96,8 @@ def verdicts_of(reports, missing=()):
     return verdicts | dict.fromkeys(unknown, "unknown") | dict.fromkeys(failed, "FAILED")
 
 
-def summary_lines(reports, missing=()):
-    """A line for each area of which the tests among the reports give some verdict."""
+def summary_lines(reports, missing=(), guarantees=GUARANTEES):
+    """A line for each area in which the tests among the reports give some of the guarantees a verdict."""
     verdicts = verdicts_of(reports, missing)
     coverages, _ = evidence_in(reports)
     tests = defaultdict(set)
@@ -106,7 +107,9 @@ def summary_lines(reports, missing=()):
             tests[GUARANTEES[name].area].add(report.nodeid)
     passed_without_verdict = set()
     for area in filter(tests.__contains__, AREAS_IN_ORDER):
-        names = [name for name, guarantee in GUARANTEES.items() if guarantee.area == area]
+        names = [name for name, guarantee in GUARANTEES.items() if guarantee.area == area and name in guarantees]
+        if not names:
+            continue
         if not any(name in verdicts for name in names):
             passed_without_verdict |= tests[area]
             continue

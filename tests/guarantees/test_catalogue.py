@@ -12,7 +12,6 @@ from tests.guarantees.injected_bugs import find_injected_bug
 from tests.guarantees.summary import ABOUT, BROKEN, CAUSE, CHECK, OUTCOME, PARTLY, first_of_each_cause, summary_lines
 
 
-@pytest.mark.slow
 def test_the_checks_that_concern_no_guarantee_keep_their_verdicts():
     problems = {
         check.name: check.run().problem for check in engine_checks() if not check.guarantees and check.effort != "deep"
@@ -105,7 +104,6 @@ def test_a_known_bug_fails_with_its_story_and_the_command_that_replays_it(capsys
     assert logproof(*command.split()[3:])[0] == 1
 
 
-@pytest.mark.slow
 def test_a_bug_of_a_component_fails_with_a_run_of_its_fuzzer(capsys, tmp_path, request):
     code, lines = run_pytest(
         capsys, tmp_path, str(request.path.with_name("test_runs.py")), "--bug", "metadata_forgotten"
@@ -120,7 +118,6 @@ def test_passing_tests_that_give_no_verdict_do_not_say_that_nothing_holds():
     assert line.startswith("No failure in 2 tests.")
 
 
-@pytest.mark.slow
 def test_the_statistics_of_hypothesis_include_the_state_machines(capsys, tmp_path, request):
     file = str(request.path.with_name("test_replication.py"))
     lines = run_pytest(capsys, tmp_path, file, "-k", "to_the_cluster", "--hypothesis-show-statistics")[1]

@@ -14,7 +14,6 @@ from tests.guarantees.components import drive_components
 test_whatever_hypothesis_does_to_a_component = pytest.mark.gate(drive_components(examples=12))
 
 
-@pytest.mark.slow
 def test_hypothesis_finds_a_control_and_shrinks_its_run():
     runs = runs_of(FUZZERS["client-metadata"].with_bug("metadata_forgotten"))
     run = find(runs, lambda run: run.failure is not None, settings=settings(derandomize=True, max_examples=12))

@@ -13,7 +13,6 @@ from tests.guarantees.test_replication import Replication
 MACHINES = pytest.mark.parametrize("machine", [Log, Replication, Offsets, Rebalancing, Transactions])
 
 
-@pytest.mark.slow
 @MACHINES
 def test_a_machine_catches_its_control_and_the_engine_shrinks_its_events(machine):
     found = run_machine(machine, machine.control, phases=[Phase.generate], database=None)

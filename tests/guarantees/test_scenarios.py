@@ -38,7 +38,6 @@ def test_a_scenario_fails_with_its_bug(scenario, monkeypatch):
     assert guarantee_id(scenario.clause) in violated  # so the bug is one of this guarantee
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("test", PROPERTIES, ids=lambda test: test.__name__)
 def test_hypothesis_finds_the_bug_of_each_property(test, monkeypatch):
     monkeypatch.setattr(scripted, "cluster_with", partial(cluster_with, bug=test.fails_with))

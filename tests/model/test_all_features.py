@@ -211,7 +211,7 @@ DISK = DiskSettings(1500, 10)
 CASES = [
     ("whole", "compacted", 2, None),
     *(
-        pytest.param(*case, marks=pytest.mark.slow)
+        case
         for case in [
             ("compacted", "markers go", 1, None),
             ("retention", "retention", 2, None),
@@ -223,7 +223,6 @@ CASES = [
 
 
 @pytest.mark.parametrize(("inputs", "outputs", "version", "disk"), CASES)
-@pytest.mark.slow
 def test_each_input_has_one_output_while_logs_are_cleaned(inputs, outputs, version, disk):
     run = Run(system_of(inputs, outputs, version, disk), SEED)
     run.live(60)
@@ -234,7 +233,6 @@ def test_each_input_has_one_output_while_logs_are_cleaned(inputs, outputs, versi
     assert any(log.intact_offset for log in run.logs("out"))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("kind", "version", "disk"), [("unclean", 1, None), ("compacted", 2, DISK)])
 def test_processors_go_on_after_their_topics_have_changed(kind, version, disk):
     run = Run(system_of(kind, kind, version, disk), SEED)

@@ -326,7 +326,6 @@ def violations_of(bug, where, seed):
     return [failure.violation, *(repeated.failure.simulation.violations if repeated else ())]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "bug", [pytest.param(it, marks=[pytest.mark.deep] * (it in NEED_MANY_SEEDS)) for it in CONTROLS]
 )

@@ -92,7 +92,7 @@ def edited_file(control):
 
 
 def marks_of(name):
-    return pytest.mark.deep if FUZZERS[CONTROLS[name]["fuzzer"]].is_whole_system else pytest.mark.slow
+    return pytest.mark.deep if FUZZERS[CONTROLS[name]["fuzzer"]].is_whole_system else ()
 
 
 @pytest.mark.parametrize("name", [pytest.param(name, marks=marks_of(name)) for name in CONTROLS])

@@ -12,8 +12,6 @@ from logproof.checkers.search.seeds import run_seeds
 from logproof.model.client import group_member
 from tests.mutation.mutants import install, restore, source_of
 
-pytestmark = pytest.mark.slow
-
 SMALL_SEEDS = range(0, 40, 2)
 CLASSIC = "classic-group", "group/coordinator/classic_group.py"
 GENERATIONS = "classic-group", "group/coordinator/generations.py"

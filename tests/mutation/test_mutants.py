@@ -38,7 +38,6 @@ def test_a_mutant_is_injected_and_removed():
     assert method.__code__ is code
 
 
-@pytest.mark.slow
 def test_names_are_unique_and_each_harmless_one_is_that_of_a_mutant():
     names = [it.name for it in all_mutants()]
     assert len(set(names)) == len(names)
@@ -50,7 +49,6 @@ def test_the_branch_of_an_injected_bug_is_no_goal():
     assert names == ["log/a.py step: self.switches.known_bug is False"]
 
 
-@pytest.mark.slow
 def test_each_excluded_branch_exists():
     names = {branch.name for file in model_files() for branch, *_ in branches_of(file, ast.parse(source_of(file)))}
     assert {name for excluded in read_reasons("unreached").values() for name in excluded} - names == set()

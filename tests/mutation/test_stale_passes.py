@@ -90,7 +90,6 @@ def try_mutants(kinds, catches, seed, checks, folder):
     return caught
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("kind", ["body", "removed method", "cached function"])
 def test_a_sample_of_mutants_is_caught_with_a_warm_cache(kind, checks, tmp_path):
     assert try_mutants([kind], 1, 0, checks, tmp_path) == {kind: 1}
@@ -104,7 +103,6 @@ def test_a_hundred_mutants_are_caught_with_a_warm_cache(kinds, catches, checks, 
     assert caught.total() >= catches - 1, caught
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", ["fuzz-elections-0", "fuzz-group-offsets-0", "scene-join-consumer", "scene-produce"])
 def test_a_result_lists_each_function_that_a_profiler_sees(name, checks):
     with record_calls() as called:
@@ -115,7 +113,6 @@ def test_a_result_lists_each_function_that_a_profiler_sees(name, checks):
     assert {function for function in called if function.partition(":")[0] in used} <= listed
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("file", "repeated", "unchanged"),
     [

@@ -66,7 +66,6 @@ def earlier_with(release, version, spec):
     return release(version)
 
 
-@pytest.mark.slow
 @EACH_RELEASE
 def test_a_sample_of_each_kind(release, version, tmp_path):
     earlier = release(version)
@@ -87,7 +86,6 @@ def test_a_sample_of_each_kind(release, version, tmp_path):
     assert verdicts["violated"] >= 20
 
 
-@pytest.mark.slow
 @EACH_RELEASE
 def test_each_rule_still_exists_or_is_retired(release, version):
     """Saved runs and `--property` name rules."""

@@ -8,7 +8,6 @@ import pytest
 from logproof.old_names import modules
 from tests.released.comparison.release import COMMITS, unpack
 
-pytestmark = pytest.mark.slow
 DELETED_MODULES = {
     "checkers.counterexample.offsets_migration",
     "checkers.evidence.kafka_assignments",

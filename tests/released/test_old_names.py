@@ -187,7 +187,6 @@ def test_a_client_is_asked_by_the_name_that_it_knows(base: Any) -> None:
     assert [CustomClient(client()).committed_offsets([]) for client in (Old, Both)] == ["old", "new"]
 
 
-@pytest.mark.slow
 def test_old_names_are_there_if_pytest_starts_after_logproof_was_imported(tmp_path):
     """Pytest then puts its own finder first, which loads the modules of plugins."""
     (tmp_path / "test_old.py").write_text("def test_old():\n    from logproof.systems.system import Sent\n")
@@ -195,7 +194,6 @@ def test_old_names_are_there_if_pytest_starts_after_logproof_was_imported(tmp_pa
     subprocess.run([sys.executable, "-c", program], cwd=tmp_path, check=True)  # noqa: S603
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("other_file", ["other.py", "logproof.py", "logproof/__init__.py"])
 def test_the_pth_file_leaves_the_module_of_a_user_alone_if_logproof_is_gone(tmp_path, other_file):
     (tmp_path / other_file).parent.mkdir(exist_ok=True)

@@ -23,7 +23,6 @@ def test_a_fail_over_loads_the_offsets_only_in_a_trace_of_release_0_8(name, verd
     assert logproof.check_trace(steps, "classic_group_offsets", max_steps=2000).verdict == verdict
 
 
-@pytest.mark.slow
 def test_the_bound_commits_finds_a_late_commit():
     found = logproof.explore(
         "consumer_group_offsets",

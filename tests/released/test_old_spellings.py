@@ -65,7 +65,6 @@ def test_what_simulate_refused_is_still_refused(line):
         parse(["simulate", *line.split()])
 
 
-@pytest.mark.slow
 def test_each_released_option_is_in_the_help_or_is_tested_here():
     parsers, tested = dict(parsers_below(make_parser(*COMMANDS))), [line.partition(" = ")[0] for line in SAME]
     tested += [f"{command} --variant --ablate" for command in ("explore", "prove", "simulate spec")]

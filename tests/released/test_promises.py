@@ -32,13 +32,11 @@ def test_names_are_kept(release: str) -> None:
 
 
 @RELEASES
-@pytest.mark.slow
 def test_commands_are_kept(release: str) -> None:
     assert_kept(check_commands(json.loads((HERE / release / "commands.json").read_bytes())))
 
 
 @RELEASES
-@pytest.mark.slow
 def test_programs_and_stored_files_still_work(release: str, tmp_path: Path, request: pytest.FixtureRequest) -> None:
     before = signal.signal(signal.SIGINT, signal.default_int_handler)  # in a background job, children would ignore it
     request.addfinalizer(lambda: signal.signal(signal.SIGINT, before))

@@ -32,14 +32,12 @@ def test_the_checkpoints_have_every_old_name():
     assert {name for path in CHECKPOINTS for name in properties_in(path)} >= set(PROPERTIES)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("path", CHECKPOINTS, ids=lambda path: path.stem)
 def test_a_checkpoint_of_a_release_opens(path, tmp_path):
     found = resume(path.stem.partition("-")[2], path, tmp_path)
     assert any("searched again" in note for note in found.notes)
 
 
-@pytest.mark.slow
 def test_it_is_still_refused_for_another_spec(tmp_path):
     with pytest.raises(UserError, match="the file is unchanged"):
         resume("transactions", CHECKPOINTS[0], tmp_path)

@@ -101,7 +101,6 @@ def test_every_expected_drawing_is_drawn() -> None:
     assert sorted(path.stem for path in GOLDEN.iterdir()) == sorted(DRAWINGS)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("width", [60, 72, 80, 100, 120, 200])
 @pytest.mark.parametrize("drawing", [kip_101, town, wide_town], ids=["kip_101", "town", "wide_town"])
 @pytest.mark.parametrize("full", [False, True], ids=["changes", "full"])

@@ -50,7 +50,6 @@ def fail_and_repeat(tmp_path, *arguments):
     return " ".join(" ".join(lines).split())
 
 
-@pytest.mark.slow
 def test_a_high_watermark_that_is_too_high_leads_to_its_line(edit, tmp_path):
     line = edit("cluster/replica.py", "min(reached, ", "min(reached + 1, ")
     text = fail_and_repeat(tmp_path, "replication")
@@ -59,7 +58,6 @@ def test_a_high_watermark_that_is_too_high_leads_to_its_line(edit, tmp_path):
     assert f"Replica.next_high_watermark returns 1 (model/cluster/replica.py:{line})" in text
 
 
-@pytest.mark.slow
 def test_the_requests_of_an_outside_client_are_shrunk_and_saved_as_events(tmp_path):
     text = fail_and_repeat(tmp_path, "group-requests", "--bug", "unfenced_commit")
     assert "violated: GRP-1 (coordinators_keep_to_the_spec)" in text
@@ -67,7 +65,6 @@ def test_the_requests_of_an_outside_client_are_shrunk_and_saved_as_events(tmp_pa
     assert "(model/group/coordinator/" in text
 
 
-@pytest.mark.slow
 def test_the_steps_of_a_component_are_shrunk_and_saved_as_choices(edit, tmp_path):
     edit("client/fetcher.py", "header.is_control or bool(own_transactions)", "header.is_control")
     assert "(model/client/fetcher.py:" in fail_and_repeat(tmp_path, "consumer")
@@ -90,7 +87,6 @@ def test_a_wrong_name_or_seed_is_refused(arguments):
     assert logproof("simulate", "fuzzer", *arguments.split()) == (2, [])
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("bug", "stop"), [("append_below_min_isr", "model/cluster/partition.py"), ("any_batch_accepted", "model/log/")]
 )
@@ -102,13 +98,11 @@ def test_the_debugger_stops_in_the_model_at_the_last_event(bug, stop):
 
 
 @pytest.mark.parametrize(("wanted", "verdict"), [("logs_match", "violated"), ("sessions_last", "unknown")])
-@pytest.mark.slow
 def test_a_run_can_go_on_to_one_property_and_then_never_holds_beside_other_violations(wanted, verdict):
     options = "--bug", "divergence_never_checked", "--property", wanted, "--max-shrink-events", "0"
     assert logproof_json("simulate", "cluster", *options)[1]["verdict"] == verdict
 
 
-@pytest.mark.slow
 def test_ci_annotates_the_changed_function_and_the_guard_and_saves_the_run_for_upload(edit, tmp_path, monkeypatch):
     edit("cluster/replica.py", "else min(others)", "else max(others)")
     check = check_of_seeds("replication", range(20))

@@ -16,7 +16,6 @@ EXPECTED = [expected for spec in all_specs() for expected in expected_violations
 
 
 @pytest.mark.parametrize("expected", EXPECTED, ids=lambda expected: expected.name)
-@pytest.mark.slow
 def test_committed_counterexample_replays_at_the_shortest_depth(expected: ExpectedViolation) -> None:
     # That no shorter one exists is what tests/guarantees explores; both hold the same depth.
     counterexample = load(path_of(expected))
@@ -31,7 +30,6 @@ def test_gallery_holds_nothing_else() -> None:
     assert {path_of(expected) for expected in EXPECTED} == set(FOLDER.glob("*.json"))
 
 
-@pytest.mark.slow
 def test_the_long_list_says_what_each_version_does_wrong():
     code, lines = logproof("gallery", "--long")
     place = lines.index("replication-kip_101_lookup-follower_prefix: 10 steps")

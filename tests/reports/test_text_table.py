@@ -37,7 +37,6 @@ def test_columns_are_as_wide_as_they_need_to_be() -> None:
     assert widths_of(rows, 80) == [7, 2]
 
 
-@pytest.mark.slow
 @example([("", "_" * 14, "_" * 14, "_" * 24)], 61)
 @given(st.lists(st.tuples(*[st.text("ab_ ", max_size=60)] * 4), min_size=1, max_size=4), st.integers(61, 120))
 def test_a_table_fits_wherever_it_can(cells: list[tuple[str, ...]], width: int) -> None:

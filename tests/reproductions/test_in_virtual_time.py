@@ -8,7 +8,6 @@ import pytest
 from logproof.reproductions.aiokafka_cancelled_rejoin import STORY, join_twice
 
 
-@pytest.mark.slow
 @pytest.mark.interleave(seeds=2)
 @pytest.mark.parametrize(("case", "verdict"), [("bug", "violated"), ("control", "holds"), ("remedy", "holds")])
 async def test_a_consumer_that_must_join_twice_stops(kafka_cluster, history, case, verdict):

@@ -22,7 +22,6 @@ CASES = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("spec", "bounds", "bugs"), CASES.values(), ids=CASES)
 def test_a_detailed_spec_refines_its_contract_unless_it_has_a_bug(spec, bounds, bugs):
     assert logproof.explore(spec, **bounds).verdict.verdict == "holds"
@@ -30,7 +29,6 @@ def test_a_detailed_spec_refines_its_contract_unless_it_has_a_bug(spec, bounds, 
         assert getattr(logproof.explore(spec, ablations=[bug], **bounds).verdict, "broken", "") == "assertion", bug
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "bounds"),
     [

@@ -22,7 +22,6 @@ class Count(NamedTuple):
     depth: int
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "count",
     [

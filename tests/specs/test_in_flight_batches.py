@@ -10,13 +10,11 @@ from logproof.specs.language.instance import at
 from logproof.specs.transactions.in_flight_batches import SPEC
 
 
-@pytest.mark.slow
 def test_no_batch_is_written_twice_if_the_leader_remembers_all_in_flight() -> None:
     found = explore(at(SPEC))
     assert (Holds(), 565, 24) == (found.verdict, found.distinct_states, found.max_depth)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("ablation", "remembered", "steps"), [("limit_per_broker", 5, 14), ("limit_of_unfinished", 3, 15)]
 )

@@ -20,7 +20,6 @@ from logproof.specs.offsets.findings.position_validation import SPEC
     ],
 )
 @pytest.mark.one_by_default
-@pytest.mark.slow
 def test_what_is_safe_holds_in_so_many_states(ablation: str, bounds: dict[str, int], states: int, depth: int) -> None:
     """Two replicas don't tell whether the consumer must remember the epoch that a leader has returned."""
     found = explore(at(SPEC, ablation, **bounds))

@@ -40,7 +40,6 @@ def test_a_line_that_the_spec_does_not_follow_is_named_with_the_reason(line: str
     assert str(error.value).startswith(f"line 3: {line}: {UNFOLLOWED[line]}")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", NAMES)
 def test_every_spec_can_be_played_from_any_initial_state(name: str) -> None:
     instance = at(find_spec(name))

@@ -3,8 +3,6 @@
 from itertools import product
 from operator import ge
 
-import pytest
-
 from logproof.checkers.explore.explore import explore
 from logproof.checkers.explore.options import SearchOptions
 from logproof.checkers.results.verdict import Holds, Violated
@@ -14,7 +12,6 @@ from logproof.specs.transactions.transaction_loading import SPEC
 REASONS_TO_LOAD = ("elections", "restarts", "reassignments")
 
 
-@pytest.mark.slow
 def test_an_election_after_any_load_does_harm_and_nothing_less_does():
     routes = []
     for counts in product(range(3), range(2), range(2)):

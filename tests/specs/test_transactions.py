@@ -38,7 +38,6 @@ SIZES = {
     "size",
     [pytest.param(size, id=name, marks=pytest.mark.deep if size.bounds else ()) for name, size in SIZES.items()],
 )
-@pytest.mark.slow
 def test_version_2_holds_in_so_many_states(size: Size) -> None:
     found = explore(at(SPEC, **size.bounds))
     assert (Holds(), size.states, size.depth) == (found.verdict, found.distinct_states, found.max_depth)
@@ -50,7 +49,6 @@ def test_version_2_holds_in_so_many_states(size: Size) -> None:
     ids=["version 2 whose leaders keep old responses", "version 1 with one coordinator"],
 )
 @pytest.mark.one_by_default
-@pytest.mark.slow
 def test_nothing_hangs_where_one_guard_is_off_but_the_other_on(variant: str, bounds: dict[str, int]) -> None:
     assert explore(at(SPEC, variant, **bounds), SearchOptions(properties=("nothing_hangs",))).verdict == Holds()
 

@@ -87,7 +87,6 @@ def test_a_plan_is_printed_without_recording(toy: ToyLog) -> None:
     assert 0 == toy.sends
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [
@@ -118,7 +117,6 @@ def test_a_recipe_needs_its_fault_or_somebody_who_causes_it(toy: ToyLog, tmp_pat
     assert "acks-1: inconclusive, because this run has none of inconsistent_offsets, lost_write" in printed
 
 
-@pytest.mark.slow
 def test_a_cluster_that_does_not_respond_is_named(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     pytest.importorskip("confluent_kafka")
     monkeypatch.setattr("logproof.systems.brokers.existing_cluster.RESPONSE_SECONDS", 0.1)

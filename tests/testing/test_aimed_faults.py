@@ -28,7 +28,6 @@ async def run_raft(nodes, trace, bug):
     await asyncio.sleep(40)
 
 
-@pytest.mark.slow
 @pytest.mark.interleave(seeds=1)
 async def test_a_right_raft_gets_into_the_situations_and_holds(nodes, trace):
     await run_raft(nodes, trace, bug="")
@@ -36,7 +35,6 @@ async def test_a_right_raft_gets_into_the_situations_and_holds(nodes, trace):
     assert [name for name, count in situations.items() if not count] == ["divergent_snapshot"]
 
 
-@pytest.mark.slow
 @pytest.mark.interleave(seeds=1)
 @pytest.mark.parametrize(
     ("bug", "rule"),
@@ -91,7 +89,6 @@ def start_group(nodes, trace, *, fences):
     nodes.start("bob", run_member)
 
 
-@pytest.mark.slow
 @pytest.mark.interleave(seeds=2)
 @pytest.mark.parametrize("fences", [True, False])
 async def test_a_commit_arrives_after_its_partition_has_moved(nodes, trace, fences):
@@ -102,7 +99,6 @@ async def test_a_commit_arrives_after_its_partition_has_moved(nodes, trace, fenc
         assert {"OFF-1.fenced", "GRP-4"} <= set(trace.assert_follows("offsets_contract").clauses_examined)
 
 
-@pytest.mark.slow
 @pytest.mark.interleave(seeds=2)
 async def test_the_default_faults_examine_a_required_clause_in_some_run(nodes, trace):
     start_group(nodes, trace, fences=True)

@@ -53,7 +53,6 @@ def writer(disk: CrashingDisk, *, flush: bool) -> Callable[[], None]:
     return program
 
 
-@pytest.mark.slow
 def test_what_was_acknowledged_but_not_flushed_is_lost(disk: CrashingDisk) -> None:
     (disk.folder / "log").touch()
 
@@ -67,7 +66,6 @@ def test_what_was_acknowledged_but_not_flushed_is_lost(disk: CrashingDisk) -> No
     assert disk.assert_survives(writer(disk, flush=True), check).outcomes == 13
 
 
-@pytest.mark.slow
 def test_a_checker_may_return_false(disk: CrashingDisk) -> None:
     with pytest.raises(AssertionError, match="the check returned False"):
         disk.assert_survives(writer(disk, flush=True), lambda _: (disk.folder / "log").exists())
@@ -78,7 +76,6 @@ def test_only_the_program_acknowledges(disk: CrashingDisk) -> None:
         disk.acknowledge(1)
 
 
-@pytest.mark.slow
 def test_a_checker_can_not_check_what_was_never_acknowledged(disk: CrashingDisk) -> None:
     file = disk.folder / "log"
     for check in (
@@ -96,7 +93,6 @@ def test_a_program_that_changes_nothing_is_refused(disk: CrashingDisk) -> None:
         disk.assert_survives(lambda: None, lambda _: None)
 
 
-@pytest.mark.slow
 def test_a_second_crash_finds_a_recovery_that_is_not_safe(disk: CrashingDisk) -> None:
     """The recovery marks its work as done before it is durable."""
     data, done = disk.folder / "data", disk.folder / "done"
@@ -128,7 +124,6 @@ def test_a_second_crash_finds_a_recovery_that_is_not_safe(disk: CrashingDisk) ->
     ]
 
 
-@pytest.mark.slow
 def test_the_bytes_that_differ_are_shown(disk: CrashingDisk) -> None:
     log = disk.folder / "log"
     log.write_bytes(b"a" * 300)
@@ -157,7 +152,6 @@ def size_of(path: Path) -> int:
     return path.stat().st_size if path.exists() else 0
 
 
-@pytest.mark.slow
 def test_a_long_program_fails_by_a_simple_crash(disk: CrashingDisk) -> None:
     with pytest.raises(AssertionError) as failed:
         disk.assert_survives(
@@ -169,7 +163,6 @@ def test_a_long_program_fails_by_a_simple_crash(disk: CrashingDisk) -> None:
     assert lines[-2].endswith("given after the changes 301 to 303")
 
 
-@pytest.mark.slow
 def test_a_long_program_fails_by_a_random_crash_or_has_no_verdict(
     disk: CrashingDisk, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -184,7 +177,6 @@ def test_a_long_program_fails_by_a_random_crash_or_has_no_verdict(
         disk.assert_survives(program, lambda _: size_of(disk.folder / "a") < 100)
 
 
-@pytest.mark.slow
 def test_a_checker_that_never_looks_at_the_folder_is_no_pass(disk: CrashingDisk, tmp_path: Path) -> None:
     (tmp_path / "elsewhere").write_text("ab")
     for check in (
@@ -196,7 +188,6 @@ def test_a_checker_that_never_looks_at_the_folder_is_no_pass(disk: CrashingDisk,
             disk.assert_survives(writer(disk, flush=False), check)
 
 
-@pytest.mark.slow
 def test_a_checker_may_look_through_c_code(disk: CrashingDisk) -> None:
     def check(_: object) -> None:
         io.FileIO(disk.folder / "log").close()  # without reading, so its access time stays
@@ -212,7 +203,6 @@ def test_a_checker_may_look_through_c_code(disk: CrashingDisk) -> None:
 
 
 @pytest.mark.parametrize("within_loop", [False, True])
-@pytest.mark.slow
 def test_programs_and_checks_are_awaited(disk: CrashingDisk, *, within_loop: bool) -> None:
     async def program(*, flush: bool) -> None:
         await asyncio.to_thread(writer(disk, flush=flush))
@@ -233,7 +223,6 @@ def test_programs_and_checks_are_awaited(disk: CrashingDisk, *, within_loop: boo
     asyncio.run(async_test()) if within_loop else test()
 
 
-@pytest.mark.slow
 def test_work_that_never_runs_is_refused(disk: CrashingDisk) -> None:
     def generator(*_: object) -> Iterator[None]:
         yield
@@ -274,7 +263,6 @@ def crash_reference_log(disk: CrashingDisk, **options: bool) -> tuple[int, int]:
     return disk.assert_survives(program, check, **options).outcomes, len(checked)
 
 
-@pytest.mark.slow
 def test_the_reference_log_survives_on_real_files(disk: CrashingDisk) -> None:
     assert crash_reference_log(disk, journaled=True) == (50, 14)
 
@@ -284,7 +272,6 @@ def test_the_reference_log_survives_two_crashes_on_real_files(disk: CrashingDisk
     assert crash_reference_log(disk, during_recovery=True) == (461, 1413)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("lost", "line"),
     [

@@ -119,7 +119,6 @@ def test_a_full_container_is_a_bound_and_no_guard():
     assert logproof.assert_in_step(MAIL, Sender, length=2, actions=["send"], size=1, nodes=1).refused == {}
 
 
-@pytest.mark.slow
 def test_long_programs_also_examine_guards():
     def run(adapter):
         case = logproof.state_machine(LEASE, adapter, clients=2).TestCase

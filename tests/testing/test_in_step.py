@@ -77,7 +77,6 @@ class OwnTeam:
         return {"seen": seen, "busy": [m in seen for m in range(2)], "last": last, "order": self.order}
 
 
-@pytest.mark.slow
 def test_values_are_those_of_python() -> None:
     assert logproof.assert_in_step(SPEC, OwnTeam, length=3).programs == 64
 
@@ -87,7 +86,6 @@ def wrong(**members: Any) -> Callable[[], object]:
     return type("OwnTeam", (OwnTeam,), members)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("adapter", "error", "message"),
     [
@@ -113,7 +111,6 @@ def test_a_wrong_class_is_found(adapter: Callable[[], object], error: type[Excep
         logproof.assert_in_step(SPEC, adapter, length=2)
 
 
-@pytest.mark.slow
 def test_hypothesis_finds_a_wrong_class(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(OwnTeam, "state", lambda team: {"order": team.order[:1]})
     machine = logproof.state_machine(SPEC, OwnTeam)
@@ -144,7 +141,6 @@ class AsyncTeam:
 
 
 @pytest.mark.parametrize("within_loop", [False, True])
-@pytest.mark.slow
 def test_coroutines_are_awaited(*, within_loop: bool) -> None:
     async def right() -> AsyncTeam:
         return AsyncTeam(3)
@@ -187,7 +183,6 @@ class Log:
         return {"committed": self.records}
 
 
-@pytest.mark.slow
 def test_no_verdict_is_no_pass(monkeypatch: pytest.MonkeyPatch) -> None:
     with pytest.raises(AssertionError, match="no verdict: no program of 1 steps takes commit; ask for longer ones, or"):
         logproof.assert_in_step(log_order.SPEC, Log, length=1)

@@ -41,7 +41,6 @@ def cluster(kafka_cluster):
     return kafka_cluster
 
 
-@pytest.mark.slow
 def test_a_lost_response_repeats_a_message_without_idempotence(cluster):
     cluster.lose_next_response()
     assert sender(cluster)("a") == 1
@@ -63,7 +62,6 @@ def test_an_idempotent_producer_in_a_coroutine_survives_faults(cluster):
     cluster.history.assert_no()
 
 
-@pytest.mark.slow
 def test_a_leader_that_is_cut_off_loses_what_it_acknowledges_with_acks_1(cluster):
     send, leader = sender(cluster, acks=1), cluster.leader("t")
     assert send("kept") == 0
@@ -76,7 +74,6 @@ def test_a_leader_that_is_cut_off_loses_what_it_acknowledges_with_acks_1(cluster
         cluster.history.assert_no()
 
 
-@pytest.mark.slow
 def test_records_survive_while_all_brokers_are_killed(cluster):
     cluster.write("t", ["a", None], key="k")
     for broker in (0, 1):
@@ -98,7 +95,6 @@ def test_a_refusal_reaches_the_application(cluster):
 
 
 @pytest.mark.parametrize("settings", [{"heartbeat.interval.ms": 10}, {"group.protocol": "consumer"}])
-@pytest.mark.slow
 def test_a_rebalance_takes_partitions_away(kafka_cluster, settings):
     kafka_cluster.create_topic("t", 2)
     consumer, calls = Consumer({"bootstrap.servers": kafka_cluster.bootstrap_servers, "group.id": "g"} | settings), []

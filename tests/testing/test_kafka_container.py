@@ -61,7 +61,6 @@ def test_a_spec_that_imports_everything_needs_no_extra():
     assert {"KafkaCluster", "KafkaContainer"}.isdisjoint(logproof.__all__)
 
 
-@pytest.mark.slow
 def test_a_suite_shares_its_cluster_under_xdist_and_a_failure_shows_its_warnings(tmp_path):
     (tmp_path / "test_suite.py").write_text(SUITE)
     command = [sys.executable, "-m", "pytest", "-n2", f"--basetemp={tmp_path / 'base'}"]

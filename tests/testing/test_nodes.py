@@ -60,7 +60,6 @@ def errors_and_times(replies):
     ],
     ids=str,
 )
-@pytest.mark.slow
 async def test_bytes_wait_for_the_end_of_a_fault(nodes, fault):
     replies = []
     nodes.start("server", echo)
@@ -192,7 +191,6 @@ async def test_each_run_has_a_trace_of_its_own_with_copies_of_the_values(trace):
         ),
     ],
 )
-@pytest.mark.slow
 async def test_a_crash_can_strike_between_an_acknowledgement_and_its_flush(nodes, flushes_first):
     acknowledged = []
 

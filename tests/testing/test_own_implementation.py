@@ -35,7 +35,7 @@ def test_each_test_finds_a_bug_and_tells_of_faults_and_messages(tmp_path, monkey
 @pytest.mark.parametrize(
     "seeds",
     [
-        pytest.param(2, marks=pytest.mark.slow),
+        2,
         pytest.param(20, marks=pytest.mark.deep),
         pytest.param(300, marks=pytest.mark.deep),
     ],

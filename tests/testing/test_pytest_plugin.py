@@ -101,7 +101,6 @@ def test_an_install_has_the_plugin() -> None:
     assert (name, EntryPoint(name, module, "pytest11").load()) == ("logproof", pytest_plugin)
 
 
-@pytest.mark.slow
 def test_failed_tests_keep_their_histories_and_files(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(test_own=TESTS)
     tested = pytester.runpytest_inprocess("-q", *PLUGINS)
@@ -116,7 +115,6 @@ def test_failed_tests_keep_their_histories_and_files(pytester: pytest.Pytester) 
     assert list((pytester.path / kept).iterdir()) == []
 
 
-@pytest.mark.slow
 def test_a_history_that_is_neither_checked_nor_saved_is_no_pass(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(test_own=UNCHECKED)
     tested = pytester.runpytest_inprocess("-q", *PLUGINS)

@@ -53,7 +53,6 @@ def tests(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[list[Call
     history.close(keep=False)
 
 
-@pytest.mark.slow
 def test_the_messages_are_printed(tests: list[Callable[[], None]]) -> None:
     messages = []
     for test in tests:
@@ -66,7 +65,6 @@ def test_the_messages_are_printed(tests: list[Callable[[], None]]) -> None:
     ]
 
 
-@pytest.mark.slow
 def test_the_mended_example_passes(tests: list[Callable[[], None]], monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("replicated_log.BATCH", 1)
     for test in tests:

@@ -29,7 +29,6 @@ def test_right_belief():
 """
 
 
-@pytest.mark.slow
 def test_pytest_names_the_command_for_a_failed_run_and_draws_a_passing_one_on_request(pytester):
     pytester.makepyfile(test_beliefs=TESTS)
     result = pytester.runpytest_subprocess("--save-runs", "runs", "-p", "no:xdist")

@@ -89,7 +89,6 @@ def up_with_assertion(s: Count) -> bool:
     return is_small(s.n) and up(s)
 
 
-@pytest.mark.slow
 def test_a_spec_with_neither_a_property_nor_an_assertion_is_no_pass() -> None:
     spec = Spec("count", "It counts.", Count, lambda _: None, (up,))
     with pytest.raises(

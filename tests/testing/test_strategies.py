@@ -1,12 +1,9 @@
 """Each drawn fault can be applied, and the cluster survives them all."""
 
-import pytest
-
 from logproof.simulator import Kill, Topic, start_cluster
 from logproof.testing.strategies import faults_by_kind, given_faults, run_under_faults
 
 
-@pytest.mark.slow
 @given_faults(examples=6)
 def test_a_cluster_with_a_quorum_and_a_group_holds_under_drawn_faults(data):
     with start_cluster(Topic("orders", partitions=2), controllers=3, members=2) as cluster:

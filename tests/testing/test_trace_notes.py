@@ -3,8 +3,6 @@
 import subprocess
 import sys
 
-import pytest
-
 TEST = """
 import asyncio, pathlib, pytest
 
@@ -24,7 +22,6 @@ def test_plain(trace):
 """
 
 
-@pytest.mark.slow
 def test_exceptions_stray_files_and_gaps_are_printed(tmp_path):
     (tmp_path / "test_it.py").write_text(TEST)
     command = [sys.executable, "-m", "pytest", "-q"]
@@ -83,7 +80,6 @@ async def test_late(nodes, trace, invented):
 """
 
 
-@pytest.mark.slow
 def test_a_pass_names_what_never_happened(tmp_path):
     (tmp_path / "test_it.py").write_text(THIN)
     command = [sys.executable, "-m", "pytest", "-q", "--tb=no"]

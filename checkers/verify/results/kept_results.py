@@ -167,11 +167,12 @@ class KeptResults:
         return self.folder / f"{digest_of([name])}.json"
 
     def _is_valid(self, kept: Kept, check: GuaranteeCheck) -> bool:
+        if kept.outcome.problem is not None or kept.cache_key != self._cache_key(check, kept.used):
+            return False
         outside = kept.used.outside_versions.items()
         is_outside_same = all(version and version == self._outside_version(name) for name, version in outside)
         inputs = kept.used.inputs.items()
-        is_outside_same &= all(version and version == self._input_version(name) for name, version in inputs)
-        return kept.outcome.problem is None and is_outside_same and kept.cache_key == self._cache_key(check, kept.used)
+        return is_outside_same and all(version and version == self._input_version(name) for name, version in inputs)
 
     def _cache_key(self, check: GuaranteeCheck, used: UsedCode) -> CacheKey:
         identity = check.roots, msgspec.msgpack.encode((used.files, used.functions))

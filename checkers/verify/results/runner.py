@@ -186,6 +186,7 @@ class Rank(NamedTuple):
     is_short: bool
     """A long check starts before the others of its kind, so that it does not run alone at the end."""
     seconds: float
+    """Negative for proofs. They come last, so the longest must start first."""
 
 
 def groups_of(checks: Sequence[GuaranteeCheck], kept: KeptResults | None) -> list[Group]:
@@ -207,6 +208,8 @@ def groups_of(checks: Sequence[GuaranteeCheck], kept: KeptResults | None) -> lis
 
     def rank(group: Group) -> Rank:
         change = Change.NONE if kept is None else min(map(kept.change_of, group))
+        is_proof = any(evidence.kind == "P" for evidence in group[0].evidence)
+        seconds = sum(map(seconds_of, group))
         return Rank(
             is_calm=change is not Change.OWN_FUNCTION and not any(check.is_urgent for check in group),
             tries_all_pairs=group[0].tries_all_pairs,
@@ -216,8 +219,8 @@ def groups_of(checks: Sequence[GuaranteeCheck], kept: KeptResults | None) -> lis
             seconds_of_area=min((seconds_by_area[area] for area in searched_areas(group)), default=inf),
             has_no_runs=not group[0].may_examine,
             is_short=not group[0].is_long,
-            is_proof=any(evidence.kind == "P" for evidence in group[0].evidence),
-            seconds=sum(map(seconds_of, group)),
+            is_proof=is_proof,
+            seconds=-seconds if is_proof else seconds,
         )
 
     return sorted(groups.values(), key=rank)

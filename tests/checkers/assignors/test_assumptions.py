@@ -13,7 +13,6 @@ def deal_to_all(topics, members):
     return {member: partitions[position :: len(ids)] for position, member in enumerate(ids)}
 
 
-@pytest.mark.slow
 def test_it_holds_only_under_its_condition():
     unequal = {"topics": {"a": 2, "b": 2}, "members": {"x": {"topics": ["a"]}, "y": {"topics": ["b"]}}}
     with pytest.raises(AssertionError, match=r"^violated"):

@@ -60,7 +60,6 @@ def test_a_control_violates_its_clause_with_each_assignor(clause):
         ("stale", lambda group: "t0" not in [topic.name for topic in group.topics]),
     ],
 )
-@pytest.mark.slow
 def test_a_bug_in_one_kind_of_group_violates_only_that_clause(kind, is_affected, monkeypatch):
     entry = CATALOGUE["cooperative-sticky"]
 

@@ -37,7 +37,6 @@ def by_brute_force(group: Group) -> Optimum:
     return Optimum(*min(found))
 
 
-@pytest.mark.slow
 def test_the_flow_finds_the_best_of_all_assignments() -> None:
     small = list(every_group(Sizes(members=3, topics=2, partitions=4)))[::921]
     assert [by_brute_force(g) for g in small] == [optimum(g) for g in small]
@@ -57,7 +56,6 @@ def figures(found: Distance) -> tuple[int, int, int, int]:
     return len(found.uneven), found.squares_max, len(found.restless), found.moves_max
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("assignor", "equal", "expected"),
     [

@@ -48,14 +48,12 @@ def groups(draw: st.DrawFn) -> Group:
     return group
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("assignor", ASSIGNORS)
 def test_every_small_group_keeps_every_promise(assignor: str) -> None:
     tried = try_all(ASSIGNORS[assignor], PROMISES[assignor], every_group(SMALL))
     assert (413, None) == (tried.groups, tried.broken)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("assignor", "equal", "groups"), [("sticky", False, 2462), ("cooperative-sticky", True, 1022)])
 @pytest.mark.one_by_default("cooperative")
 def test_every_small_group_with_claims_keeps_every_promise(assignor: str, *, equal: bool, groups: int) -> None:
@@ -72,7 +70,6 @@ def test_cooperative_gives_a_partition_before_its_owner_gives_it_up() -> None:
     )
 
 
-@pytest.mark.slow
 def test_a_check_says_which_groups_were_tried() -> None:
     outcome = try_assignor("cooperative-sticky")
     assert (outcome.verdict, outcome.problem) == ("holds", None)
@@ -101,7 +98,6 @@ def test_every_group_of_four_members_keeps_every_promise(assignor: str) -> None:
     assert (1104, None) == (tried.groups, tried.broken)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("assignor", ASSIGNORS)
 @settings(max_examples=25, derandomize=True, database=None, deadline=None)
 @given(group=groups())
@@ -110,7 +106,6 @@ def test_any_group_keeps_every_promise(assignor: str, group: Group) -> None:
     assert tried.broken is None, str(tried.broken)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("bug", INJECTED_BUGS, ids=lambda bug: bug.name)
 def test_a_broken_assignor_is_caught_by_some_small_group(bug: BrokenAssignor) -> None:
     assert any(breaks(bug, group) for group in every_group(Sizes(members=3, topics=2, partitions=4)))

@@ -11,7 +11,6 @@ from logproof.model.group.partitions import partitions_of, set_of
 from tests.mutation.mutants import functions_of, install, restore, source_of
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "broken", "guarantee"),
     [
@@ -31,7 +30,6 @@ def test_an_assignment_that_forgets_the_last_members_is_found(monkeypatch):
     assert "do not have exactly one owner" in try_large_groups("roundrobin").problem
 
 
-@pytest.mark.slow
 def test_small_groups_take_the_same_path(monkeypatch):
     monkeypatch.setattr(by_sets, "set_of", lambda _: 0)
     assert try_assignor("server-range").verdict == "violated"

@@ -46,7 +46,6 @@ def test_the_typical_groups_tell_the_promises_apart(assign, kept):
     assert [name for name, rule in result.rules.items() if rule.verdict == "holds"] == [*ALWAYS, *kept.split()]
 
 
-@pytest.mark.slow
 def test_balanced_and_sticky_accept_exactly_the_optima_of_a_flow():
     for group in every_group(Sizes(members=3, topics=1, partitions=3)):
         best = optimum(group)
@@ -105,14 +104,12 @@ def test_a_promise_that_never_applied_is_no_verdict():
     )
 
 
-@pytest.mark.slow
 def test_odd_groups_survive_being_written_as_a_test():
     for seed in range(120):
         group = draw_group_with_missing_topics(choices_from_seed(seed))
         assert from_plain(to_plain(group), "group") == group
 
 
-@pytest.mark.slow
 def test_a_rounding_error_is_among_the_small_groups():
     search = Search(Subject("it", PlainFunction(functions.rounds_floats)), (), rules_for(["valid"]))
     search.enumerate(small_groups(deep=False))

@@ -198,7 +198,6 @@ def outcome(data: bytes) -> Replayed | Stale | UserError:
 
 @settings(max_examples=150, deadline=None)
 @given(st.sampled_from(PATHS), VALUES | st.just("delete") | st.just("copy"))
-@pytest.mark.slow
 def test_no_damaged_field_is_more_than_a_user_error(path: tuple[str | int, ...], value: object) -> None:
     damaged = as_json(replication_counterexample())
     holder = damaged
@@ -217,7 +216,6 @@ def test_no_damaged_field_is_more_than_a_user_error(path: tuple[str | int, ...],
 
 @settings(max_examples=150, deadline=None)
 @given(st.data())
-@pytest.mark.slow
 def test_no_damaged_bytes_are_more_than_a_user_error(data: st.DataObject) -> None:
     whole = bytearray(to_json(replication_counterexample()).encode())
     start = data.draw(st.integers(0, len(whole)))

@@ -118,7 +118,6 @@ def test_a_record_is_text() -> None:
     assert () == parse_record(format_record(()))
 
 
-@pytest.mark.slow
 @settings(max_examples=30)
 @given(st.lists(st.tuples(st.text().filter(lambda text: "\n" not in text), st.integers(1, 9))))
 def test_every_record_is_read_as_it_was_written(items: list[tuple[str, int]]) -> None:
@@ -162,7 +161,6 @@ def words(seed: int) -> str:
     return " ".join(str(choices.choose(10**6, "it")) for _ in range(5))
 
 
-@pytest.mark.slow
 def test_a_seed_gives_the_same_choices_in_every_process() -> None:
     line = f"from tests.checkers.environment.test_choices import words; print(words({2**80 + 7}))"
     environment = {**os.environ, "PYTHONHASHSEED": "1"}
@@ -189,7 +187,6 @@ def test_a_negative_seed_is_refused() -> None:
         choices_from_seed(-1)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("count", [2, 3, 7, 1000])
 def test_all_alternatives_are_as_likely(count: int) -> None:
     choices, draws = choices_from_seed(count), 30 * count
@@ -225,7 +222,6 @@ def totals(draw: st.DrawFn) -> tuple[int, int]:
     return total, len(choices.record)
 
 
-@pytest.mark.slow
 def test_hypothesis_shrinks_to_the_fewest_and_plainest_choices() -> None:
     assert (150, 3) == find(
         totals(), lambda found: found[0] >= 150, settings=settings(max_examples=2000, database=None)

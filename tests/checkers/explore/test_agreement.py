@@ -100,7 +100,6 @@ def test_compiled_code_does_what_versions_with_other_actions_say(name: str) -> N
         assert list(disagreements(instance, Options(), 4 * STEPS)) == [], variant
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", INJECTED)
 def test_compiled_code_does_what_injected_specs_say(name: str) -> None:
     instance = injected(name)
@@ -108,13 +107,11 @@ def test_compiled_code_does_what_injected_specs_say(name: str) -> None:
 
 
 @pytest.mark.parametrize("name", ["post", "council"])
-@pytest.mark.slow
 def test_compiled_code_does_what_injected_specs_say_under_symmetry(name: str) -> None:
     instance = injected(name)
     assert list(disagreements(instance, Options(symmetry_of(instance.struct)), 2 * STEPS)) == []
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("fault", [a.name for a in injected("gauge").spec.ablations])  # type: ignore[attr-defined]
 def test_compiled_code_meets_the_same_faults(fault: str) -> None:
     assert list(disagreements(at(injected("gauge").spec, fault), Options(), STEPS)) == []

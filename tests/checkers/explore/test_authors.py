@@ -123,7 +123,6 @@ SPEC = Spec("arrays", "Arrays.", State, initial, (move,), (is_kept,))
 """
 
 
-@pytest.mark.slow
 def test_initial_takes_every_value_of_an_array_in_plain_python_and_compiled(tmp_path, monkeypatch):
     instance = at(spec_of(tmp_path, ARRAYS.format(total=2)))
     loads = {tuple(state.load.values) for state in instance.initial_states()}
@@ -137,7 +136,6 @@ def test_initial_takes_every_value_of_an_array_in_plain_python_and_compiled(tmp_
     assert (result.verdict.verdict, result.symmetric, result.distinct_states) == ("holds", True, 2 * 16)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("total", "verdict"), [(2, "holds"), (3, "violated")])
 def test_the_prover_takes_every_value_of_an_array(tmp_path, total, verdict):
     spec = spec_of(tmp_path, ARRAYS.format(total=total))
@@ -183,7 +181,6 @@ SPEC = Spec("wide", "Wide.", State, lambda s: None, (up, note, too_far))
 @pytest.mark.parametrize(
     "seed", [0, 12, *(pytest.param(seed, marks=pytest.mark.deep) for seed in range(1, 24) if seed != 12)]
 )
-@pytest.mark.slow
 def test_wide_states_are_packed_as_plain_python_packs_them(tmp_path, seed):
     chance = np.random.default_rng(seed)
     low, high, length = [(-(1 << 40), 1 << 40, 6), (-5, 100, 45), (3, 1000, 31), (-1, 1 << 20, 14)][seed % 4]
@@ -199,7 +196,6 @@ def test_wide_states_are_packed_as_plain_python_packs_them(tmp_path, seed):
     assert (verdict.broken, verdict.trace.depth) == ("range", 4)
 
 
-@pytest.mark.slow
 def test_code_of_each_optimisation_finds_the_same_and_the_best_one_is_used_again(tmp_path, monkeypatch):
     monkeypatch.setenv("LOGPROOF_CACHE", str(tmp_path))  # without the code of an earlier run of this test
     instance, found = at(spec_of(tmp_path, ARRAYS.format(total=2).replace('"arrays"', '"thorough"'))), []
@@ -212,7 +208,6 @@ def test_code_of_each_optimisation_finds_the_same_and_the_best_one_is_used_again
     assert found == [found[0]] * 4
 
 
-@pytest.mark.slow
 def test_a_search_goes_on_with_its_code_while_another_thread_compiles_better_code(tmp_path, monkeypatch):
     monkeypatch.setenv("LOGPROOF_CACHE", str(tmp_path))
     monkeypatch.setattr(optimisation, "USUAL_SECONDS_PER_BYTE", 1)
@@ -241,7 +236,6 @@ SPEC = Spec("line", "A line.", State, lambda s: None, (up,), reachable=(is_far,)
 """
 
 
-@pytest.mark.slow
 def test_a_long_line_takes_few_rounds(tmp_path):
     seen, instance = [], at(spec_of(tmp_path, LINE))
     result = search(instance, progress=seen.append)[1]

@@ -22,7 +22,6 @@ def seeds(*quick):
 
 
 @pytest.mark.parametrize("seed", seeds(0, 1))
-@pytest.mark.slow
 def test_the_explorer_and_random_walks_agree_with_plain_python(tmp_path, seed):
     instance = random_bag_spec(seed, tmp_path)
     for name, depth in reversed(shortest_violations(instance).items()):
@@ -33,7 +32,6 @@ def test_the_explorer_and_random_walks_agree_with_plain_python(tmp_path, seed):
 
 
 @pytest.mark.parametrize("seed", seeds(0))
-@pytest.mark.slow
 def test_the_prover_agrees_with_plain_python(tmp_path, seed):
     instance = random_bag_spec(seed, tmp_path)
     expected, spec = shortest_violations(instance), instance.spec

@@ -94,7 +94,6 @@ def test_no_cover_is_shorter(seed: int) -> None:
         pytest.param(at(alter_partition.SPEC), 15596, 33416, 2604, id="alter_partition", marks=pytest.mark.deep),
     ],
 )
-@pytest.mark.slow
 def test_all_steps_of_a_spec_are_covered(instance: Instance, edges: int, steps: int, starts: int) -> None:
     search, _ = search_for_graph(instance, SearchOptions(properties=()))
     graph = state_graph(search, stutters=True).graph

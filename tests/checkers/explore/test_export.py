@@ -33,7 +33,6 @@ def read(path: Path) -> Any:
 
 
 @pytest.mark.parametrize("ending", ["graphml", "dot"])
-@pytest.mark.slow
 def test_a_graph_has_the_states_and_steps_that_a_search_counts(tmp_path: Path, ending: str) -> None:
     instance = at(log_order.SPEC)
     found = explore(instance, SearchOptions(symmetric=False))
@@ -80,7 +79,6 @@ for ending in ("graphml", "dot"):
 """
 
 
-@pytest.mark.slow
 def test_the_same_graph_is_the_same_bytes_in_another_process(tmp_path: Path) -> None:
     for seed in ("1", "2"):
         command = [sys.executable, "-c", PROGRAM, str(tmp_path / f"{seed}.")]

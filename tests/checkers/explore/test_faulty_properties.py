@@ -51,7 +51,6 @@ def assert_replays(instance, verdict):
     assert isinstance(replay_violation(instance, verdict), Replayed)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("kind", PROPERTIES)
 def test_searches_and_walks_report_the_fault(kind):
     instance = at(replace(COUNTDOWN, **{kind: PROPERTIES[kind]}))

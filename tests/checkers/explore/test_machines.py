@@ -91,7 +91,6 @@ def wrong_liveness(table: Table) -> list[str]:
 
 @pytest.mark.parametrize("seeds", [pytest.param(range(40), id="40"), *deep_blocks(range(40, 2_000), 240)])
 @pytest.mark.parametrize("tasks", [1, 8])
-@pytest.mark.slow
 def test_the_explorer_says_of_random_specs_what_is_true(
     monkeypatch: pytest.MonkeyPatch, seeds: range, tasks: int
 ) -> None:
@@ -101,14 +100,12 @@ def test_the_explorer_says_of_random_specs_what_is_true(
 
 
 @pytest.mark.parametrize("seeds", [range(30), *deep_blocks(range(30, 2_000), 240)], ids=len)
-@pytest.mark.slow
 def test_thin_levels_in_machine_code_find_the_same(monkeypatch, seeds):
     monkeypatch.setattr(search_module, "THIN_DEPTH_MIN", -1)
     assert {seed: wrong for seed in seeds if (wrong := problems(seed))} == {}
 
 
 @pytest.mark.parametrize("seeds", [range(8), pytest.param(range(8, 300), marks=pytest.mark.deep)], ids=len)
-@pytest.mark.slow
 def test_a_search_on_disk_finds_the_same(monkeypatch, tmp_path, seeds):
     right = Store.make_room
 
@@ -130,7 +127,6 @@ CONSTRAINED = replace(SPEC, constraints=(triggered,))
 
 
 @pytest.mark.parametrize("seeds", [range(40), *deep_blocks(range(40, 2_000), 240)], ids=len)
-@pytest.mark.slow
 def test_a_state_outside_a_constraint_is_checked_but_not_counted_or_expanded(seeds):
     for whole in map(drawn, seeds):
         table = whole.within(whole.trigger)
@@ -176,7 +172,6 @@ def liveness_when_cut_off(whole):
 
 
 @pytest.mark.parametrize("seeds", [range(40), *deep_blocks(range(40, 2_000), 240)], ids=len)
-@pytest.mark.slow
 def test_a_state_outside_a_constraint_gives_neither_a_false_lasso_nor_a_pass(seeds):
     met = set()
     for seed in seeds:

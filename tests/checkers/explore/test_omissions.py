@@ -24,7 +24,6 @@ def test_an_omission_in_a_called_function_changes_only_the_copy():
     assert at(turnstile.SPEC).take(first, Step("enter", ())) is None
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("command", [("explore", "--jobs", 1), ("prove",)], ids=["explore", "prove"])
 def test_a_command_names_what_it_does_not_need(command):
     code, result = logproof_json(*command, f"{turnstile.__file__}:SPEC", "--unneeded-guards")

@@ -93,7 +93,6 @@ for result in (walk(at(LAMP), 7, 100, 30), walk(at(WORK), 7, 100, 30)):
 """
 
 
-@pytest.mark.slow
 def test_the_same_seed_is_the_same_bytes_in_another_process() -> None:
     outputs = [
         subprocess.run(  # noqa: S603 - our own program

@@ -11,7 +11,6 @@ from tests.checkers.explore.searches import SMALL, figures, found, replication, 
 from tests.checkers.explore.symmetry.test_reordered_bags import LOOKS, ballot
 
 NOTE = "symmetry is off for ids of kind replica, to continue a search that was saved without it"
-pytestmark = pytest.mark.slow
 
 
 @pytest.fixture(autouse=True)

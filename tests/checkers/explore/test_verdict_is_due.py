@@ -92,7 +92,6 @@ def search(instance):
     return explore(instance, SearchOptions(workers=1, memory_bytes=1 << 30))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("step", "message"),
     [
@@ -127,7 +126,6 @@ def test_a_result_that_is_used_or_is_not_the_point_is_accepted(tmp_path, step):
     assert check_code(instance_of(tmp_path, step)) is None
 
 
-@pytest.mark.slow
 def test_a_spec_that_never_changes_its_state_is_vacuous(tmp_path):
     instance = instance_of(tmp_path, "n = s.n\nn += 2", "s.holders = insert(0, first)")
     assert "no action ever changes the state" in search(instance).verdict.reason
@@ -153,7 +151,6 @@ def test_members_of_an_int_enum_are_numbers(tmp_path):
 
 
 @pytest.mark.parametrize("step", ["s.n = 1", pytest.param("s.holders = insert(0, c)", marks=pytest.mark.deep)])
-@pytest.mark.slow
 def test_a_state_may_have_hundreds_of_words(tmp_path, step):
     instance = instance_of(tmp_path, step, field="wide = Array(Int(0, 1 << 60), 210)")
     result = explore(instance, SearchOptions(workers=1, symmetric="insert" in step))
@@ -167,7 +164,6 @@ def test_engines_that_disagree_say_so(tmp_path, monkeypatch):
     assert reason.startswith("the two engines of logproof disagree: compiled code finds a step from (n=0 ")
 
 
-@pytest.mark.slow
 def test_a_search_runs_with_code_for_all_processors(tmp_path):
     instance_of(tmp_path, "s.n = 1")
     command = [sys.executable, "-m", "logproof.cli.program", "explore", f"{tmp_path / 'own.py'}:SPEC"]

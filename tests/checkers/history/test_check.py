@@ -61,7 +61,6 @@ def test_a_log_that_keeps_everything_holds(tmp_path: Path) -> None:
     assert found["linearizability"]["verdict"] == "holds"
 
 
-@pytest.mark.slow
 def test_a_lost_write_is_shown_with_its_evidence(tmp_path: Path) -> None:
     path = write_events(tmp_path / "lost.jsonl", *LOST)
     code, found = as_json(path)
@@ -74,7 +73,6 @@ def test_a_lost_write_is_shown_with_its_evidence(tmp_path: Path) -> None:
     assert any('value="a", offset=0' in line for line in check(path, "--verbose")[1])
 
 
-@pytest.mark.slow
 def test_allowed_anomalies_are_marked(tmp_path: Path) -> None:
     aborted = [*call(0, "txn", ("x", "a"), type="fail"), *call(1, "poll", {"x": [[0, "a"]]})]
     path = write_events(tmp_path / "aborted.jsonl", *aborted)
@@ -86,7 +84,6 @@ def test_allowed_anomalies_are_marked(tmp_path: Path) -> None:
     assert check(write_events(tmp_path / "said.jsonl", said, *aborted))[0] == 0
 
 
-@pytest.mark.slow
 def test_ends_that_open_transactions_hold_back_do_not_count(tmp_path: Path) -> None:
     behind = [*call(0, "send", ("x", "a", 0)), (1, "invoke", "end_offset", ["x"]), (1, "ok", "end_offset", {"x": 0})]
     seen = call(2, "poll", {"x": [[0, "a"]]})
@@ -101,7 +98,6 @@ def test_ends_that_open_transactions_hold_back_do_not_count(tmp_path: Path) -> N
     assert check(path, *strict, "--isolation", "read_uncommitted")[0] == 1
 
 
-@pytest.mark.slow
 def test_a_recording_that_ends_early_may_leave_messages_unseen(tmp_path: Path) -> None:
     seen = [*call(0, "send", ("y", "b", 0)), *call(1, "poll", {"y": [[0, "b"]]})]
     path = write_events(tmp_path / "unseen.jsonl", *minimal("unseen"), *seen)
@@ -146,7 +142,6 @@ COMMITTED = [
 ]
 
 
-@pytest.mark.slow
 def test_every_model_that_has_the_operations_is_checked(tmp_path: Path) -> None:
     path = write_events(tmp_path / "mixed.jsonl", *KEPT, *COMMITTED, *call(2, "poll", {}))
     code, found = as_json(path)
@@ -227,7 +222,6 @@ def test_a_level_says_what_linearizability_leaves_out(tmp_path: Path) -> None:
     )
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("steps", [1, 1000])
 def test_explaining_is_bounded_and_claims_no_more_than_it_knows(steps: int, tmp_path: Path) -> None:
     pending = [(p, "invoke", "write", p % 5) for p in range(8)]

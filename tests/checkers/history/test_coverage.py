@@ -46,7 +46,6 @@ LOG = [
 ]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("verdict", "spoken"),
     [
@@ -75,7 +74,6 @@ def test_nothing_is_checked_after_an_operation_of_no_model(verdict: str, spoken:
     assert verdict == check_events(*spoken).verdict
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("verdict", "functions"),
     [
@@ -180,7 +178,6 @@ def check_register_that_doubles(seen: Counter[tuple[str, bool]]) -> None:
     assert min(seen["holds", True], seen["violated", False], seen["unknown", True], seen["unknown", False]) > 0
 
 
-@pytest.mark.slow
 def test_no_verdict_is_wrong_on_an_object_that_can_do_more() -> None:
     check_register_that_doubles(count_verdicts(1, 150))
 

@@ -45,7 +45,6 @@ def agree(name: str, seed: int, count: int) -> Counter[str]:
 
 
 @pytest.mark.parametrize("name", CRASHING)
-@pytest.mark.slow
 def test_agrees_with_trying_all_orders_where_many_crashed(name: str) -> None:
     verdicts = agree(name, 1, 300)
     assert min(verdicts["holds"], verdicts["violated"]) > 15
@@ -63,7 +62,6 @@ def test_fifty_crashed_writes_and_compare_and_sets_take_few_configurations() -> 
     assert ("holds", 1140) == (result.verdict, result.steps)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("clients", [5, 20, 50])
 def test_what_took_effect_in_some_order_holds_where_many_crashed(clients: int) -> None:
     histories = [crashing_registers(300, clients, seed, values=10) for seed in range(3)]

@@ -31,7 +31,6 @@ def test_the_texts_that_are_edited_are_histories(name: str) -> None:
     assert counts[name] == len(history)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", READERS)
 @given(data=st.binary(max_size=200), size=st.integers(1, 60))
 @settings(max_examples=60, deadline=None)
@@ -43,14 +42,12 @@ def test_any_bytes_are_a_history_or_refused(name: str, data: bytes, size: int) -
 @pytest.mark.parametrize("name", READERS)
 @given(edits=st.lists(EDITS, min_size=1, max_size=4), size=st.integers(1, 900), piece=st.integers(1, 400))
 @settings(max_examples=100, deadline=None)
-@pytest.mark.slow
 def test_an_edited_history_is_a_history_or_refused(name: str, edits: list[Edit], size: int, piece: int) -> None:
     with pytest.MonkeyPatch.context() as patch, contextlib.suppress(UserError):
         patch.setattr(json_lines, "PIECE_BYTES", piece)
         check(read_bytes(apply_edits(TEXTS[name], edits), name, size))
 
 
-@pytest.mark.slow
 @given(packing=st.integers(1, 2), edits=st.lists(EDITS, min_size=1, max_size=3))
 @settings(max_examples=60, deadline=None)
 def test_an_edited_packed_file_is_a_history_or_refused(

@@ -86,7 +86,6 @@ def outcomes(seed: list[int], count: int, families: Any, levels: Any) -> Counter
 @pytest.mark.parametrize(
     ("families", "levels"), [(FAMILIES, LEVELS), ((*KINDS, OBJECTS), (None,))], ids=["logs", "objects"]
 )
-@pytest.mark.slow
 def test_histories_have_a_verdict_or_are_refused(families: Any, levels: Any) -> None:
     seen = outcomes([SEED, 0], 150, families, levels)
     assert {"holds", "violated", "refused"} <= set(seen)

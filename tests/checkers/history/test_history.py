@@ -113,7 +113,6 @@ def as_events(steps: list[tuple[int, int, str, int]]) -> list[tuple[EventType, i
 
 @settings(max_examples=120, deadline=None)
 @given(st.lists(STEP, max_size=30), st.integers(1, 9))
-@pytest.mark.slow
 def test_many_at_once_are_the_same_as_one_by_one(steps: list[tuple[int, int, str, int]], size: int) -> None:
     events = as_events(steps)
     singly, together = HistoryBuilder("test"), HistoryBuilder("test")

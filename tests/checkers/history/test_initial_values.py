@@ -43,7 +43,6 @@ def agree(name: str, seed: int, count: int) -> Counter[str]:
     return Counter(found.values())
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", STARTS)
 def test_objects_with_an_initial_value_get_the_right_verdict(name: str) -> None:
     assert min(agree(name, 1, 150).values()) > 15

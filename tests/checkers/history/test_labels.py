@@ -65,7 +65,6 @@ COMPLETED = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("expected", COMPLETED)
 def test_what_was_asked_and_what_came_back(expected: str) -> None:
     case = COMPLETED[expected]

@@ -18,7 +18,7 @@ from logproof.model.client.group_member import GroupMember
 from tests.seed_blocks import deep_blocks
 
 KINDS = ("send", "commit", "fetch", "assigned", "revoked", "crash", "poll")
-SEEDS = [pytest.param(range(3), marks=pytest.mark.slow), *deep_blocks(range(3, 30), 9)]
+SEEDS = [range(3), *deep_blocks(range(3, 30), 9)]
 GROUPS = (
     {"partition.assignment.strategy": "range"},
     {"partition.assignment.strategy": "cooperative-sticky"},

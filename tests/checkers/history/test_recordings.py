@@ -41,7 +41,6 @@ def check(name: str, *options: str) -> tuple[int, list[str]]:
     return code, [*lines[:1], *lines[2:]]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", VERDICTS)
 def test_a_recording_has_its_verdict(name: str) -> None:
     code, lines = check(name)

@@ -128,7 +128,6 @@ def check(name: str, seed: int, count: int) -> Counter[str]:
 
 
 @pytest.mark.parametrize("name", NAMES)
-@pytest.mark.slow
 def test_every_format_gives_the_right_verdicts(name: str) -> None:
     assert min(check(name, 1, 80).values()) > 3
 

@@ -266,7 +266,6 @@ def suite_passes(project: Path) -> bool:
     return done.returncode == 0
 
 
-@pytest.mark.slow
 def test_a_copy_that_cannot_be_imported_is_not_taken_for_a_caught_mutant(tmp_path):
     for name in TESTS:
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)

@@ -43,7 +43,6 @@ def changes_of(line, chance):
 
 @pytest.mark.parametrize("name", ["producer.jsonl", "kcat.jsonl", "console.txt", "dump.txt"])
 @pytest.mark.parametrize("count", [4, pytest.param(100, marks=pytest.mark.deep)])
-@pytest.mark.slow
 def test_any_change_of_a_record_changes_the_verdict_or_is_named(tmp_path, name, count):
     chance, path = np.random.default_rng(1), tmp_path / name
     lines = (RECORDED / name).read_text().splitlines(keepends=True)
@@ -78,7 +77,6 @@ def assert_unchanged(files, folder, **options):
 
 
 @pytest.mark.parametrize("seeds", [range(12), *deep_blocks(range(12, 200), 12)], ids=str)
-@pytest.mark.slow
 def test_an_unrelated_file_changes_no_finding_of_a_wild_history(tmp_path, seeds):
     for seed in seeds:
         events = ({name: it for name, it in event.items() if name != "invoked"} for event in Chaos(seed).history(20))
@@ -87,7 +85,6 @@ def test_an_unrelated_file_changes_no_finding_of_a_wild_history(tmp_path, seeds)
 
 
 @pytest.mark.parametrize("seeds", [range(10), *deep_blocks(range(10, 200), 12)], ids=str)
-@pytest.mark.slow
 def test_neither_an_unrelated_file_nor_the_order_changes_a_finding_of_a_run(tmp_path, seeds):
     for seed in seeds:
         recording = record(World(seed, list(DEFECTS)[seed % len(DEFECTS)]), FORMS[seed % len(FORMS)], tmp_path)

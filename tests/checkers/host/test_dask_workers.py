@@ -56,7 +56,6 @@ def test_a_task_does_not_run_among_the_threads_of_the_worker(monkeypatch):
         assert executor.submit(os.getpid).result() != os.getpid()
 
 
-@pytest.mark.slow
 def test_tasks_do_not_wait_for_ever_without_a_worker(monkeypatch):
     monkeypatch.setattr(dask_workers, "SECONDS_WITHOUT_WORKERS_MAX", 0)
     with executor_of(monkeypatch, lambda *_: None, workers=()) as executor:
@@ -78,7 +77,6 @@ def cluster_of(workers):
         yield cluster.scheduler_address.replace("tcp://", "dask://")
 
 
-@pytest.mark.slow
 def test_a_search_a_simulation_and_verify_run_on_dask(capsys):
     def output_of(*words):
         assert main(list(words)) == 0

@@ -44,7 +44,6 @@ def test_each_task_has_its_own_process_and_its_own_fate() -> None:
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="only there do workers come from a fork server")
-@pytest.mark.slow
 def test_a_process_that_starts_does_not_take_the_exit_code_of_another(monkeypatch) -> None:
     """Each start asks all other processes whether they have ended, and an exit code can be read only once."""
     dying = Worker(None)

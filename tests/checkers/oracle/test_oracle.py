@@ -41,7 +41,6 @@ def own_oracle(folder, limit):
     return Oracle(load_spec(f"{path}:SPEC"), {})
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "make", [lambda folder: own_oracle(folder, 4), lambda _: producer_oracle(), lambda _: share_oracle(2)]
 )

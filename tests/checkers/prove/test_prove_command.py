@@ -161,7 +161,6 @@ def test_the_name_of_a_removed_proof_runs_the_proof_that_covers_it_and_says_so(o
     assert proof == replace(catalogue.proofs()[new], name=old, statement=proof.statement)
 
 
-@pytest.mark.slow
 def test_a_lemma_is_checked_but_is_no_evidence(capsys: pytest.CaptureFixture[str]) -> None:
     assert 0 == main(["verify", "CLI-2", "--quick", "--jobs", "1", "--json"])
     (guarantee,) = json.loads(capsys.readouterr().out)["guarantees"]

@@ -86,7 +86,6 @@ def test_cvc5_confirms_a_sample_of_each_proof():
     assert {name: counts for name, counts in answers.items() if not is_confirmed(counts)} == {}
 
 
-@pytest.mark.slow
 def test_cvc5_confirms_a_proof_but_not_its_queries_without_their_assertions():
     queries = refuted_queries(proofs()["partition_log"])
     assert is_confirmed(Counter(map(answer_of_cvc5, queries)))

@@ -49,7 +49,6 @@ def test_each_clause_needs_a_control_in_some_share():
     assert join_shares(proof, [HELD, other]).verdict == "holds"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", ["idempotent_producer", "round_robin_any_group"])
 def test_shares_have_the_obligations_and_the_controls_of_the_whole(name):
     proof = proofs()[name]
@@ -59,7 +58,6 @@ def test_shares_have_the_obligations_and_the_controls_of_the_whole(name):
     assert replace(joined, seconds=0) == replace(whole, seconds=0)
 
 
-@pytest.mark.slow
 def test_verify_spreads_a_long_proof_over_spare_workers(monkeypatch):
     check = next(check for check in proof_checks.checks() if check.name == "proof-idempotent_producer")
     monkeypatch.setattr(runner, "task_of", lambda *_, **__: pytest.fail("the proof was not divided"))

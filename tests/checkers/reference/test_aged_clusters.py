@@ -1,13 +1,10 @@
 """A failure of an aged cluster is told with the numbers that its run had."""
 
-import pytest
-
 from logproof.checkers.reference.fuzzers import FUZZERS
 from logproof.checkers.search.seeds import run_seed
 from logproof.model.cluster.replica import Replica
 
 
-@pytest.mark.slow
 def test_the_story_repeats_the_run_from_its_aged_state(monkeypatch):
     original = Replica.next_high_watermark
 

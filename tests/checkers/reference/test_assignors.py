@@ -31,7 +31,6 @@ def test_each_bug_is_found(fuzzer, bug):
     assert run_seeds(FUZZERS[fuzzer].with_bug(bug), range(60)).failure.violation.guarantee in BROKEN[bug]
 
 
-@pytest.mark.slow
 def test_a_failing_group_is_shrunk_saved_and_replayed(tmp_path, capsys):
     path = str(tmp_path / "run.json")
     assert (

@@ -56,7 +56,6 @@ def test_a_bug_is_switched_off_in_the_settings():
     assert (f"{NAME}=True" in repr(system), f"{NAME}=True" in repr(without_bug(system, NAME))) == (True, False)
 
 
-@pytest.mark.slow
 def test_events_that_also_fail_without_the_bug_do_not_count(monkeypatch):
     assert bug_named(NAME).repair_events() is not None
     monkeypatch.setattr(bugs, "without_bug", lambda system, _name: system)
@@ -64,7 +63,6 @@ def test_events_that_also_fail_without_the_bug_do_not_count(monkeypatch):
     assert bug_named(NAME).repair_events() is None
 
 
-@pytest.mark.slow
 def test_a_seed_that_also_fails_without_the_bug_does_not_count(monkeypatch):
     bug = bug_named("elr_index_is_stale")
     monkeypatch.setattr(bugs, "ROUNDS_MAX", 5)
@@ -74,14 +72,12 @@ def test_a_seed_that_also_fails_without_the_bug_does_not_count(monkeypatch):
     assert bug.find_again() is None
 
 
-@pytest.mark.slow
 def test_the_run_of_another_bug_never_stands_in(change_events, monkeypatch):
     monkeypatch.setattr(bugs, "ROUNDS_MAX", 0)
     assert change_events(lambda saved: saved[-1:]).find_again() is None
     assert change_events(lambda _: []).find_again() is None
 
 
-@pytest.mark.slow
 def test_a_broken_check_is_not_hidden_by_the_violation_of_another_property(monkeypatch):
     monkeypatch.setattr(Replicas, "check_members", lambda *_: None)
     monkeypatch.setattr(bugs.SavedBugRun, "runs_to_try", lambda _: [(0, FUZZERS["replication"].with_bug(NAME), 0)])

@@ -47,13 +47,11 @@ def appended(monkeypatch):
     return found
 
 
-@pytest.mark.slow
 def test_applications_write_keys_of_each_kind(appended):
     assert failure_of("cluster", SEED_WITH_COMPACTION) is None
     assert {kind_of(record.key) for record in appended} == {"usual", "null", "empty", "binary", "long"}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("fuzzer", ["stray-requests", "transaction-requests", "share-requests"])
 def test_outside_clients_write_keys_and_values_of_each_kind(appended, fuzzer):
     assert run_seeds(FUZZERS[fuzzer].with_bug(), (4, 9)).failure is None
@@ -62,7 +60,6 @@ def test_outside_clients_write_keys_and_values_of_each_kind(appended, fuzzer):
     assert odd_kinds <= {kind_of(record.value) for record in appended}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("file", "old", "new", "seed", "clause"),
     [

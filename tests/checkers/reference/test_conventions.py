@@ -3,49 +3,49 @@
 import pytest
 
 from logproof.checkers.environment.disk.disk import SimulatedDisk
-from logproof.checkers.reference.fuzzers import FUZZERS
 from logproof.checkers.reference.log.fuzzers.crash_sweeps import check_files
-from logproof.checkers.results.conventions import ConventionChanged, compare_conventions
+from logproof.checkers.results.conventions import collect_changed_conventions
 from logproof.checkers.results.violation import PropertyViolated
-from logproof.checkers.search.seeds import run_seeds
+from logproof.checkers.verify.fuzzing import CHANGED_CONVENTION, fuzz, seeds_of
 from logproof.model.log.config import LogConfig
 from logproof.model.log.partition_log import PartitionLog
 from logproof.model.log.records.batch import Batch, encode
 from logproof.model.log.records.record import Record
 from logproof.model.transactions.coordinator import TransactionCoordinator
+from tests.guarantees.cases import CHECKS, is_in_gate
+from tests.guarantees.shared_outcomes import outcome_of
 
 WITH_CONVENTIONS = (
     "classic-group", "consumer-group", "transaction-coordinator", "group-member", "producer", "transactional-producer",
     "quorum", "log-crashes", "group-offsets", "share-state", "brokers", "placement", "log-limits", "cleaner",
 )  # fmt: skip
+WITH_SEEDS = [check for check in CHECKS if is_in_gate(check) and (seeds_of(check) or [None])[0] in WITH_CONVENTIONS]
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("name", WITH_CONVENTIONS)
-def test_the_reference_makes_its_usual_choices(name):
-    with compare_conventions():
-        assert run_seeds(FUZZERS[name].with_bug(), range(FUZZERS[name].seeds.gate)).verdict == "holds"
+def changed_convention(name, seeds):
+    outcome = fuzz(name, seeds)
+    assert outcome.verdict == "holds"
+    return outcome.figures.get(CHANGED_CONVENTION, "")
 
 
-@pytest.mark.slow
+@pytest.mark.in_catalogue
+@pytest.mark.parametrize("check", WITH_SEEDS, ids=lambda check: check.name)
+def test_the_reference_makes_its_usual_choices(check, session_folder):
+    outcome = outcome_of(check, session_folder, WITH_SEEDS)
+    assert outcome.problem is None
+    assert outcome.figures.get(CHANGED_CONVENTION) is None, "if you intend that, change its call of `note_convention`"
+
+
 def test_markers_in_another_order_change_a_convention_and_violate_nothing(monkeypatch):
     work = TransactionCoordinator.work
     monkeypatch.setattr(TransactionCoordinator, "work", lambda self, now: work(self, now)[::-1])
-    subject = FUZZERS["transaction-coordinator"].with_bug()
-    assert run_seeds(subject, range(20)).verdict == "holds"
-    with compare_conventions(), pytest.raises(ConventionChanged, match="the order of the markers"):
-        run_seeds(subject, range(20))
+    assert "the order of the markers" in changed_convention("transaction-coordinator", range(20))
 
 
-@pytest.mark.slow
 def test_a_fetch_of_one_batch_changes_a_convention_and_violates_nothing(monkeypatch):
-    subject = FUZZERS["cluster"].with_bug()
-    with compare_conventions():
-        assert run_seeds(subject, range(3)).verdict == "holds"
+    assert not changed_convention("cluster", range(3))
     monkeypatch.setattr("logproof.model.cluster.partition.FETCH_BATCHES_MAX", 1)
-    assert run_seeds(subject, range(3)).verdict == "holds"
-    with compare_conventions(), pytest.raises(ConventionChanged, match="room for another batch"):
-        run_seeds(subject, range(3))
+    assert "room for another batch" in changed_convention("cluster", range(3))
 
 
 def test_a_further_snapshot_changes_a_convention_unless_it_is_beyond_the_log():
@@ -55,9 +55,9 @@ def test_a_further_snapshot_changes_a_convention_unless_it_is_beyond_the_log():
         log.append_as_leader(encode(Batch(0, [Record(0, 0, b"k", b"v")])), leader_epoch=0, now=0)
         log._write_snapshot(offset)
     log.flush()
-    check_files(disk, log)
-    with compare_conventions(), pytest.raises(ConventionChanged, match="at most one snapshot"):
+    with collect_changed_conventions() as changes:
         check_files(disk, log)
+    assert "at most one snapshot" in changes[0]
     log._write_snapshot(3)
     with pytest.raises(PropertyViolated, match=r"3\.snapshot is left over"):
         check_files(disk, log)

@@ -1,6 +1,5 @@
 """A reference that does nothing fails, although it breaks no rule of the form "nothing bad happens"."""
 
-import pytest
 from msgspec.structs import replace
 
 from logproof.checkers.reference.fuzzers import FUZZERS
@@ -9,8 +8,6 @@ from logproof.model.client import classic_member
 from logproof.model.cluster.partition import Partition
 from logproof.model.cluster.record_service import RecordService
 from logproof.model.group.coordinator import consumer_group, offsets
-
-pytestmark = pytest.mark.slow
 
 
 def violated_by(fuzzer, bug=None):

@@ -12,7 +12,6 @@ from logproof.checkers.simulator.shrinking.repair import without_bug
 from tools import refresh_known_runs as tool
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", ["fetch_before_flush", "diverging_fetch_counts", "second_join_refused"])
 def test_refreshing_goes_on_from_the_first_wrong_step(name, tmp_path, monkeypatch):
     first = Search().reproduce(known_run(name).read_plan())
@@ -25,7 +24,6 @@ def test_refreshing_goes_on_from_the_first_wrong_step(name, tmp_path, monkeypatc
     assert tool.is_harm(bugs.read_bug(path).replay())
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", ["fetch_before_flush", "voters_changed_before_commit", "diverging_fetch_counts"])
 def test_walks_do_no_harm_without_a_bug(name):
     plan = known_run(name).read_plan()

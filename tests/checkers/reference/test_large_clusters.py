@@ -19,7 +19,6 @@ def test_the_seeds_of_verify_pass_powers_of_two():
     assert [name for name, limit in limits.items() if sizes[name] <= limit] == []
 
 
-@pytest.mark.slow
 def test_a_group_that_knows_only_256_partitions_is_found(monkeypatch):
     assign = by_sets.run_assignor
 
@@ -30,7 +29,6 @@ def test_a_group_that_knows_only_256_partitions_is_found(monkeypatch):
     assert run_seeds(LARGE.with_bug(), [0, len(DIMENSIONS)]).failure.violation.clause == "GRP-5.owned"
 
 
-@pytest.mark.slow
 def test_a_cluster_that_never_compacts_misses_a_goal(monkeypatch):
     goal = COMPACTED.format(IN_MEMORY)
     groups = FUZZERS["groups"].with_bug()

@@ -54,7 +54,6 @@ def test_each_fuzzer_of_a_component_has_its_component():
     assert named == {name for name, fuzzer in FUZZERS.items() if not fuzzer.is_whole_system}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("component", COMPONENTS, ids=lambda component: component["code"][0].rpartition("/")[2])
 def test_each_public_operation_is_called_or_has_a_reason(component):
     assert all(any(operations_of(code)) for code in component["code"])

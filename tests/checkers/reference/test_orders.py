@@ -22,7 +22,7 @@ def count_late(order):
     return sum(any(earlier > message for earlier in order[:place]) for place, message in enumerate(order))
 
 
-@pytest.mark.parametrize("delays", [1, pytest.param(2, marks=pytest.mark.slow)])
+@pytest.mark.parametrize("delays", [1, 2])
 @pytest.mark.ignores_notes
 def test_three_concurrent_requests_arrive_in_just_the_orders_that_the_bound_allows(delays, capsys):
     seen = []

@@ -27,7 +27,6 @@ def test_one_fault_refutes_a_belief_about_acks_1(check):
         under_all_faults(2, at_the_end=check)(send_one_record)(acks=1)
 
 
-@pytest.mark.slow
 def test_the_specs_find_a_bug_that_needs_a_fault():
     def send_three_records():
         with start_cluster("orders", bug="stale_fetch_response") as cluster:

@@ -3,11 +3,9 @@
 import pytest
 
 from logproof.checkers.reference.fuzzers import FUZZERS
-from logproof.checkers.results.conventions import ConventionChanged, compare_conventions
+from logproof.checkers.results.conventions import collect_changed_conventions
 from logproof.checkers.search.seeds import run_seeds
 from tests.checkers.reference.cluster.test_legal_choices import changed_model
-
-pytestmark = pytest.mark.slow
 
 DEFEAT = "if elections.has_lost(node):"
 RESIGNATION = "        node.timer = now + elections.succession_delay(node, position, successors)\n"
@@ -49,8 +47,9 @@ def test_another_legal_role_changes_a_convention_and_violates_nothing(name):
     with changed_model(f"quorum/{module}.py", old, new):
         assert failure_of("quorum") is None
         assert failure_of("controllers") is None
-        with compare_conventions(), pytest.raises(ConventionChanged, match="the role and epoch"):
+        with collect_changed_conventions() as changes:
             failure_of("quorum")
+        assert "the role and epoch" in changes[0]
 
 
 def test_a_follower_may_grant_pre_votes_once_its_leader_has_resigned():

@@ -7,15 +7,11 @@ import gzip
 from itertools import pairwise
 from pathlib import Path
 
-import pytest
-
 from logproof.checkers.host.files.json_input import parse_json
 from logproof.checkers.simulator.plan import Replay
 from logproof.checkers.simulator.saved.file import read_run
 from logproof.checkers.simulator.scenario import Scenario
 from logproof.checkers.simulator.simulation import Simulation
-
-pytestmark = pytest.mark.slow
 
 
 def replay_watching(name, view):

@@ -5,8 +5,6 @@ import subprocess
 import sys
 from hashlib import sha256
 
-import pytest
-
 from logproof.checkers.environment.choices import choices_from_seed, format_record
 from logproof.checkers.reference.fuzzers import FUZZERS
 from tests.tree import ROOT
@@ -19,7 +17,6 @@ def digest_of_a_run(fuzzer):
     return f"{fuzzer.name} {sha256(text.encode()).hexdigest()}"
 
 
-@pytest.mark.slow
 def test_another_process_makes_the_same_runs():
     environment = os.environ | {"PYTHONHASHSEED": "1"}
     command = [sys.executable, "-m", __name__]

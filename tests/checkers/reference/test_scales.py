@@ -41,7 +41,6 @@ def send_128_markers(monkeypatch):
     monkeypatch.setattr(coordinator, "partitions_of", lambda partitions: list(partitions_of(partitions))[:128])
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "plant"),
     [
@@ -57,7 +56,6 @@ def test_a_bug_that_needs_size_is_found_by_the_large_seeds_alone(name, plant, mo
     assert run_seeds(fuzzer.with_bug(), range(1, fuzzer.seeds.default, 2)).verdict == "violated"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "plant", "needed"),
     [
@@ -75,7 +73,6 @@ def test_a_saved_run_keeps_only_the_size_that_it_needs(name, plant, needed, monk
     assert (code, counters) == (1, {f"the {needed}"})
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", COMPONENTS)
 def test_a_crowded_seed_draws_sizes(name):
     choices = choices_from_seed(11)

@@ -43,7 +43,6 @@ def count_arrivals(run, kind):
     return sum(type(event).__name__ == kind for event, _ in run.cluster.events)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", ALL_SCENES)
 def test_without_faults_a_scene_reaches_its_end_and_has_points(name):
     played = ALL_SCENES[name].play((), is_judged=True)

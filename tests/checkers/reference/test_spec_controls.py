@@ -15,20 +15,17 @@ def test_each_spec_has_controls():
     assert SPEC_CONTROLS.keys() == FOLLOWED_SPECS.keys() <= SUBJECTS.keys()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("spec", SPEC_CONTROLS)
 def test_the_spec_refuses_a_step_of_each_control(spec):
     assert [bug for bug in SPEC_CONTROLS[spec] if not refusal_in(known_run(bug).read_plan(), spec)] == []
     assert find_refusal(spec)[0] == SPEC_CONTROLS[spec][0]
 
 
-@pytest.mark.slow
 def test_a_spec_that_allows_everything_has_no_control(monkeypatch):
     monkeypatch.setattr(SpecChecker, "find_wrong_step", lambda *_, **_named: None)
     assert find_refusal("quorum") is None
 
 
-@pytest.mark.slow
 def test_a_control_whose_saved_run_no_longer_shows_its_bug_is_found_again(monkeypatch):
     monkeypatch.setattr("logproof.checkers.reference.spec_controls.saved_plans", lambda _run: ())
     assert find_refusal("end_to_end") is None

@@ -29,14 +29,12 @@ def systems_of(seeds):
     return [draw_wide_scenario(choices_from_seed(seed), seed, bug=None).system for seed in seeds]
 
 
-@pytest.mark.slow
 def test_each_pair_of_replicas_and_min_insync_replicas_is_drawn():
     topics = [topic for system in systems_of(range(1000)) for topic in system.cluster.first_topics]
     pairs = {(replicas, least) for replicas in range(1, REPLICAS_MAX + 1) for least in range(1, replicas + 2)}
     assert {(topic.replication_factor, topic.min_insync_replicas) for topic in topics} == pairs
 
 
-@pytest.mark.slow
 def test_each_number_among_the_settings_takes_many_values():
     values = {}
     for system in systems_of(range(1000)):
@@ -68,14 +66,12 @@ def wait_for_five_replicas(monkeypatch):
     monkeypatch.setattr(Replica, "maximal_isr", lambda replica: frozenset(sorted(maximal_isr(replica))[:5]))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("plant", [take_two_replicas_for_enough, wait_for_five_replicas])
 def test_a_bug_that_needs_many_replicas_is_found(plant, monkeypatch):
     plant(monkeypatch)
     assert run_seeds(WIDE.with_bug(), range(WIDE.seeds.default)).verdict == "violated"
 
 
-@pytest.mark.slow
 def test_a_run_with_min_insync_replicas_above_the_replicas_is_saved_and_replayed(monkeypatch, tmp_path):
     take_two_replicas_for_enough(monkeypatch)
     saved = tmp_path / "run.json"
@@ -84,7 +80,6 @@ def test_a_run_with_min_insync_replicas_above_the_replicas_is_saved_and_replayed
     assert logproof("replay", str(saved))[0] == 1
 
 
-@pytest.mark.slow
 def test_the_spec_of_share_groups_has_room_for_the_most_replicas():
     assert share_oracle(REPLICAS_MAX).instance.bounds["offsets"] > 500
 
@@ -113,7 +108,6 @@ def read_at_most_16_headers(monkeypatch):
     monkeypatch.setattr(batches, "decode", cut)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "plant"),
     [

@@ -108,7 +108,6 @@ def test_a_file_of_version_1_still_opens():
     assert read_choices(Node(content, "run.json")).replay(COUNTER).violation is not None
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", [0, 1, 2])
 def test_one_seed_has_one_verdict_and_one_account_in_both_commands(seed):
     by_profile = logproof_json("simulate", "cluster", "--seed", seed)[1]

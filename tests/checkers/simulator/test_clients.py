@@ -26,7 +26,6 @@ from tests.seed_blocks import deep_blocks
 
 
 @pytest.mark.parametrize("seeds", [range(6), *deep_blocks(range(400, 500), 20)], ids=str)
-@pytest.mark.slow
 def test_nobody_warns_of_a_cluster_without_bugs(seeds: range) -> None:
     wrong, records = {}, 0
     for seed in seeds:
@@ -36,7 +35,6 @@ def test_nobody_warns_of_a_cluster_without_bugs(seeds: range) -> None:
     assert (wrong, records > 40 * len(seeds)) == ({}, True)
 
 
-@pytest.mark.slow
 def test_groups_read_what_producers_wrote_to_several_topics() -> None:
     simulation = simulate(1, RunOptions(recipe="none", size=Size(topics=2, partitions=2, groups=2)))
     assert (simulation.verdict, simulation.state.expected_stalls) == ("holds", {})
@@ -44,7 +42,6 @@ def test_groups_read_what_producers_wrote_to_several_topics() -> None:
     assert {str(check.place) for check in simulation.spec_checkers} >= {"t-0", "t2-1", "group g", "group g2"}
 
 
-@pytest.mark.slow
 def test_a_run_can_be_performed_again_without_its_scheduler() -> None:
     first = simulate(3, RunOptions(events=500))
     second = repeat(first.plan)
@@ -105,7 +102,6 @@ def test_without_acks_all_an_acknowledged_record_may_be_lost() -> None:
     assert ["unseen" in names for names in found] == [True, False]
 
 
-@pytest.mark.slow
 def test_the_recorder_builds_the_history_that_its_file_has() -> None:
     recorder = simulate(1, RunOptions(events=600, size=Size(transactions=2))).recorder
     built, read = recorder.build(), read_json_lines([recorder.as_lines()], "a file")

@@ -75,7 +75,6 @@ def random_plan(seed: int, bug: str | None = None, events: int = 500) -> Plan:
 
 
 @pytest.mark.parametrize("seeds", [range(6), *deep_blocks(range(6, 150), 24)], ids=str)
-@pytest.mark.slow
 def test_both_storages_lead_to_the_same_logs_high_watermarks_and_verdicts(
     seeds: range, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -88,7 +87,6 @@ def test_both_storages_lead_to_the_same_logs_high_watermarks_and_verdicts(
     assert lost
 
 
-@pytest.mark.slow
 def test_an_injected_bug_is_checked_in_the_same_way_on_both_storages(monkeypatch: pytest.MonkeyPatch) -> None:
     found = list[object]()
     for bug in bug_names("replication"):
@@ -126,7 +124,6 @@ def test_the_files_have_the_records_and_epochs_that_memory_has(records: int) -> 
         assert (log.batches, log.all_epochs()) == (memory.batches, memory.all_epochs())
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("fault", "kept"), [(FULL, 1), (1, 1), (2, 2)], ids=["a full disk", "an error in a write", "an error in a flush"]
 )
@@ -142,7 +139,6 @@ def test_a_broker_whose_disk_fails_acknowledges_nothing_more_and_stops(fault: in
     assert run.violation is None
 
 
-@pytest.mark.slow
 def test_a_disk_fails_again_and_again_and_the_cluster_converges() -> None:
     result = Simulation(replace(on_disks(1), faults=[FailDisk(0, when=Every(200))]), 1).run().result
     assert (result.verdict, result.coverage.events["repair"] > 1) == ("holds", True)

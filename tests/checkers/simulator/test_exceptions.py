@@ -13,7 +13,6 @@ from logproof.checkers.simulator.saved.file import read_run
 from logproof.model.cluster import partition, replica
 from logproof.simulator import WITHOUT_SPECS, Check, Every, Scenario, Send, Simulation, cluster_with
 
-pytestmark = pytest.mark.slow
 SHRINK_BUDGET = 20_000
 
 

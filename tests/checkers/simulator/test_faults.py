@@ -72,7 +72,6 @@ def chance(calm):
 
 
 @pytest.mark.parametrize("kind", KINDS)
-@pytest.mark.slow
 def test_a_fault_leads_to_new_situations(kind, calm, chance):
     assert len(situations_under([KINDS[kind]]) - calm) > 1.5 * chance
 
@@ -84,7 +83,6 @@ def begin(*faults, **features):
     return simulation
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("fault", "is_empty", "is_complete"),
     [(s.Stop(1), False, True), (s.Kill(1), False, False), (s.Kill(1, loses="disk"), True, False)],
@@ -103,7 +101,6 @@ def test_what_a_broker_has_when_it_comes_back(fault, is_empty, is_complete):
     assert (partition.replicas[1].log.end_offset == 0, 1 in partition.state.elr) == (is_empty, is_complete)
 
 
-@pytest.mark.slow
 def test_a_broker_that_is_stopped_again_before_it_has_registered_counts_as_killed():
     simulation = begin(brokers=1, controllers=3)
     simulation.apply(s.Stop(0, 1))
@@ -145,7 +142,6 @@ def test_a_request_or_its_response_is_held_back(fault):
     assert simulation.deployment.senders[0].pending == isinstance(fault, s.LoseRequest)
 
 
-@pytest.mark.slow
 def test_a_commit_that_was_lost_arrives_in_a_later_generation():
     simulation = begin(
         s.LoseRequest(when=s.OnRequest("OffsetCommit", times=1)), members=2, protocol="eager", consumers=0
@@ -172,14 +168,12 @@ def events_with(recipe):
     return [event for event, _ in simulation.events]
 
 
-@pytest.mark.slow
 def test_brokers_restart_in_turn():
     shut_down = [event.broker for event in events_with("rolling-restarts") if isinstance(event, e.ShutDown)]
     assert len(shut_down) > 9
     assert shut_down == [number % 3 for number in range(len(shut_down))]
 
 
-@pytest.mark.slow
 def test_a_broker_loses_its_disk_again_and_again():
     assert sum(isinstance(event, e.Restart) and event.loss == WIPED for event in events_with("lost-disks")) > 4
 

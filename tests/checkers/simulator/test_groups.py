@@ -17,7 +17,6 @@ from logproof.simulator import DeleteTopic, Every, Simulation
 GROUPS = RunOptions("groups")
 
 
-@pytest.mark.slow
 def test_a_coordinator_may_outlive_its_partition() -> None:
     options = replace(GROUPS, bugs=bugs_of("unload_needs_later_epoch"))
     scenarios = (draw_scenario(seed, options) for seed in range(4))
@@ -26,7 +25,6 @@ def test_a_coordinator_may_outlive_its_partition() -> None:
     assert any("__consumer_offsets was deleted" in " ".join(run.result.scope.sentences()) for run in runs)
 
 
-@pytest.mark.slow
 def test_groups_survive_faults() -> None:
     results = [simulate(seed, replace(GROUPS, events=300)) for seed in range(30)]
     assert [None] * 30 == [result.violation for result in results]
@@ -37,7 +35,6 @@ def test_groups_survive_faults() -> None:
 
 
 @pytest.mark.parametrize("bug", ["high_watermark_is_furthest", "stale_fetch_response"])
-@pytest.mark.slow
 def test_the_log_of_a_group_has_its_own_check(bug: str) -> None:
     """The brokers have a known bug of replication, and do what the brokers of a right run have done."""
     runs = (simulate(seed, replace(GROUPS, bugs=bugs_of(bug))).violation for seed in range(30))

@@ -36,7 +36,6 @@ def test_nine_of_ten_runs_have_at_most_40_events() -> None:
 
 
 @pytest.mark.parametrize("bug", WITH_A_RUN)
-@pytest.mark.slow
 def test_a_known_bug_is_found_in_its_run_and_told(bug: str) -> None:
     failure = known_run(bug).replay()
     assert SHOWN_BY.get(bug, "") in failure.violation.property
@@ -44,7 +43,6 @@ def test_a_known_bug_is_found_in_its_run_and_told(bug: str) -> None:
 
 
 @pytest.mark.parametrize("bug", WITH_A_RUN)
-@pytest.mark.slow
 def test_the_same_events_are_right_without_the_bug(bug: str) -> None:
     text = (KNOWN_RUNS / f"{bug}.json").read_text().replace(f'"{bug}": true', f'"{bug}": false')
     saved, fields = known_run(bug), parse_json(text.encode(), bug).mapping()

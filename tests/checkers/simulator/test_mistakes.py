@@ -26,7 +26,6 @@ def drive(*steps, topics=(), workload=SENDS, **features):
     return simulation
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("make", "reason"),
     [
@@ -107,7 +106,6 @@ def test_a_cluster_with_all_parts_takes_every_bug():
         assert s.cluster_with(bug=bug, **parts) != s.cluster_with(**parts), bug
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("action", [s.Send(), s.Kill(s.Leader("orders")), s.Kill(s.Coordinator("g"))], ids=str)
 def test_controllers_alone_have_no_topics(action):
     with pytest.raises(TypeError, match="only controllers"):

@@ -27,7 +27,6 @@ from tests.checkers.simulator.driving import first_failure, shrunk
 CONTROLLERS = RunOptions("controllers")
 
 
-@pytest.mark.slow
 def test_the_spec_allows_every_step_and_takes_every_action_somewhere() -> None:
     left = {action.name for action in oracle_for(3).instance.actions} - {"voter_restart_unattached"}  # a legal change
     for seed in range(40):
@@ -47,7 +46,6 @@ def test_two_hundred_seeds_are_right() -> None:
     assert sum(not result.stalled_runs for result in results) > 175
 
 
-@pytest.mark.slow
 def test_a_bug_is_shown_by_a_few_events_of_which_none_can_be_left_out() -> None:
     small = shrunk(first_failure(RunOptions("controllers", bugs_of("fetch_before_flush")), range(100)))
     assert "flushed_offset" in small.explain().found
@@ -57,7 +55,6 @@ def test_a_bug_is_shown_by_a_few_events_of_which_none_can_be_left_out() -> None:
         assert repeat(replace(small.plan, steps=events)).violation is None
 
 
-@pytest.mark.slow
 def test_every_damaged_write_is_found_at_its_step() -> None:
     one = simulate(3, replace(CONTROLLERS, events=600)).spec_checkers[0]
     journal, choices, damaged = one.states.journal, choices_from_seed(2), 0

@@ -227,7 +227,7 @@ def run_script(seed, folder):
     "seed",
     [
         *range(3),
-        *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(3, 15)),
+        *range(3, 15),
         *(pytest.param(seed, marks=pytest.mark.deep) for seed in range(15, 400)),
     ],
 )

@@ -14,7 +14,6 @@ from logproof.model.log.records.record import Record
 from logproof.model.outside_events import OutsideRequest
 from tests.checkers.simulator.driving import by_hand
 
-pytestmark = pytest.mark.slow
 TOPIC = protocol.Topic(replication_factor=2, min_insync_replicas=1)
 UNCLEAN_TOPIC = replace(TOPIC, unclean_leader_election_enable=True)
 STORAGES = pytest.mark.parametrize("disk", [None, DiskSettings()], ids=["memory", "disk"])

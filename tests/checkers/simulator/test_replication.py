@@ -32,7 +32,6 @@ ACTION_THAT_SHOWS = {bug: action for bug, action in bugs_with("refused_step").it
     "seeds",
     [pytest.param(range(12), id="12 seeds"), *deep_blocks(range(1000, 1200), 40)],
 )
-@pytest.mark.slow
 def test_the_spec_allows_every_step_and_the_cluster_converges(seeds: range) -> None:
     results = [simulate(seed, RunOptions("replication")).result for seed in seeds]
     assert [result.violation for result in results if result.violation] == []
@@ -40,7 +39,6 @@ def test_the_spec_allows_every_step_and_the_cluster_converges(seeds: range) -> N
     assert sum(not result.stalled_runs for result in results) >= 0.9 * len(seeds)
 
 
-@pytest.mark.slow
 def test_logs_grow_long() -> None:
     simulation = simulate(5, RunOptions("replication", recipe="none"))
     assert min(it.log.end_offset for it in simulation.cluster.partitions[0].replicas.values()) > 100
@@ -50,20 +48,17 @@ def test_every_bug_has_an_action_that_shows_it() -> None:
     assert set(bug_names("replication")) == bugs_with("refused_step").keys()
 
 
-@pytest.mark.slow
 def test_a_broker_that_must_read_the_whole_metadata_log_is_never_unfenced() -> None:
     assert known_run("unfenced_only_at_log_end").replay().violation.guarantee == "REP-8"
 
 
 @pytest.mark.parametrize("bug", ACTION_THAT_SHOWS)
-@pytest.mark.slow
 def test_a_known_bug_is_found_at_the_step_that_shows_it(bug: str) -> None:
     """The saved run goes on to the harm. With the specs, the same events end at the wrong step."""
     assert Search().reproduce(known_run(bug).read_plan()).violation.property == ACTION_THAT_SHOWS[bug]
 
 
 @pytest.mark.parametrize("bug", ["high_watermark_below_min_isr", "fenced_replica_rejoins_isr", "stale_fetch_response"])
-@pytest.mark.slow
 def test_a_failing_run_is_shrunk_until_none_of_its_events_can_be_left_out(bug: str) -> None:
     options = RunOptions("replication", bugs_of(bug), 1000)
     small = shrunk(first_failure(options, range(100), lambda result: result.plan.system.cluster.quorum is None))
@@ -75,7 +70,6 @@ def test_a_failing_run_is_shrunk_until_none_of_its_events_can_be_left_out(bug: s
         assert repeat(replace(small.plan, steps=events)).violation is None
 
 
-@pytest.mark.slow
 def test_a_wrong_step_of_the_controllers_is_shown_without_brokers() -> None:
     small = shrunk(simulate(0, RunOptions("replication", bugs_of("fetch_before_flush"), 300)).result)
     assert small.violation is not None
@@ -84,14 +78,12 @@ def test_a_wrong_step_of_the_controllers_is_shown_without_brokers() -> None:
     assert len(small.plan) <= 10
 
 
-@pytest.mark.slow
 def test_clients_see_the_records_that_a_high_watermark_below_min_isr_loses() -> None:
     options = RunOptions("replication", bugs_of("high_watermark_below_min_isr"))
     found = (it.property for seed in range(200) for it in simulate(seed, options, WITHOUT_SPECS).violations)
     assert "lost_write" in found
 
 
-@pytest.mark.slow
 def test_a_returning_leader_acknowledges_what_only_it_has() -> None:
     """Finding `returning-leader`, as a schedule: broker 0 reads both elections as one change."""
     events = [
@@ -110,7 +102,6 @@ def test_a_returning_leader_acknowledges_what_only_it_has() -> None:
     assert (found.step, found.event) == ("broker_read_metadata(replica=0, partition_epoch=3)", len(events))
 
 
-@pytest.mark.slow
 def test_every_damaged_write_is_found_at_its_step() -> None:
     one = simulate(2, RunOptions("replication", events=600)).spec_checkers[0]
     journal, choices = one.states.journal, choices_from_seed(2)
@@ -167,7 +158,6 @@ print(plan.events, [checker.states.journal for checker in plan.spec_checkers])
 """
 
 
-@pytest.mark.slow
 def test_a_seed_gives_the_same_run_in_another_process() -> None:
     root = Path(__file__).parents[3]
     outputs = {

@@ -19,7 +19,6 @@ def problems(run, reported):
     return {violation.property for violation in find_violations(reported, run.state.log_tracker, is_drained=True)}
 
 
-@pytest.mark.slow
 def test_a_record_may_come_again_only_before_it_is_confirmed_or_from_a_replaced_leader(run):
     reported = run.deployment.shared
     confirmed = next(item for item in reported if item.what == "confirmed" and item.records)
@@ -49,7 +48,6 @@ def test_a_record_that_is_not_committed_is_noticed(run):
     assert problems(run, reported) == {"acquired_records_are_committed"}
 
 
-@pytest.mark.slow
 def test_the_command_names_the_groups_and_refuses_what_they_can_not_have(capsys):
     code, lines = logproof("simulate", "cluster", "--set", "share_groups=2", "--events", "200")
     assert (code, any(line.endswith("share group s, share group s2") for line in lines)) == (0, True)

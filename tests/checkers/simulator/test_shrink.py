@@ -18,7 +18,6 @@ from logproof.simulator import cluster_with
 from tests.checkers.simulator.driving import first_failure
 
 
-@pytest.mark.slow
 def test_reads_of_metadata_are_merged():
     system = System(
         Settings(2, one_partition(2, 1), switches=Switches(fenced_replica_rejoins_isr=True), one_step_per_event=True)
@@ -61,7 +60,6 @@ def test_a_step_finds_its_request_although_that_was_sent_at_another_time():
     assert len(repeat(Plan(cluster_with(), (steps[0], steps[1]._replace(api="")))).events) == 1
 
 
-@pytest.mark.slow
 def test_shrinking_tells_its_progress_and_keeps_to_its_budget():
     result, reported = first_failure(RunOptions("groups", bugs_of("revocation_forgotten")), range(30)), []
     unshrunk, partly, small = (

@@ -46,7 +46,6 @@ def test_a_run_holds_only_when_it_ends_healed():
     assert "the run does not end with `heal`" in explain(simulation)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("when", [At(5000), OnRequest("EndTxn", times=1), OnRequest("EndTxn"), Every(10**6)], ids=str)
 def test_a_fault_that_never_came_leaves_the_verdict_unknown(when):
     simulation = begin(Kill(0, when=when))
@@ -67,7 +66,6 @@ def test_a_scenario_whose_actions_end_runs_until_they_have():
     assert simulation.now > 500
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("acks", "verdict"), [("all", "holds"), (1, "violated")])
 def test_the_history_shows_what_acks_1_loses(acks, verdict):
     simulation = begin(acks=acks)
@@ -91,7 +89,6 @@ def stall_one_partition(fault):
     return simulation
 
 
-@pytest.mark.slow
 def test_a_partition_may_stay_offline_if_its_complete_replicas_were_killed():
     simulation = stall_one_partition(Kill((0, 1)))
     simulation.heal()
@@ -100,7 +97,6 @@ def test_a_partition_may_stay_offline_if_its_complete_replicas_were_killed():
 
 
 @pytest.mark.parametrize(("has_grown", "stalls"), [(False, ["the convergence of orders-1"]), (True, [])])
-@pytest.mark.slow
 def test_a_partition_that_began_with_one_replica_in_sync_may_stay_offline_if_that_is_killed(has_grown, stalls):
     simulation = begin(topics=[Topic("orders", 1, 3, 2)])
     simulation.apply(Stop((0, 1), 2000))
@@ -125,7 +121,6 @@ def test_a_consumer_starves_if_it_forgets_its_follower_during_a_fetch(adjust, fo
     assert (simulation.violation and simulation.violation.found) == found
 
 
-@pytest.mark.slow
 def test_the_other_partitions_must_converge_all_the_same(monkeypatch):
     simulation = stall_one_partition(Kill((0, 1)))
     monkeypatch.setattr(simulation.cluster.partitions[1], "expand_isr", lambda *_: False)
@@ -144,7 +139,6 @@ def test_a_controller_that_takes_clean_restarts_for_unclean_is_not_tolerated(mon
     assert "partitions_have_leaders" in [violation.property for violation in simulation.violations]
 
 
-@pytest.mark.slow
 def test_the_sum_of_runs_keeps_only_counts():
     results = [simulate(seed, RunOptions(events=300)).result for seed in range(3)]
     total = sum(results, Result())
@@ -154,7 +148,6 @@ def test_the_sum_of_runs_keeps_only_counts():
     assert replace(total, followed=total.watched // 3, stops={"a reason": 2}).verdict == "unknown"
 
 
-@pytest.mark.slow
 def test_plain_runs_combine_every_feature_with_every_other():
     pairs = set()
     for seed in range(1000):

@@ -30,14 +30,12 @@ def return_without_partitions(group: ConsumerGroup, old: int, new: int) -> None:
 
 
 @pytest.mark.parametrize(("method", "bug"), [("admit", admit_second_process), ("replace", return_without_partitions)])
-@pytest.mark.slow
 def test_an_injected_bug_is_found(monkeypatch: pytest.MonkeyPatch, method: str, bug: Callable[..., object]) -> None:
     monkeypatch.setattr(ConsumerGroup, method, bug)
     found = (wrong for seed in range(50) if (wrong := simulate(seed, RunOptions("groups")).violation))
     assert ("spec", "coordinator_replace_member") in ((wrong.check, wrong.property) for wrong in found)
 
 
-@pytest.mark.slow
 def test_somebody_notices_if_static_members_never_time_out(monkeypatch: pytest.MonkeyPatch) -> None:
     """One consumer never comes back, and the others wait for its partitions."""
 

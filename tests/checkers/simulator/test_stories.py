@@ -34,7 +34,6 @@ def orders(**settings):
 # ---------------------------------------------------------------------------------------------------------- replication
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("acks", "loses"), [("all", False), (1, True)])
 def test_a_leader_that_is_cut_off_loses_what_it_has_acknowledged_alone(acks, loses):
     simulation = begin(acks=acks)
@@ -48,7 +47,6 @@ def test_a_leader_that_is_cut_off_loses_what_it_has_acknowledged_alone(acks, los
 
 
 @pytest.mark.parametrize(("min_insync_replicas", "goes_on"), [(1, True), (2, False)])
-@pytest.mark.slow
 def test_min_insync_replicas_stops_a_leader_that_is_alone(min_insync_replicas, goes_on):
     simulation = begin(orders(min_insync_replicas=min_insync_replicas))
     simulation.apply(s.Stop((1, 2)))
@@ -60,7 +58,6 @@ def test_min_insync_replicas_stops_a_leader_that_is_alone(min_insync_replicas, g
     assert (verdict, messages.lost) == ("holds", [])
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("bug", "expected"), [(None, "holds"), ("high_watermark_below_min_isr", "REP-3")])
 def test_the_high_watermark_stands_still_below_min_insync_replicas(bug, expected):
     simulation = begin(acks=1, bug=bug)
@@ -72,7 +69,6 @@ def test_the_high_watermark_stands_still_below_min_insync_replicas(bug, expected
     assert end(simulation, 0)[0] == expected
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("is_unclean", [False, True])
 def test_an_unclean_election_trades_acknowledged_records_for_availability(is_unclean):
     simulation = begin(orders(min_insync_replicas=1, unclean_leader_election_enable=is_unclean))
@@ -88,7 +84,6 @@ def test_an_unclean_election_trades_acknowledged_records_for_availability(is_unc
     assert ("orders-0 keeps its records: it had an unclean election" in s.explain(simulation)) == is_unclean
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("bug", "expected"), [(None, "holds"), ("truncate_to_own_high_watermark", "REP-4")])
 def test_a_follower_does_not_trust_its_own_high_watermark(bug, expected):
     simulation = begin(bug=bug)
@@ -114,7 +109,6 @@ def test_records_flow_while_the_controllers_elect_another_leader():
     assert (verdict, messages.consumed) == ("holds", messages.sent)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("bug", "disturbs"), [(None, False), ("no_pre_vote", True)])
 def test_a_voter_asks_before_it_disturbs(bug, disturbs):
     simulation = begin(controllers=3, bug=bug)
@@ -138,7 +132,6 @@ def test_a_retry_after_a_lost_response_is_written_once(acks, repeats):
     assert bool(repeated(messages.consumed)) == repeats
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("bug", "expected"), [(None, "holds"), ("aborted_list_missing", "TXN-3")])
 def test_nobody_reads_an_aborted_transaction(bug, expected):
     abort = s.AbortTransaction(when=s.OnRequest("TxnOffsetCommit", times=2))
@@ -146,7 +139,6 @@ def test_nobody_reads_an_aborted_transaction(bug, expected):
     assert (verdict, bool(repeated(messages.transformed))) == (expected, bug is not None)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("version", [1, 2])
 def test_a_zombie_is_fenced_and_each_input_has_one_output(version):
     at_commit = s.OnRequest("EndTxn", times=1)
@@ -156,7 +148,6 @@ def test_a_zombie_is_fenced_and_each_input_has_one_output(version):
     assert "_FENCED" in [event.error for _, event in simulation.recorder.events()]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("bug", "skips"), [(None, False), ("position_kept_after_abort", True)])
 def test_after_an_abort_the_application_goes_back_to_the_committed_offset(bug, skips):
     abort = s.AbortTransaction(when=s.OnRequest("TxnOffsetCommit", times=1))
@@ -167,7 +158,6 @@ def test_after_an_abort_the_application_goes_back_to_the_committed_offset(bug, s
 # ------------------------------------------------------------------------------------------------------ consumer groups
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("protocol", ["eager", "cooperative", "consumer"])
 @pytest.mark.parametrize(("fault", "repeats"), [(s.CloseConsumer, False), (s.Kill, True)])
 def test_the_next_owner_repeats_what_was_not_committed(protocol, fault, repeats):
@@ -179,7 +169,6 @@ def test_the_next_owner_repeats_what_was_not_committed(protocol, fault, repeats)
     assert bool(repeated(messages.processed)) == repeats
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("bug", "expected"), [(None, "holds"), ("unfenced_commit", "OFF-1")])
 def test_the_commit_of_a_zombie_is_refused(bug, expected):
     late = s.DelayRequest(900, when=s.OnRequest("OffsetCommit", times=1))
@@ -190,7 +179,6 @@ def test_the_commit_of_a_zombie_is_refused(bug, expected):
     assert bug or sorted(set(messages.processed)) == messages.sent
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("bug", "expected"), [(None, "holds"), ("assigned_at_once", "GRP-1")])
 def test_an_owner_gives_up_before_the_next_one_begins(bug, expected):
     simulation = begin(orders(partitions=2), consumers=0, members=2, protocol="cooperative", bug=bug)

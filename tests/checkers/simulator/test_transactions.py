@@ -20,7 +20,6 @@ from tests.command_line import logproof
 
 @pytest.mark.parametrize("version", [1, 2])
 @pytest.mark.parametrize("seeds", [range(1, 3), pytest.param(range(30), marks=pytest.mark.deep)], ids=str)
-@pytest.mark.slow
 def test_each_input_is_processed_once(version, seeds):
     outcomes = Counter()
     for seed in seeds:
@@ -31,7 +30,6 @@ def test_each_input_is_processed_once(version, seeds):
     assert min(outcomes[SendOutcome.ACKNOWLEDGED], outcomes[SendOutcome.FAILED]) > 0
 
 
-@pytest.mark.slow
 def test_an_input_that_only_a_processor_has_seen_is_no_phantom():
     """Its producer has no response yet, and all replicas lose it."""
     run = Simulation(Scenario(cluster_with(consumers=0, transactions=2), [Send(when=Every(20, times=10))])).run()
@@ -48,7 +46,6 @@ def test_an_input_that_only_a_processor_has_seen_is_no_phantom():
     assert list(run.check(Transactions).finish(is_drained=False)) == []
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "rule"),
     [
@@ -61,7 +58,6 @@ def test_a_rare_order_of_events_raises_no_alarm(name, rule):
     assert f"the run does not violate {rule}; all its events are still possible" in lines[0]
 
 
-@pytest.mark.slow
 def test_processors_that_can_not_write_to_one_partition_keep_the_others_busy():
     """Followers hear of the high watermark so late that the next transaction has begun by then."""
     system = cluster_with(transactions=2)
@@ -104,7 +100,6 @@ def test_what_can_not_run_is_refused(capsys, tmp_path, monkeypatch, arguments, s
 @pytest.mark.parametrize(
     ("acks", "fault"), [(0, s.ShutDown(0)), (1, s.Isolate(0, 900)), (1, s.Isolate(0, 100, s.Role.CLIENTS, "sent"))]
 )
-@pytest.mark.slow
 def test_inputs_of_weak_producers_may_be_lost_or_repeated(acks, fault):
     system = s.cluster_with(acks=acks, transactions=1, consumers=0)
     simulation = s.Simulation(s.Scenario(system, [s.Send(when=s.Every(30))]))

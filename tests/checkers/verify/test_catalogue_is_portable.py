@@ -2,11 +2,8 @@
 
 from multiprocessing.reduction import ForkingPickler
 
-import pytest
-
 from logproof.checkers.verify.catalogue import all_checks
 
 
-@pytest.mark.slow
 def test_each_check_can_be_sent_to_a_worker():
     assert all(ForkingPickler.dumps(check.run) for check in all_checks())

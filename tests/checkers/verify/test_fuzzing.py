@@ -66,7 +66,6 @@ def verify_txn_8(monkeypatch):
     return run
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("examined", "violated"),
     [
@@ -82,7 +81,6 @@ def test_a_guarantee_is_unknown_without_cases_or_without_a_bug(examined, violate
     assert verify_txn_8(Outcome(examined=examined), violated) == (2, "unknown")
 
 
-@pytest.mark.slow
 def test_it_holds_with_both_and_says_how_often_it_was_examined(verify_txn_8):
     assert verify_txn_8(Outcome(examined={FAST: 5, OTHER: 1}), [FAST]) == (0, "holds")
     lines = logproof("verify", "TXN-8", "--verbose")[1]
@@ -126,7 +124,6 @@ def test_a_bug_counts_only_for_the_property_that_it_violates():
     assert fuzzing.catch_bug(replace(bug, guarantee="REP-6")).violated == ("REP-7", bug.breaks)
 
 
-@pytest.mark.slow
 def test_a_bug_whose_saved_run_no_longer_fits_is_found_anew(tmp_path, monkeypatch):
     saved = json.loads((bugs.KNOWN_RUNS / "high_watermark_is_furthest.json").read_text())
     monkeypatch.setattr(bugs, "KNOWN_RUNS", tmp_path)
@@ -154,7 +151,6 @@ def test_a_fuzzer_cannot_be_registered_without_a_control():
         replace(FUZZERS["producer"], control="")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("guarantee", ["LOG-8", "PART-4", "GRP-3"])
 def test_with_the_assertions_switched_off_there_is_no_verdict(guarantee, monkeypatch):
     monkeypatch.setattr(Property, "require", lambda rule, *_, **_named: rule.count())
@@ -174,7 +170,6 @@ def test_every_switch_has_a_saved_run_or_a_property_test():
     assert {*PARTS, *LOG_BUGS} - {bug.name for bug in all_bugs()} == {needs_another_bug, *of_property_tests, *HARMLESS}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", FUZZERS)
 def test_a_fuzzer_repeats_and_is_selected_for_all_that_it_examines(name):
     first, second = (run_seeds(FUZZERS[name].with_bug(), range(1, 3)) for _ in range(2))
@@ -195,7 +190,6 @@ def test_the_gate_examines_every_property():
     assert due == set()
 
 
-@pytest.mark.slow
 def test_a_missed_pair_of_the_fault_table_gets_a_run_of_its_own():
     outcome = fuzzing.reach_goals({"aimed-faults": ["a crash after a request DeleteRecords"]}, reached_count=0)
     assert outcome.verdict == "holds"

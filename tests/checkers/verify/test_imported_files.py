@@ -30,7 +30,6 @@ def test_a_new_module_counts_once_it_is_imported(statement):
     assert files_for(statement) - files_for("") == {"model/new/ticks.py", "model/new/__init__.py"}
 
 
-@pytest.mark.slow
 def test_the_files_include_what_an_independent_reader_of_imports_finds():
     graph = pytest.importorskip("grimp", reason="it comes with the extra `dev`").build_graph("logproof", cache_dir=None)
     sources = {name: path.read_bytes() for name, path in paths_by_name().items() if name.endswith(".py")}

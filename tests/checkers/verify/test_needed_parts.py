@@ -29,7 +29,6 @@ def test_a_deleted_part_is_noticed_by_its_reason(monkeypatch):
     assert problem.startswith(f"whole_replication no longer has `{LOST_FETCH}`")
 
 
-@pytest.mark.slow
 def test_the_proof_needs_a_guard_of_an_election_but_not_that_of_a_lost_fetch():
     needs = proof_needs("whole_replication")
     of_election = "controller_elect_leader: not can_change_partition(s, leader_epoch)"
@@ -37,7 +36,6 @@ def test_the_proof_needs_a_guard_of_an_election_but_not_that_of_a_lost_fetch():
     assert not needs.is_needed(part_of("whole_replication", LOST_FETCH))
 
 
-@pytest.mark.slow
 def test_a_control_needs_an_effect_without_which_the_theorem_is_vacuous():
     needs = proof_needs("partition_log")
     effect = part_of("partition_log", "replica_move_log_start: s.log_starts[replica] = start")
@@ -45,7 +43,6 @@ def test_a_control_needs_an_effect_without_which_the_theorem_is_vacuous():
     assert needs.is_needed(effect)
 
 
-@pytest.mark.slow
 def test_a_run_needs_the_record_that_it_reads_but_not_a_flag_that_stays_false():
     with start_cluster("orders") as cluster:
         cluster.send(2)
@@ -55,7 +52,6 @@ def test_a_run_needs_the_record_that_it_reads_but_not_a_flag_that_stays_false():
     assert not needs.is_needed(part_of("partition_log", "log_commit: s.entries[offset].is_optional = is_optional"))
 
 
-@pytest.mark.slow
 def test_a_guard_without_a_reason_gives_no_pass(monkeypatch):
     part = part_of("whole_replication", LOST_FETCH)
     monkeypatch.setattr(checks, "own_parts_of", lambda _spec: [part])

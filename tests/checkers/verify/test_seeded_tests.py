@@ -76,7 +76,6 @@ def test_each_subject_has_a_name_of_its_own():
     assert len(subjects.SUBJECTS) == len(FUZZERS) + len(subjects.SEEDED_TESTS) + 1  # the scenes
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("test", subjects.SEEDED_TESTS, ids=lambda test: test.name)
 def test_the_control_of_each_property_test_is_saved_and_replayed(test, tmp_path):
     path = str(tmp_path / "run.json")

@@ -11,7 +11,6 @@ from tests.command_line import logproof, logproof_json
 BROKEN = ("alter_partition", "--bug", "high_watermark_over_current_isr", "--set", "replicas=2")
 
 
-@pytest.mark.slow
 def test_a_spec_holds_after_any_number_of_steps_if_the_induction_does() -> None:
     code, found = logproof_json("prove", "log_order", "--max-steps", 7)
     assert (0, "holds", 6, 7) == (code, found["verdict"], found["steps"], found["k"])
@@ -30,7 +29,6 @@ def test_a_proof_of_a_spec_whose_goals_are_not_reached_is_vacuous() -> None:
     assert (2, "vacuous: no trace of up to 4 steps has log_is_full") == (code, found["reason"])
 
 
-@pytest.mark.slow
 def test_a_counterexample_is_drawn_saved_and_replayed(tmp_path: Path) -> None:
     path = tmp_path / "broken.json"
     code, lines = logproof("prove", *BROKEN, "--max-steps", 6, "--save", path)

@@ -190,7 +190,6 @@ CHECKS = (
 )
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("check", CHECKS)
 @pytest.mark.parametrize("examples", [15, pytest.param(1000, marks=pytest.mark.deep)])
 def test_compaction(check: Callable[[list[Operation], int], None], examples: int) -> None:

@@ -158,7 +158,6 @@ LONG = body(0, 0, 0, -1, 300, bytes(300), 0)
 BOMB = b"\xff" * 20
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("content", "message"),
     [

@@ -62,7 +62,6 @@ def everything(disk: Disk, path: str = "") -> Iterator[tuple[str, bytes | None]]
             yield from everything(disk, below)
 
 
-@pytest.mark.slow
 @given(st.lists(calls, max_size=30))
 @settings(max_examples=50, deadline=None)
 @example([("create", ("a",)), ("rename", ("a", "a/x"))])

@@ -76,7 +76,6 @@ def test_other_logs_are_closed_after_one_has_stopped_but_no_marker_is_written() 
     assert not LogDirectory(SimulatedDisk.from_image(disk.image), "", LogConfig(), 0).was_clean
 
 
-@pytest.mark.slow
 def test_a_crash_while_closing_is_clean_only_if_all_logs_are() -> None:
     _, disk = write_two_logs("")
     before = disk.operations

@@ -80,7 +80,6 @@ def responses_while_cut(log: PartitionLog, offset: int) -> list[Responses]:
     return [*found, responses(log)]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("ending", "found"), [(".index", 448), (".timeindex", 372)])
 @pytest.mark.one_by_default(".timeindex")
 def test_a_flipped_bit_changes_no_result(ending: str, found: int) -> None:
@@ -106,7 +105,6 @@ def test_a_flipped_bit_changes_no_result_after_a_cut(ending: str, offset: int) -
         assert (where, expected) == (where, responses_while_cut(log, offset))
 
 
-@pytest.mark.slow
 def test_flipped_bits_of_a_transaction_index_are_found_unless_nothing_else_has_the_data() -> None:
     disks = rotten(write_disk(was_clean=True), ".txnindex")
     missed = {at for (at, _), disk in disks if not open_log(disk, SPARSE, was_clean=True).repairs.rebuilt_indexes}

@@ -317,7 +317,6 @@ def run_random(partition: Partition, events: int) -> str | None:
     return partition.problem()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seeds", [range(15), pytest.param(range(15, 1000), marks=pytest.mark.deep)], ids=str)
 def test_every_record_is_written_once_and_in_order_whatever_is_lost(seeds: range) -> None:
     found = {
@@ -326,7 +325,6 @@ def test_every_record_is_written_once_and_in_order_whatever_is_lost(seeds: range
     assert {seed: problem for seed, problem in found.items() if problem} == {}
 
 
-@pytest.mark.slow
 @settings(max_examples=8, deadline=None)
 @given(st.data())
 def test_every_record_is_written_once_and_in_order_in_any_order_of_events(data: st.DataObject) -> None:

@@ -140,7 +140,6 @@ def test_a_retry_is_recognised_after_its_batch_is_deleted_and_its_leader_has_cra
 # -------------------------------------------------------------------------------------------------------- reassignments
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("disk", [None, DISK], ids=["memory", "disk"])
 @pytest.mark.parametrize(
     ("replicas", "leader", "epoch"),

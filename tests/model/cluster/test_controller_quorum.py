@@ -59,7 +59,6 @@ class Schedule:
         return self.run.violation
 
 
-@pytest.mark.slow
 def test_a_deposed_controller_returns_to_what_is_committed() -> None:
     schedule = Schedule(Settings(topics=one_partition(3, 2), quorum=QuorumSettings()))
     first = schedule.elect(A, B)
@@ -85,7 +84,6 @@ def test_without_an_active_controller_nothing_changes() -> None:
     assert schedule.controllers.entries == []
 
 
-@pytest.mark.slow
 def test_a_refusal_waits_until_what_it_rests_on_is_committed() -> None:
     schedule = Schedule(Settings(2, one_partition(2, 1), quorum=QuorumSettings()))
     schedule.elect(A, B)
@@ -121,7 +119,6 @@ def test_a_leader_asks_the_new_controller_if_it_knows_more_than_the_old_one() ->
     assert schedule.heal() is None
 
 
-@pytest.mark.slow
 def test_a_leader_that_believes_a_deposed_controller_never_asks_again() -> None:
     schedule = cluster_after_refusal(Switches(deposed_controller_refuses=True))
     wrong = schedule.heal()
@@ -151,7 +148,6 @@ def cluster_with_early_controller(switches: Switches):
     return schedule.run.violation
 
 
-@pytest.mark.slow
 def test_a_controller_decides_only_once_it_has_caught_up() -> None:
     assert cluster_with_early_controller(Switches()) is None
     wrong = cluster_with_early_controller(Switches(active_before_caught_up=True))

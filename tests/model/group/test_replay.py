@@ -157,7 +157,6 @@ def check_all_stretches(settings: Settings, length: int) -> tuple[int, int]:
     return logs, thinned
 
 
-@pytest.mark.slow
 def test_every_stretch_of_every_short_log_may_be_compacted() -> None:
     assert (1076, 2268) == check_all_stretches(MODERN, 4)
     assert (2085, 3883) == check_all_stretches(CLASSIC, 5)
@@ -193,7 +192,6 @@ def test_a_member_may_return_after_others_had_its_partitions(*, is_known_by_epoc
 
 @pytest.mark.parametrize("settings", STEPS, ids=lambda settings: settings.protocol.value)
 @given(data=st.data(), stretches=st.lists(st.tuples(st.integers(0, 60), st.integers(0, 60)), max_size=4))
-@pytest.mark.slow
 def test_long_logs_may_be_compacted_again_and_again(
     settings: Settings, data: st.DataObject, stretches: list[tuple[int, int]]
 ) -> None:

@@ -374,7 +374,6 @@ def test_a_full_disk_leaves_the_log_as_it_was_and_the_next_cleaning_begins_anew(
     assert not any(name.endswith((CLEANED, SWAP)) for name in c.disk.names(DIRECTORY))
 
 
-@pytest.mark.slow
 def test_what_a_failed_cleaning_has_left_does_not_spoil_the_next_one() -> None:
     """Its file would say that what is named .swap behind it is not complete: recovery would remove it."""
     seen = set[str]()
@@ -410,7 +409,6 @@ def unique_keys() -> CompactedLog:
     return c
 
 
-@pytest.mark.slow
 def test_all_can_be_read_wherever_the_disk_fails_in_a_cleaning() -> None:
     whole = unique_keys()
     before, start = whole.left, whole.disk.operations

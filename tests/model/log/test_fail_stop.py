@@ -73,7 +73,6 @@ def test_a_failure_at_any_point_of_a_roll_loses_nothing(at: int) -> None:
     assert acknowledged == content(log) == content(again(disk))[:3]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("offset", [0, 1, 4, 5, 7])
 def test_a_failure_at_any_point_of_a_cut_leaves_what_is_not_cut(offset: int) -> None:
     log, disk = make_log(8)

@@ -113,7 +113,6 @@ def test_a_replaced_segment_is_there_at_once_and_after_a_restart() -> None:
     assert not [path for path, _ in disk.image if path.endswith((".swap", ".cleaned", ".deleted"))]
 
 
-@pytest.mark.slow
 def test_a_crash_leaves_the_old_segments_or_the_new_one_and_every_abort() -> None:
     """In each flush of the directory all subsets of the changes before it may survive, and so all of former crashes."""
     log, disk = aborting()

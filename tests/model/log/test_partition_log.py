@@ -80,7 +80,6 @@ def test_a_follower_takes_nothing_of_what_does_not_follow(sent: list[bytes], mes
     assert (3, [(0, 0)]) == (log.log_end_offset, entries(log))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("cut", range(1, 2 * SIZE + 1))
 def test_a_follower_takes_the_whole_batches_of_a_response_that_ends_inside_of_one(cut: int) -> None:
     sent = [leader_batch(offset) for offset in range(3)]

@@ -124,7 +124,6 @@ def tear_file(image: Image, path: str, position: int, data: bytes, *, cut: bool 
     return disk
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("kept", range(SIZE))
 def test_a_torn_tail_is_cut(kept: int) -> None:
     log, disk = make_log(6)
@@ -301,7 +300,6 @@ def damage_segment(image: Image, kind: str) -> Image:
     return tuple((name, data + b"?" if name == path + kind and data else data) for name, data in image)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("kind", ["index", "timeindex", "txnindex", "swap"])
 def test_a_crash_while_a_wrong_index_is_rebuilt_does_not_make_it_look_right(kind: str) -> None:
     log, disk = with_transactions()

@@ -162,7 +162,6 @@ class ReplicaLog:
         }
 
 
-@pytest.mark.slow
 def test_all_short_programs() -> None:
     assert logproof.assert_in_step(SPEC, ReplicaLog, length=3).programs == 40
 
@@ -172,13 +171,11 @@ def test_all_longer_programs() -> None:
     assert logproof.assert_in_step(SPEC, ReplicaLog, length=6, log_size=4, max_leader_epoch=2).programs == 5_643
 
 
-@pytest.mark.slow
 def test_long_programs() -> None:
     machine = logproof.state_machine(SPEC, ReplicaLog, log_size=9, max_leader_epoch=9)
     run_state_machine_as_test(machine, settings=settings(machine.TestCase.settings, max_examples=3))
 
 
-@pytest.mark.slow
 def test_a_start_offset_that_is_not_stored_is_found_by_the_shortest_program(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(PartitionCheckpoints, "put_log_start", lambda _self, _offset: None)
     with pytest.raises(AssertionError, match="after restart\\(\\), log_start_offset is 0, not 1") as failed:

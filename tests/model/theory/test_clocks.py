@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import networkx as nx
-import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -24,7 +23,6 @@ def runs(draw: st.DrawFn) -> list[Event]:
 
 @given(runs())
 @settings(max_examples=40, deadline=None)
-@pytest.mark.slow
 def test_clocks_agree_with_paths_in_the_graph_of_causes(run: list[Event]) -> None:
     graph = nx.DiGraph()
     graph.add_nodes_from(range(len(run)))

@@ -50,7 +50,6 @@ def test_the_page_begins_with_what_is_gone_and_tells_the_story_of_one(tmp_path: 
     ]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", ["unseen", "duplicate", "read_write_cycle", "committed_offset_regression"])
 def test_the_page_of_a_violated_history_shows_its_operations(name: str, tmp_path: Path) -> None:
     page = tmp_path / "page.html"

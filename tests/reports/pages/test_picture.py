@@ -57,7 +57,6 @@ def test_the_record_is_seen_to_vanish():
     assert last.lines == (("10", "Replica 2 hears of epoch 1, and drops A."),)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", DRAWN)
 def test_the_violating_step_of_each_counterexample_changes_its_picture(name):
     found = replayed(name)

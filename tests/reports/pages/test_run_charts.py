@@ -6,7 +6,6 @@ from math import ceil
 from typing import Any
 
 import numpy as np
-import pytest
 
 from logproof.reports.pages.run_charts import BUCKETS_MAX, RunCharts, charts_of
 from tests.checkers.history.histories import history_from
@@ -33,7 +32,6 @@ def charts(events: list[dict[str, Any]]) -> RunCharts:
     return found
 
 
-@pytest.mark.slow
 def test_rates_percentiles_and_errors_are_those_of_a_plain_count() -> None:
     events = run(seconds=60, every_ms=20)
     found = charts(events)
@@ -55,7 +53,6 @@ def test_rates_percentiles_and_errors_are_those_of_a_plain_count() -> None:
     assert {name: series[name] for name in expected} == expected  # type: ignore[index]
 
 
-@pytest.mark.slow
 def test_a_long_run_has_no_more_parts_than_a_short_one() -> None:
     assert [charts(run(seconds, seconds)).buckets <= BUCKETS_MAX for seconds in (1, 10, 100, 3000)] == [True] * 4
 

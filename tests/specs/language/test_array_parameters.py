@@ -72,7 +72,6 @@ def test_compiled_and_symbolic_code_agree_with_python():
     assert symbolic_figures(at(SPEC), states[:5])[1] > 0
 
 
-@pytest.mark.slow
 def test_a_proof_is_for_arrays_of_every_length():
     assert logproof.assert_proved(SPEC).is_for_every_size
     with pytest.raises(AssertionError, match="targets_are_members"):
@@ -109,7 +108,7 @@ def test_a_class_in_step_gets_a_list():
     logproof.assert_in_step(SPEC, Group, length=3)
 
 
-TestGroup = pytest.mark.slow(logproof.state_machine(SPEC, Group).TestCase)
+TestGroup = logproof.state_machine(SPEC, Group).TestCase
 
 
 @pytest.mark.parametrize(("assignment", "verdict"), [([1, None], "holds"), ([1, 0], "violated")])

@@ -53,7 +53,6 @@ def test_compiled_and_symbolic_code_agree_with_python():
     assert symbolic_figures(at(SPEC), states[:10])[1] > 0
 
 
-@pytest.mark.slow
 def test_the_proof_of_the_whole_uses_the_invariants_of_the_parts():
     proof = logproof.assert_proved(SPEC)
     assert (proof.is_for_every_size, proof.mined) == (True, ())

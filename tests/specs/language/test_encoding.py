@@ -170,7 +170,6 @@ def test_every_word_fits_64_bits(drawn: tuple[Packing, Any]) -> None:
 
 
 @given(st.data(), st.sampled_from([Cluster, Link, Links]))
-@pytest.mark.slow
 def test_the_order_of_messages_is_no_part_of_a_state(data: st.DataObject, record: type[Record]) -> None:
     found, state = data.draw(states(record))
     words = found.encode(state)
@@ -186,7 +185,6 @@ def test_decoding_is_canonical(drawn: tuple[Packing, Any]) -> None:
 
 
 @given(st.data(), st.sampled_from([Entry, Log, Message]))
-@pytest.mark.slow
 def test_different_states_have_different_words(data: st.DataObject, record: type[Record]) -> None:
     found = packed(record)
     one, other = found.struct.default(), found.struct.default()

@@ -28,7 +28,7 @@ SMALL = {"workers": 1, "memory_bytes": 1 << 24}
 
 
 def seeds(count, *slow):
-    return [pytest.param(seed, marks=pytest.mark.slow if seed in slow else pytest.mark.deep) for seed in range(count)]
+    return [pytest.param(seed, marks=() if seed in slow else pytest.mark.deep) for seed in range(count)]
 
 
 @pytest.mark.parametrize("seed", seeds(36, 0, 1))

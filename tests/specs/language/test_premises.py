@@ -88,13 +88,11 @@ def test_an_action_outside_an_instance_has_no_bounds(tmp_path):
         spec.actions[0](next(at(spec).initial_states()))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("test", "fixed"), [("default(B)", {}), ("default(A)", {"a": 3}), ("B == 9", {"b": 4})])
 def test_a_proof_leaves_a_bound_open_only_if_the_answer_is_right_for_every_size(test, fixed, tmp_path):
     assert logproof.assert_proved(spec_with(test, tmp_path)).fixed == fixed
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("comparison", "scope"), [("==", "for any a, b with a != b"), ("is", "for every size")])
 def test_a_proof_says_which_bounds_a_helper_has_taken_to_differ(comparison, scope, tmp_path):
     proof = logproof.assert_proved(spec_with(f"(lambda acks: 0 if acks {comparison} B else 1)(A)", tmp_path))

@@ -20,7 +20,7 @@ from tests.specs.language.random_records import random_record_spec
 
 
 def seeds(count, *slow):
-    return [pytest.param(seed, marks=pytest.mark.slow if seed in slow else pytest.mark.deep) for seed in range(count)]
+    return [pytest.param(seed, marks=() if seed in slow else pytest.mark.deep) for seed in range(count)]
 
 
 def random_states(instance, count):

@@ -127,7 +127,6 @@ def test_every_obstacle_is_named_with_what_to_write(ballot):
 FIRST_VOTER = "for v in s.votes:\n    if {}:\n        s.leader = v.voter\n        break\ns.nodes[m.voter].commit = 1"
 
 
-@pytest.mark.slow
 def test_a_loop_that_finds_the_only_fitting_message_keeps_its_symmetry(ballot):
     instance = ballot(FIRST_VOTER.format("v == m"))
     found = search(instance, symmetric=None)[1]
@@ -135,7 +134,6 @@ def test_a_loop_that_finds_the_only_fitting_message_keeps_its_symmetry(ballot):
     assert found.notes[0].startswith("symmetry is checked in every state")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "parts",
     [
@@ -151,7 +149,6 @@ def test_a_search_that_finds_an_order_to_matter_begins_again_without_symmetry(ba
         assert (found.symmetric, figures(found)) == (False, figures(search(instance)[1]))
 
 
-@pytest.mark.slow
 def test_a_chained_assignment_computes_its_value_once_and_goes_from_left_to_right(ballot):
     step = "n = Node()\nappend(n.log, 0)\nappend(n.log, 0)\nn.commit = n.log[n.commit] = n.commit + 1\n"
     instance = ballot(step + "assert (n.commit, n.log[0], n.log[1]) == (1, 0, 1)")
@@ -169,8 +166,8 @@ def test_a_trace_shows_the_message_also_after_it_was_stored(ballot):
     "check",
     [
         lambda instance: search(instance)[1],
-        pytest.param(lambda instance: walk(instance, 1, 10, 10), marks=pytest.mark.slow),
-        pytest.param(lambda instance: k_induction(instance, SafetyProperties(()), 3), marks=pytest.mark.slow),
+        lambda instance: walk(instance, 1, 10, 10),
+        lambda instance: k_induction(instance, SafetyProperties(()), 3),
     ],
 )
 def test_a_full_set_is_a_bound_that_is_too_small(ballot, check):
@@ -179,7 +176,6 @@ def test_a_full_set_is_a_bound_that_is_too_small(ballot, check):
     assert verdict.reason.endswith(".py:25: cast: ballot.votes is full at its capacity of 1: raise the bound room")
 
 
-@pytest.mark.slow
 def test_a_full_set_hides_no_fault_in_the_same_state(ballot):
     assert search(ballot("assert m.term == 0", room=1))[1].verdict.broken == "assertion"
 
@@ -201,7 +197,6 @@ SPEC = Spec("ballot", "", State, start, (cast, step), refines=(REFINES,))
 """
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("room", "verdict"), [(4, "holds"), (3, "unknown")])
 def test_a_mapping_makes_records_with_the_bounds_of_the_upper_spec(ballot, room, verdict):
     instance = ballot(FIRST_VOTER.format("v == m"), more=UPPER, room=room)

@@ -18,7 +18,6 @@ def test_tables_tuples_and_sums_mean_the_same_compiled() -> None:
     assert compiled_differences(at(SPEC), STATES) == []
 
 
-@pytest.mark.slow
 def test_tables_tuples_and_sums_mean_the_same_on_symbolic_values() -> None:
     assert symbolic_figures(at(SPEC), STATES[:40]) == (400, 168, 6)
 

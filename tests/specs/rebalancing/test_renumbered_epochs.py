@@ -57,7 +57,6 @@ def test_a_search_by_the_order_of_epochs_misses_nothing() -> None:
     assert classes == classes_of(ordered)
 
 
-@pytest.mark.slow
 def test_another_number_for_an_epoch_is_no_change_by_a_fenced_heartbeat() -> None:
     """After two disturbances, the step of a fenced heartbeat frees a number, and the member's epoch gets it."""
     options = SearchOptions(properties=("fenced_heartbeats_change_nothing",), workers=1)

@@ -20,6 +20,5 @@ def test_a_member_that_restarts_before_it_joins_again_leaves_a_partition_without
     assert actions == {"join": 3, "assign": 2, "take_assignment": 3, "restart": 1}
 
 
-@pytest.mark.slow
 def test_without_restarts_the_rule_of_kafka_is_enough() -> None:
     assert explore(at(SPEC, "rebalance_forgotten", max_restarts=0)).verdict == Holds()

@@ -66,7 +66,6 @@ def with_other_nodes_of(state, other, broker):
     return mixed
 
 
-@pytest.mark.slow
 def test_in_plain_python_a_broker_acts_alike_whatever_the_other_nodes_have():
     """A second opinion on the check of the formulas, on the steps of the stored counterexamples."""
     of_brokers = set(BROKER.actions) - set(CONTROLLER.actions)

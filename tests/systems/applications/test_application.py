@@ -37,7 +37,6 @@ def outputs_of(names, partition=0, key=None):
     return [Output("out", partition, key, name.encode()) for name in names]
 
 
-@pytest.mark.slow
 def test_violations_are_those_of_the_definitions():
     for output in product("abcdx", repeat=4):
         firsts = [output.index(name) for name in "abd" if name in output]
@@ -220,7 +219,6 @@ def test_transactions_of_version_2_are_also_tried_with_version_1():
         assert {script.transaction_version for script in Planner(REQUESTS, traits).plan()} == versions
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("arguments", "content", "message"),
     [

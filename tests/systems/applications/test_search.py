@@ -126,7 +126,6 @@ def test_correct_applications_show_only_the_known_bugs_of_their_libraries(name, 
     assert found.verdict == verdict, "\n".join(lines_of(found))
 
 
-@pytest.mark.slow
 def test_a_saved_scenario_shows_the_loss_and_spares_the_twin(tmp_path, capsys, monkeypatch):
     monkeypatch.setattr("logproof.systems.applications.search.REPEATS", 0)
     saved, page = tmp_path / "lost.json", tmp_path / "page.html"
@@ -156,7 +155,6 @@ def test_a_fault_that_never_happens_is_no_pass():
     assert "unknown" in as_page(found)
 
 
-@pytest.mark.slow
 def test_an_application_that_never_connects_gets_no_verdict_but_its_output():
     reported = r"(?s)unknown: the application never connected, and ends at each start.*no such \\x1b module"
     with pytest.raises(AssertionError, match=reported):

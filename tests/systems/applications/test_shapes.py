@@ -58,12 +58,10 @@ def cause_in(result):
     return result["violation"]["kind"], result["violation"]["cause"]
 
 
-@pytest.mark.slow
 def test_a_filter_with_two_outputs_is_compared_with_its_baseline(app):
     assert app("fans_out", REFUSAL, outputs=("out", "audit"), expect="baseline")["verdict"] == "holds"
 
 
-@pytest.mark.slow
 def test_a_count_that_is_too_high_is_found(app):
     result = app("counts", KILL, expect="last-per-key")
     assert result["summary"].endswith("] = 4")
@@ -167,7 +165,7 @@ def test_avro_needs_no_command(app, settings, verdict):
 @pytest.mark.parametrize(
     ("acks", "fault", "cause"),
     [
-        pytest.param("all", Fault("kill before", WRITE), None, marks=pytest.mark.slow),
+        ("all", Fault("kill before", WRITE), None),
         pytest.param("all", Fault("restart", WRITE), None, marks=deep),
         pytest.param("all", Fault("isolate leader", WRITE), None, marks=deep),
         pytest.param("1", Fault("isolate leader", WRITE), "acks=1", marks=deep),

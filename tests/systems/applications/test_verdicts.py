@@ -56,7 +56,7 @@ def report(application, faults, search=in_virtual_time, task=TASK):
 @pytest.mark.parametrize("name", MISTAKES)
 @pytest.mark.parametrize(
     "search",
-    [pytest.param(in_virtual_time, marks=pytest.mark.slow), pytest.param(search_application, marks=pytest.mark.deep)],
+    [in_virtual_time, pytest.param(search_application, marks=pytest.mark.deep)],
 )
 def test_a_mistake_is_named_and_its_twin_passes(name, search, monkeypatch):
     monkeypatch.setattr("logproof.systems.applications.search.REPEATS", 1)
@@ -73,14 +73,12 @@ def test_the_search_plans_the_scenarios_of_these_mistakes():
     assert {tuple(faults) for faults, _ in MISTAKES.values()} <= planned
 
 
-@pytest.mark.slow
 def test_a_health_check_tolerates_a_closed_consumer_and_the_database_is_named():
     text = report(worker("closes_its_consumer", has_health_check=True, effects=lambda _: []), [REFUSAL])
     assert text.startswith("holds: at-least-once in 1 scenario, with 6 messages; the database got no faults")
     assert "it relies on its health check" in text
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("application", "verdict"),
     [
@@ -96,14 +94,12 @@ def test_an_application_that_drops_duplicates_must_read_on_after_a_fault(applica
     assert text.startswith(verdict), text
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("application", [worker("inserts_once"), worker("has_no_group", "fixed")])
 def test_copies_of_the_input_are_not_held_against_one_that_ends_at_them_or_never_commits(application):
     text = report(application, [Fault("move leader", WRITE)], task=SAME_RECORDS)
     assert text.startswith("holds"), text
 
 
-@pytest.mark.slow
 def test_a_program_without_a_group_gets_a_verdict():
     assert simulate_application(worker("has_no_group", "fixed"), TASK, SearchOptions(), seeds=3).verdict == "holds"
 

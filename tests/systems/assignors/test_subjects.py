@@ -39,7 +39,6 @@ asyncio.run(main())
 """
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "patience", "message"),
     [
@@ -63,7 +62,6 @@ def test_a_function_that_fails_gets_a_verdict_and_leaves_no_process(name, patien
             os.kill(int(file.name), 0)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("base", [AiokafkaSticky, KafkaPythonSticky])
 def test_each_member_of_a_subclass_makes_its_own_claims(base):
     with open_subject(type("Mine", (base,), {})) as subject:
@@ -71,7 +69,6 @@ def test_each_member_of_a_subclass_makes_its_own_claims(base):
         assert subject.assign(group).by_member() == {member.id: member.owned for member in group.members}
 
 
-@pytest.mark.slow
 def test_a_consumer_assigns_what_its_class_assigns():
     with open_subject(AiokafkaSticky) as subject:
         expected = list(map(subject.assign, typical_groups()))
@@ -80,7 +77,6 @@ def test_a_consumer_assigns_what_its_class_assigns():
         assert list(map(subject.assign, typical_groups())) == expected
 
 
-@pytest.mark.slow
 def test_librdkafka_sees_claims_generations_and_racks():
     with open_subject(Consumer((sys.executable, "-c", LIBRDKAFKA, "{bootstrap}")), patience=30) as subject:
         result = check_groups(subject, ["sticky", "cooperative", "rack-aware"], list(typical_groups()))
@@ -106,7 +102,6 @@ list(kafka.KafkaConsumer("orders", bootstrap_servers=sys.argv[1].split(","), **s
 """
 
 
-@pytest.mark.slow
 def test_a_leader_never_sees_generations_go_back(tmp_path):
     """Apache Kafka's sticky assignors remember the latest one, and would take all later claims for outdated."""
     command = sys.executable, "-c", PRINTS_GENERATIONS, "{bootstrap}", str(tmp_path / "seen")
@@ -134,7 +129,6 @@ asyncio.run(main())
 """
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("condition", "topics", "verdict"),
     [

@@ -117,7 +117,6 @@ def dedicated(tag, controller, broker):
         ),
     ],
 )  # fmt: skip
-@pytest.mark.slow
 def test_the_verdict_follows_the_rules_of_each_tool(files, code, text):
     found, output = run(files)
     assert (found, text in output) == (code, True), output
@@ -207,7 +206,6 @@ def test_standard_input_is_audited_together_with_the_repository(monkeypatch, tex
     assert pipe(monkeypatch, text, ".", "-")[0] == code
 
 
-@pytest.mark.slow
 def test_safe_services_are_counted():
     services = {f"s{number}/application.yml": "spring.kafka.producer.acks: all" for number in range(40)}
     write({"k.yml": KAFKA, **services})

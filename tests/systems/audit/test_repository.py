@@ -86,7 +86,6 @@ def audit(tmp_path, monkeypatch):
         ({"main.tf": 'resource "confluent_kafka_topic" "a" {\n topic_name = "bills"\n}'}, 0, "bills"),
     ],
 )
-@pytest.mark.slow
 def test_the_verdict_names_its_place(audit, files, code, text):
     found, output = audit(files)
     assert (found, text in output) == (code, True), output
@@ -98,7 +97,6 @@ def test_two_brokers_are_not_told_to_keep_three_replicas(audit):
     assert "FACTOR to 3" not in output
 
 
-@pytest.mark.slow
 def test_annotations_escape_the_name_of_the_file(audit):
     assert " ::error file=a%2Cb.tf,line=4," in audit({"a,b.tf": AIVEN}, "--annotations")[1]
 
@@ -111,7 +109,6 @@ def test_the_first_line_and_the_table_say_what_is_tolerated(audit):
 SAFE_HELM = HELM.replace("=1", "=2")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("service", "code"),
     [
@@ -145,7 +142,6 @@ def test_further_values_count_if_they_may_change_a_setting(audit, values, code):
     assert audit({"values.yaml": SAFE_HELM, "prod.yaml": values})[0] == code
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("item", "patch", "code"),
     [

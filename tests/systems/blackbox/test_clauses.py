@@ -199,7 +199,6 @@ def test_each_claimed_clause_has_a_control():
     assert CONTROLS.keys() == STEPS_OF_CLAUSES.keys()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "clause", [pytest.param(name, marks=() if name in DOING_NOTHING else pytest.mark.deep) for name in CONTROLS]
 )

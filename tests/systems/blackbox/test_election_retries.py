@@ -44,7 +44,6 @@ def test_the_last_play_counts(script, outcomes, monkeypatch):
     assert play_together.call_count == len(outcomes)
 
 
-@pytest.mark.slow
 def test_a_play_notes_the_first_skipped_step_and_the_stuck_one(tmp_path):
     script = parse_script("admin trim; admin trim; txn send 0")
     (played,) = play(tmp_path, refusing("InitProducerId", 42), [script])

@@ -31,7 +31,6 @@ def test_every_visible_guarantee_has_written_scripts_that_need_no_further_restar
     assert {it for _, script in written_scripts() if set(it := faults_of(script)) & set(RESTARTS)} <= beginnings
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("faults", [(), *SEQUENCES])
 def test_random_scripts_repeat_by_seed_use_only_what_is_offered_and_can_be_saved(faults):
     cluster = cluster_without("EndTxn", "DeleteRecords")

@@ -27,7 +27,6 @@ def test_each_bug_is_in_one_class():
     assert {name for name, part in PARTS.items() if part == "cluster"} <= set(names) <= set(PARTS)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("bug", "rule"), [(None, None), ("kip_101_lookup", "read_then_lost")])
 def test_logs_that_diverge_in_two_elections_are_told_apart(tmp_path, bug, rule):
     text = (

@@ -81,7 +81,6 @@ def verdicts_of(tmp_path, monkeypatch):
 # -- a script that can't run
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("code", "name"), [(35, "UNSUPPORTED_VERSION"), (42, "INVALID_REQUEST")])
 def test_a_request_that_is_always_refused_costs_only_its_scripts(verdicts_of, code, name):
     scripts = ("GRP-2", "classic join"), ("GRP-2", "consumer join")
@@ -109,7 +108,6 @@ def no_assignments(request):
         one_partition(request)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("quirk", [one_partition, no_assignments])
 def test_a_broker_with_its_own_layout_of_topics_gets_a_verdict(verdicts_of, quirk):
     (verdict,) = verdicts_of(on_request("CreateTopics", quirk), ("LOG-1", "plain both; plain send 1; reader read"))
@@ -117,7 +115,6 @@ def test_a_broker_with_its_own_layout_of_topics_gets_a_verdict(verdicts_of, quir
     assert ("a second partition" in verdict.reason) == (quirk is one_partition)
 
 
-@pytest.mark.slow
 def test_a_static_member_may_be_told_to_join_again_with_an_id(tmp_path):
     async def intercept(call, serve):
         if call.api == "JoinGroup" and call.body["group_instance_id"]:
@@ -131,7 +128,6 @@ def test_a_static_member_may_be_told_to_join_again_with_an_id(tmp_path):
     assert played.has_passed, played
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("is_cleaned", [True, False])
 def test_a_broker_may_refuse_the_settings_of_segments(tmp_path, is_cleaned):
     async def intercept(call, serve):
@@ -159,7 +155,6 @@ def only_version(above_lowest):
     return on_response("ApiVersions", narrow)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("above_lowest", [1, 4, 99])
 def test_a_broker_may_offer_a_single_version_of_each_request(tmp_path, above_lowest):
     text = "admin recreate; classic join; classic commit; classic leave; txn send 0; txn commit; reader read"
@@ -210,7 +205,6 @@ def test_a_producer_may_be_forgotten_with_its_records(tmp_path, step):
     assert "a partition may forget" in played.skipped
 
 
-@pytest.mark.slow
 def test_a_wrong_error_code_is_no_loss(tmp_path):
     target = served.ServedNodes(tmp_path)
     target.cluster._listeners.intercept = refusing("EndTxn", 3)
@@ -348,7 +342,6 @@ def test_a_written_script_finds_the_bug_without_a_fault(tmp_path, name):
     assert played.violation.property == rule
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("start", ["", "admin newest;"])
 def test_the_offsets_of_other_groups_and_topics_raise_no_alarm(tmp_path, start):
     text = "admin commit 1; admin commit-other-topic; admin commit-other-topic; admin commit-other-group"

@@ -47,7 +47,6 @@ STUCK = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", STUCK)
 def test_a_stuck_step_shows_its_request(tmp_path, name):
     intercept, text, request = STUCK[name]
@@ -57,7 +56,6 @@ def test_a_stuck_step_shows_its_request(tmp_path, name):
     assert re.match(f"the last request of {request}", shown)
 
 
-@pytest.mark.slow
 def test_the_request_follows_the_table_of_verdicts(verdicts_of):
     intercept = on_fetched(lambda request, _: {"error_code": 42} if request["max_bytes"] == 1 else {})
     row, request = verdict_lines(verdicts_of(intercept, ("LOG-8", "plain send 0; reader reread")), ())
@@ -80,7 +78,6 @@ confluent_kafka.Consumer = create
 """
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("failure", FAILURES)
 def test_a_failure_of_the_library_costs_only_its_script(tmp_path, monkeypatch, failure):
     pytest.importorskip("confluent_kafka")
@@ -103,7 +100,6 @@ def test_values_reach_the_child_with_their_types():
     assert vars(delivery.error) == {"name": "NAME", "text": "text", "is_retriable": True}
 
 
-@pytest.mark.slow
 def test_a_former_member_that_is_stuck_leaves_no_connection_open(tmp_path, monkeypatch):
     has_left, connections = [], []
 

@@ -49,7 +49,6 @@ def names_in(cluster):
     return {name for name in topics + groups if not name.startswith("__")}
 
 
-@pytest.mark.slow
 def test_a_violation_is_told_saved_and_repeated_and_can_be_expected(capsys, monkeypatch):
     monkeypatch.setitem(sys.modules, "confluent_kafka", None)  # the scripts must also work without it
     with serving("one_batch_remembered") as cluster:
@@ -83,7 +82,6 @@ def test_a_violation_is_told_saved_and_repeated_and_can_be_expected(capsys, monk
         assert logproof("verify", "LOG-4", *broker)[0] == 2, "nothing was checked"
 
 
-@pytest.mark.slow
 def test_a_long_script_is_shrunk_to_what_matters(tmp_path):
     text = "plain send 1; txn-a send 0 @lose-response; admin commit 0; kill; txn-a send 1; txn-a abort; plain send 0"
     with Runner(ServedNodes(tmp_path, "aborted_list_missing")) as runner:
@@ -107,7 +105,6 @@ async def refuse(call, serve):
     return await serve()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("treat", [hang, close, refuse])
 def test_nothing_holds_for_a_broker_that_only_tells_its_metadata(treat):
     async def intercept(call, serve):
@@ -120,7 +117,6 @@ def test_nothing_holds_for_a_broker_that_only_tells_its_metadata(treat):
     assert (code, {it["status"] for it in found["guarantees"]}) == (2, {"not checked"})
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("command", "message"),
     [
@@ -136,7 +132,6 @@ def test_a_broker_that_does_not_start_gets_no_verdict(capsys, command, message):
     assert message in capsys.readouterr().err
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("mechanism", ["PLAIN", "SCRAM-SHA-512"])
 def test_it_logs_in(capsys, mechanism):
     ligature = "\N{LATIN SMALL LIGATURE FI}x"  # SASLprep would make it "fix"
@@ -149,7 +144,6 @@ def test_it_logs_in(capsys, mechanism):
     assert f"the login of alice with {mechanism} is refused" in capsys.readouterr().err
 
 
-@pytest.mark.slow
 def test_a_broker_that_forgets_in_a_kill_is_found_out():
     script = {"kind": "broker", "version": 1, "steps": ["plain send 0", "kill", "reader read"]}
     Path("s.json").write_text(json.dumps(script))
@@ -157,7 +151,6 @@ def test_a_broker_that_forgets_in_a_kill_is_found_out():
     assert (code, found["property"]) == (1, "lost_in_restart")
 
 
-@pytest.mark.slow
 def test_a_loss_is_found_although_the_last_response_comes_before_the_kill(monkeypatch):
     inject = StartedNodes.inject
 

@@ -63,7 +63,6 @@ def play(tmp_path, intercept, scripts):
         cluster.close(keep=True)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("guarantee", "intercept", "rule"),
     [
@@ -88,7 +87,6 @@ def test_a_written_script_shows_it(tmp_path, guarantee, intercept, rule):
     assert rule in {it.violation.property for it in play(tmp_path, intercept, own) if it.violation}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("api", "is_carried_out", "text"),
     [
@@ -109,7 +107,6 @@ def test_a_connection_that_closes_once_costs_no_verdict(tmp_path, api, is_carrie
     assert (len(hit), played.violation, played.stuck, played.skipped) == (1, None, "", "")
 
 
-@pytest.mark.slow
 def test_the_verdict_says_if_the_partitions_could_not_get_one_leader(tmp_path):
     async def intercept(call, serve):
         for topic in call.body["topics"] if call.api == "CreateTopics" else ():

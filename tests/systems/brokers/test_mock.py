@@ -21,7 +21,6 @@ kafka: Any = pytest.importorskip("confluent_kafka")
 MIXED: dict[str, Any] = {"transactional_share": 0.5, "abort_share": 0.3, "offsets_share": 0.5, "poll_share": 0.4}
 
 
-@pytest.mark.slow
 def test_a_recording_of_it_is_a_valid_history(tmp_path: Path) -> None:
     result, events = run(MockCluster(), tmp_path / "h", 240, crash_share=0.02, **MIXED)
     history = read_history(tmp_path / "h")
@@ -41,7 +40,6 @@ def test_every_record_of_an_aborted_transaction_is_read_by_who_reads_committed(t
     assert found.sent["fail"] == found.aborted_reads()
 
 
-@pytest.mark.slow
 def test_offsets_are_those_of_the_log_and_positions_pass_over_control_records(tmp_path: Path) -> None:
     result, events = run(
         MockCluster(), tmp_path / "h", 60, clients=1, partitions=1, **(MIXED | {"transactional_share": 1})
@@ -109,7 +107,6 @@ def endpoint() -> Any:
 
 @pytest.mark.parametrize("end", ["abort", "none yet"])
 @pytest.mark.one_by_default
-@pytest.mark.slow
 def test_it_hands_out_a_record_that_is_not_committed(endpoint: Endpoint, end: str) -> None:
     consumer = transaction(endpoint, end)
     message = consumer.poll(5)
@@ -117,7 +114,6 @@ def test_it_hands_out_a_record_that_is_not_committed(endpoint: Endpoint, end: st
     consumer.close()
 
 
-@pytest.mark.slow
 def test_it_forgets_the_offsets_of_a_committed_transaction(endpoint: Endpoint) -> None:
     consumer = transaction(endpoint, "commit", offset=20)
     (committed,) = consumer.committed([kafka.TopicPartition("t", 0)], timeout=5)

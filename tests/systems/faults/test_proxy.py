@@ -198,7 +198,6 @@ def test_closing_ends_connections_also_cut_ones_and_frees_the_port(proxy):
 
 @pytest.mark.parametrize("count", [1, 3])
 @pytest.mark.parametrize("sends", [False, True])
-@pytest.mark.slow
 def test_closing_leaves_no_socket_open(broker, count, sends):
     with warnings.catch_warnings(record=True) as leaks:
         warnings.simplefilter("always")

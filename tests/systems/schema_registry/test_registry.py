@@ -63,7 +63,6 @@ def test_a_schema_can_refer_to_another(registry):
     assert json.loads(avro.decode(registry, b"\0\0\0\0\2\x36\0")) == {"order": {"id": 27, "note": None}}
 
 
-@pytest.mark.slow
 def test_serializers_register_look_up_and_take_the_latest_version(confluent):
     registry, known = SchemaRegistry(), {"auto.register.schemas": False}
     with serve_registry(registry) as url:
@@ -79,7 +78,6 @@ def test_serializers_register_look_up_and_take_the_latest_version(confluent):
     assert registry.subjects == {"orders-value": [1]}
 
 
-@pytest.mark.slow
 def test_serve_takes_json_for_a_consumer_of_avro(tmp_path, confluent):
     (tmp_path / "order.avsc").write_text(ORDER)
     (tmp_path / "orders.jsonl").write_text('{"id": 27}\n')

@@ -25,7 +25,6 @@ from logproof.systems.traces.state import value_at
 from tests.systems.traces import toys
 from tests.systems.traces.plain_oracle import Oracle, TooManyStates, random_trace
 
-SLOW = pytest.mark.slow
 DEEP = pytest.mark.deep
 
 
@@ -62,9 +61,9 @@ def compare(instance, seeds, length):
     ("spec", "variant", "seeds"),
     [
         (toys.LEASE, "unfenced", 10),
-        pytest.param(toys.MAIL, "any_order", 5, marks=SLOW),
-        pytest.param("log_contract", "offset_used_twice", 40, marks=SLOW),
-        pytest.param("replication", "truncate_to_high_watermark", 12, marks=SLOW),
+        (toys.MAIL, "any_order", 5),
+        ("log_contract", "offset_used_twice", 40),
+        ("replication", "truncate_to_high_watermark", 12),
         pytest.param(toys.MAIL, "any_order", 100, marks=DEEP),
         pytest.param("isr_contract", "commit_without_the_isr", 150, marks=DEEP),
         pytest.param("majority_contract", "any_replica_is_elected", 300, marks=DEEP),
@@ -80,7 +79,7 @@ def test_a_search_matches_as_many_lines_as_the_oracle(spec, variant, seeds):
     assert verdicts[False] > 0
 
 
-@pytest.mark.parametrize("seeds", [pytest.param(60, marks=SLOW), pytest.param(600, marks=DEEP)])
+@pytest.mark.parametrize("seeds", [60, pytest.param(600, marks=DEEP)])
 def test_fitted_bounds_give_the_verdict_of_bounds_that_are_large_enough(seeds):
     oracle = Oracle(at(toys.LEASE, clients=2, tokens=9))
     verdicts = Counter()
@@ -95,7 +94,7 @@ def test_fitted_bounds_give_the_verdict_of_bounds_that_are_large_enough(seeds):
     assert min(verdicts["holds"], verdicts["violated"]) > seeds // 10
 
 
-@pytest.mark.parametrize("seeds", [pytest.param(25, marks=SLOW), pytest.param(500, marks=DEEP)])
+@pytest.mark.parametrize("seeds", [25, pytest.param(500, marks=DEEP)])
 @pytest.mark.parametrize("contract", CONTRACTS, ids=lambda contract: contract.spec.name)
 def test_a_contract_is_followed_as_far_as_it_is_searched(monkeypatch, contract, seeds):
     """The search evaluates all properties, and the follower none. A size that is set makes the check search."""

@@ -148,7 +148,6 @@ def test_a_full_container_is_no_violation():
     assert (result.verdict, result.reason.startswith("slots is full at its capacity of 1")) == ("unknown", True)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("spec", "trace"), [("replication", long_traces.of_replication), ("isr_contract", long_traces.of_isr_contract)]
 )

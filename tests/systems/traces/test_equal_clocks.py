@@ -31,7 +31,7 @@ def files_of(folder, steps, steps_per_tick):
     return [write(folder / f"node {number}", own) for number, own in enumerate(by_writer.values())]
 
 
-SEEDS = [pytest.param(range(2), marks=pytest.mark.slow), pytest.param(range(2, 20), marks=pytest.mark.deep)]
+SEEDS = [range(2), pytest.param(range(2, 20), marks=pytest.mark.deep)]
 
 
 @pytest.mark.parametrize("seeds", SEEDS)
@@ -73,7 +73,7 @@ def test_a_violation_is_found_among_equal_clocks(tmp_path):
     assert broken_rules(check_trace(files, "isr_contract", "log_contract")) == ["isr_keeps_committed"]
 
 
-@pytest.mark.parametrize("seeds", [pytest.param(20, marks=pytest.mark.slow), pytest.param(300, marks=pytest.mark.deep)])
+@pytest.mark.parametrize("seeds", [20, pytest.param(300, marks=pytest.mark.deep)])
 def test_a_trace_holds_exactly_if_one_of_all_its_orders_does(tmp_path, seeds):
     choices = (
         *("append a x", "append b x", "advance_high_watermark a 1", "advance_high_watermark b 1"),

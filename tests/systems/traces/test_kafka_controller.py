@@ -118,7 +118,6 @@ def test_the_spec_allows_the_decisions():
     assert min(counts[name] for name in counts if name.startswith("controller_") and "readd" not in name) > 10
 
 
-@pytest.mark.slow
 def test_a_decision_that_forgets_the_elr_is_refused():
     def elr_of(line):
         return line.get("state", {}).get("controller", {}).get("elr")

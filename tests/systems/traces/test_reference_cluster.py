@@ -39,7 +39,6 @@ def is_caught(bug):
     return bool(broken_rules(judge(run_of_bug(bug)))) or any(broken_rules(judge(run)) for run in random_runs)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("bug", SAMPLE)
 def test_a_bug_of_each_area_breaks_its_rule(bug):
     assert SAMPLE[bug] in broken_rules(judge(run_of_bug(bug)))
@@ -54,7 +53,7 @@ def test_each_safety_bug_is_caught_or_has_a_reason():
     print(f"\nthe contracts catch {len(bugs - explained)} of {len(bugs)} bugs")
 
 
-@pytest.mark.parametrize("seeds", [pytest.param(range(2), marks=pytest.mark.slow), *deep_blocks(range(334), 22)])
+@pytest.mark.parametrize("seeds", [range(2), *deep_blocks(range(334), 22)])
 @pytest.mark.parametrize(
     ("profile", "clause"), [("cluster", "LOG-1.final"), ("replication", "REP-3"), ("groups", "GRP-1.owner")]
 )
@@ -68,6 +67,5 @@ def test_runs_without_a_bug_raise_no_alarm(profile, clause, seeds):
     assert clause in examined
 
 
-@pytest.mark.slow
 def test_a_follower_that_starts_over_within_a_batch_raises_no_alarm():
     assert broken_rules(judge(run_of_seed("cluster", 128))) == []

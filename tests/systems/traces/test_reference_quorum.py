@@ -40,19 +40,17 @@ def test_each_safety_bug_is_caught_or_has_a_reason():
     assert safety_bugs == {*CAUGHT_IN_THE_KEPT_RUN, *CAUGHT_IN_RANDOM_RUNS, *MISSED}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("bug", "rule"), CAUGHT_IN_THE_KEPT_RUN.items())
 def test_the_kept_run_of_a_bug_breaks_its_rule(bug, rule):
     assert rule in rules_broken_by(trace_of_quorum_bug(bug))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("bug", "rule"), CAUGHT_IN_RANDOM_RUNS.items())
 def test_a_random_run_with_a_bug_breaks_its_rule(bug, rule):
     assert any(rule in rules_broken_by(trace_of_quorum(seed, bug)) for seed in range(SEEDS))
 
 
-@pytest.mark.parametrize("seeds", [pytest.param(range(15), marks=pytest.mark.slow), *deep_blocks(range(500), 100)])
+@pytest.mark.parametrize("seeds", [range(15), *deep_blocks(range(500), 100)])
 def test_runs_without_a_bug_hold_with_their_snapshots_and_changes_of_voters(seeds):
     actions = Counter()
     has_changed_voters = False

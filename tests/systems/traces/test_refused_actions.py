@@ -11,7 +11,7 @@ from tests.command_line import logproof
 
 QUICK = "replication", "consumer_group"
 SPECS = [
-    pytest.param(name, marks=pytest.mark.slow if name in QUICK else pytest.mark.deep)
+    pytest.param(name, marks=() if name in QUICK else pytest.mark.deep)
     for name in NAMES
     if not name.endswith("_contract")  # each rule of a contract has a trace of its own in `test_contract_traces.py`
 ]

@@ -77,7 +77,7 @@ def random_trace(chance):
     return "; ".join(steps)
 
 
-@pytest.mark.parametrize("seeds", [range(15), pytest.param(range(15, 300), marks=pytest.mark.slow)])
+@pytest.mark.parametrize("seeds", [range(15), range(15, 300)])
 def test_skipping_records_finds_what_copying_them_finds(monkeypatch, seeds):
     def violations():
         results = (check("majority_contract", random_trace(Random(seed))) for seed in seeds)  # noqa: S311 - seeded

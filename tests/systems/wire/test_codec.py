@@ -38,7 +38,6 @@ def plain(value):
     return [plain(item) for item in value] if isinstance(value, tuple) else value
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("key", APIS)
 def test_messages_are_read_and_written_as_kio_does(key, monkeypatch):
     monkeypatch.setitem(VALUES, "datetime_i64", 5000)  # kio drops the ms of a time

@@ -87,7 +87,6 @@ def save_what_is_new(runs, path):
     path.write_bytes(zstandard.compress("\n".join(lines).encode(), 19))
 
 
-@pytest.mark.slow
 def test_the_recorded_sequences_show_only_known_differences(tmp_path):
     runs = recorded_sequences() + list(map(json.loads, zstandard.decompress(FURTHER.read_bytes()).splitlines()))
     with served(tmp_path) as cluster:

@@ -88,7 +88,6 @@ def test_a_newer_api_versions_request_is_refused_in_version_0():
     assert responses == [bytes.fromhex("00000010 00000007 0023 00000001 0012 0000 0004")]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("rounds", [1, pytest.param(40, marks=pytest.mark.deep)])
 def test_no_damaged_request_causes_an_internal_error(rounds):
     random, frames = np.random.default_rng(rounds), []
@@ -121,7 +120,6 @@ def test_the_spec_refuses_a_broker_that_commits_too_early():
         asyncio.run(write())
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "number", [signal.SIGTERM, *(pytest.param(it, marks=pytest.mark.deep) for it in (signal.SIGINT, signal.SIGHUP))]
 )
@@ -146,7 +144,6 @@ def test_serve_keeps_a_history_until_it_is_stopped(tmp_path, capsys, number):
     assert json.loads(capsys.readouterr().out)["verdict"] == "holds"
 
 
-@pytest.mark.slow
 def test_a_history_that_is_not_whole_does_not_get_its_name(tmp_path):
     command = [sys.executable, "-m", "logproof.cli.program", "serve", "--port", "0", "--out", tmp_path / "h.jsonl"]
     with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as server:  # noqa: S603

@@ -80,7 +80,6 @@ async def checkers_after(make_request, seed, requests=250):
 
 @pytest.mark.parametrize("make_request", [heartbeat, classic_request])
 @pytest.mark.parametrize("seeds", [range(1), pytest.param(range(1, 40), marks=pytest.mark.deep)])
-@pytest.mark.slow
 def test_the_specs_allow_all_that_the_coordinator_does(make_request, seeds):
     for seed in seeds:
         checkers = asyncio.run(checkers_after(make_request, seed))
@@ -92,7 +91,6 @@ def is_caught(make_request):
     return any(asyncio.run(checkers_after(make_request, seed)).wrong for seed in range(10))
 
 
-@pytest.mark.slow
 @pytest.mark.one_by_default
 @pytest.mark.parametrize(
     ("make_request", "switch"),
@@ -111,7 +109,6 @@ def test_a_known_bug_is_refused(monkeypatch, make_request, switch):
     assert is_caught(make_request)
 
 
-@pytest.mark.slow
 def test_a_generation_that_begins_too_early_is_refused(monkeypatch):
     monkeypatch.setattr(Generations, "complete_if_all_joined", ClassicGroup.complete_join)
     monkeypatch.setattr(
@@ -144,7 +141,7 @@ async def checkers_of_transactions(version, seed):
 @pytest.mark.parametrize(
     ("version", "seeds"),
     [
-        pytest.param(1, range(1), marks=pytest.mark.slow),
+        (1, range(1)),
         *(pytest.param(n, range(30), marks=pytest.mark.deep) for n in (1, 2)),
     ],
 )
@@ -155,7 +152,6 @@ def test_the_spec_allows_all_that_the_transaction_coordinator_decides(version, s
         assert checkers.steps["transactions"] > 50
 
 
-@pytest.mark.slow
 def test_a_known_bug_of_the_transaction_coordinator_is_refused(monkeypatch):
     correct = live_cluster.settings_of_model
 
@@ -209,7 +205,7 @@ def little_room(monkeypatch):
 @pytest.mark.parametrize(
     ("seeds", "batches", "outage"),
     [
-        pytest.param(range(1), 1300, 850, marks=pytest.mark.slow),
+        (range(1), 1300, 850),
         pytest.param(range(1, 6), 3200, 500, marks=pytest.mark.deep),
     ],
 )
@@ -220,7 +216,6 @@ def test_the_spec_follows_a_partition_beyond_its_room(seeds, batches, outage):
         assert checkers.steps["replication"] > 6 * batches
 
 
-@pytest.mark.slow
 def test_a_bug_is_refused_in_a_later_journal(monkeypatch):
     def next_high_watermark(self):
         return self.log.end_offset if self.log.end_offset > 1000 else right(self)
@@ -288,9 +283,7 @@ async def checkers_of_any_faults(seed):
 
 
 @pytest.mark.usefixtures("little_room")
-@pytest.mark.parametrize(
-    "seeds", [pytest.param(range(2), marks=pytest.mark.slow), pytest.param(range(2, 20), marks=pytest.mark.deep)]
-)
+@pytest.mark.parametrize("seeds", [range(2), pytest.param(range(2, 20), marks=pytest.mark.deep)])
 def test_a_journal_may_begin_in_the_midst_of_any_faults(monkeypatch, seeds):
     monkeypatch.setattr("logproof.systems.wire.live_checkers.JOURNAL_MAX", 1500)
     for seed in seeds:
@@ -328,7 +321,6 @@ async def checkers_of_two_outdated_replicas():
     return cluster.checkers
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("little_room")
 def test_replicas_whose_logs_end_before_a_new_journal_may_go_on_after_an_unclean_election():
     checkers = asyncio.run(checkers_of_two_outdated_replicas())
@@ -344,7 +336,7 @@ async def set_min_isr(control, count):
 @pytest.mark.parametrize(
     ("seeds", "changes", "restarts"),
     [
-        pytest.param(range(1), 800, 520, marks=pytest.mark.slow),
+        (range(1), 800, 520),
         pytest.param(range(1, 2), 3000, 8200, marks=pytest.mark.deep),
     ],
 )
@@ -355,7 +347,6 @@ def test_the_spec_follows_a_partition_through_any_number_of_changes(seeds, chang
         assert checkers.steps["replication"] > 3 * changes
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("little_room")
 def test_a_bug_is_refused_after_many_changes(monkeypatch):
     def forget_followers(self, now):
@@ -367,7 +358,6 @@ def test_a_bug_is_refused_after_many_changes(monkeypatch):
     assert wrong.startswith("t-0: broker_read_metadata")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("first", "is_cut_off"), [(2, False), (3, True)])
 def test_a_leader_is_checked_by_the_min_insync_replicas_that_it_knows(monkeypatch, first, is_cut_off):
     async def run():
@@ -389,7 +379,6 @@ def test_a_leader_is_checked_by_the_min_insync_replicas_that_it_knows(monkeypatc
     assert wrong.startswith("t-0: leader_append(")
 
 
-@pytest.mark.slow
 def test_the_spec_goes_on_when_the_replicas_and_their_minimum_change():
     async def run():
         control = Control()

@@ -21,7 +21,6 @@ def short_waits(monkeypatch):
     monkeypatch.setattr(live_cluster, "LOSS_SECONDS", 0.002)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("fault", ["move", "kill", "cut"])
 @pytest.mark.parametrize("broker", range(3))
 def test_a_partition_rests_when_all_replicas_know_all(fault, broker):

@@ -17,7 +17,6 @@ from logproof.systems.wire.control import Control
         (leave_group, Error.COORDINATOR_LOAD_IN_PROGRESS),
     ],
 )
-@pytest.mark.slow
 async def test_the_response_of_a_new_coordinator(handle, error):
     control = Control(is_checked=False)
     await control.start()

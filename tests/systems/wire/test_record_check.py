@@ -3,8 +3,6 @@
 from collections import Counter
 from itertools import product
 
-import pytest
-
 from logproof.checkers.environment.choices import choices_from_seed
 from logproof.model.log.config import CleanupPolicy, LogConfig
 from logproof.model.log.records.batch import HEADER_BYTES, Batch, Compression, CorruptBatch, encode, read_header
@@ -24,7 +22,6 @@ def is_accepted(header, data, config):
     return True
 
 
-@pytest.mark.slow
 def test_it_accepts_the_usual_batches_that_the_model_accepts_and_no_others():
     choices, outcomes = choices_from_seed(1), Counter()
 

@@ -31,7 +31,6 @@ def results_on(servers):
 
 @pytest.mark.filterwarnings("ignore:.*segment.ms=70000 has no effect")
 @pytest.mark.kafka_cluster({"group.consumer.heartbeat.interval.ms": 500})
-@pytest.mark.slow
 def test_the_reference_cluster_gives_the_recorded_results(kafka_cluster):
     assert results_on(kafka_cluster.bootstrap_servers) == json.loads(RECORDED.read_text())
 

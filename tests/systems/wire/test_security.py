@@ -18,14 +18,13 @@ def login(mechanism, name="alice", password=USERS["alice"]):
     return {"sasl.mechanism": mechanism, "sasl.username": name, "sasl.password": password}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "settings",
     [
         pytest.param(
             login("PLAIN") | {"security.protocol": "SASL_PLAINTEXT"}, marks=pytest.mark.kafka_cluster(users=USERS)
         ),
-        pytest.param({"security.protocol": "SSL"}, marks=[pytest.mark.kafka_cluster(tls=True), pytest.mark.slow]),
+        pytest.param({"security.protocol": "SSL"}, marks=pytest.mark.kafka_cluster(tls=True)),
         pytest.param(
             login("SCRAM-SHA-512") | {"security.protocol": "SASL_SSL"},
             marks=pytest.mark.kafka_cluster(users=USERS, tls=True),
@@ -40,7 +39,6 @@ def test_librdkafka_writes(kafka_cluster, settings):
     assert [it.value for it in kafka_cluster.read("t")] == [b"a"]
 
 
-@pytest.mark.slow
 @pytest.mark.kafka_cluster(users=USERS, tls=True)
 def test_kafka_python_writes(kafka_cluster):
     producer = kafka.KafkaProducer(

@@ -15,7 +15,6 @@ from logproof.systems.wire.control import Control, until
 from tests.systems.wire.scripts import SECONDS, Client, begin, eventually
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("end", "text"), [("abort_transaction", "plain"), ("commit_transaction", "staged")])
 def test_the_metadata_of_an_offset_shares_the_outcome_of_its_transaction(kafka_cluster, end, text):
     client = Client(kafka_cluster.bootstrap_servers, "metadata")

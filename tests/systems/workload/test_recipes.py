@@ -34,7 +34,6 @@ def check(name: str, recorded: Recording) -> RecipeOutcome:
 
 
 @pytest.mark.parametrize("name", SIMULATED)
-@pytest.mark.slow
 def test_a_recipe_shows_what_it_promises(name: str) -> None:
     recorded, recipe = run(name), RECIPES[name]
     outcome = check(name, recorded)
@@ -44,7 +43,6 @@ def test_a_recipe_shows_what_it_promises(name: str) -> None:
 
 
 @pytest.mark.parametrize("name", RECIPES)
-@pytest.mark.slow
 def test_the_command_of_a_recipe_gives_its_stated_result(name: str, tmp_path) -> None:
     code, lines = logproof("record", "cluster", "--recipe", name, "--out", tmp_path / "history.jsonl")
     assert (code, f"{name}: as expected, {RECIPES[name].outcome}" in lines) == (0, True)
@@ -60,7 +58,6 @@ def test_a_recipe_does_so_with_every_seed(name: str) -> None:
         assert (outcome.verdict, recorded.is_complete) == ("holds", True), f"seed {seed}: {outcome.sentence}"
 
 
-@pytest.mark.slow
 def test_a_wrong_outcome_is_noticed() -> None:
     lossy, calm = run("acks-1"), run("acks-1", faults=0)
     assert check("acks-all", lossy).sentence.startswith("NOT as expected: inconsistent_offsets, ")
@@ -85,14 +82,12 @@ def test_exceptions_are_known_findings() -> None:
     assert named <= {finding.name for finding in FINDINGS}
 
 
-@pytest.mark.slow
 def test_the_same_seed_gives_the_same_history() -> None:
     first, again, other = (run("acks-1", seed).recorder.as_lines() for seed in (3, 3, 4))
     assert first == again != other
 
 
 @pytest.mark.parametrize("kind", ["kill", "pause", "isolate_from_clients"])
-@pytest.mark.slow
 def test_a_careful_producer_copes_with_every_fault(kind: str) -> None:
     recorded = run("acks-all", fault_kinds=kind, fault_seconds=8)
     assert recorded.is_complete
@@ -100,13 +95,11 @@ def test_a_careful_producer_copes_with_every_fault(kind: str) -> None:
     assert check("acks-all", recorded).verdict == "holds"
 
 
-@pytest.mark.slow
 def test_faults_that_did_not_happen_are_noted() -> None:
     events = [event for _, event in run("acks-1", faults=3).recorder.events() if event.process == "faults"]
     assert ("missing_faults", "only 2 of 3 planned faults happened") == (events[-1].function, events[-1].value)
 
 
-@pytest.mark.slow
 def test_a_run_with_fewer_faults_than_planned_proves_nothing() -> None:
     recorded = run("acks-all")
     missing = Event("info", "faults", "missing_faults", "only 1 of 2 planned faults happened")

@@ -33,7 +33,6 @@ def events_of(path: Path) -> list[dict[str, Any]]:
     return [json.loads(line) for line in path.read_text(encoding="utf-8").splitlines()]
 
 
-@pytest.mark.slow
 def test_a_client_that_restarts_goes_on_where_its_group_has_committed(cluster: MockCluster, tmp_path: Path) -> None:
     with Recorder(tmp_path / "h") as recorder:
         client = RecordedClient(3, CLIENT, cluster.client, recorder)
@@ -54,7 +53,6 @@ def test_a_client_that_restarts_goes_on_where_its_group_has_committed(cluster: M
     assert {"commit", "fetch"} == {event["f"] for event in events if event.get("group") == CLIENT.group}
 
 
-@pytest.mark.slow
 def test_something_can_be_done_before_a_transaction_ends(cluster: MockCluster, tmp_path: Path) -> None:
     with Recorder(tmp_path / "h") as recorder:
         client = RecordedClient(0, replace(CLIENT, transactional=True), cluster.client, recorder)

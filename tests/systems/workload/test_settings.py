@@ -24,13 +24,11 @@ def digest(drawn: Plan) -> str:
     return hashlib.sha256("\n".join(plan_lines(drawn)).encode()).hexdigest()
 
 
-@pytest.mark.slow
 def test_the_same_seed_gives_the_same_plan_in_another_process() -> None:
     found = subprocess.run([sys.executable, "-c", PLAN], capture_output=True, text=True, check=True)  # noqa: S603
     assert digest(plan(5)) == found.stdout.strip()
 
 
-@pytest.mark.slow
 def test_seeds_differ() -> None:
     assert 12 == len({digest(plan(seed)) for seed in range(12)})
 
@@ -40,7 +38,6 @@ def test_what_is_set_is_so_and_changes_nothing_else() -> None:
     assert {"clients": 7} == {name: value for name, value in given.items() if value != drawn[name]}
 
 
-@pytest.mark.slow
 def test_all_that_is_drawn_comes_up_in_plans() -> None:
     functions: Counter[str] = Counter()
     for seed in range(20):

@@ -14,7 +14,6 @@ from tests.systems.messages import run
 from tests.systems.toy_log import ToyLog
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("flaw", "code", "findings"), [("none", 0, ()), ("zombie", 1, ("zombie_write",))])
 def test_a_zombie_that_writes_is_found(tmp_path: Path, flaw: str, code: int, findings: tuple[str, ...]) -> None:
     result, events = run(ToyLog(flaw), tmp_path / "h", 100, transactional_share=1, takeover_share=0.1)

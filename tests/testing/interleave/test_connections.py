@@ -91,7 +91,6 @@ PROGRAMS = [
 ]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("program", PROGRAMS)
 def test_on_a_real_loop(program):
     asyncio.run(program())

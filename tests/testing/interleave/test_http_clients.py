@@ -7,7 +7,7 @@ import httpx
 import pytest
 from aiohttp import test_utils, web
 
-pytestmark = [pytest.mark.slow, pytest.mark.interleave(seeds=5)]
+pytestmark = pytest.mark.interleave(seeds=5)
 
 
 def application():

@@ -5,12 +5,8 @@ import time  # noqa: TID251 - the clocks are under test
 from datetime import datetime  # noqa: TID251
 from types import SimpleNamespace
 
-import pytest
-
 from logproof.checkers.environment.event_loop.kept_clocks import replace_kept_clocks
 from logproof.checkers.environment.event_loop.replacements import replacements
-
-pytestmark = pytest.mark.slow
 
 
 def is_replaced(holder, *fixtures):

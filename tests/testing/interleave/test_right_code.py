@@ -15,7 +15,6 @@ import pytest
 pytestmark = pytest.mark.interleave(seeds=20)
 
 
-@pytest.mark.slow
 async def test_callbacks_tasks_and_waiters_keep_their_order():
     order = []
     lock = asyncio.Lock()
@@ -32,7 +31,6 @@ async def test_callbacks_tasks_and_waiters_keep_their_order():
     assert order == ["a", "b", 0, 1, 2, 3]
 
 
-@pytest.mark.slow
 async def test_timers_keep_the_order_of_their_deadlines_and_are_never_early():
     order = []
     began = monotonic()
@@ -43,7 +41,6 @@ async def test_timers_keep_the_order_of_their_deadlines_and_are_never_early():
     assert 86_400 <= monotonic() - began < 86_401
 
 
-@pytest.mark.slow
 async def test_a_task_that_polls_does_not_stop_time():
     sleeper = asyncio.create_task(asyncio.sleep(0.02, "awake"))
     while not sleeper.done():
@@ -51,7 +48,6 @@ async def test_a_task_that_polls_does_not_stop_time():
     assert sleeper.result() == "awake"
 
 
-@pytest.mark.slow
 async def test_an_executor_with_one_worker_keeps_its_order():
     order = []
 
@@ -64,7 +60,6 @@ async def test_an_executor_with_one_worker_keeps_its_order():
     assert order == [0, 1, 2]
 
 
-@pytest.mark.slow
 async def test_a_connection_keeps_the_order_of_its_bytes():
     async def echo(reader, writer):
         writer.write(await reader.read())
@@ -82,7 +77,6 @@ async def test_a_connection_keeps_the_order_of_its_bytes():
         await asyncio.open_connection(*address)
 
 
-@pytest.mark.slow
 async def test_clocks_and_chance_follow_the_seed():
     """The first seed runs twice, and would sleep for other times."""
     assert datetime.now(UTC) == datetime(2027, 1, 15, 8, tzinfo=UTC)
@@ -101,7 +95,6 @@ async def folder(tmp_path):
     assert (tmp_path / "used").exists()
 
 
-@pytest.mark.slow
 async def test_each_run_has_its_own_fixtures(folder, history):
     (folder / "used").touch(exist_ok=False)
     with history.call("read", "x") as call:
@@ -111,7 +104,6 @@ async def test_each_run_has_its_own_fixtures(folder, history):
     history.assert_linearizable("register")
 
 
-@pytest.mark.slow
 async def test_an_idempotent_producer_survives_the_faults_of_the_cluster(kafka_cluster):
     from aiokafka import AIOKafkaProducer  # noqa: PLC0415
 
@@ -142,7 +134,6 @@ class Stamped:
 MADE_EARLIER = Stamped()
 
 
-@pytest.mark.slow
 async def test_clocks_that_were_kept_earlier_show_the_virtual_time():
     await asyncio.sleep(100)
     assert [*Stamped().readings(), MADE_EARLIER.clock()] == pytest.approx([time.time()] * 7, abs=0.001)

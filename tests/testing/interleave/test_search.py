@@ -88,7 +88,6 @@ def command_in(result):
     return words[words.index("pytest") + 1 :]
 
 
-@pytest.mark.slow
 def test_a_racy_cache_fails_with_its_lines_and_repeats(pytester):
     pytester.makepyfile(test_cache=CACHE)
     result = pytester.runpytest(*OPTIONS)
@@ -98,7 +97,6 @@ def test_a_racy_cache_fails_with_its_lines_and_repeats(pytester):
     again.stdout.fnmatch_lines(["*The saved run fails, exactly as before*"])
 
 
-@pytest.mark.slow
 def test_a_loss_on_the_simulated_cluster_repeats_in_another_process(pytester, monkeypatch):
     monkeypatch.setenv("PYTHONHASHSEED", "0")
     pytester.makepyfile(test_acks=PRODUCER)
@@ -110,7 +108,6 @@ def test_a_loss_on_the_simulated_cluster_repeats_in_another_process(pytester, mo
     again.stdout.fnmatch_lines(["*The saved run fails, exactly as before*"])
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("plugin", "mode", "marker"),
     [("pytest_asyncio", "auto", "asyncio"), ("pytest_asyncio", "strict", "asyncio"), ("anyio", "strict", "anyio")],
@@ -149,10 +146,9 @@ def test_it_works_beside_other_plugins(pytester, plugin, mode, marker):
         ("import confluent_kafka; confluent_kafka.Producer({})", "no verdict: * librdkafka*at test_it.py:6"),
         ("await asyncio.sleep(next(numbers))", "no verdict: with seed 0, two runs * step 2 was first"),
         ("while True: await asyncio.sleep(0)", "no verdict: it has not ended after * waits at test_it.py:6"),
-        pytest.param("while True: id(0)", "no verdict: it has not yielded * at test_it.py:6", marks=pytest.mark.slow),
+        ("while True: id(0)", "no verdict: it has not yielded * at test_it.py:6"),
     ],
 )
-@pytest.mark.slow
 def test_what_cannot_pass_is_shown_with_its_line(pytester, monkeypatch, line, message):
     monkeypatch.setattr(world, "TURNS_MAX", 1000)
     if "yielded" in message:
@@ -163,7 +159,6 @@ def test_what_cannot_pass_is_shown_with_its_line(pytester, monkeypatch, line, me
     pytest.LineMatcher([" ".join(result.outlines)]).fnmatch_lines([f"*{message}*"])
 
 
-@pytest.mark.slow
 def test_no_verdict_names_the_seed_that_repeats_it(pytester):
     pytester.makepyfile(test_it=ONE_LINE.format("import random; random.randrange(8) == 3 and subprocess.run('true')"))
     result = pytester.runpytest(*OPTIONS, "--interleave-seeds=100")
@@ -177,7 +172,6 @@ def test_no_seed_is_no_pass(pytester):
     pytester.runpytest(*OPTIONS, "--interleave-seeds=0").stdout.fnmatch_lines(["*must be 1 or more seeds*"])
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("page", "outcomes"), [("virtual-time.md", {"failed": 1}), ("histories.md", {"passed": 2})])
 def test_the_examples_of_the_manual_do_what_it_says(pytester, page, outcomes):
     examples = re.findall(r"```python\n(.*?)```", (ROOT / "docs/guides" / page).read_text(), re.DOTALL)
@@ -220,7 +214,6 @@ async def test_it(history):
 """
 
 
-@pytest.mark.slow
 def test_a_timer_strikes_between_two_turns_and_only_the_failing_run_has_output(pytester):
     pytester.makepyfile(test_it=BETWEEN_TURNS)
     result = pytester.runpytest(*OPTIONS)
@@ -229,14 +222,12 @@ def test_a_timer_strikes_between_two_turns_and_only_the_failing_run_has_output(p
     assert result.outlines.count("a run prints") == 1
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("share_of_reads", "outcome"), [(0.8, "passed"), (0.2, "failed")])
 def test_seeds_that_examine_nothing_are_skipped_unless_most_do(pytester, share_of_reads, outcome):
     pytester.makepyfile(test_it=READS.format(share_of_reads))
     pytester.runpytest(*OPTIONS).assert_outcomes(**{outcome: 1})
 
 
-@pytest.mark.slow
 def test_a_story_has_the_line_of_a_library_and_one_name_for_a_task(pytester):
     pytester.makepyfile(test_it=CACHE.replace("asyncio.sleep", "anyio.sleep").replace("asyncio\n", "asyncio, anyio\n"))
     result = pytester.runpytest(*OPTIONS)
@@ -278,7 +269,6 @@ async def test_ends_early(nodes):
 """
 
 
-@pytest.mark.slow
 def test_a_fault_of_nodes_that_never_strikes_gives_a_warning(pytester):
     pytester.makepyfile(NEVER_STRIKES)
     result = pytester.runpytest(*OPTIONS, "-W", "default")

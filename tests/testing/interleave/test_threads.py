@@ -95,7 +95,6 @@ async def test_a_server_in_a_thread_opens_no_port_and_no_thread_outlives_its_run
 
 
 @few_seeds
-@pytest.mark.slow
 async def test_sqlite_waits_for_a_lock_in_virtual_time(tmp_path):
     def write(seconds):
         with closing(sqlite3.connect(tmp_path / "db")) as other:
@@ -177,7 +176,6 @@ async def test_it():
 """
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("program", "line"),
     [
@@ -220,7 +218,6 @@ async def test_it(take, step):
 """
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("kind", ["Lock", "RLock", "Condition"])
 def test_locks_that_were_made_at_import_deadlock_only_in_opposite_orders(pytester, kind):
     pytester.makepyfile(test_it=EARLY_LOCKS.format(kind=kind))
@@ -264,7 +261,6 @@ async def test_it():
 """
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("line", "timeout"), [("queue.Queue().get(timeout=0.001)", None), ("time.sleep(0)", 3600)])
 def test_a_thread_that_polls_for_ever_is_stopped_at_the_limit(pytester, monkeypatch, line, timeout):
     monkeypatch.setattr(stalls, "STALL_SECONDS", 1)
@@ -295,7 +291,6 @@ async def test_it():
 """
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seconds", [1, 600], ids=["during the run", "while threads are ended"])
 def test_pytest_ends_after_ctrl_c(pytester, seconds):
     pytester.makepyfile(test_it=CTRL_C.format(seconds=seconds))

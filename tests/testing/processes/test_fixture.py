@@ -25,7 +25,7 @@ from tests.testing.processes import node
 from tests.testing.processes.node import read, send
 from tests.tree import ROOT
 
-pytestmark = [pytest.mark.slow, pytest.mark.skipif(sys.platform != "linux", reason="cuts need /proc")]
+pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="cuts need /proc")
 PROGRAM = shlex.join([sys.executable, "-I", "-S", node.__file__])
 COMMAND = PROGRAM + " {node} {port} {peer_port} {directory} {peers}"
 

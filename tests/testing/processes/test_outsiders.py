@@ -16,7 +16,7 @@ from tests.testing.processes.node import read, send
 from tests.testing.processes.rigs import FRONT, LOGGING_FRONT, STORE, kill_and_require_durability, python, start_store
 from tests.testing.processes.test_fixture import COMMAND, run_until
 
-pytestmark = [pytest.mark.slow, pytest.mark.skipif(sys.platform != "linux", reason="it needs /proc")]
+pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="it needs /proc")
 MISSED = "unknown: a kill or a pause has missed its node, since "
 
 

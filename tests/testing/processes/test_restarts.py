@@ -12,7 +12,7 @@ from tests.testing.processes.node import read, send
 from tests.testing.processes.rigs import LOGGING_FRONT, STORE, kill_and_require_durability, python, start_store
 from tests.testing.processes.test_fixture import COMMAND
 
-pytestmark = [pytest.mark.slow, pytest.mark.skipif(sys.platform != "linux", reason="it needs /proc")]
+pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="it needs /proc")
 READING_FRONT = LOGGING_FRONT.replace("server = ", "log = open(sys.argv[3], 'a+'); log.seek(0); log.read()\nserver = ")
 WITH_METRICS = """
 import contextlib, json, mmap, os, pathlib, socket, sqlite3, sys

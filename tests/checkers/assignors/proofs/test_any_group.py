@@ -72,10 +72,7 @@ def mutant_of(function, old, new, folder):
 
 @pytest.mark.parametrize(
     ("name", "function", "old", "new"),
-    [
-        pytest.param(*row, marks=pytest.mark.deep if "sticky" in row[0] else pytest.mark.slow, id=row[3])
-        for row in MUTANTS
-    ],
+    [pytest.param(*row, marks=pytest.mark.deep if "sticky" in row[0] else (), id=row[3]) for row in MUTANTS],
 )
 def test_a_mutant_is_not_proved(name, function, old, new, tmp_path):
     program, contract, _ = subject_with(name, function, old, new, tmp_path)
@@ -100,7 +97,6 @@ def subject_with(name, function, old, new, folder):
         (assign_round_robin, "for member in ordered]", "for member in group.members]", FIXED_ORDER),
     ],
 )
-@pytest.mark.slow
 def test_code_that_depends_on_the_order_of_the_group_is_not_proved(function, old, new, goal, tmp_path):
     program, contract, _ = subject_with("roundrobin", function, old, new, tmp_path)
     assert conditions_of(program, contract).first_unproved(goal, QUICK)
@@ -159,7 +155,6 @@ TOPICS = f"""for topic in group.subscribed_topics():
 RENAMED = "there is no `topic`; the variables are group, owned, one. Edit `between_subscribers` ("
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("old", "new"), [(QUOTA, "quota, members_with_extra = divmod(partitions, members)\n"), (QUOTA + SHARES, WITH_MIN)]
 )
@@ -168,7 +163,6 @@ def test_the_proof_survives_other_arithmetic(old, new, tmp_path):
     assert not any(conditions_of(program, contract).unproved(Solver(), THOROUGH))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("old", "new", "advice"),
     [
@@ -184,7 +178,6 @@ def test_a_harmless_edit_is_told_what_to_repair(old, new, advice, tmp_path, monk
     assert advice in result.detail
 
 
-@pytest.mark.slow
 def test_code_that_the_prover_can_not_read_is_named_with_its_line(tmp_path, monkeypatch):
     edit = "start = turn + 1", "start = next(iter((turn + 1,)))"
     monkeypatch.setitem(SUBJECTS, "roundrobin", subject_with("roundrobin", assign_round_robin, *edit, tmp_path))
@@ -194,7 +187,6 @@ def test_code_that_the_prover_can_not_read_is_named_with_its_line(tmp_path, monk
     assert NEEDS_REPAIR not in result.detail
 
 
-@pytest.mark.slow
 def test_the_fuzzer_finds_a_fault_that_needs_three_claims_of_one_partition(tmp_path, monkeypatch):
     edit = "claimant[partition] = member", "claimant.setdefault(partition, member)"
     monkeypatch.setattr(ownership, "resolve_claim", mutant_of(ownership.resolve_claim, *edit, tmp_path))
@@ -202,7 +194,6 @@ def test_the_fuzzer_finds_a_fault_that_needs_three_claims_of_one_partition(tmp_p
     assert violation.startswith("violated: ASSIGN-1")
 
 
-@pytest.mark.slow
 def test_a_bug_that_a_small_group_shows_violates_the_proof(tmp_path, monkeypatch):
     edit = "start = turn + 1", "start = turn"
     monkeypatch.setitem(SUBJECTS, "roundrobin", subject_with("roundrobin", assign_round_robin, *edit, tmp_path))

@@ -113,7 +113,6 @@ def test_what_was_injected_is_gone_afterwards() -> None:
     assert (share, keep) == (ranges.range_share, sticky.ConstrainedAssignmentBuilder.keep)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("assignor", "unknown", "paths"),
     [

@@ -118,7 +118,6 @@ def test_a_lemma_follows_the_code_of_its_function(function, old, new, is_proved,
     assert any(conditions.unproved(Solver(), QUICK)) != is_proved
 
 
-@pytest.mark.slow
 def test_the_lemma_about_claims_notices_that_an_older_claim_wins(tmp_path):
     mutant = mutant_of(resolve_claim, "generation_of(member) < generation_of(other)", "False", tmp_path)
     mutant.__globals__["generation_of"] = generation_of

@@ -119,21 +119,18 @@ SIMPLE = (8, 21, 25, 30, 35, 37, 49, 50, 54, 57)
 """The seeds of functions that symbolic values can run."""
 
 
-@pytest.mark.slow
 def test_random_functions_mean_the_same_translated(tmp_path: Path) -> None:
     found = differences(tmp_path, range(25), 12, compiled=False)
     assert found.found == []
     assert found.runs["returned"] > 50
 
 
-@pytest.mark.slow
 def test_random_functions_mean_the_same_compiled(tmp_path: Path) -> None:
     found = differences(tmp_path, SHORT, 40)
     assert found.found == []
     assert found.runs["returned"] > 50
 
 
-@pytest.mark.slow
 def test_random_functions_mean_the_same_symbolically(tmp_path: Path) -> None:
     found = symbolic_differences(tmp_path, SIMPLE, 6)
     assert found.found == []
@@ -159,7 +156,6 @@ MUTANTS: dict[str, tuple[int, tuple[object, str, object]]] = {
 """Each with the seed of a function that shows it."""
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("mutant", MUTANTS)
 def test_an_error_injected_in_the_translation_is_seen(
     mutant: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch

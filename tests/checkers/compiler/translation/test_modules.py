@@ -128,7 +128,6 @@ def test_functions_and_constants_of_modules_mean_the_same_in_plain_and_compiled_
 
 
 @pytest.mark.parametrize("variant", ["fixed", "slips"])
-@pytest.mark.slow
 def test_functions_and_constants_of_modules_mean_the_same_in_symbolic_runs(variant: str) -> None:
     instance = at(SPEC, variant)
     found = agreement(instance, list(states_in_range(instance, 1, 30)))

@@ -32,7 +32,6 @@ def twice(number: int, *, more: bool) -> int:
 # ------------------------------------------------------------------------------------------------------------- refused
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("function", "why"), REFUSED, ids=lambda value: getattr(value, "__name__", ""))
 def test_what_is_not_in_the_language_is_refused_with_its_place(function: FunctionType, why: str) -> None:
     with pytest.raises(SpecError) as caught:
@@ -108,7 +107,6 @@ def mix(s: Gauge) -> bool:
 # ----------------------------------------------------------------------------------------------------- generated source
 
 
-@pytest.mark.slow
 def test_the_source_is_the_same_every_time() -> None:
     for instance, again in ((replication(), replication()), (at(POST), at(POST))):
         for options in (Options(), Options(symmetry_of(instance.struct), refinements=True)):

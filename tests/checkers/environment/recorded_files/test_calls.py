@@ -103,7 +103,6 @@ def write_elsewhere(folder: Path) -> None:
     assert [path.name for path in folder.iterdir()] == ["old"]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("program", "expected"),
     [
@@ -209,7 +208,6 @@ def overwrite(path: Path) -> None:
         file.write(b"12345")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "hide",
     [
@@ -245,7 +243,6 @@ def set_through_buffer_and_undo(memory: mmap.mmap, folder: Path) -> None:
         view[0] = ord("1")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("use", [lambda memory, _: memory.write(b"X"), set_and_undo, set_through_buffer_and_undo, None])
 def test_a_mapped_file_may_be_read_but_not_changed(
     tmp_path: Path, use: Callable[[mmap.mmap, Path], object] | None
@@ -272,7 +269,6 @@ def test_a_file_that_was_opened_before_is_named_as_the_cause(tmp_path: Path) -> 
         changes(tmp_path, lambda _: file.write(b"a"))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("call", "message"),
     [

@@ -9,7 +9,6 @@ from itertools import combinations, pairwise
 
 import networkx as nx
 import numpy as np
-import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -180,7 +179,6 @@ def check_lasso(case: Case, graph: Graph, lasso: lassos.Lasso) -> None:
 
 @settings(max_examples=200, deadline=None, derandomize=True)
 @given(cases())
-@pytest.mark.slow
 def test_fair_components_are_the_largest_fair_sets(case: Case) -> None:
     _, search, count = solve(case)
     found = {frozenset(np.flatnonzero(search.components == c).tolist()) for c in range(count)}
@@ -190,7 +188,6 @@ def test_fair_components_are_the_largest_fair_sets(case: Case) -> None:
 
 @settings(max_examples=200, deadline=None, derandomize=True)
 @given(cases())
-@pytest.mark.slow
 def test_a_lasso_is_a_shortest_one(case: Case) -> None:
     graph, search, count = solve(case)
     if count:
@@ -201,7 +198,6 @@ def test_a_lasso_is_a_shortest_one(case: Case) -> None:
 
 @settings(max_examples=100, deadline=None, derandomize=True)
 @given(cases())
-@pytest.mark.slow
 def test_where_not_all_can_be_remembered_a_lasso_still_is_one(case: Case) -> None:
     graph, search, count = solve(case)
     before, lassos.STATES_MAX = lassos.STATES_MAX, 1
@@ -212,7 +208,6 @@ def test_where_not_all_can_be_remembered_a_lasso_still_is_one(case: Case) -> Non
         lassos.STATES_MAX = before
 
 
-@pytest.mark.slow
 def test_more_than_64_groups_are_told_apart() -> None:
     edges = (*((0, 1, label) for label in range(LABELS)), (1, 0, 0))
     groups = tuple(Group((k % LABELS,), strong=k % 2 == 1) for k in range(70))

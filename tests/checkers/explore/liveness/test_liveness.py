@@ -34,7 +34,6 @@ def lasso(result: LivenessResult, name: str) -> tuple[tuple[str, ...], int | Non
     return tuple(str(m.step) for m in verdict.trace.steps), verdict.trace.loop
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", ["out_strong", "lit_leads_to_out_strong", "dark_leads_to_lit"])
 def test_a_property_that_holds_under_its_fairness_holds(name: str) -> None:
     assert lamp().verdicts[name] == Holds()
@@ -76,7 +75,6 @@ def test_a_trigger_may_be_vacuous_on_purpose() -> None:
     assert check_liveness(at(spec), ("green_leads_to_out",)).verdicts == {"green_leads_to_out": Holds()}
 
 
-@pytest.mark.slow
 def test_an_action_is_starved_unless_each_binding_is_fair() -> None:
     assert lasso(work(), "moved_together") in [((f"move(worker={w})",) * 3, 1) for w in range(2)]
     assert work().verdicts["moved_each"] == Holds()

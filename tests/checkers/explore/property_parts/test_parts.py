@@ -43,7 +43,6 @@ def test_explore_names_what_no_bug_needs():
 
 
 @pytest.mark.parametrize("spec", SEARCHED_BOUNDS)
-@pytest.mark.slow
 def test_each_part_of_a_main_spec_has_a_witness_or_a_reason(spec):
     assert list(weakened_properties(spec)) == []
 

@@ -122,7 +122,6 @@ def levels(search: Search) -> tuple[frozenset[Words], ...]:
     return tuple(frozenset(found[k]) for k in range(len(found)))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", INJECTED)
 def test_a_search_finds_the_levels_that_plain_python_finds(name: str) -> None:
     plain = graph(name)
@@ -158,7 +157,6 @@ def by_workers(workers: int) -> tuple[object, ...]:
     return figures(fixed), figures(violated), counterexample(broken, violated)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("workers", [2, 3])
 @pytest.mark.usefixtures("small_pieces")
 def test_workers_change_nothing(workers: int) -> None:
@@ -198,7 +196,6 @@ def in_another_process(hash_seed: str) -> list[Any]:
 
 
 @pytest.mark.parametrize("hash_seed", ["1", "2"])
-@pytest.mark.slow
 def test_another_process_finds_the_same(hash_seed: str) -> None:
     broken = found(SMALL, BREAKS_STRONG_ISR)
     text = counterexample(replication(SMALL, BREAKS_STRONG_ISR), broken)
@@ -206,7 +203,6 @@ def test_another_process_finds_the_same(hash_seed: str) -> None:
     assert ours == in_another_process(hash_seed)[:3]
 
 
-@pytest.mark.slow
 def test_another_process_compiles_nothing_again() -> None:
     assert in_another_process("1")[3] == 0
 
@@ -307,7 +303,6 @@ def test_a_search_stops_at_a_number_of_states() -> None:
     assert result.transitions > result.distinct_states
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("hash_bits", "spare"), [(0, 8_000), (64, 2_000)])
 def test_a_search_that_runs_out_of_memory_says_how_far_it_came_and_what_to_do(hash_bits: int, spare: int) -> None:
     engine = search(replication())[0]

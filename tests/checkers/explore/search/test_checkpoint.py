@@ -108,7 +108,6 @@ KILLED: dict[str, tuple[Any, str, Any]] = {
 
 @pytest.mark.parametrize("moment", KILLED)
 @pytest.mark.parametrize("variant", ["fixed", BREAKS_STRONG_ISR])
-@pytest.mark.slow
 def test_a_search_that_was_killed_ends_as_if_it_was_not(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, moment: str, variant: str
 ) -> None:
@@ -130,7 +129,6 @@ def ends_the_same(instance: Any, path: Path, **options: Any) -> None:
 
 
 @pytest.mark.parametrize("options", [{}, {"hash_bits": 64}, {"hash_bits": 128}], ids=str)
-@pytest.mark.slow
 def test_a_search_that_is_killed_again_and_again_comes_to_its_end(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, options: dict[str, Any]
 ) -> None:
@@ -148,7 +146,6 @@ def test_a_search_that_is_killed_again_and_again_comes_to_its_end(
     ends_the_same(instance, path, **options)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("workers", [1, 3])
 def test_another_number_of_workers_may_go_on(tmp_path: Path, workers: int) -> None:
     path = tmp_path / "saved"
@@ -156,7 +153,6 @@ def test_another_number_of_workers_may_go_on(tmp_path: Path, workers: int) -> No
     assert figures(found(SMALL)) == figures(search(replication(), checkpoint=path, workers=workers)[1])
 
 
-@pytest.mark.slow
 def test_a_search_that_was_stopped_by_its_limit_goes_on(tmp_path: Path) -> None:
     path = tmp_path / "saved"
     stopped = search(replication(), checkpoint=path, max_states=400)[1]
@@ -240,7 +236,6 @@ def test_a_part_of_a_checkpoint_is_refused(tmp_path: Path, saved: bytes, share: 
     assert "not a checkpoint, or damaged (" in refused(path)
 
 
-@pytest.mark.slow
 def test_a_damaged_checkpoint_is_refused_or_makes_no_difference(tmp_path: Path, saved: bytes) -> None:
     path = tmp_path / "saved"
     engine = search(replication(), max_states=1)[0]
@@ -281,7 +276,6 @@ def test_a_checkpoint_of_another_search_is_refused(
     assert said.endswith("; use the same spec and arguments, or another file; the file is unchanged")
 
 
-@pytest.mark.slow
 def test_an_included_spec_that_has_changed_is_searched_anew(tmp_path, saved, monkeypatch):
     path = tmp_path / "saved"
     path.write_bytes(saved)
@@ -294,7 +288,6 @@ def test_an_included_spec_that_has_changed_is_searched_anew(tmp_path, saved, mon
     assert "--deadlock (none there, on here)" in refused(path, "fixed", deadlock=True)
 
 
-@pytest.mark.slow
 def test_a_checkpoint_with_other_bounds_names_the_option_that_opens_it(tmp_path, saved):
     path = tmp_path / "saved"
     path.write_bytes(saved)
@@ -319,7 +312,6 @@ def test_a_checkpoint_that_does_not_fit_into_memory_is_not_called_damaged(tmp_pa
     assert "states need more memory than there is; raise --max-memory" in refused(path, memory_bytes=1, **options)
 
 
-@pytest.mark.slow
 def test_another_processor_or_library_may_go_on(tmp_path, saved, monkeypatch):
     path = tmp_path / "saved"
     path.write_bytes(saved)
@@ -342,7 +334,6 @@ def beans(**bounds):
     return at(load_spec(f"{OLD / 'beans.py'}:SPEC"), **bounds)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("hash_bits", [0, 64])
 def test_a_checkpoint_of_version_1_is_validated_and_then_replaced(tmp_path, hash_bits):
     path = Path(shutil.copy(OLD / f"beans-{hash_bits}.npz", tmp_path))
@@ -355,7 +346,6 @@ def test_a_checkpoint_of_version_1_is_validated_and_then_replaced(tmp_path, hash
     assert search(beans(), checkpoint=path, hash_bits=hash_bits)[1].notes == ()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("hash_bits", [0, 64])
 def test_a_checkpoint_of_version_1_serves_no_other_cache_key(tmp_path, hash_bits):
     path = Path(shutil.copy(OLD / f"beans-{hash_bits}.npz", tmp_path))
@@ -394,7 +384,6 @@ def files_no_larger_than(size: int) -> Iterator[None]:
         resource.setrlimit(resource.RLIMIT_FSIZE, (soft, hard))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("room", [0, 0.5, 0.99])
 def test_a_disk_that_is_full_leaves_the_last_checkpoint(tmp_path: Path, saved: bytes, room: float) -> None:
     path = tmp_path / "saved"

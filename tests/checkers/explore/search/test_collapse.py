@@ -54,7 +54,6 @@ def small_rounds(monkeypatch):
 
 
 @pytest.mark.usefixtures("small_rounds")
-@pytest.mark.slow
 def test_threads_store_what_one_thread_stores_whole(monkeypatch):
     engine, result = search(at(WIDE), workers=4)
     assert (engine.store.pool is not None, engine.works_ahead) == (True, True)
@@ -67,7 +66,6 @@ def test_threads_store_what_one_thread_stores_whole(monkeypatch):
     assert counterexample(at(WIDE), result) == counterexample(at(WIDE), expected)
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("small_rounds")
 @pytest.mark.parametrize("collapsing", [(16, 16), (20, 16), (16, 20)])
 def test_a_checkpoint_has_whole_states(monkeypatch, tmp_path, collapsing):
@@ -81,7 +79,6 @@ def test_a_checkpoint_has_whole_states(monkeypatch, tmp_path, collapsing):
     assert (stored(engine), figures(result)) == (stored(plain[0]), figures(plain[1]))
 
 
-@pytest.mark.slow
 def test_thin_levels_the_graph_and_the_disk_get_whole_states(monkeypatch, tmp_path):
     plain, expected = search(at(WIDE), properties=())
     assert state_graph(plain).graph.edges == expected.transitions
@@ -122,7 +119,6 @@ def up_anywhere(s, k):
     return True
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")
 def test_a_search_takes_no_more_memory_than_its_limit(monkeypatch):
     def resident():

@@ -31,7 +31,6 @@ def test_the_odds_of_a_missed_state_are_the_birthday_bound() -> None:
     assert odds == [0.0, pytest.approx(pairs / 2**63, rel=1e-6, abs=0), pytest.approx(pairs / 2**127, rel=1e-6, abs=0)]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("hash_bits", [64, 128])
 def test_a_counterexample_is_found_again_by_searching_backwards(hash_bits: int) -> None:
     instance = replication(SMALL, BREAKS_STRONG_ISR)

@@ -138,7 +138,6 @@ def refuses_small(instance: Instance) -> bool:
     return isinstance(verdict, Holds) and isinstance(replayed, Stale) and replayed.step == 0
 
 
-@pytest.mark.slow
 def test_no_search_and_no_replay_begins_in_a_state_that_initial_refuses() -> None:
     assert refuses_small(at(DIAL))
     assert not refuses_small(at(DIAL, "also_small"))
@@ -185,7 +184,6 @@ HALVED = replace(
 )
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("compiled")
 @pytest.mark.parametrize(("variant", "wrong"), [("fixed", None), ("begins_odd", 77), ("fails", 88)])
 def test_compiled_code_maps_initial_states_as_plain_python_does(variant: str, wrong: int | None) -> None:

@@ -48,7 +48,6 @@ def assert_lost_record(result):
 
 @pytest.mark.usefixtures("little_memory")
 @pytest.mark.parametrize("workers", [1, 3])
-@pytest.mark.slow
 def test_a_search_continues_on_disk_and_leaves_nothing_there(tmp_path, workers):
     result = search(replication(), spill=tmp_path, workers=workers)[1]
     assert figures(result) == figures(found(SMALL))
@@ -57,7 +56,6 @@ def test_a_search_continues_on_disk_and_leaves_nothing_there(tmp_path, workers):
 
 
 @pytest.mark.usefixtures("little_memory")
-@pytest.mark.slow
 def test_a_spill_continues_without_symmetry_but_only_for_its_own_search(tmp_path):
     search(replication(), spill=tmp_path, max_states=300)
     assert search(replication(), spill=tmp_path, symmetric=None, properties=("weak_isr",), max_states=1)[1].symmetric
@@ -68,7 +66,6 @@ def test_a_spill_continues_without_symmetry_but_only_for_its_own_search(tmp_path
 
 
 @pytest.mark.usefixtures("little_memory")
-@pytest.mark.slow
 def test_a_counterexample_begins_in_memory_and_ends_on_disk(tmp_path):
     assert_lost_record(search(replication(SMALL, BREAKS_STRONG_ISR), spill=tmp_path, properties=("strong_isr",))[1])
 
@@ -80,7 +77,6 @@ def test_a_search_that_fits_its_memory_writes_nothing(tmp_path):
 
 @pytest.mark.usefixtures("little_memory")
 @pytest.mark.parametrize("writes", [400, 900])
-@pytest.mark.slow
 def test_a_full_disk_is_named_and_the_same_command_continues(tmp_path, monkeypatch, writes):
     right, left = Journal.append, iter(range(writes))
 
@@ -101,7 +97,6 @@ def test_a_full_disk_is_named_and_the_same_command_continues(tmp_path, monkeypat
 
 
 @pytest.mark.usefixtures("little_memory")
-@pytest.mark.slow
 def test_files_serve_only_their_cache_key_and_only_whole(tmp_path):
     assert search(replication(), spill=tmp_path, max_states=300)[1].verdict.verdict == "unknown"
     (folder,) = tmp_path.iterdir()

@@ -21,7 +21,6 @@ from tests.checkers.explore.single_states import graph, injected, orbit, represe
 SYMMETRIC = ("post", "council", "club")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", SYMMETRIC)
 def test_states_under_symmetry_are_the_orbits(name: str) -> None:
     instance = injected(name)
@@ -35,7 +34,6 @@ def test_states_under_symmetry_are_the_orbits(name: str) -> None:
     assert graph(name).reached == result.reached
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", SYMMETRIC)
 def test_the_canonical_form_is_that_of_the_whole_orbit_and_of_nothing_else(name: str) -> None:
     instance = injected(name)
@@ -138,7 +136,6 @@ APART = [
 """Specs that tell ids apart, each with the kind of the ids and the reason."""
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("spec", "kind", "reason"), APART, ids=[reason.split(":")[0] for _, _, reason in APART])
 def test_ids_that_are_told_apart_are_not_renamed(spec: Spec, kind: str, reason: str) -> None:
     possible = symmetry_of(at(spec).struct)

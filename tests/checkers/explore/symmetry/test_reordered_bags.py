@@ -57,7 +57,6 @@ def ballot(folder, look, bad=15):
     return at(load_spec(f"{path}:SPEC"))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", LOOKS)
 def test_a_use_after_the_messages_have_moved_is_checked(tmp_path, name):
     assert choose_symmetry(ballot(tmp_path, LOOKS[name])).doubted == ("look",)
@@ -68,7 +67,6 @@ def test_a_copy_does_not_move(tmp_path):
     assert (choice.symmetry.kinds, choice.doubted) == ((("node", 3),), ())
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", ["assigned", "an index"])
 @pytest.mark.parametrize("bad", [2, 3])
 def test_a_violation_in_only_some_orders_is_found(tmp_path, name, bad):

@@ -156,7 +156,6 @@ def wrong_verdicts(seeds: Iterable[int], folder: Path) -> list[int]:
     return wrong
 
 
-@pytest.mark.slow
 def test_ids_that_are_renamed_are_treated_alike(tmp_path: Path) -> None:
     assert wrong_verdicts(QUICK, tmp_path) == []
 
@@ -178,14 +177,12 @@ def still(s: Town) -> None:
     """Nothing has happened."""
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("function", ALIKE, ids=lambda f: f.__name__)
 def test_code_that_treats_ids_alike(function: Callable[..., bool]) -> None:
     assert examine(spec_of(function)) == Examination(symmetry_of(spec_of(function).struct))
     assert not is_told_apart(spec_of(function), symmetry_of(spec_of(function).struct), 1)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("function", "kind", "reason"), APART, ids=[f.__name__ for f, _, _ in APART])
 def test_code_that_tells_ids_apart(function: Callable[..., bool], kind: str, reason: str) -> None:
     reasons = [remark for other, remark in examine(spec_of(function)).reasons if other == kind]
@@ -210,7 +207,6 @@ RULES: dict[str, tuple[str, Callable[..., object]]] = {
 """Each with its function, and what switches it off."""
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("rule", RULES)
 def test_without_a_rule_ids_that_are_told_apart_would_be_renamed(rule: str, monkeypatch: pytest.MonkeyPatch) -> None:
     name, switched_off = RULES[rule]

@@ -19,7 +19,6 @@ def table(found):
     return [tuple(row[name] for name in COLUMNS) for row in found["account"]["table"]]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "options", "failures"),
     [
@@ -52,14 +51,12 @@ def test_the_verdict_is_right(name, options, failures):
     assert (int(bool(failures)), failures) == (code, [each["name"] for each in found["failures"]])
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("name", "option"), [("01", "--partial"), ("04", "--partial"), ("06", "--compacted t")])
 def test_the_first_lines_name_the_option_under_which_nothing_is_violated(name, option):
     assert any(line.endswith(f": use {option}.") for line in logproof("check", *files(name))[1][:4])
     assert option.split() in logproof_json("check", *files(name))[1]["would_hold_with_options"]
 
 
-@pytest.mark.slow
 def test_no_option_is_named_that_would_not_help():
     assert [] == logproof_json("check", *files("14"), "--pipeline", "in:out")[1]["would_hold_with_options"]
     assert ["--partial"] not in logproof_json("check", *files("10"))[1]["would_hold_with_options"]
@@ -74,7 +71,6 @@ def test_a_jump_is_named_with_what_could_explain_it():
     )
 
 
-@pytest.mark.slow
 def test_the_group_that_missed_messages_is_named_in_every_form(tmp_path):
     code, lines = logproof("check", *files("10"), "--html", tmp_path / "page.html")
     assert (1, "violated: group billing missed 2 of 3 acknowledged messages of t") == (code, lines[0])

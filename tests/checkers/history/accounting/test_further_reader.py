@@ -40,13 +40,11 @@ def compare(folder, seed):
     return both.forbidden
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", SHOWING)
 def test_a_finding_stays(tmp_path, seed):
     assert SHOWING[seed] in compare(tmp_path, seed)
 
 
-@pytest.mark.slow
 def test_a_log_stays_not_linearizable(tmp_path):
     assert compare(tmp_path, 308) == ()
     notes = logproof.check_history([tmp_path / "a.jsonl", tmp_path / "b.jsonl"]).account.notes

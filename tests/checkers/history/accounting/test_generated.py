@@ -63,7 +63,6 @@ def assert_table_is_counted_right(recording, found):
 
 
 @pytest.mark.parametrize("seeds", [pytest.param(range(120), id="quick"), *DEEP])
-@pytest.mark.slow
 def test_correct_runs_raise_no_alarm(seeds, tmp_path):
     verdicts = Counter()
     for seed in seeds:
@@ -186,7 +185,6 @@ def goes_past_after_reading(recording, message):
 
 
 @pytest.mark.parametrize("seeds", [pytest.param(range(96), id="quick"), *DEEP])
-@pytest.mark.slow
 def test_an_injected_defect_is_found_if_the_recording_shows_it(seeds, tmp_path):
     shown = Counter()
     for seed in seeds:

@@ -42,7 +42,6 @@ def summary(anomalies, history):
 
 
 @pytest.mark.parametrize("seeds", [(31, 32, 33, 341), *deep_blocks(range(400), 100)], ids=str)
-@pytest.mark.slow
 def test_a_history_that_is_split_by_process_keeps_jepsens_results(tmp_path, seeds):
     seen = set()
     for seed in seeds:
@@ -125,7 +124,6 @@ class Small:
 
 
 @pytest.mark.parametrize("seeds", [range(28, 48), *deep_blocks(range(600), 100)], ids=str)
-@pytest.mark.slow
 def test_repeated_payloads_get_the_same_findings_in_every_form(tmp_path, seeds):
     seen = set()
     for seed in seeds:
@@ -162,7 +160,6 @@ def test_an_acknowledgement_without_an_offset_may_be_compacted_away(tmp_path):
 OTHER_WRITER = [*send("z", key="t-1", process=7), *reader(7, 0, key="t-1", values="z")]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("parts", "found"),
     [
@@ -186,7 +183,6 @@ def test_records_that_another_file_deletes_are_not_skipped(tmp_path):
     assert forbidden(tmp_path, parts, deletion) == ["holds"]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("start", [[], assign(1), subscribe(1), subscribe(1, group="g")], ids=range(4))
 @pytest.mark.parametrize(("read", "found"), [(4, ["holds"]), (2, ["missed_by_group"])])
 def test_the_commits_of_a_process_may_be_in_another_file_than_its_polls(tmp_path, start, read, found):
@@ -209,7 +205,6 @@ def test_a_null_is_in_the_order_like_any_payload(tmp_path):
     assert forbidden(tmp_path, [*send(None), *reader(1, 0, 0, values=[None])]) == ["int_nonmonotonic_poll"]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("start", [[], assign(1), subscribe(1), subscribe(1, group="g")], ids=range(4))
 def test_a_process_whose_polls_are_in_two_files_is_not_accused(tmp_path, start):
     for named, is_first in product(({}, {"group": "g"}), (True, False)):
@@ -219,7 +214,6 @@ def test_a_process_whose_polls_are_in_two_files_is_not_accused(tmp_path, start):
     assert forbidden(tmp_path, SENT, [*start, *poll(1, 0), *commit(1, 5)], poll(1, 1, 2, 3, 4, group="g")) == ["holds"]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("other", "found"), [(poll(1, 1, 2, 3, 4), "unknown"), (reader(1, 1, 2, 3, 4), "missed_by_group")]
 )

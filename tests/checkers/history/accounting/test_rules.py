@@ -56,7 +56,6 @@ MISSED, LOST = ["missed_by_group"], ["lost_write", "unseen"]
 REVOKED = [(1, "ok", "revoked", ["t-0"], {"group": "g"}), (1, "ok", "assigned", ["t-0"], {"group": "g"})]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("parts", "whole", "partial"),
     [
@@ -110,7 +109,6 @@ def test_a_group_misses_what_it_commits_beyond(parts, whole, partial):
     assert (whole, partial) == (forbidden(SENT, *parts, ALL), forbidden(SENT, *parts, ALL, partial=True))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("choice", "found"),
     [
@@ -126,7 +124,6 @@ def test_subscribe_allows_a_skip_only_to_that_process_and_partition(choice, foun
     assert found == forbidden(SENT, choice, poll(1, 0), poll(1, 2), ALL)
 
 
-@pytest.mark.slow
 def test_a_message_that_was_seen_and_is_passed_over_later_is_reported():
     skipping = [member(1, 0), poll(1, 2, group="g")]
     assert (["passed_over"], []) == (forbidden(SENT, ALL, *skipping), forbidden(SENT, *skipping, ALL))
@@ -138,7 +135,6 @@ def test_a_message_that_was_seen_and_is_passed_over_later_is_reported():
 TICKS = {"values": ["tick"] * 4}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("parts", "found"),
     [
@@ -160,7 +156,6 @@ def test_a_payload_may_be_there_as_often_as_it_was_sent(parts, found):
     assert bool(found) == bool(forbidden(*parts))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("field", "shape"),
     [
@@ -187,7 +182,6 @@ def test_in_a_window_a_message_is_lost_only_if_a_reader_went_past_it():
     assert ["unknown"] == forbidden(SENT, reader(1, 6), partial=True)
 
 
-@pytest.mark.slow
 def test_compaction_keeps_the_newest_value_of_each_key_unless_it_is_a_tombstone():
     values = [{"key": key, "value": value} for key, value in (("a", 1), ("b", 1), ("c", None), ("a", 2))]
     assert [] == forbidden(send(*values), reader(1, 1, 3, values=values), compacted="t")
@@ -198,7 +192,6 @@ def test_compaction_keeps_the_newest_value_of_each_key_unless_it_is_a_tombstone(
     assert "lost_write" in forbidden(SENT, reader(1, 1, 4, values="xxxxe"), compacted="t")
 
 
-@pytest.mark.slow
 def test_retention_tolerates_only_what_was_deleted_before_the_reader_came():
     deletion, start, rest = call(8, "delete_records", {"t-0": 3}), reader(1, 0), poll(1, 3, 4)
     assert [] == forbidden(SENT, start, deletion, rest)
@@ -210,7 +203,6 @@ def test_retention_tolerates_only_what_was_deleted_before_the_reader_came():
     assert [] == forbidden(SENT, start, rest, retention="t")
 
 
-@pytest.mark.slow
 def test_a_topic_that_is_created_again_has_new_logs():
     again, new = [*call(8, "delete_topic", "t"), *call(8, "create_topic", "t")], {"values": "xyz"}
     before, after = [SENT, reader(1, 0)], [send(*"xyz"), poll(1, 0, 1, 2, **new)]
@@ -229,7 +221,6 @@ def pipeline(outputs, committed=3):
     return [send(*"abc"), *work, reader(2, *range(len(outputs)), key="o-0", values=outputs)]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("partial", [False, True])
 @pytest.mark.parametrize(
     ("parts", "at_least_once", "exactly_once"),
@@ -246,7 +237,6 @@ def test_each_committed_input_has_its_output(parts, at_least_once, exactly_once,
     assert exactly_once == forbidden(*parts, pipeline="t:o", promise="exactly-once", partial=partial)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("copies", "whole", "partial"),
     [
@@ -267,7 +257,6 @@ def test_records_without_offsets_are_counted_by_their_payloads():
     assert (4, 3, 0, 1) == (row.acknowledged, row.delivered, row.missed, row.not_read_yet)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("options", "message"),
     [

@@ -88,7 +88,6 @@ HARMLESS: dict[str, list[Any]] = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", HARMLESS)
 def test_a_history_of_other_things_shows_no_anomaly(name: str) -> None:
     assert {} == anomalies_of(*HARMLESS[name])
@@ -170,7 +169,6 @@ def check_all(seed: int) -> int:
     return total
 
 
-@pytest.mark.slow
 def test_nonsense_is_checked_without_an_error() -> None:
     assert sum(check_all(100 * seed) for seed in range(10)) > 40
 

@@ -292,7 +292,6 @@ EXAMPLES: dict[str, tuple[list[Event], Expected]] = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", EXAMPLES)
 def test_jepsens_example_gives_its_findings(name: str) -> None:
     history, expected = EXAMPLES[name]

@@ -33,7 +33,6 @@ def forbidden(events: list[Event], settings: Settings) -> dict[str, int]:
     return {name: len(evidence) for name, evidence in found.items() if name not in allowed_anomalies(settings)}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(3))
 def test_a_log_that_behaves_shows_nothing(seed: int) -> None:
     assert {} == forbidden(list(correct_events(seed)), Settings())
@@ -299,7 +298,6 @@ def test_only_cycles_of_writes_and_what_is_always_allowed_have_no_mutant() -> No
     assert set(ANOMALIES) == {*MUTANTS, *others}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("name", "mutant"), [(name, mutant) for name in MUTANTS for mutant in MUTANTS[name]])
 def test_the_mutant_is_found(name: str, mutant: Callable[[list[Event]], None]) -> None:
     events = copy.deepcopy(list(correct_events(1)))

@@ -173,7 +173,6 @@ def shortest(graph: nx.MultiDiGraph[int], edges: set[tuple[int, int]], inside: i
     return min(1 + int(nx.shortest_path_length(entangled, b, a)) for a, b in edges if a in operations)
 
 
-@pytest.mark.slow
 def test_columns_and_plain_rules_find_the_same() -> None:
     found = set().union(*(compare(seed, 20) for seed in (*COVERING, *range(100, 112))))
     assert {*RULES, *CLASSES} - found == set()

@@ -86,19 +86,16 @@ def disagreements(worlds: Sequence[World]) -> list[tuple[World, set[str], set[st
     return [(world, mine, defined) for world, mine, defined in verdicts if mine != defined]
 
 
-@pytest.mark.slow
 def test_levels_equal_their_definitions_in_all_worlds_of_two_operations() -> None:
     worlds = [world for size in (1, 2) for one in every_world(size) for world in (one, overlapping(one))]
     assert (342, []) == (len(worlds), disagreements(worlds))
 
 
-@pytest.mark.slow
 def test_levels_equal_their_definitions_in_random_worlds() -> None:
     worlds = [random_world(np.random.default_rng(seed)) for seed in range(600)]
     assert [] == disagreements(worlds)
 
 
-@pytest.mark.slow
 def test_linearizable_means_linearizable_logs_and_monotonic_consistent_reads() -> None:
     worlds = [random_world(np.random.default_rng(seed)) for seed in range(5000, 5400)]
     logs = check_linearizability(history_of(worlds), "log").partitions

@@ -309,7 +309,6 @@ INNOCENT = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", INNOCENT)
 def test_nothing_is_held_against(name: str) -> None:
     assert ("linearizable",) == strongest_levels(INNOCENT[name])

@@ -49,7 +49,6 @@ def test_a_stale_end_offset_alone_is_tolerated_unless_staleness_counts() -> None
     assert names(*stale, rule="loss,stale_end_offset") == ("violated", ["stale_end_offset"], [])
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("rule", ["loss", "order"])
 def test_an_end_that_goes_back_for_good_is_a_loss(rule: str) -> None:
     """All messages were polled before they were gone, so no other finding tells of them."""

@@ -105,7 +105,6 @@ def read(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> Cal
     return read
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("kind", ["ok", "info", "fail"])
 @pytest.mark.parametrize(("operation", "message"), CONTRADICTIONS)
 def test_a_completion_that_contradicts_its_invoke_is_refused(
@@ -141,7 +140,6 @@ COMPLETED: list[tuple[Operation, list[tuple[Any, ...]]]] = [
 ]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("operation", "expected"), COMPLETED)
 def test_what_a_completion_leaves_open_its_invoke_says(
     read: Callable[..., History], operation: Operation, expected: list[tuple[Any, ...]]

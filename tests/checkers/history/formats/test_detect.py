@@ -33,7 +33,6 @@ def test_formats_are_what_the_option_takes() -> None:
     assert sorted(TOOL_READERS) == sorted(FORMATS[8:])
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("data", [JSON_LINES, EDN, LOG, b"[" + EDN + b"]"], ids=["json-lines", "edn", "log", "vector"])
 @pytest.mark.parametrize(
     "pack", [bytes, gzip.compress, zstd, lambda data: gzip.compress(data[:30]) + gzip.compress(data[30:])]

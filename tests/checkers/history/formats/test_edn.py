@@ -19,7 +19,6 @@ def forms(*chunks: str) -> list[tuple[int, Json]]:
     return list(EdnReader("f").forms(chunk.encode() for chunk in chunks))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("text", "value"),
     [
@@ -82,7 +81,6 @@ def test_a_form_is_on_the_line_where_it_starts() -> None:
 TEXT = '{:index 0, :type :ok, :f "x \\" ; [\\\\", :value #t [[:send 3 [\\a 7.5]] #_ x]} ; {"\n[{:é "\n", :s #{1}}]'
 
 
-@pytest.mark.slow
 @given(st.lists(st.integers(0, len(TEXT)), max_size=6))
 @settings(max_examples=60, deadline=None)
 def test_a_text_may_be_cut_anywhere(cuts: list[int]) -> None:

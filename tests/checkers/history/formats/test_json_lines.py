@@ -86,7 +86,6 @@ ROWS: list[tuple[str, str, Any, dict[str, Any], list[tuple[Any, ...]]]] = [
 ]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("kind", "function", "value", "fields", "expected"), ROWS)
 def test_a_value_means_these_rows(
     kind: str,
@@ -229,7 +228,6 @@ REFUSED = [
 ]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("text", "message"), REFUSED, ids=[message[:50] for _, message in REFUSED])
 def test_what_is_malformed_is_refused_with_its_place(text: str, message: str) -> None:
     with pytest.raises(UserError) as caught:
@@ -237,7 +235,6 @@ def test_what_is_malformed_is_refused_with_its_place(text: str, message: str) ->
     assert f"history, line 3: {message}" == str(caught.value)
 
 
-@pytest.mark.slow
 def test_a_name_that_is_twice_among_many_is_found_in_linear_time() -> None:
     names = ",".join(f'"{number}":1' for number in [*range(60_000), 59_999])
     with pytest.raises(UserError, match='line 2: "59999": appears twice in one object'):
@@ -364,7 +361,6 @@ def completion_value(requested: Any, found: Any, way: int) -> Any:
 @settings(max_examples=200, deadline=None)
 @given(SPOKEN, st.sampled_from([1, 150, 2000]), st.integers(0, 12), st.lists(st.integers(0, WAYS), min_size=3))
 @example([(0, "invoke", "write", False, {}), (1, "invoke", "read", [0, 1], {})], 1, 4, [0, 0, 0])
-@pytest.mark.slow
 def test_many_lines_at_once_are_read_as_one_by_one(spoken: list[Any], piece: int, twice: int, ways: list[int]) -> None:
     lines = [json.dumps(event) for event in events(*repeat_requests(spoken, ways))]
     if twice < len(lines):
@@ -408,7 +404,6 @@ NOT_PLAIN: list[tuple[str, Any, dict[str, Any]]] = [
 
 
 @pytest.mark.parametrize("kind", ["invoke", "ok", "fail", "maybe"])
-@pytest.mark.slow
 def test_a_line_that_may_not_be_plain_is_read_as_one_by_one(kind: str, monkeypatch: pytest.MonkeyPatch) -> None:
     lines = [json.dumps({"process": 0, "type": kind, "f": f, "value": value, **more}) for f, value, more in NOT_PLAIN]
     found = [outcome(line.encode()) for line in lines]
@@ -424,7 +419,6 @@ def outcome(rest: bytes) -> Any:
         return str(error)
 
 
-@pytest.mark.slow
 def test_lines_of_common_histories_are_read_many_at_once(monkeypatch: pytest.MonkeyPatch) -> None:
     singly: list[bytes] = []
     original = json_lines.JsonLinesReader._add_line

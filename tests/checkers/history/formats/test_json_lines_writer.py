@@ -47,7 +47,6 @@ def test_every_event_is_in_the_file_at_once(tmp_path: Path) -> None:
     assert not recorder.partial.exists()
 
 
-@pytest.mark.slow
 def test_threads_never_mix_lines_or_turn_time_back(tmp_path: Path) -> None:
     path = tmp_path / "h.jsonl"
     with Recorder(path) as recorder:

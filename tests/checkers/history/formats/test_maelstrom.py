@@ -28,7 +28,6 @@ def test_a_poll_without_a_result_may_have_returned_what_is_missing(tmp_path, bef
     assert (found["verdict"], "1 poll" in [each["what"] for each in found["not_examined"]]) == (verdict, True)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("result", "verdict"), [(POLLED, "holds"), ('[[:poll {"0" [[0 2]]}]]', "violated")])
 def test_the_directory_of_a_test_has_the_result(tmp_path, result, verdict):
     test = tmp_path / "latest"
@@ -42,7 +41,6 @@ def test_the_directory_of_a_test_has_the_result(tmp_path, result, verdict):
     assert check(test)["verdict"] == check(tmp_path)["verdict"] == verdict
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("final", "verdict"), [(4, "holds"), (1, "holds"), (11, "holds"), (5, "violated")])
 def test_the_final_reads_of_a_counter_are_checked_by_themselves(tmp_path, final, verdict):
     adds = (0, "add", 4, 4), (2, "add", -3, -3, "info"), (3, "add", 10, 10, "info"), (4, "add", 1, 1, "fail")

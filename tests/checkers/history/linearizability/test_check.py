@@ -59,7 +59,6 @@ def agree(name: str, seed: int, count: int, most: int) -> Counter[str]:
 
 
 @pytest.mark.parametrize("name", KINDS)
-@pytest.mark.slow
 def test_agrees_with_trying_all_orders(name: str) -> None:
     verdicts = agree(name, 1, HISTORIES, 6)
     if name == "queue that is filled first":
@@ -74,7 +73,6 @@ def test_agrees_with_trying_all_orders_of_more(name: str, seed: int) -> None:
     assert agree(name, seed, 2000, 8)["holds"] > 0
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", KINDS)
 def test_agrees_where_invocations_are_not_recorded(name: str) -> None:
     rng = np.random.default_rng(3)
@@ -136,7 +134,6 @@ def held_to(operations: Operations, core: set[int]) -> Operations:
 
 
 @pytest.mark.parametrize("name", KINDS)
-@pytest.mark.slow
 def test_prefix_is_longest_and_core_minimal(name: str) -> None:
     assert check_explanations(name, 1, 30) > 0
 
@@ -334,7 +331,6 @@ VERSIONED: dict[str, tuple[list[tuple[Any, ...]], tuple[str, int]]] = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", VERSIONED)
 def test_versions_that_are_known_are_in_order(name: str) -> None:
     spoken, expected = VERSIONED[name]
@@ -349,7 +345,6 @@ def test_versions_of_appends_are_no_versions_of_their_values() -> None:
     assert check_linearizability(history_from(*reported), "kv").verdict == "holds"
 
 
-@pytest.mark.slow
 def test_no_version_that_is_missing_makes_a_history_wrong() -> None:
     kind = KINDS["versions"]
     rng = np.random.default_rng(5)
@@ -409,7 +404,6 @@ UNFOUNDED: dict[str, tuple[str, list[tuple[Any, ...]]]] = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", UNFOUNDED)
 def test_impossible_reads_are_found_without_a_search(name: str) -> None:
     model, spoken = UNFOUNDED[name]
@@ -521,7 +515,6 @@ def test_what_took_effect_in_some_order_holds(clients: int, seed: int) -> None:
     assert check_linearizability(history, "register").verdict == "holds"
 
 
-@pytest.mark.slow
 def test_an_injected_read_is_found_and_the_core_names_it() -> None:
     found = register_events(3000, 3, 4)
     violation = check_linearizability(history_from(*found), "register").violation
@@ -529,7 +522,6 @@ def test_an_injected_read_is_found_and_the_core_names_it() -> None:
     assert ((len(found) - 2,), (), len(found) - 1) == (violation.core, violation.sources, violation.failing_completion)
 
 
-@pytest.mark.slow
 def test_a_search_that_may_not_go_on_is_unknown_and_says_after_how_much() -> None:
     history = history_from(*register_events(3000, 3, None))
     assert check_linearizability(history, "register").verdict == "holds"
@@ -544,7 +536,6 @@ def test_a_queue_that_is_too_long_is_unknown_and_says_so() -> None:
     assert ("unknown", why) == (result.verdict, result.reason)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("count", [63, 64, 65, 200])
 def test_any_number_of_operations_may_stay_open(count: int) -> None:
     one_open = [(n, "invoke", "cas", [n, n + 1]) for n in range(1, count + 1)]

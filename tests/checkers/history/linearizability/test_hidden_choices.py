@@ -66,7 +66,6 @@ def check(folder, calls, **fields):
     return logproof.check_history(folder / "history.jsonl", model=SPEC)
 
 
-@pytest.mark.slow
 def test_the_verdict_is_that_of_the_oracle(tmp_path):
     random = Random(1)  # noqa: S311 - no secret
     verdicts = []

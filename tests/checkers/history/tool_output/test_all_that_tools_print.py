@@ -147,7 +147,6 @@ def check(folder, texts, *options):
     return logproof_json("check", *paths, *options)[1]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", CASES)
 def test_the_verdict(tmp_path, name):
     texts, expected = CASES[name]

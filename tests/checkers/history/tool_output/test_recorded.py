@@ -45,7 +45,6 @@ def counts(found):
     ]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("partial", [None, False])
 @pytest.mark.parametrize("name", READERS)
 def test_every_tool_has_all_messages_of_the_producer(name, partial):
@@ -54,7 +53,6 @@ def test_every_tool_has_all_messages_of_the_producer(name, partial):
     assert ("holds", {}, [(20, 20, 0, 0, 0)]) == (found.verdict, found.anomalies, counts(found))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "line"),
     [
@@ -142,7 +140,6 @@ def test_aborted_messages_that_only_one_tool_prints_are_no_loss():
     assert ("aborted_read",) == check_history(PAYMENTS, isolation="read_committed").forbidden
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", ["payments-console.txt", "payments-kcat.jsonl", "payments-dump.txt"])
 def test_ids_are_found_in_payloads_and_keys(name):
     for field, twice in (("id", ("p1", 0, 10)), ("key", ("k1", 1, 7))):

@@ -60,7 +60,6 @@ def acknowledged(tmp_path):
     return write(tmp_path, "producer", "".join(ACK % (json.dumps(value), 1230 + at) for at, value in enumerate(VALUES)))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("block", [1 << 18, 64], ids=["one block", "many blocks"])
 @pytest.mark.parametrize("name", SAVED)
 def test_however_a_file_is_saved_the_same_message_is_lost(name, block, producer, tmp_path, monkeypatch):
@@ -121,7 +120,6 @@ ENCODED = "partition,offset,value\n" + "".join(f"0,{at},ZW5j{at}\n" for at in ra
 TEN = "".join(ACK % (f'"{at}"', at) for at in range(10))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("texts", "options", "message"),
     [
@@ -173,7 +171,6 @@ def test_what_is_ambiguous_or_damaged_is_refused(texts, options, message, tmp_pa
     assert message in capsys.readouterr().err
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("texts", "options"), [(["Offset:0\ta\n"], "--partition 0"), ([TEN, ENCODED], "--id offset")])
 def test_the_option_that_is_named_helps(texts, options, tmp_path):
     files = [write(tmp_path, f"file{number}", text) for number, text in enumerate(texts)]

@@ -161,7 +161,6 @@ def compare_warm_and_cold(tmp_path, before, after):
     return warm
 
 
-@pytest.mark.slow
 def test_every_edit_changes_the_cache_key_and_a_docstring_does_not(tmp_path):
     edited = [FIRST, *(FIRST | {place: text} for place, text in EDITS)]
     digests = [cache_key_of(instance_of(tmp_path, texts)).digest for texts in edited]
@@ -170,13 +169,11 @@ def test_every_edit_changes_the_cache_key_and_a_docstring_does_not(tmp_path):
     assert cache_key_of(instance_of(tmp_path / "moved", FIRST | {"docstring": "\n\nWords."})).digest == digests[0]
 
 
-@pytest.mark.slow
 def test_a_new_refinement_is_examined_for_symmetry(tmp_path):
     after = {"refines": FIRST["refines"], "mapping": "s.lit[0]"}
     assert compare_warm_and_cold(tmp_path, {"refines": "()"}, after)[1:] == ("refines light", False)
 
 
-@pytest.mark.slow
 def test_a_checkpoint_knows_its_initial_states_wherever_they_come_from(tmp_path):
     assert compare_warm_and_cold(tmp_path, {"initial": CHOICES["initial"][2]}, {"file": "6"})[1] == "is_small"
 

@@ -24,7 +24,6 @@ def test_an_effect_is_of_a_clause_of_its_proof_and_its_name_says_of_which_action
     assert len(controls) == len(dict(controls))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("proof", "clause", "bug"),
     [

@@ -35,7 +35,6 @@ def test_the_proof_of_the_group_has_each_given_invariant(protocol):
     assert "END-1" in proofs()[f"{protocol}_group_offsets"].guarantees
 
 
-@pytest.mark.slow
 @EACH_PROTOCOL
 def test_each_step_takes_at_most_one_step_of_the_group_and_otherwise_leaves_its_fields_alone(protocol):
     instance = theorem_of(f"{protocol}_end_to_end").instance
@@ -61,7 +60,6 @@ def declaring(domains):
     return step
 
 
-@pytest.mark.slow
 def test_which_record_is_watched_changes_no_behaviour():
     """So the proof for each value of `watched_offset` is a proof for all records of one behaviour."""
     system = System(at(end_to_end.SPEC))

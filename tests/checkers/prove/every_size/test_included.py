@@ -37,7 +37,6 @@ def test_each_protocol_is_proved_for_every_size_by_default():
     assert protocols | {"idempotent_producer", "transactions", "controller_quorum"} <= names & PROOFS.keys()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", ["group_offsets", "idempotent_producer"])
 def test_the_smaller_query_of_a_control_is_that_of_the_whole_theorem(name):
     def query(obligation, names):
@@ -97,7 +96,6 @@ def test_each_action_fires_in_the_formulas_of_a_proof(name):
     assert not missing
 
 
-@pytest.mark.slow
 def test_hypotheses_that_no_longer_suffice_are_searched_again(monkeypatch, tmp_path):
     proof = replace(PROOFS["idempotent_producer"], clauses={}, breaks={})
     stored = json.loads(proof.file.read_text())
@@ -107,7 +105,6 @@ def test_hypotheses_that_no_longer_suffice_are_searched_again(monkeypatch, tmp_p
     assert json.loads(proof.file.read_text()).keys() == stored.keys()
 
 
-@pytest.mark.slow
 def test_a_proof_without_a_conjunct_is_violated_by_a_counterexample():
     def without_auxiliary_invariants(variant):
         return Theorem(at(log_order.SPEC, variant), log_order.SPEC.invariants)
@@ -138,7 +135,6 @@ def test_an_obligation_may_assume_only_earlier_conjuncts_after_the_step():
         assert list(obligation.earlier_goals) == (names[: names.index(own)] if own in names else [])
 
 
-@pytest.mark.slow
 def test_the_hardest_obligation_of_replication_follows_from_its_hints_with_another_seed():
     proof = PROOFS["replication_messages"]
     obligations = Obligations(proof.theorem(FIXED)).of_section("leader_advance_high_watermark")
@@ -154,7 +150,6 @@ def test_each_guarantee_that_needs_a_proof_has_one_that_is_no_lemma():
     )
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", [name for name, proof in PROOFS.items() if proof.clauses])
 def test_the_stored_traces_violate_their_properties(name):
     proof = PROOFS[name]
@@ -163,7 +158,6 @@ def test_the_stored_traces_violate_their_properties(name):
         assert BrokenTheorem(proof.theorem(control.variant), control).is_shown_by(StoredTrace(*stored[control.key]))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("clause", "variant", "counts"),
     [("OFF-1.last", "answers_at_once", True), ("OFF-3", "answers_at_once", False), ("OFF-1.last", FIXED, False)],
@@ -178,7 +172,6 @@ def test_a_control_counts_only_for_a_clause_that_it_violates(clause, variant, co
     assert [control.failed for control in proof.traced_controls(deep=False)] == [counts]
 
 
-@pytest.mark.slow
 def test_a_clause_without_a_control_makes_its_proof_unknown():
     result = carry_out(replace(proofs()["new_coordinator"], clauses=("OFF-1.last", "OFF-3")), deep=False)
     assert (result.verdict, result.detail) == ("unknown", "no negative control violates OFF-3")

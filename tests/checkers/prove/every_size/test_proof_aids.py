@@ -83,14 +83,12 @@ def nothing_is_missed(s):
 COPIES = Spec("copies", "Quorum reads.", Copies, initial, (copy, read), invariants=(nothing_is_missed,))
 
 
-@pytest.mark.slow
 def test_a_statement_about_every_majority_is_proved_and_used():
     proof = logproof.assert_proved(replace(COPIES, auxiliary_invariants=(majorities_see_it,)))
     assert proof.is_for_every_size
     assert not proof.mined
 
 
-@pytest.mark.slow
 def test_a_statement_that_is_false_beyond_the_highest_bound_is_violated():
     with pytest.raises(AssertionError, match=r"violated: two_readers_see_it.* at nodes=5"):
         logproof.assert_proved(replace(COPIES, invariants=(two_readers_see_it,)))
@@ -124,7 +122,6 @@ WITH_PAST = replace(
 )
 
 
-@pytest.mark.slow
 def test_history_variables_and_lemmas_serve_the_proof_and_not_the_search():
     assert {"majorities_see_it", "holders_stay"} < set(logproof.assert_proved(WITH_PAST, solver_effort=2).properties)
     assert logproof.explore(WITH_PAST).distinct_states == logproof.explore(COPIES).distinct_states
@@ -156,7 +153,6 @@ def test_only_a_lemma_reads_the_past_through_a_whole_state(declared):
     assert ("holders" in read, "copied" in read) == (True, not declared)
 
 
-@pytest.mark.slow
 def test_a_state_can_be_compared_with_a_new_one():
     assert logproof.explore(replace(COPIES, invariants=(is_new_without_holders,))).verdict == logproof.Holds()
     assert logproof.explore(replace(COPIES, invariants=(is_not_new,))).verdict.broken == "is_not_new"
@@ -238,7 +234,6 @@ def last_is_not_higher(s):
     return s.last <= s.highest
 
 
-@pytest.mark.slow
 def test_an_update_gets_the_element_that_its_action_took():
     history = HistoryVariables(QueueWithPast, {receive: note_highest})
     spec = Spec("queue", "A queue.", Queue, initial, (send, receive), history_variables=history)
@@ -274,7 +269,6 @@ def is_behind(s):
     return s.committed <= s.position
 
 
-@pytest.mark.slow
 def test_mining_compares_an_index_with_a_field():
     assert logproof.assert_proved(Spec("commits", "Commits.", Commits, initial, (advance, arrive), (is_behind,))).mined
 
@@ -285,7 +279,6 @@ def commit(s):
     return True
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("fields", "scope", "is_for_every_size"),
     [
@@ -315,7 +308,6 @@ def count_searches(monkeypatch):
     return searched
 
 
-@pytest.mark.slow
 def test_stored_hypotheses_spare_the_next_proof_its_search(tmp_path, monkeypatch):
     file = tmp_path / "hypotheses.json"
     searched = count_searches(monkeypatch)
@@ -327,7 +319,6 @@ def test_stored_hypotheses_spare_the_next_proof_its_search(tmp_path, monkeypatch
     assert len(json.loads((tmp_path / "hypotheses.cores.json").read_text())) > 3
 
 
-@pytest.mark.slow
 def test_stored_hypotheses_prove_nothing_that_is_false(tmp_path):
     file = tmp_path / "hypotheses.json"
     spec = replace(COPIES, invariants=(two_readers_see_it,))

@@ -34,7 +34,6 @@ def test_each_action_is_one_of_that_theorem_or_leaves_the_partition_alone():
     assert written.isdisjoint(state.State.fields)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("dropped", "action"), [("given", "replica_advance_log_start"), ("given_steps", "follower_truncate_in_gap")]
 )

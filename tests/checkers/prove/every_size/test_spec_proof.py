@@ -29,7 +29,6 @@ def open_obligations(spec):
     return [one.key for one in obligations if not Prover().follows(one, tuple(one.hypotheses), QUICK)]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "key"),
     [
@@ -43,7 +42,6 @@ def test_what_fails_only_at_large_sizes_is_not_proved(name, key):
     assert open_obligations(traps.FALSE[name]) == [key]
 
 
-@pytest.mark.slow
 def test_a_predicate_that_sees_the_order_of_a_bag_is_proved_for_no_particular_order():
     assert open_obligations(traps.ORDER_OF_A_BAG) == ["send: in_order_of_arrival"]
 
@@ -72,7 +70,6 @@ def test_the_sizes_at_which_a_field_is_empty_are_named_as_not_covered(declared, 
     assert spec_proof.conditions_of(Theorem(at(spec), spec.invariants)) == conditions
 
 
-@pytest.mark.slow
 def test_a_proof_names_the_sizes_without_an_initial_state():
     class State(Record):
         is_on = Bool()
@@ -111,7 +108,6 @@ def test_majorities_are_counted():
     assert open_obligations(traps.MAJORITY) == []
 
 
-@pytest.mark.slow
 def test_an_index_that_may_be_out_of_range_is_named_with_its_line():
     with pytest.raises(
         AssertionError, match=r"(?s)Z3 can't rule out that join may meet a fault.*traps.py:\d+: join: an"
@@ -119,19 +115,16 @@ def test_an_index_that_may_be_out_of_range_is_named_with_its_line():
         assert_proved(traps.FALSE["an_index"])
 
 
-@pytest.mark.slow
 def test_a_container_that_may_overflow_is_proved_for_any_capacity():
     assert assert_proved(traps.MESSAGES).unlimited == ("State.sent",)
 
 
-@pytest.mark.slow
 def test_a_proof_that_the_other_back_end_refutes_is_unknown(monkeypatch):
     monkeypatch.setattr(Prover, "follows", lambda *_: True)
     with pytest.raises(AssertionError, match=r"unknown: a check of the proof has failed.*consistency is proved"):
         assert_proved(two_phase_commit.SPEC)
 
 
-@pytest.mark.slow
 def test_two_phase_commit_is_proved_without_hints_and_the_mined_invariants_can_be_pasted(tmp_path, monkeypatch):
     code, lines = logproof("prove", f"{TWO_PHASE_COMMIT}:SPEC")
     assert (code, lines[1]) == (0, "proved for every size: consistency")
@@ -146,7 +139,6 @@ def test_two_phase_commit_is_proved_without_hints_and_the_mined_invariants_can_b
     assert "auxiliary_1" in found["properties"]
 
 
-@pytest.mark.slow
 def test_a_failed_induction_shows_the_smallest_counterexample_with_the_fields_that_matter(monkeypatch):
     monkeypatch.setattr(spec_proof, "prove_with_mining", lambda *_: None)
     code, found = logproof_json("prove", f"{TWO_PHASE_COMMIT}:SPEC")
@@ -158,7 +150,6 @@ def test_a_failed_induction_shows_the_smallest_counterexample_with_the_fields_th
     assert list(shown["after"].values()) == ["ABORTED"]
 
 
-@pytest.mark.slow
 def test_a_real_violation_has_a_trace_that_can_be_replayed(tmp_path):
     saved = tmp_path / "trace.json"
     code, lines = logproof("prove", "cooperative_rebalance", "--bug", "assigned_at_once", "--save", saved)
@@ -167,14 +158,12 @@ def test_a_real_violation_has_a_trace_that_can_be_replayed(tmp_path):
     assert logproof("replay", saved)[0] == 1
 
 
-@pytest.mark.slow
 def test_a_fixed_bound_is_never_shown_as_every_size():
     code, lines = logproof("prove", "log_order", "--set", "log_size=2")
     assert code == 0
     assert lines[1].startswith("proved for log_size=2 and any max_records: ")
 
 
-@pytest.mark.slow
 def test_a_loop_that_can_not_be_summarised_is_refused_with_its_line():
     code, found = logproof_json("prove", "read_committed")
     assert code == 2
@@ -206,7 +195,6 @@ def blocks_of(page, language):
     return re.findall(rf"(?s)```{language}\n(.*?)```", (ROOT / "docs" / page).read_text(encoding="utf-8"))
 
 
-@pytest.mark.slow
 def test_the_guide_leads_from_a_failed_induction_to_a_proof(tmp_path):
     spec, addition, history, _ = blocks_of("guides/proofs.md", "python")
     failure, proof = blocks_of("guides/proofs.md", "text")
@@ -222,7 +210,6 @@ def test_the_guide_leads_from_a_failed_induction_to_a_proof(tmp_path):
         assert (code, set(shown.splitlines()) - set(lines)) == (wanted, set())
 
 
-@pytest.mark.slow
 def test_a_spec_with_a_large_set_of_messages_gets_its_counterexample_at_lower_bounds(tmp_path):
     (tmp_path / "election.py").write_text(blocks_of("guides/from-tla.md", "python")[0], encoding="utf-8")
     code, lines = logproof("prove", f"{tmp_path / 'election.py'}:SPEC")

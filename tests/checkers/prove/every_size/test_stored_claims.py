@@ -73,7 +73,6 @@ def test_an_action_may_only_get_further_steps(edited, monkeypatch):
     assert problems_of(replace(partition_log.SPEC, actions=tuple(actions)), "steps") == lost
 
 
-@pytest.mark.slow
 def test_a_composed_spec_has_its_stored_steps():
     assert problems_of(find_spec("end_to_end"), "steps") == []
 
@@ -86,7 +85,6 @@ def is_settled_or_disturbed(s):
     return liveness.is_settled(s) or s.disturbances > 0
 
 
-@pytest.mark.slow
 def test_liveness_gets_neither_an_easier_goal_nor_a_rarer_trigger():
     spec = find_spec("classic_group_offsets")
     first, *others = spec.liveness

@@ -58,7 +58,6 @@ VARIANTS = [expected for spec in (ALTER_PARTITION, COOPERATIVE_REBALANCE) for ex
 
 @pytest.mark.parametrize("expected", VARIANTS, ids=lambda expected: expected.name)
 @pytest.mark.one_by_default
-@pytest.mark.slow
 def test_counterexamples_are_as_short_as_those_of_the_explorer(expected: ExpectedViolation) -> None:
     instance = expected.instance
     broken = next(p for p in instance.spec.invariants if p.__name__ == expected.expect.breaks)

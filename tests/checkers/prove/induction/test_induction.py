@@ -28,13 +28,11 @@ def with_action(old: Callable[..., bool], new: Callable[..., bool]) -> Spec:
     return replace(injected.TICKETS, actions=tuple(new if a is old else a for a in injected.TICKETS.actions))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("unbounded", [(), ("limit",)])
 def test_an_inductive_invariant_is_proved_with_and_without_bounds(unbounded: tuple[str, ...]) -> None:
     assert [] == failures(unbounded=unbounded)
 
 
-@pytest.mark.slow
 def test_a_missing_conjunct_is_named_with_a_counterexample_that_plain_python_walks() -> None:
     found = failures(conjuncts=(injected.given_have_owners, injected.used_were_served))
     assert [("safety", "used_have_owners", "violated")] == [(f.section, f.goal, f.verdict) for f in found]

@@ -122,7 +122,7 @@ class RandomTerms:
     "seeds",
     [
         range(4),
-        pytest.param(range(4, 14), marks=pytest.mark.slow),
+        range(4, 14),
         *deep_blocks(range(14, 400), 32),
     ],
 )

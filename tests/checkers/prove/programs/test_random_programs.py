@@ -232,7 +232,7 @@ def compare(statements, file):
     return "exact" if is_proved(function, lambda value: terms.equal(value, expected)) else "unknown"
 
 
-@pytest.mark.parametrize("seeds", [pytest.param(range(60), marks=pytest.mark.slow), *deep_blocks(range(1000), 200)])
+@pytest.mark.parametrize("seeds", [range(60), *deep_blocks(range(1000), 200)])
 def test_nothing_is_proved_that_python_contradicts(seeds, tmp_path):
     outcomes = Counter()
     for seed in seeds:

@@ -94,7 +94,6 @@ def unproved(function, result, facts=(N >= 0,), effort=GLANCE):
     return list(conditions_of(Program(None, INVARIANTS, {}, {}), contract).unproved(Solver(), effort))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("function", [through_an_alias, with_a_break, by_slices, by_a_dict, by_division, *IDIOMS])
 def test_the_result_of_python_is_proved_and_no_other(function):
     for n in (0, 5):

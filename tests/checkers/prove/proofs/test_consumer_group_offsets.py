@@ -19,14 +19,12 @@ SECTIONS = ("consumer_handle_response", "coordinator_replace_member", "safety")
 """What is proved by default. `logproof prove consumer_group_offsets` proves all, for more members and partitions."""
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("section", SECTIONS)
 @pytest.mark.one_by_default("safety")
 def test_one_owner_is_inductive(section: str) -> None:
     assert () == Induction(ownership_invariant(FIXED, 2, 1)).section(section).failures
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "ablation", [pytest.param(name, marks=pytest.mark.deep if BREAKS[name][0] == SLOW else ()) for name in BREAKS]
 )

@@ -16,7 +16,6 @@ from logproof.specs.rebalancing.small.cooperative import inductive_invariant as 
 from logproof.specs.rebalancing.small.cooperative import protocol as cooperative_rebalance
 
 
-@pytest.mark.slow
 def test_handovers_are_inductive() -> None:
     induction = Induction(handover_invariant(FIXED, 2, 1))
     sections = [induction.section(name) for name in induction.invariant.sections]
@@ -24,7 +23,6 @@ def test_handovers_are_inductive() -> None:
     assert [11, 12, 12, 12, 12, 12, 0] == [section.obligations for section in sections]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("ablation", BREAKS)
 @pytest.mark.one_by_default("claims_what_was_assigned")
 def test_every_ablation_breaks_the_proof(ablation: str) -> None:

@@ -95,7 +95,6 @@ INJECTED_BUGS = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("claim", INJECTED_BUGS.values(), ids=INJECTED_BUGS)
 def test_mutant_is_caught(claim: Claim) -> None:
     assert check_claim(claim).verdict == "violated"
@@ -144,7 +143,6 @@ NONSENSE: list[tuple[str, str, Callable[..., Any]]] = [
 """A proof, what its statement names, and nonsense in the place of that."""
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("name", "place", "nonsense"), NONSENSE, ids=lambda v: v if isinstance(v, str) else "")
 @pytest.mark.one_by_default("jump")
 def test_nonsense_in_place_of_what_a_statement_names_breaks_the_proof(

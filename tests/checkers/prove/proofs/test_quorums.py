@@ -22,7 +22,6 @@ from logproof.checkers.prove.proofs.quorums import (
 )
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("proof", PROOFS, ids=lambda proof: proof.name)
 def test_it_holds_for_any_number_of_voters_and_fails_where_it_must(proof: Proof) -> None:
     proved = proof.run(deep=False)

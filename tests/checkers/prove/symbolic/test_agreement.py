@@ -101,14 +101,12 @@ def test_small_specs_run_alike_on_symbolic_and_plain_values(spec: Spec, wanted: 
     ],
 )
 @pytest.mark.one_by_default("cooperative_rebalance")
-@pytest.mark.slow
 def test_what_is_proved_runs_alike_with_open_bounds(name: str, wanted: Agreement) -> None:
     form = FORMS[name]
     instance = at(form.spec, **form.bounds)
     assert wanted == agreement(instance, states_of(instance, 2), form.unbounded)
 
 
-@pytest.mark.slow
 def test_faults_are_met_on_both_sides_and_end_no_walk() -> None:
     instance = at(injected.with_too_many(), limit=1)
     assert Agreement(states=25, steps=100, fired=39, faults=7, predicates=114) == agreement(
@@ -311,7 +309,6 @@ SEEN_ON_TICKETS = (
 
 @pytest.mark.parametrize("mutant", ENGINE_MUTANTS)
 @pytest.mark.one_by_default
-@pytest.mark.slow
 def test_an_error_injected_in_the_engine_is_seen(mutant: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(*ENGINE_MUTANTS[mutant])
     instance = at(injected.TICKETS) if mutant in SEEN_ON_TICKETS else at(find_spec("replication"), **SMALL)

@@ -41,7 +41,6 @@ OPERATIONS: tuple[Callable[[Any, Any], Any], ...] = (
 )  # fmt: skip
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("number", range(len(OPERATIONS)))
 def test_arithmetic_on_bit_vectors_is_that_of_plain_python(number: int, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("logproof.checkers.prove.symbolic.arithmetic.decide", lambda _: True)
@@ -155,7 +154,6 @@ def test_a_proof_has_the_same_obligations_paths_and_failures_in_bit_vectors() ->
     assert ["violated"] == [failure.verdict for failure in broken.failures]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("numbers", NUMBERS)
 @pytest.mark.one_by_default
 def test_the_shortest_counterexample_is_as_short_in_bit_vectors(numbers: Numbers) -> None:

@@ -52,7 +52,6 @@ def nested(s):
     return any(all(cell(s, j) == 1 for j in range(i, s.length)) for i in range(s.length))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "step", [one_loop, past_the_end, fault_in_the_end_of_an_inner_loop, known_loop_inside, fault_in_a_filter, nested]
 )

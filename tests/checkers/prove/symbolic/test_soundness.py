@@ -130,7 +130,6 @@ def test_actions_must_have_names_of_their_own(actions: tuple[Callable[..., bool]
         Invariant(at(spec(deceptive.Counter, *actions)), (deceptive.x_is_zero,))
 
 
-@pytest.mark.slow
 def test_a_bag_is_not_always_empty() -> None:
     of = spec(deceptive.Network, deceptive.send, deceptive.receive)
     assert ("receive", "nothing_received") in failed(of, deceptive.nothing_received)
@@ -138,7 +137,6 @@ def test_a_bag_is_not_always_empty() -> None:
     assert (Violated, 2) == (type(result.verdict), result.steps)
 
 
-@pytest.mark.slow
 def test_a_spec_with_a_bag_runs_alike_on_symbolic_and_plain_values() -> None:
     instance = at(spec(deceptive.Network, deceptive.send, deceptive.receive))
     result = agreement(instance, list(sampled_states(instance, 1, 4, 6)))
@@ -146,13 +144,11 @@ def test_a_spec_with_a_bag_runs_alike_on_symbolic_and_plain_values() -> None:
     assert result.fired > 0
 
 
-@pytest.mark.slow
 def test_records_are_exchanged_alike_on_symbolic_and_plain_values() -> None:
     instance = at(spec(deceptive.Pair, deceptive.fill, deceptive.exchange))
     assert agreement(instance, list(sampled_states(instance, 1, 4, 6))).difference is None
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("action", "fault"),
     [
@@ -199,7 +195,6 @@ def test_bits_of_bools_are_logic() -> None:
     assert [] == failed(of, deceptive.bits_of_bools)
 
 
-@pytest.mark.slow
 def test_what_is_past_the_count_of_a_bag_is_forgotten() -> None:
     of = spec(deceptive.Network, deceptive.send, deceptive.drop, deceptive.send_default)
     assert ("send_default", "blank_last") not in failed(of, deceptive.blank_last)

@@ -43,13 +43,13 @@ def compare(instance, steps, seed=0, fixed=()):
 
 
 def seeds(slow, deep):
-    return [pytest.param(seed, marks=pytest.mark.slow if seed < slow else pytest.mark.deep) for seed in range(deep)]
+    return [pytest.param(seed, marks=() if seed < slow else pytest.mark.deep) for seed in range(deep)]
 
 
 @pytest.mark.parametrize(
     ("name", "steps"),
     [
-        *(pytest.param(name, 2, marks=pytest.mark.slow) for name in NAMES),
+        *((name, 2) for name in NAMES),
         *(pytest.param(name, 40, marks=pytest.mark.deep) for name in NAMES),
     ],
 )
@@ -95,7 +95,6 @@ def test_a_generated_loop_is_refused_or_agrees_with_plain_python(seed, tmp_path)
     assert compare_loops(seed, tmp_path) >= 3
 
 
-@pytest.mark.slow
 def test_a_summary_that_takes_the_first_write_for_the_last_is_noticed(monkeypatch, tmp_path):
     def first_write(self, is_written, value, rounds):
         order = self.domain.order(self.domain.variable)

@@ -123,7 +123,6 @@ def fetch_offset(consumer, number, offset):
     consumer.observer.receive(consumer, number, request, response)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("steps", "is_allowed"),
     [

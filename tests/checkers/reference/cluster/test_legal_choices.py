@@ -12,8 +12,6 @@ from logproof.model.cluster import replica
 from logproof.model.share import share_partition
 from tests.mutation.mutants import install, restore, source_of
 
-pytestmark = pytest.mark.slow
-
 SERVED = "self.log.serve(request.offset, self.settings.fetch_size)"
 ACQUIRED = "islice(available, count)"
 

@@ -119,7 +119,6 @@ for seed in range(20):
 """
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", [11, 31])
 def test_the_theorem_forbids_a_loss_in_a_run_with_many_crashes_that_it_counts(seed):
     simulation = Simulation(draw_scenario(seed, RunOptions("groups"), SPECS), seed)

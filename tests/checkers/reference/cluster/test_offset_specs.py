@@ -72,7 +72,6 @@ def test_a_new_topic_does_not_get_the_offset_of_the_deleted_one(offset, clause):
     assert refused_clause(journal) == clause
 
 
-@pytest.mark.slow
 def test_the_specs_alone_refuse_a_member_that_keeps_held_records_of_a_lost_partition(monkeypatch):
     drop_partitions = GroupMember.drop_partitions
 
@@ -87,7 +86,6 @@ def test_the_specs_alone_refuse_a_member_that_keeps_held_records_of_a_lost_parti
     assert violation.property == "member_process"
 
 
-@pytest.mark.slow
 def test_a_run_with_many_commits_is_followed_to_its_end():
     for seed in range(40):
         simulation = run_groups(seed, auto_commit_interval_ms=1, processing_ms=1, commits_old_positions=True)
@@ -99,7 +97,6 @@ def test_a_run_with_many_commits_is_followed_to_its_end():
     pytest.fail("no run has needed room for many commits")
 
 
-@pytest.mark.slow
 def test_the_spec_of_a_group_follows_the_expiry_of_its_offset():
     """The members poll too seldom, so the group is often empty, and need not settle."""
     settings = {"offsets_retention_ms": 1, "offsets_retention_check_interval_ms": 5}
@@ -112,7 +109,6 @@ def test_the_spec_of_a_group_follows_the_expiry_of_its_offset():
     pytest.fail("no offset has expired")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("protocol", [Protocol.COOPERATIVE, Protocol.CONSUMER])
 def test_the_spec_of_a_group_follows_its_fenced_writes_and_its_fail_overs(protocol):
     wanted = {"member_send_commit", "coordinator_write_commit", "log_store_commit", "coordinator_fail_over"}

@@ -11,7 +11,6 @@ from logproof.model.client import classic_member, events
 from logproof.model.protocol import Topic
 from logproof.simulator import cluster_with
 
-pytestmark = pytest.mark.slow
 SETTLING_MS = 1500
 BOTH_RULES = pytest.mark.parametrize("bug", [None, "rebalance_forgotten"])
 

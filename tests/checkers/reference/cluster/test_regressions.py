@@ -34,7 +34,6 @@ from logproof.simulator import (
 )
 from tests.checkers.reference.named_choices import named_choices
 
-pytestmark = pytest.mark.slow
 LOG_START = 127
 
 

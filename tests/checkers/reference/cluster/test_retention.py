@@ -11,8 +11,6 @@ from logproof.checkers.simulator.scenario import SPECS
 from logproof.checkers.simulator.simulation import Simulation
 from tests.checkers.reference.cluster.test_legal_choices import changed_model
 
-pytestmark = pytest.mark.slow
-
 LOOKUP = "        epoch, end = self.log.end_of_epoch(response.epoch)\n        self.truncate("
 TO_THE_START = "        if self.log.start_offset > 0:\n            return self.truncate(self.log.start_offset)\n"
 CLAMPED = "max(min(response.high_watermark, log.end_offset), log.start_offset)"

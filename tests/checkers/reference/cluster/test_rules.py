@@ -51,7 +51,6 @@ INJECTED = [
 
 
 @pytest.mark.parametrize("injected", INJECTED, ids=lambda injected: injected[0].__qualname__)
-@pytest.mark.slow
 def test_an_injected_bug_is_found(monkeypatch: pytest.MonkeyPatch, injected: Any) -> None:
     method, right, wrong, order, seed, problem = injected
     source, names = dedent(getsource(method)), dict[str, Any]()

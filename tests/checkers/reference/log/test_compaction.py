@@ -21,7 +21,6 @@ def walked(spec: str, seed: int) -> tuple[list[object], str]:
 
 
 @pytest.mark.parametrize("spec", PLAYS)
-@pytest.mark.slow
 def test_every_step_of_the_implementation_is_a_step_of_the_spec(spec: str) -> None:
     counts = counts_of(PLAYS[spec], range(3))
     assert counts["step"] > 50
@@ -35,7 +34,6 @@ def test_every_step_of_many_walks_is_a_step_of_the_spec(spec: str) -> None:
 
 
 @pytest.mark.parametrize("broken", BROKEN.values(), ids=BROKEN)
-@pytest.mark.slow
 def test_a_cleaner_without_one_of_its_guards_leaves_the_spec(broken: Broken, monkeypatch: pytest.MonkeyPatch) -> None:
     broken.inject(monkeypatch)
     operations, problem = walked(broken.spec, broken.seed)
@@ -50,13 +48,11 @@ def test_a_difference_says_what_was_done_and_what_would_be_right(monkeypatch: py
     assert problem == "replicas[1].entries[0].batch is 0, where 1 would be right"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("spec", PLAYS)
 def test_a_seed_decides_the_walk(spec: str) -> None:
     assert walked(spec, 3) == walked(spec, 3)
 
 
-@pytest.mark.slow
 def test_walks_end_at_the_first_difference_and_name_its_seed(monkeypatch: pytest.MonkeyPatch) -> None:
     BROKEN["C07 open transactions are forgotten"].inject(monkeypatch)
     totals = totals_of(wrong_cleaning_of_transactions, range(5))

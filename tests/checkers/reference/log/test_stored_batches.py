@@ -2,8 +2,6 @@
 
 from dataclasses import replace
 
-import pytest
-
 from logproof.checkers.reference.fuzzers import FUZZERS
 from logproof.checkers.search.seeds import run_seeds
 from logproof.model.cluster.partition import Partition
@@ -11,7 +9,6 @@ from logproof.model.log.records.batch import decode, encode
 from logproof.model.log.records.encoded_batch import EncodedBatch
 
 
-@pytest.mark.slow
 def test_a_leader_that_changes_a_batch_of_an_idempotent_producer_is_found(monkeypatch):
     append = Partition.append
 

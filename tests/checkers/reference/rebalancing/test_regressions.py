@@ -5,7 +5,6 @@ from pathlib import Path
 from types import SimpleNamespace
 
 import msgspec
-import pytest
 
 from logproof.checkers.assignors.promises import ROUNDS_ALWAYS_ALLOWED, Rebalance, valid
 from logproof.checkers.environment.choices import EveryPath
@@ -30,7 +29,6 @@ from tests.checkers.reference.named_choices import harness_with
 KIP_848 = {"protocol": list(Protocol).index(Protocol.CONSUMER)}
 
 
-@pytest.mark.slow
 def test_cooperative_sticky_may_need_nine_rounds():
     """The group has 37 members with racks and different subscriptions."""
     text = gzip.decompress(Path(__file__).with_name("nine_rounds.json.gz").read_bytes())
@@ -58,7 +56,6 @@ def test_a_fuzzed_member_that_has_partitions_joins_again_without_them():
     assert {heartbeat.owned for heartbeat in heartbeats if heartbeat.member_epoch == JOINS} == {0}
 
 
-@pytest.mark.slow
 def test_a_member_that_has_left_may_ignore_an_error_in_the_response_to_its_leave():
     driver = MemberDriver(harness_with(KIP_848 | {"instance id": 1}))
     driver.heartbeat()
@@ -74,7 +71,6 @@ def test_a_member_that_has_left_may_ignore_an_error_in_the_response_to_its_leave
     assert not driver.member.is_closed
 
 
-@pytest.mark.slow
 def test_a_member_reads_again_what_it_gets_back_after_a_lost_commit():
     driver = MemberDriver(harness_with(KIP_848))
     member = driver.member

@@ -16,7 +16,6 @@ from logproof.model.events import CONTROLLER
 from tests.checkers.reference.named_choices import harness_with
 from tests.model.log.logs import batch
 
-pytestmark = pytest.mark.slow
 EVENTS_MAX = 200
 LEADER = 1
 FOLLOWER = 2

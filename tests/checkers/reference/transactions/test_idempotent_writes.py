@@ -9,7 +9,6 @@ from logproof.model.cluster.producer_state import ProducerStateSwitches
 from tests.checkers.search.property_tests import counts_of, totals_of
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seeds", [range(10), pytest.param(range(10, 1000), marks=pytest.mark.deep)], ids=str)
 def test_every_step_is_one_of_the_spec(seeds: range) -> None:
     assert counts_of(wrong_write, seeds)["step"] > 30 * len(seeds)

@@ -24,14 +24,12 @@ def cost(scenario: str, protocol: Protocol, members: int = 3) -> Cost:
 
 
 @pytest.mark.parametrize("protocol", Protocol)
-@pytest.mark.slow
 def test_a_group_is_stable_before_anything_happens(protocol: Protocol) -> None:
     course = play(SCENARIOS["rebalance"], replace(DEFAULTS[protocol], members=5, partitions=10))
     before = [course.stretches(partition, START_MS - 15_000, START_MS) for partition in range(10)]
     assert [(1, True)] * 10 == [(len(stretches), stretches[0].is_read) for stretches in before]
 
 
-@pytest.mark.slow
 def test_a_new_consumer_stops_only_an_eager_group_as_a_whole() -> None:
     """All of its 10 partitions wait until the last consumer has heard of it. Otherwise, only the moved one does."""
     assert [1, 1, 1] == [cost("rebalance", protocol, 5).moved for protocol in Protocol]
@@ -41,7 +39,6 @@ def test_a_new_consumer_stops_only_an_eager_group_as_a_whole() -> None:
 
 @pytest.mark.parametrize("protocol", Protocol)
 @pytest.mark.one_by_default
-@pytest.mark.slow
 def test_nobody_reads_for_a_consumer_that_pauses_until_its_session_times_out(protocol: Protocol) -> None:
     found = cost("member-pauses", protocol)
     assert SESSION_S * 1000 - 5000 <= found.longest_ms <= SESSION_S * 1000 + 5000
@@ -50,18 +47,15 @@ def test_nobody_reads_for_a_consumer_that_pauses_until_its_session_times_out(pro
     )
 
 
-@pytest.mark.slow
 def test_an_eager_group_waits_for_a_slow_application() -> None:
     assert cost("slow-member", EAGER).ownerless_ms > 4 * 50_000
     assert max(cost("slow-member", protocol).ownerless_ms for protocol in (COOPERATIVE, CONSUMER)) < 6000
 
 
-@pytest.mark.slow
 def test_static_members_keep_their_partitions() -> None:
     assert (0, 12) == (cost("static-members-restart", CONSUMER).moved, cost("members-restart", CONSUMER).moved)
 
 
-@pytest.mark.slow
 def test_consumers_go_on_without_a_coordinator_but_they_cannot_commit() -> None:
     """The session of its broker ends after 9 s. Consumers commit every 5 s."""
     for protocol in Protocol:

@@ -33,7 +33,6 @@ def advice_after(new, old=CONDITION):
     return Adviser(Edit(with_condition(old), with_condition(new)), BUDGET).advise({"share-state": 1.0})
 
 
-@pytest.mark.slow
 def test_a_wrong_limit_that_no_run_reaches_fails_when_it_is_small():
     (fails,) = advice_after("if start < offset < start + 10**9)").notes
     line = MODEL[FILE].partition(CONDITION.encode())[0].count(b"\n") + 1
@@ -42,26 +41,22 @@ def test_a_wrong_limit_that_no_run_reaches_fails_when_it_is_small():
     assert "violates GRP-6" in fails.message
 
 
-@pytest.mark.slow
 def test_a_right_limit_passes_when_it_is_small():
     assert advice_after("if offset > start + 10**9 or offset > start)").notes == []
 
 
-@pytest.mark.slow
 def test_a_function_that_no_run_calls_is_named():
     edit = Edit(MODEL, MODEL | {FILE: MODEL[FILE] + b"def unused(x):\n    return x\n"})
     found = Adviser(edit, BUDGET).advise({"share-state": 1.0})
     assert found.notes == [Note("untested", FILE, MODEL[FILE].count(b"\n") + 1, "`unused` is never reached")]
 
 
-@pytest.mark.slow
 def test_a_failure_does_not_count_if_the_old_code_has_it_too():
     limit = "10**9)  # smallest: 2"
     found = advice_after(f"if start < offset <= start - 1 + {limit}", old=f"if start < offset < start + {limit}")
     assert "fails" not in {note.kind for note in found.notes}
 
 
-@pytest.mark.slow
 def test_the_whole_model_passes_with_a_probe_at_each_statement():
     probes = probes_of(Edit({}, MODEL))
     shares = dict.fromkeys(("log-limits", "classic-group", "producer", "elections", "brokers"), 1.0)
@@ -70,14 +65,12 @@ def test_the_whole_model_passes_with_a_probe_at_each_statement():
     assert {probes[index].is_function for index in found.reached} == {True, False}
 
 
-@pytest.mark.slow
 def test_advice_says_when_its_time_is_up():
     found = Adviser(Edit(MODEL, with_condition("if start < offset)")), BUDGET, deadline=0).advise({"share-state": 1.0})
     assert not found.is_complete
     assert "--max-seconds" in found.notes[0].message
 
 
-@pytest.mark.slow
 def test_verify_shows_the_advice_on_the_edit_since_a_revision_and_keeps_its_exit_code(monkeypatch, tmp_path, capsys):
     calls = []
 
@@ -125,7 +118,6 @@ def test_advice_without_a_note_reassures_nobody():
     assert list(advice_lines(Advice([], is_complete=True), is_verbose=True)) == []
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("old", "fails"), [("if False)", True), ("if start < offset)", False)])
 def test_a_failing_seed_is_tried_on_the_old_code(monkeypatch, tmp_path, old, fails):
     monkeypatch.setattr(model_changes, "model_at", {"main": with_condition(old)}.get)

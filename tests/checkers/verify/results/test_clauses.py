@@ -95,7 +95,6 @@ def test_an_assumption_is_shown_with_its_count_and_may_excuse_only_its_share(exc
     assert f"{ASSUMPTIONS['no_late_commit'].sentence} This has excused {excused} of 100 runs" in text
 
 
-@pytest.mark.slow
 def test_a_fuzzer_counts_the_runs_that_it_has_excused():
     count = next(count for count in fuzz("elections", range(100)).excused if count.assumption == "replicas_survive")
     assert 0 < count.excused_runs < count.runs <= 100

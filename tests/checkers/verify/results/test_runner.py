@@ -5,15 +5,12 @@ from __future__ import annotations
 from dataclasses import replace
 from pathlib import Path
 
-import pytest
-
 from logproof.checkers.verify.check import CheckOutcome, Evidence
 from logproof.checkers.verify.results.kept_results import KeptResults, UsedCode
 from logproof.checkers.verify.results.runner import FollowUp, Resources, groups_of, run_checks, task_of
 from tests.checkers.verify.results.processes import append_line, check, die, fail, hold, sleep_for_ever
 
 
-@pytest.mark.slow
 def test_what_happens_to_one_check_does_not_touch_the_others() -> None:
     checks = [
         check("dies", "1", die),
@@ -42,7 +39,6 @@ def test_what_is_not_done_in_time_is_unknown() -> None:
     ]
 
 
-@pytest.mark.slow
 def test_only_what_has_changed_or_failed_is_repeated(tmp_path: Path) -> None:
     trace = tmp_path / "trace"
     checks = [check("counted", "1", append_line, trace), check("fails", "1", fail, "wrong")]
@@ -55,7 +51,6 @@ def test_only_what_has_changed_or_failed_is_repeated(tmp_path: Path) -> None:
         assert not results["fails"].is_kept
 
 
-@pytest.mark.slow
 def test_a_follow_up_overtakes_waiting_checks_and_is_kept_like_them(tmp_path):
     def count(results):
         return [check("follows", "follows", hold, str(len(results)))]
@@ -74,7 +69,6 @@ def test_a_group_has_a_family_only_if_all_its_checks_have_it():
     assert families == ["quorum", None, None]
 
 
-@pytest.mark.slow
 def test_what_has_changed_comes_first_and_then_what_is_cheap(tmp_path):
     slow, fast, changed, new = (check(name, name, hold, "x") for name in ("slow", "fast", "changed", "new"))
     kept = KeptResults(tmp_path, reuse=False)
@@ -107,7 +101,6 @@ def test_a_group_stops_at_its_first_violation_if_that_is_asked():
     assert stopped.outcome == CheckOutcome("unknown", "", "not run, since -x stops at the first violation")
 
 
-@pytest.mark.slow
 def test_nothing_more_runs_after_the_first_violation_if_that_is_asked():
     checks = [check("fails", "first", fail, "wrong"), *(check(name, name, hold, "x") for name in "abcdef")]
     results = list(run_checks(checks, Resources(workers=1, stops_at_violation=True)))

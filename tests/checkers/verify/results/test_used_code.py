@@ -40,7 +40,6 @@ def run(folder, statement, preloaded="json", **variables):
     return done.stdout.split()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("statement", ["import outside.ticks", "import runpy; runpy.run_path('outside/ticks.py')"])
 def test_a_change_outside_the_model_repeats_a_check(tmp_path, statement):
     (tmp_path / "outside").mkdir()
@@ -50,20 +49,17 @@ def test_a_change_outside_the_model_repeats_a_check(tmp_path, statement):
     assert run(tmp_path, statement) == ["holds", "False"]
 
 
-@pytest.mark.slow
 def test_a_module_of_the_model_counts_although_no_source_names_it(tmp_path):
     statement = "import pkgutil; pkgutil.resolve_name('.'.join(['logproof', 'model', 'theory', 'clocks']))"
     files = run(tmp_path, statement)
     assert ("model/theory/clocks.py" in files, "model/cluster/broker.py" in files) == (True, False)
 
 
-@pytest.mark.slow
 def test_data_of_another_engine_counts_once_a_check_reads_it(tmp_path):
     name = "checkers/simulator/known/tombstones_removed_at_once.json"
     assert name in run(tmp_path, f"pathlib.Path({str(ROOT / name)!r}).read_text()")
 
 
-@pytest.mark.slow
 def test_a_proof_that_a_name_is_constant_is_repeated_only_if_an_edit_sets_that_name(tmp_path):
     (tmp_path / "outside").mkdir()
     for name in ("__init__", "limits", "other"):
@@ -79,7 +75,6 @@ def test_a_proof_that_a_name_is_constant_is_repeated_only_if_an_edit_sets_that_n
     assert run(tmp_path, statement) == ["holds", "False"]
 
 
-@pytest.mark.slow
 def test_what_is_only_loaded_in_advance_does_not_count(tmp_path):
     files = run(tmp_path, "pass", preloaded="logproof.checkers.verify.preloaded")
     assert (files[0], "model/cluster/broker.py" in files) == ("holds", False)
@@ -89,7 +84,6 @@ IN_A_CHILD = """from logproof.checkers.host.worker_processes import process_pool
     with process_pool(1) as pool: pool.submit(limit).result()"""
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("statement", "changed"),
     [
@@ -118,7 +112,6 @@ def write_limits(folder):
         (folder / name / "limit").write_text(name)
 
 
-@pytest.mark.slow
 def test_a_switched_link_repeats_a_check_that_has_opened_only_its_target(tmp_path):
     write_limits(tmp_path)
     link = tmp_path / "current"
@@ -130,7 +123,6 @@ def test_a_switched_link_repeats_a_check_that_has_opened_only_its_target(tmp_pat
     assert run(tmp_path, statement)[:2] == ["holds", "False"]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("statement", "is_kept"), [("pathlib.Path('limit').absolute().read_text()", "False"), ("pass", "True")]
 )
@@ -141,13 +133,11 @@ def test_another_working_folder_repeats_a_check_only_if_it_has_asked_for_that(tm
     assert run(tmp_path / "second", statement)[:2] == ["holds", is_kept]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("statement", ["import ctypes; ctypes.CDLL(None)", "import os; os.system('true')"])
 def test_a_check_whose_reads_are_not_known_is_always_repeated(tmp_path, statement):
     assert [run(tmp_path, statement)[:2] for _ in range(2)] == [["holds", "False"]] * 2
 
 
-@pytest.mark.slow
 def test_workers_run_the_code_of_their_program_also_within_a_second_checkout(tmp_path):
     (tmp_path / "second/logproof").mkdir(parents=True)
     (tmp_path / "second/logproof/__init__.py").write_text("open('imported', 'w')")
@@ -156,7 +146,6 @@ def test_workers_run_the_code_of_their_program_also_within_a_second_checkout(tmp
     assert not (tmp_path / "second/imported").exists()
 
 
-@pytest.mark.slow
 def test_the_proof_of_a_main_spec_does_not_depend_on_the_model(tmp_path):
     statement = "from logproof.checkers.prove.proofs import main_specs; main_specs.PARTITION_LOG(deep=False)"
     assert run(tmp_path, statement, preloaded="logproof.model.deployment") == ["holds", "False"]

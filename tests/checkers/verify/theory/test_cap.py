@@ -17,13 +17,11 @@ from logproof.checkers.verify.theory.cap import is_linearizable, linearizable_pr
 from logproof.model.theory.cap import Replicas, every_run
 
 
-@pytest.mark.slow
 def test_no_protocol_is_available_and_linearizable_without_messages() -> None:
     (proof,) = PROOFS
     assert proof.run(deep=False).is_sound
 
 
-@pytest.mark.slow
 def test_the_protocol_that_z3_finds_with_messages_works_in_plain_python() -> None:
     solver = z3.Solver()
     solver.add(protocol_exists(2, 1)[1])
@@ -42,12 +40,10 @@ def test_the_protocol_that_z3_finds_with_messages_works_in_plain_python() -> Non
 
 
 @pytest.mark.parametrize(("messages", "right"), [(0, (0, 512)), (1, (32, 8192))])
-@pytest.mark.slow
 def test_small_protocols_are_right_only_with_a_message(messages: int, right: tuple[int, int]) -> None:
     assert right == linearizable_protocols(messages)
 
 
-@pytest.mark.slow
 def test_acks_1_loses_what_a_leader_that_is_cut_off_has_acknowledged() -> None:
     safe, fast = (cut_off(PARTITIONS[0], configuration) for configuration in (CONFIGURATIONS[0], CONFIGURATIONS[2]))
     assert Outcomes(Side(0, 1), Side(0.9, 0.9), lost=0, outdated=41, is_linearizable=False) == safe

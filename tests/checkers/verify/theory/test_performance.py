@@ -14,7 +14,6 @@ from logproof.model.client.settings import ACKS_ALL
 from logproof.model.theory.performance import Hardware, Pipeline, batch_rate
 
 
-@pytest.mark.slow
 def test_a_producer_waits_for_the_slowest_follower() -> None:
     hardware = Hardware(500, 100)
     settings = producer_settings(acks=ACKS_ALL, batch_size=300, in_flight=5)

@@ -34,7 +34,6 @@ BATCH = Batch(5, RECORDS)
 
 @settings(max_examples=50, deadline=None)
 @given(batches())
-@pytest.mark.slow
 def test_what_is_written_is_read(batch: Batch) -> None:
     data = encode(batch)
     assert batch == decode(data)
@@ -45,7 +44,6 @@ def test_what_is_written_is_read(batch: Batch) -> None:
 
 @settings(max_examples=25, deadline=None)
 @given(batch=batches())
-@pytest.mark.slow
 def test_plain_records_are_read_like_all_others(batch: Batch) -> None:
     data = encode(batch)
     with pytest.MonkeyPatch.context() as patch:

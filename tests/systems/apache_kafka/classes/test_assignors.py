@@ -78,13 +78,11 @@ def recorded():
     return read_trace("assignors", tuple[str, Group, Assignment | None])
 
 
-@pytest.mark.slow
 def test_the_reference_repeats_the_recorded_assignments(recorded):
     assert len(recorded) == RECORDED_GROUPS * (len(ASSIGNORS) + len(STICKY))
     for name, group, theirs in recorded:
         assert_same_result(name, group, theirs)
 
 
-@pytest.mark.slow
 def test_both_sticky_assignors_of_kafka_have_the_bug(recorded):
     assert {name for name, group, theirs in recorded if result_of(ASSIGNORS[name], group) != theirs} == set(STICKY)

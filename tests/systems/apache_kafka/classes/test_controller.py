@@ -40,14 +40,12 @@ def recorded():
     return read_trace("controller", tuple[AnyCall, State])
 
 
-@pytest.mark.slow
 def test_the_reference_repeats_the_recorded_calls(recorded):
     assert {type(call) for call, _ in recorded} == set(get_args(AnyCall))
     assert len(recorded) == RECORDED_CALLS
     assert first_difference(recorded, *CONTROLLER_BUGS) is None
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("bug", CONTROLLER_BUGS)
 def test_kafka_has_each_of_the_bugs(recorded, bug):
     assert first_difference(recorded, *(other for other in CONTROLLER_BUGS if other != bug)) is not None

@@ -35,13 +35,11 @@ def recorded():
     return read_trace("groups", tuple[bool, list[Step]])
 
 
-@pytest.mark.slow
 def test_the_reference_repeats_the_recorded_responses(recorded):
     assert len(recorded) == RECORDED_RUNS
     assert list(differences(recorded)) == []
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("rule", RULES)
 def test_kafka_has_each_of_the_rules(recorded, rule, monkeypatch):
     monkeypatch.setattr(lock_step, "KAFKA_RULES", replace(KAFKA_RULES, **{rule: False}))

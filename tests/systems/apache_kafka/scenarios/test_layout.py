@@ -93,14 +93,12 @@ def run_pytest(folder, *arguments):
     return subprocess.run(command, cwd=folder, capture_output=True, text=True, check=False)  # noqa: S603 - fixed
 
 
-@pytest.mark.slow
 def test_the_option_refuses_what_is_no_build(tmp_path):
     result = run_pytest(tmp_path, "--kafka", "newest")
     assert result.returncode == pytest.ExitCode.USAGE_ERROR
     assert "--kafka newest: 'newest' is neither a version of Apache Kafka" in result.stderr
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("action", "values"), [("", ["mine"]), ("action='store_const', const='mine'", [])])
 def test_a_project_keeps_its_own_option_of_that_name(action, values, tmp_path):
     (tmp_path / "conftest.py").write_text(f"def pytest_addoption(parser):\n    parser.addoption('--kafka', {action})\n")

@@ -81,7 +81,6 @@ def orders(directory):
         return [body for (body,) in database.execute("select body from orders")] if has_table else []
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("body", "fault", "kind"),
     [
@@ -119,7 +118,6 @@ def test_replay_prints_the_faults_of_a_scenario(tmp_path):
     assert (code, f"  round 1: {KILL}" in lines) == (2, True)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("reset", "kind"), [("latest", "lost"), ("earliest", None)])
 def test_a_worker_that_begins_at_the_latest_offset_skips_a_new_partition(tmp_path, reset, kind):
     worker = WORKER.replace("BODY", WAITS).replace("group_id=", f"auto_offset_reset={reset!r}, group_id=")

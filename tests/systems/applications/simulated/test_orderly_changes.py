@@ -60,7 +60,6 @@ def outcome_of(search):
     return search.violation.kind if search.violation else search.verdict
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("promise", "action", "finishes", "outcome"),
     [
@@ -94,7 +93,6 @@ def test_the_promise_is_saved_in_a_version_of_its_own(tmp_path):
     assert decode_scenario(data, tmp_path)[0].promises == (ONCE_UNLESS_FAILURE,)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("reset", "outcome"), [("latest", "lost"), ("earliest", "holds")])
 def test_a_new_partition_is_judged_although_it_changes_the_outputs(tmp_path, reset, outcome):
     task = replace(task_of("exactly-once"), expect="baseline")
@@ -103,7 +101,6 @@ def test_a_new_partition_is_judged_although_it_changes_the_outputs(tmp_path, res
     assert (outcome_of(search), search.baseline.takes_new_partition) == (outcome, True)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("group", "outcome"), [("os.environ['LOGPROOF_INSTANCE']", "repeated"), ("'g'", "holds")])
 def test_two_instances_share_a_fixed_port(tmp_path, group, outcome):
     search = simulate(tmp_path, task_of(ONCE_UNLESS_FAILURE), Script((TWO_INSTANCES,)), port=9092, group=group)

@@ -93,7 +93,6 @@ def test_virtual_time_and_real_time_give_the_same_verdict(name, search):
     assert (found.verdict, found.violation and found.violation.kind) == ("violated" if kind else "holds", kind)
 
 
-@pytest.mark.slow
 def test_a_loss_is_shrunk_and_repeats_exactly_and_its_file_spares_the_twin(tmp_path, capsys):
     worker = command_of("with_aiokafka.py logs_and_goes_on")
     assert main(["app", "--simulate", *TOPICS, "--save", str(tmp_path / "run.json"), "--", *worker]) == 1
@@ -109,14 +108,12 @@ def test_a_loss_is_shrunk_and_repeats_exactly_and_its_file_spares_the_twin(tmp_p
     assert "other steps than the saved one" in capsys.readouterr().out
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", ["slow_copier.py right", "with_faststream.py fixed"])
 def test_a_right_worker_passes_some_seeds(name):
     found = simulate_application(Application(command_of(name)), task_of(), SearchOptions(), seeds=4)
     assert (found.verdict, found.simulated_runs) == ("holds", 4)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("line", "verdict"),
     [("file.flush()", "holds"), ("asyncio.get_running_loop().call_later(1, file.flush)", "violated")],
@@ -125,7 +122,6 @@ def test_a_kill_closes_no_file_and_leaves_no_global(tmp_path, line, verdict):
     assert simulate_writer(tmp_path, line, Fault("kill after", Point("OffsetCommit", 1))).verdict == verdict
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("line", "reason"),
     [
@@ -140,7 +136,6 @@ def test_what_a_seed_does_not_control_gives_no_verdict(tmp_path, line, reason):
     assert reason in found.doubt
 
 
-@pytest.mark.slow
 def test_a_fault_that_never_happens_is_no_pass(tmp_path):
     assert simulate_writer(tmp_path, "file.flush()", Fault("kill after", Point("Produce", 1))).verdict == "unknown"
 
@@ -159,14 +154,12 @@ def test_wrong_options_are_refused(capsys, arguments, message):
     assert message in capsys.readouterr().err
 
 
-@pytest.mark.slow
 def test_a_deadlock_shows_where_it_waits(tmp_path):
     found = simulate_writer(tmp_path, "await asyncio.Event().wait()", Fault("kill after", Point("Fetch", 1)))
     assert found.verdict == "unknown"
     assert found.doubt.endswith("writer.py:14: await asyncio.Event().wait()")
 
 
-@pytest.mark.slow
 def test_two_jobs_find_the_same_run_as_one():
     application = Application(command_of("with_aiokafka.py logs_and_goes_on"))
     one, two = (simulate_application(application, task_of(), SearchOptions(jobs)) for jobs in (1, 2))
@@ -180,7 +173,6 @@ def test_no_input_is_due_while_all_brokers_are_down(action):
     assert go_together(splitting, [Fault("restart broker", Point("Produce", 1))])
 
 
-@pytest.mark.slow
 def test_a_saved_run_with_binary_payloads_can_be_read(tmp_path):
     task = with_input(Task(("in",), ("out",), ("at-least-once",)), [("", b"\x00\x01"), ("", b"\x00\x02")])
     options = SearchOptions(script=Script(((Fault("kill after", Point("OffsetCommit", 1)),),)))

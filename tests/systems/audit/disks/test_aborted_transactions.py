@@ -60,7 +60,6 @@ def wrong_indexes(folder):
 
 
 @pytest.mark.parametrize("has_offset_index", [True, False])
-@pytest.mark.slow
 def test_random_last_stable_offsets_are_reported_if_they_hide_an_abort(tmp_path, monkeypatch, has_offset_index):
     folder, seen = tmp_path / "orders-0", []
     choices = list(product(range(3), ("write", "write", "commit", "abort", "abort")))
@@ -82,7 +81,6 @@ def test_random_last_stable_offsets_are_reported_if_they_hide_an_abort(tmp_path,
     assert 30 < sum(seen) < 120
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("is_dense", [True, False])
 def test_what_a_follower_of_apache_kafka_writes_is_harmful_only_with_a_dense_offset_index(tmp_path, is_dense):
     batches = log_of([(0, "write"), (0, "abort"), (0, "write"), (0, "abort"), (1, "write")])

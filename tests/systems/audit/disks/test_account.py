@@ -77,7 +77,6 @@ def may_be_healthy(path, before):
 
 
 @pytest.mark.parametrize("seed", [0, *(pytest.param(seed, marks=pytest.mark.deep) for seed in range(1, 20))])
-@pytest.mark.slow
 def test_any_change_of_any_file_changes_the_verdict_or_is_named(brokers, seed):
     chance, healthy = np.random.default_rng(seed), audit(brokers.root)
     assert healthy.verdict == "holds"
@@ -98,7 +97,6 @@ def test_any_change_of_any_file_changes_the_verdict_or_is_named(brokers, seed):
             path.write_bytes(content)
 
 
-@pytest.mark.slow
 def test_the_order_of_directories_and_an_unrelated_one_change_no_finding(brokers):
     brokers.patch(70, b"!")
     expected = findings(audit(*brokers.paths))
@@ -145,7 +143,6 @@ def test_directories_of_two_clusters_are_no_replicas(brokers):
         audit(brokers.root)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "hide",
     [

@@ -200,7 +200,6 @@ def audit(brokers):
     return result, [f for one in result.partitions for audit in one.audits for f in audit.findings.shown]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", DAMAGE)
 def test_damage_is_found_with_its_place_and_the_other_copies_are_whole(brokers, name):
     inject, kind, at, offset = DAMAGE[name]
@@ -212,7 +211,6 @@ def test_damage_is_found_with_its_place_and_the_other_copies_are_whole(brokers, 
     assert result.partitions[-1].whole == [brokers.folder(1), brokers.folder(3)]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", PARTITION_DAMAGE)
 def test_what_all_copies_have_is_found_and_blames_none(brokers, name):
     inject, kind, offset = PARTITION_DAMAGE[name]
@@ -222,7 +220,6 @@ def test_what_all_copies_have_is_found_and_blames_none(brokers, name):
     assert all(len(one.whole) == 3 for one in result.partitions)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", HEALTHY)
 def test_what_healthy_brokers_leave_is_no_fault(brokers, name):
     change, notes = HEALTHY[name]
@@ -232,7 +229,6 @@ def test_what_healthy_brokers_leave_is_no_fault(brokers, name):
 
 
 @pytest.mark.parametrize("flips", [30, pytest.param(500, marks=pytest.mark.deep)])
-@pytest.mark.slow
 def test_any_flipped_bit_of_a_segment_is_found_whatever_the_size_of_the_buffers(brokers, monkeypatch, flips):
     chance = np.random.default_rng(1)
     for _ in range(flips):

@@ -34,7 +34,6 @@ def producers(path, text):
     }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "text", "expected"),
     [
@@ -94,7 +93,6 @@ def test_a_setting_that_may_count_in_an_unknown_way_is_a_gap(tmp_path, line):
     assert [gap.what for gap in read_clients(str(tmp_path / "f"))[1].gaps] == [f"{tmp_path / 'f'}, line 2"]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "text", "message"),
     [
@@ -123,7 +121,6 @@ def test_any_other_file_is_refused_by_its_kind(tmp_path, name, text, message):
         producers(tmp_path / name, text)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("text", "fail_on", "verdict"),
     [

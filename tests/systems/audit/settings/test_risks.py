@@ -95,7 +95,6 @@ def compare_with_runs(setup, seeds):
 
 
 @pytest.mark.parametrize("number", range(len(SLICE)))
-@pytest.mark.slow
 def test_runs_show_what_the_rules_say_and_nothing_else(number):
     compare_with_runs(SLICE[number], [number])
 

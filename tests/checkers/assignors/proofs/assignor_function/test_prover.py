@@ -21,14 +21,12 @@ def attempt_for(function, *rules):
     return FunctionProver(PlainFunction(function), lambda: None, is_cooperative=False).prove(["ends", "valid", *rules])
 
 
-@pytest.mark.slow
 def test_arithmetic_is_proved_for_any_number_of_partitions():
     attempt = attempt_for(functions.modulo)
     assert (attempt.suspects, attempt.notes) == ([], [])
     assert {"4 x 3+3", "5 x any", "2 x any+any"} <= set(attempt.sizes["valid"])
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", ["at_most_5000", "fails_in_one_generation", "forgets_static_members"])
 def test_a_counterexample_fails_on_plain_values(name):
     function = getattr(functions, name)
@@ -36,7 +34,6 @@ def test_a_counterexample_fails_on_plain_values(name):
     assert ownership_faults(group, PlainFunction(function)(group))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "name", ["prints_generations", "checks_types", "checks_types_indirectly", "checks_identity", "counts_to_5000"]
 )
@@ -64,14 +61,12 @@ def test_only_independent_iterations_are_run_once(body, lines):
     assert independent_ranges(ast.parse(source).body[0]).keys() == lines
 
 
-@pytest.mark.slow
 def test_balance_is_proved_for_any_number_of_partitions():
     attempt = attempt_for(functions.modulo, "balanced-per-topic")
     assert (attempt.suspects, attempt.notes) == ([], [])
     assert {"5 x any", "2 x any+any"} <= set(attempt.sizes["balanced-per-topic"])
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("rule", BALANCES)
 def test_an_imbalance_of_a_large_topic_is_found(rule, monkeypatch):
     monkeypatch.setattr("logproof.checkers.assignors.proofs.assignor_function.prover.SIZES", ())
@@ -80,7 +75,6 @@ def test_an_imbalance_of_a_large_topic_is_found(rule, monkeypatch):
     assert RULES[rule](Rebalance(PlainFunction(functions.deals_only_5000), group, is_cooperative=False))
 
 
-@pytest.mark.slow
 def test_balance_is_not_proved_if_one_iteration_differs():
     attempt = attempt_for(functions.pins_one_partition, "balanced-per-topic")
     assert "2 x any" in attempt.sizes["valid"]
@@ -98,7 +92,6 @@ def test_progressions_have_exactly_the_numbers_of_their_range():
         assert sorted(numbers) == list(range(start, stop, step))
 
 
-@pytest.mark.slow
 def test_a_limit_before_a_helper_is_reported_and_keeps_the_earlier_proofs():
     attempt = attempt_for(functions.caps_for_a_helper)
     assert attempt.numbers == [2000]

@@ -127,7 +127,6 @@ def check(seen: Counter[tuple[str, bool]]) -> None:
 
 
 @pytest.mark.parametrize("name", QUEUES)
-@pytest.mark.slow
 def test_verdicts_on_drained_queues_are_never_wrong(name: str) -> None:
     check(count_verdicts(name, 1, 400))
 

@@ -7,7 +7,6 @@ import pytest
 from tests.command_line import logproof
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("named_in", ["invoke", "ok"])
 @pytest.mark.parametrize(("second_group", "code"), [("a", 1), ("b", 0)])
 def test_each_group_has_its_own_offsets(named_in, second_group, code, tmp_path):

@@ -127,7 +127,6 @@ def has_order(kind, events, core=None):
 
 @pytest.mark.parametrize("seeds", [25, pytest.param(1000, marks=pytest.mark.deep)])
 @pytest.mark.parametrize("kind", [Offsets, Store, Oldest, Log, Queue])
-@pytest.mark.slow
 def test_verdicts_prefixes_and_cores_agree_with_brute_force(kind, seeds):
     verdicts = set()
     for seed in range(seeds):
@@ -145,7 +144,6 @@ def test_verdicts_prefixes_and_cores_agree_with_brute_force(kind, seeds):
 
 
 @pytest.mark.parametrize("kind", [Offsets, Store, Log, Queue])
-@pytest.mark.slow
 def test_a_thousand_calls_of_five_clients_take_few_steps(kind):
     found = check_history(generate(kind, 1, 1000, clients=5), model=kind)
     assert found.verdict == "holds"
@@ -273,7 +271,6 @@ class Shares:
         return len(self.records) - 1
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("model", "message"),
     [
@@ -314,7 +311,6 @@ def test_states_that_may_behave_differently_have_different_fingerprints():
 SEEN = set()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("function", "name"), [("in_class", "Shared.seen"), ("in_global", "the global `SEEN`"), ("in_default", "a default")]
 )

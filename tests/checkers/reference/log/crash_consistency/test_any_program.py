@@ -92,7 +92,6 @@ def test_a_journal_keeps_the_order_of_names_and_flushes_a_new_one_with_its_file(
     assert {"new": b"\0\0"} in without
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("steps", "may_be_lost"),
     [
@@ -151,7 +150,6 @@ def test_a_flush_commits_the_journal_only_up_to_the_last_change_of_its_inode(
     assert any("old" in dict(crash.left) for crash in crashes if crash.acknowledged) == may_be_lost
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("medium", [MEDIA[0], JOURNALED[0]])
 def test_simple_and_random_crashes_are_among_all_crashes(tmp_path: Path, medium: Medium) -> None:
     def program(acknowledge: Callable[[object], None]) -> None:
@@ -175,7 +173,6 @@ def test_simple_and_random_crashes_are_among_all_crashes(tmp_path: Path, medium:
     assert drawn <= every
 
 
-@pytest.mark.slow
 def test_a_program_with_many_changes_gets_a_disk_with_fewer_outcomes(tmp_path: Path) -> None:
     written = record_program(tmp_path, lambda _: (tmp_path / "file").write_bytes(bytes(5_000)[::-1] + b"end"))
     assert find_crashes(written).medium.sector_bytes == 4096

@@ -286,7 +286,6 @@ def caught(bug: Bug, patch: pytest.MonkeyPatch) -> None:
         assert None is replay_crash(finding, bounds.medium)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("bug", [bug for bug in BUGS if bug.name in QUICK], ids=lambda bug: bug.name)
 @pytest.mark.one_by_default("start")
 def test_an_injected_bug_is_found(bug: Bug, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -324,17 +323,14 @@ def counts(bounds: CrashBounds) -> tuple[int, int, int, int]:
     return found.programs, found.points, found.outcomes, found.images
 
 
-@pytest.mark.slow
 def test_a_log_is_what_it_may_be_after_every_crash_of_a_short_program() -> None:
     assert (62, 313) == counts(CrashBounds(2, medium=LARGE_SECTORS))[:2]
 
 
-@pytest.mark.slow
 def test_also_if_power_fails_again_in_the_recovery() -> None:
     assert (56, 191) == counts(CrashBounds(1, medium=LARGE_SECTORS, afterwards=CrashBounds(0)))[:2]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("begun", [(APPEND, ROLL, APPEND), (SEND, ROLL, ABORT)], ids=["batches", "a transaction"])
 def test_a_crash_in_a_full_truncation_leaves_no_hole_before_the_log_start(begun: Program) -> None:
     assert counts(CrashBounds(1, (TRUNCATE_FULLY,), LARGE_SECTORS, (*begun, DELETE_ALL)))[0] > 0

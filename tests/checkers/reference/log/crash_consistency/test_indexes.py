@@ -35,7 +35,6 @@ LONG = Domain(4, FEW_SHAPES, (0, 70, 100, 1000))
 TINY = Domain(3, FEW_SHAPES, (0,))
 
 
-@pytest.mark.slow
 def test_indexes_find_what_a_scan_finds_in_all_small_segments() -> None:
     assert IndexesResult(layouts=170, lookups=18_958, finding=None) == check_indexes(SMALL)
 

@@ -29,7 +29,6 @@ def counts(bounds: ErrorBounds) -> Counts:
 
 @pytest.mark.parametrize(("fault", "expected"), [(ERROR, (12, 246, 1_682)), (FULL, (12, 174, 710))])
 @pytest.mark.one_by_default("Fault.FULL")
-@pytest.mark.slow
 def test_after_an_error_the_log_has_all_that_was_acknowledged(fault: Fault, expected: Counts) -> None:
     assert expected == counts(ErrorBounds(1, fault, prepared=(APPEND,)))
 

@@ -17,7 +17,6 @@ from tests.mutation.mutants import install, restore, source_of
 SEEDS = range(20)
 
 
-@pytest.mark.slow
 def test_the_start_never_goes_back_and_never_passes_the_high_watermark() -> None:
     counts = counts_of(wrong_log_start, SEEDS)
     assert counts["operation"] == 1200

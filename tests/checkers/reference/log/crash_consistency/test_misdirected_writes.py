@@ -20,7 +20,6 @@ FLUSHED = (APPEND, APPEND, FLUSH)
 
 @pytest.mark.parametrize(("sector_bytes", "noticed", "intact"), [(512, 93, 43), (BATCH_BYTES, 121, 43)])
 @pytest.mark.one_by_default
-@pytest.mark.slow
 def test_after_a_flush_each_misdirected_write_is_noticed_or_harmless(
     sector_bytes: int, noticed: int, intact: int
 ) -> None:

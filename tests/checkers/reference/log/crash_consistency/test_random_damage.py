@@ -18,7 +18,6 @@ from tests.checkers.search.property_tests import counts_of, first_problem
 Injection = Callable[[pytest.MonkeyPatch], None]
 
 
-@pytest.mark.slow
 def test_a_damaged_log_is_repaired_or_refused() -> None:
     assert counts_of(wrong_recovery, range(60)) == {"damaged log": 600, "refusal": 193}
 

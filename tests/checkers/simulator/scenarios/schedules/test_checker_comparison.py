@@ -2,19 +2,15 @@
 
 from __future__ import annotations
 
-import pytest
-
 from logproof.checkers.simulator.scenarios.schedules.checker_comparison import Findings, compare_spec_and_clients
 from logproof.model.cluster.switches import NO_BUGS, Switches
 
 
-@pytest.mark.slow
 def test_both_checkers_find_a_bug_that_loses_records() -> None:
     found = compare_spec_and_clients(Switches(high_watermark_is_furthest=True), range(20))
     assert found.spec[1] == "leader_advance_high_watermark"
     assert "unseen" in found.clients[1]
 
 
-@pytest.mark.slow
 def test_no_checker_finds_anything_without_a_bug() -> None:
     assert compare_spec_and_clients(NO_BUGS, range(3)) == Findings((0, ""), (0, ""))

@@ -50,7 +50,6 @@ def counterexample(path: Path) -> tuple[Instance, Trace]:
 
 
 @pytest.mark.parametrize(("bug", "breaks"), EXPECTED)
-@pytest.mark.slow
 def test_each_checker_finds_what_it_can(bug: str, breaks: str) -> None:
     instance, trace = counterexample(FOLDER / f"{protocol.SPEC.name}-{bug}-{breaks}.json")
     with_bug, without_bug = (follow(instance, trace, switches) for switches in (Switches(**{bug: True}), NO_BUGS))

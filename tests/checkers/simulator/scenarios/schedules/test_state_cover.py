@@ -46,7 +46,6 @@ def tiny_cover(**bounds: int) -> StateCover:
     ("bounds", "figures"),
     [({}, (107, 236, 500, 3484)), ({"parked_fetches": 1, "acks_1": 1}, (127, 314, 746, 4108))],
 )
-@pytest.mark.slow
 def test_the_cluster_does_what_the_spec_does(bounds: dict[str, int], figures: tuple[int, ...]) -> None:
     cover = tiny_cover(**bounds)
     result = cover.run()
@@ -81,7 +80,6 @@ def produce_twice(partition: Partition, *arguments: int) -> bool:
     ],
     ids=["accepts what is refused", "changes while it refuses", "refuses what is allowed", "takes two steps"],
 )
-@pytest.mark.slow
 def test_another_cluster_is_caught(
     monkeypatch: pytest.MonkeyPatch, method: tuple[type, str], broken: object, expected: tuple[str, str, str]
 ) -> None:

@@ -62,7 +62,6 @@ class WithAnotherBug(ReferenceController):
         self.controller.switches = self.switches
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("bug", "broken"),
     [
