@@ -20,9 +20,7 @@ EXAMPLES = {
     for name in ("replicated_log", "kafka_worker", "own_assignor", "own_implementation", "own_scenarios")
 }
 """Projects as a user would write them, which import what users import."""
-TESTS_OF_THE_WHOLE = set(
-    map(Path, ("", "benchmarks", "guarantees", "guarantees/conformance", "guarantees/evidence", "mutation", "released"))
-)
+TESTS_OF_THE_WHOLE = set(map(Path, ("", "benchmarks", "guarantees", "guarantees/conformance", "mutation", "released")))
 """Folders of tests that belong to no package."""
 CLOCKS_AND_CHANCE = {"time", "datetime", "random", "secrets"}
 OWNERS = {
@@ -46,13 +44,14 @@ RUN_SPECS = {
     "checkers/counterexample/conditions.py",
     "checkers/explore/omissions.py",
     "checkers/explore/property_parts/parts.py",
+    "checkers/host/cache_key/first_calls.py",
     "checkers/verify/edits/rewriting.py",
     "checkers/prove/mining/atoms.py",
     "specs/language/generated.py",
     "systems/traces/split_properties.py",
 }
 """The modules that compile functions of a spec, which Python has run already, calls of such functions, invariants
-guessed from its fields, or another version of the model."""
+guessed from its fields, another version of the model, or the fixed text of a trap."""
 LOOK_UP_BY_NAME = {"getattr", "setattr", "attrgetter", "methodcaller"}
 CHECK_THEIR_FIELDS = {"model/log/config.py", "model/theory/capacity.py", "model/theory/durability.py"}
 """The modules of the model that go over the numbers in their own settings."""

@@ -10,7 +10,7 @@ from tests.tree import ROOT
 
 pytest_plugins = ["pytester"]
 
-BUDGETS = {"plain": 130, "ci": 1500}
+BUDGETS = {"plain": 190, "ci": 1800}
 """In recorded seconds, without the checks of `verify`. Their budgets are in `tests/checkers/verify/test_budgets.py`."""
 ADVICE = "run `pytest --record-times FILE` for their files, on an idle machine"
 
@@ -35,7 +35,7 @@ def test_a_tier_keeps_its_budget(tier, tests_by_tier):
 
 
 def test_the_listed_paths_exist():
-    assert [path for path in (*tiers.PLAIN, *tiers.ALWAYS_IN_CI) if not (ROOT / path).exists()] == []
+    assert [path for path in (*tiers.PLAIN, *tiers.NEVER_SLOW) if not (ROOT / path).exists()] == []
 
 
 CONFTEST = """

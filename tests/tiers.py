@@ -3,7 +3,7 @@
 | tier | command | has |
 |---|---|---|
 | plain | `pytest` | the guarantees of the core, and the quick tests in `PLAIN` |
-| ci | `pytest --tier ci`, in `.ci/run` | all other tests under two seconds, and those in `ALWAYS_IN_CI` |
+| ci | `pytest --tier ci`, in `.ci/run` | all other tests under two seconds, and those in `NEVER_SLOW` |
 | release | `pytest --long`, in `.ci/release` | the tests that are `slow`, `deep` or `real` |
 
 Nobody writes the marker `slow`: a case gets it if its recorded time is two seconds or more. Times are relative to a
@@ -28,11 +28,30 @@ PLAIN = (
     "tests/guarantees/",
     "tests/model/",
     "tests/specs/",
+    "tests/checkers/history/linearizability/test_check.py",
+    "tests/reports/test_gallery.py",
+    # A few quick tests of each other part:
+    "tests/checkers/counterexample/test_replay.py",
+    "tests/checkers/explore/test_findings.py",
+    "tests/checkers/history/test_check.py",
+    "tests/checkers/oracle/test_oracle.py",
+    "tests/checkers/prove/test_hypotheses.py",
+    "tests/checkers/search/test_fault_sequences.py",
+    "tests/cli/test_init.py",
+    "tests/cli/test_main.py",
+    "tests/cli/test_program.py",
+    "tests/reports/test_counterexample.py",
+    "tests/systems/audit/settings/test_audit.py",
+    "tests/systems/traces/test_plain_reading.py",
+    "tests/systems/wire/test_codec.py",
+    "tests/test_api.py",
+    "tests/testing/test_spec_assertion.py",
 )
 """The folders and files that plain `pytest` collects."""
-ALWAYS_IN_CI = (
+NEVER_SLOW = (
     "tests/checkers/reference/test_conventions.py",
     "tests/checkers/reference/test_operations.py",
+    *(f"tests/guarantees/test_{area}.py" for area in ("end_to_end", "log", "offsets", "rebalancing", "replication")),
     "tests/mutation/test_stale_passes.py",
     "tests/released/test_promises.py",
     "tests/test_docs.py",
@@ -42,7 +61,7 @@ ALWAYS_IN_CI = (
     "tests/test_specs_page.py",
     "tests/test_workflows.py",
 )
-"""However long they take: the pins of releases, the tables, the generated files, and what guards the cache."""
+"""CI has them however long they take: the scenarios, the pins, the tables, and the sample that guards the cache."""
 TIERS = pytest.StashKey[dict]()
 """The tier of each collected test, before any is deselected."""
 REST = (
@@ -88,7 +107,7 @@ def is_check(item):
 
 def is_slow(item):
     """The gate has all tests about guarantees."""
-    is_exempt = item.nodeid.startswith(ALWAYS_IN_CI) or item.get_closest_marker("guarantees") is not None
+    is_exempt = item.nodeid.startswith(NEVER_SLOW) or item.get_closest_marker("guarantees") is not None
     return item.nodeid in recorded_times()["slow"] and not is_exempt
 
 

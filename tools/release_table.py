@@ -13,7 +13,11 @@ from pathlib import Path
 from typing import Final, NamedTuple
 from xml.etree.ElementTree import Element, parse
 
-PASSED, FAILED, SKIPPED, NOT_RUN = OUTCOMES = "passed", "failed", "skipped", "not run"
+PASSED: Final = "passed"
+FAILED: Final = "failed"
+SKIPPED: Final = "skipped"
+NOT_RUN: Final = "not run"
+OUTCOMES: Final = PASSED, FAILED, SKIPPED, NOT_RUN
 NOT_RUN_MESSAGES: Final = "no shard", "not done within"
 NAMED_MAX: Final = 20
 """How many cases are listed for one outcome and one reason."""

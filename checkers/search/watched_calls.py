@@ -1,10 +1,9 @@
-"""Which functions of the model a run calls: all of them for the record, or the changed ones for a story."""
+"""Which of the changed functions of the model a failing run calls, for its story."""
 
 from __future__ import annotations
 
 import sys
-from collections.abc import Collection, Iterator
-from contextlib import contextmanager
+from collections.abc import Collection
 from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
@@ -12,7 +11,7 @@ from types import CodeType, FrameType
 from typing import Final
 
 from logproof.checkers.host.cache_key.code import PACKAGE, folders
-from logproof.checkers.host.cache_key.used_functions import function_name, record_codes
+from logproof.checkers.host.cache_key.used_functions import function_name
 from logproof.checkers.search.shrinking import SavableCase
 
 FUNCTIONS_NAMED_MAX: Final = 3
@@ -30,15 +29,6 @@ def name_in_model(code: CodeType) -> str | None:
     """A name such as `model/log/segment.py:Segment.flush`."""
     file = file_in_model(code.co_filename)
     return file and f"{file}:{function_name(code)}"
-
-
-@contextmanager
-def record_calls() -> Iterator[set[str]]:
-    """After the block, the set has the functions of the model that it has called. Under a profiler it stays empty."""
-    names = set[str]()
-    with record_codes() as codes:
-        yield names
-    names.update(filter(None, map(name_in_model, codes)))
 
 
 @dataclass(frozen=True, slots=True)

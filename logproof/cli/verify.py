@@ -320,8 +320,9 @@ def explain(result: Result, changes: ModelChanges, folder: Path, deadline: float
     assert seed is not None
     path = folder / f"{seed.fuzzer}-{seed.seed}.json"
     _, rule = result.outcome.violated or ("", "")
+    try_old_code = partial(old_code.old_code_violates, changes, seed.fuzzer, seed.seed, rule, deadline=deadline)
     with ThreadPoolExecutor(1) as waiter:  # the old code runs in another process meanwhile
-        is_older_fault = waiter.submit(old_code.old_code_violates, changes, seed.fuzzer, seed.seed, rule, deadline)
+        is_older_fault = waiter.submit(try_old_code)
         explanation = explain_seed(seed, path, changes.functions)
     if not is_older_fault.result():
         return explanation

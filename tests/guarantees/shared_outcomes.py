@@ -19,6 +19,9 @@ from logproof.checkers.verify.results.runner import Resources, run_checks
 from logproof.cli.verify import PRELOADED_CHECKS, results_folder
 from tests.tree import ROOT
 
+PROGRAM = f"import sys, {__name__} as module; module.write_outcomes(*sys.argv[1:])"
+"""With `-m`, each worker would import this module again, and its results would depend on all tests."""
+
 
 @cache
 def results_of_verify():
@@ -38,20 +41,16 @@ def outcome_of(check, folder, further=()):
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not path.exists():
             names = {one.name for one in (check, *further) if not file_of(one.name, folder).exists()}
-            command = [sys.executable, "-m", __name__, str(folder), *names]
+            command = [sys.executable, "-c", PROGRAM, str(folder), *names]
             done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)  # noqa: S603
             assert done.returncode == 0, done.stderr
     return msgspec.json.decode(path.read_bytes(), type=CheckOutcome)
 
 
-def write_outcomes(folder, names):
+def write_outcomes(folder, *names):
     prepare_processes(PRELOADED_CHECKS)
     from logproof.checkers.verify.catalogue import all_checks  # noqa: PLC0415 - the workers import it meanwhile
 
     checks = [check for check in all_checks() if check.name in names]
     for result in run_checks(checks, Resources(), KeptResults(results_folder())):
-        file_of(result.check.name, folder).write_bytes(msgspec.json.encode(result.outcome))
-
-
-if __name__ == "__main__":
-    write_outcomes(Path(sys.argv[1]), set(sys.argv[2:]))
+        file_of(result.check.name, Path(folder)).write_bytes(msgspec.json.encode(result.outcome))

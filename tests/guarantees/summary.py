@@ -48,8 +48,8 @@ def missing_checks(reports):
 
     ran = {properties_of(report).get(CHECK) for report in reports}
     missing = defaultdict(list)
-    for check in CHECKS:
-        for name in check.guarantees if check.name not in ran else ():
+    for check in (one for one in CHECKS if one.name not in ran):
+        for name in check.guarantees:
             if is_needed_by(name, check):
                 missing[name].append(check.name)
     return dict(missing)

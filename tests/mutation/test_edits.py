@@ -14,10 +14,10 @@ import pytest
 
 from logproof.checkers.reference.scenes.catalogue import SCENES
 from logproof.checkers.search.seeds import run_seed, run_seeds
-from logproof.checkers.search.watched_calls import record_calls
 from logproof.checkers.verify.scenes import search_scene
 from logproof.checkers.verify.subjects import SUBJECTS
 from tests.mutation.mutants import functions_of, install, restore, source_of
+from tests.recorded_calls import record_calls
 
 EDITS = tomllib.loads(Path(__file__).with_name("edits.toml").read_text())
 CLUSTER_SEEDS_MAX = 2

@@ -15,7 +15,6 @@ import pytest
 
 from logproof.checkers.host.cache_key import source_tree
 from logproof.checkers.reference.driven_code import FUZZERS_BY_FILE
-from logproof.checkers.search.watched_calls import record_calls
 from logproof.checkers.verify.edits.runs import Failure, Task, run_in_new_process
 from logproof.checkers.verify.fuzzing import seeds_of
 from logproof.checkers.verify.results.kept_results import KeptResults
@@ -23,6 +22,7 @@ from logproof.cli.verify import results_folder
 from logproof.cli.verify_selection import select_checks
 from tests.mutation.mutants import functions_of
 from tests.mutation.outside_bodies import edits_by_kind
+from tests.recorded_calls import record_calls
 
 OUTSIDE = "constant", "default", "decorator", "class body", "new method", "removed method"
 RUN_ONCE = "cached function", "run at import"

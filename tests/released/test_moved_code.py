@@ -11,6 +11,7 @@ from tests.released.comparison.release import COMMITS, unpack
 DELETED_MODULES = {
     "checkers.counterexample.offsets_migration",
     "checkers.evidence.kafka_assignments",
+    "checkers.evidence.results.first_seeds",
     "checkers.fuzzers.coordinators.expected_classic_group",
     "checkers.fuzzers.coordinators.offset_rules",
     "checkers.prove.proofs.committed_offsets",

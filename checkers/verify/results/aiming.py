@@ -49,12 +49,18 @@ def checks_of_extra_seeds(changes: ModelChanges, kept: KeptResults, results: Seq
     if any(result.outcome.is_violation for result in results):
         return []
     checks = [result.check for result in results]
-    reaching = (check for check in checks if changes.is_reached_by(kept.used_functions(check.name)))
+    reaching = (check for check in checks if executes_edit(check, changes, kept))
     costs = {name: seconds_per_seed(name, checks) for name in filter(None, map(component_of, reaching))}
     by_promise = sorted(costs, key=lambda name: (not drives_edit(name, changes), costs[name], name))
     chosen = by_promise[:FUZZERS_WITH_EXTRA_SEEDS]
     counts = {name: round(SECONDS_OF_EXTRA_SEEDS / len(chosen) / costs[name]) for name in chosen}
     return [check_of_extra_seeds(name, min(max(count, 1), EXTRA_SEEDS_MAX)) for name, count in counts.items()]
+
+
+def executes_edit(check: GuaranteeCheck, changes: ModelChanges, kept: KeptResults) -> bool:
+    """Without a record of the used functions, as on macOS, the files that the fuzzer drives decide."""
+    used = kept.used_functions(check.name)
+    return changes.is_reached_by(used) if used else drives_edit(component_of(check), changes)
 
 
 def seconds_per_seed(fuzzer: str, checks: Sequence[GuaranteeCheck]) -> float:

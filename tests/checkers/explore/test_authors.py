@@ -200,7 +200,7 @@ def test_code_of_each_optimisation_finds_the_same_and_the_best_one_is_used_again
     monkeypatch.setenv("LOGPROOF_CACHE", str(tmp_path))  # without the code of an earlier run of this test
     instance, found = at(spec_of(tmp_path, ARRAYS.format(total=2).replace('"arrays"', '"thorough"'))), []
     for name, usual, thorough in (("quick", 1, 1), ("usual", -1, 1), ("thorough", 1, -1), ("thorough", 1, 1)):
-        monkeypatch.setattr(optimisation, "USUAL_SECONDS_PER_BYTE", usual)
+        monkeypatch.setattr(optimisation, "USUAL_SECONDS_PER_BYTE_ALONE", usual)
         monkeypatch.setattr(optimisation, "THOROUGH_SECONDS_PER_BYTE", thorough)
         engine, result = search(instance, workers=1)
         assert engine.tasks[0].expand.optimisation == name
@@ -210,7 +210,7 @@ def test_code_of_each_optimisation_finds_the_same_and_the_best_one_is_used_again
 
 def test_a_search_goes_on_with_its_code_while_another_thread_compiles_better_code(tmp_path, monkeypatch):
     monkeypatch.setenv("LOGPROOF_CACHE", str(tmp_path))
-    monkeypatch.setattr(optimisation, "USUAL_SECONDS_PER_BYTE", 1)
+    monkeypatch.setattr(optimisation, "USUAL_SECONDS_PER_BYTE_ALONE", 1)
     instance = at(spec_of(tmp_path, ARRAYS.format(total=2).replace('"arrays"', '"meanwhile"')))
     optimiser, may_compile = search(instance, workers=1)[0].optimiser, Event()
     monkeypatch.setattr(optimisation, "USUAL_SECONDS_PER_BYTE", -1)

@@ -7,6 +7,7 @@ from msgspec.structs import astuple
 
 from logproof.checkers.prove.catalogue import proofs
 from logproof.checkers.prove.proof import (
+    CONTROLS,
     NegativeControl,
     Proof,
     ProofResult,
@@ -16,6 +17,7 @@ from logproof.checkers.prove.proof import (
     shares_for,
 )
 from logproof.checkers.verify import proofs as proof_checks
+from logproof.checkers.verify.proof_outcome import run_proof
 from logproof.checkers.verify.results import runner
 from logproof.checkers.verify.results.divided import join_used_code
 from logproof.checkers.verify.results.kept_results import UsedCode
@@ -58,6 +60,23 @@ def test_shares_have_the_obligations_and_the_controls_of_the_whole(name):
     assert replace(joined, seconds=0) == replace(whole, seconds=0)
 
 
+@pytest.mark.parametrize("name", ["idempotent_producer", "round_robin_any_group"])
+def test_the_check_of_the_obligations_and_that_of_the_controls_together_are_the_proof(name):
+    checks = {check.name: check for check in proof_checks.checks()}
+    obligations, controls = checks[f"proof-{name}"].run(), checks[f"proof-{name}-controls"].run()
+    whole = run_proof(proofs()[name])
+    assert (obligations.problem, controls.problem, whole.problem) == (None, None, None)
+    assert "fails without" not in obligations.summary
+    assert f"{obligations.summary}; {controls.summary}" == whole.summary
+    assert obligations.figures | controls.figures == whole.figures
+
+
+def test_a_control_that_passes_fails_the_check_of_the_controls():
+    passing = replace(HELD, controls=(replace(CONTROL, failed=False),))
+    outcome = run_proof(replace(PROOF, run=lambda **_: passing), CONTROLS)
+    assert outcome.problem == "proved, but so are these negative controls: bug"
+
+
 def test_verify_spreads_a_long_proof_over_spare_workers(monkeypatch):
     check = next(check for check in proof_checks.checks() if check.name == "proof-idempotent_producer")
     monkeypatch.setattr(runner, "task_of", lambda *_, **__: pytest.fail("the proof was not divided"))
@@ -66,8 +85,8 @@ def test_verify_spreads_a_long_proof_over_spare_workers(monkeypatch):
 
 
 def test_a_divided_check_depends_on_all_that_any_part_has_used():
-    first = UsedCode(("model/a.py",), {"x": "1"}, {"file:a": "1", "file:both": "1"})
-    second = UsedCode(("model/b.py",), {"y": "2"}, {"file:both": "2"})
-    joined = UsedCode(("model/a.py", "model/b.py"), {"x": "1", "y": "2"}, {"file:a": "1", "file:both": ""})
+    first = UsedCode(("a.py",), {"x": "1"}, {"file:a": "1", "file:both": "1"}, {"a.py": ("f",), "b.py": ()})
+    second = UsedCode(("b.py",), {"y": "2"}, {"file:both": "2"}, {"a.py": ("g",)})  # it has read all of b.py
+    joined = UsedCode(("a.py", "b.py"), {"x": "1", "y": "2"}, {"file:a": "1", "file:both": ""}, {"a.py": ("f", "g")})
     assert join_used_code([first, second]) == joined
     assert all(astuple(first))  # a further field of UsedCode must be joined too

@@ -11,7 +11,8 @@ import pytest
 from logproof.checkers.reference.driven_code import FUZZERS_BY_FILE
 from logproof.checkers.reference.fuzzers import FUZZERS
 from logproof.checkers.search.seeds import run_seed
-from logproof.checkers.search.watched_calls import name_in_model, record_calls
+from logproof.checkers.search.watched_calls import name_in_model
+from tests.recorded_calls import record_calls
 
 COMPONENTS = tomllib.loads(Path(__file__).with_name("operations.toml").read_text())["component"]
 

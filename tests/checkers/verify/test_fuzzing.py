@@ -142,7 +142,8 @@ def test_a_bug_whose_saved_run_no_longer_fits_is_found_anew(tmp_path, monkeypatc
 
 
 def test_a_fuzzer_that_does_not_find_its_control_gives_no_verdict(verify_txn_8, monkeypatch):
-    monkeypatch.setattr(fuzzing, "CONTROL_SEEDS", range(0))
+    run_seeds_of = fuzzing.fuzz
+    monkeypatch.setattr(fuzzing, "fuzz", lambda name, seeds, _bug=None: run_seeds_of(name, seeds))
     assert verify_txn_8(Outcome(examined={FAST: 5}), [FAST]) == (2, "unknown")
 
 

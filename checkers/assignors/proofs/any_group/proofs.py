@@ -95,7 +95,8 @@ def prove_assignors(
     obligations = sum(len(goals.formulas) for conditions in proofs.values() for goals in conditions.goals_of(share))
     paths = sum(conditions.paths for conditions in proofs.values())
     solver = Solver(seed, None if deep or cores_file is None else Hints(read_table(cores_file)))
-    for name, conditions in proofs.items() if share.has_obligations else ():
+    to_prove = proofs if share.has_obligations else {}
+    for name, conditions in to_prove.items():
         for goal in islice(conditions.unproved(solver, THOROUGH, share), 1):
             violation = first_violation(list(subjects.values()), plan.clauses)
             lines = [f"{name}: not proved: {describe_goal(goal)}", violation or NO_GROUP_FOUND]

@@ -46,6 +46,11 @@ def test_only_the_components_that_execute_a_changed_function_get_extra_seeds(tmp
     assert list(extra_seeds(changes, kept)) == ["cleaner"]
 
 
+def test_without_a_record_the_fuzzers_that_drive_the_file_get_them(tmp_path):
+    changes = changes_after(tmp_path, SOURCE.replace("return 1", "return 3"))
+    assert list(extra_seeds(changes, KeptResults(tmp_path / "empty"))) == ["producer"]
+
+
 def test_a_changed_constant_concerns_all_that_execute_its_file_and_they_share_one_budget(tmp_path, kept):
     seeds = extra_seeds(changes_after(tmp_path, SOURCE.replace("LIMIT = 1", "LIMIT = 2")), kept)
     assert set(seeds) == {"batches", "cleaner"}
