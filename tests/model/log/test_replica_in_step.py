@@ -162,6 +162,7 @@ class ReplicaLog:
         }
 
 
+@pytest.mark.ignores_notes
 def test_all_short_programs() -> None:
     assert logproof.assert_in_step(SPEC, ReplicaLog, length=3).programs == 40
 
@@ -171,6 +172,7 @@ def test_all_longer_programs() -> None:
     assert logproof.assert_in_step(SPEC, ReplicaLog, length=6, log_size=4, max_leader_epoch=2).programs == 5_643
 
 
+@pytest.mark.ignores_notes
 def test_long_programs() -> None:
     machine = logproof.state_machine(SPEC, ReplicaLog, log_size=9, max_leader_epoch=9)
     run_state_machine_as_test(machine, settings=settings(machine.TestCase.settings, max_examples=3))
