@@ -13,15 +13,15 @@ CONTROLLED: Final = {"P": "proofs", "S": "runs", "M": "runs", "E": "searches", "
 
 
 def describe_left_out(checks: Sequence[GuaranteeCheck]) -> str:
-    """Such as "the other faults of 46 scenes; further seeds; 3 searches; 12 controls of proofs, and 105 of runs"."""
+    """Such as "the other faults of 46 scenes; further seeds in 9 checks; 3 searches", and then the controls."""
     scenes = {check.scene for check in checks if check.scene is not None}
     others = [check for check in checks if check.scene is None and not check.is_control]
     kinds = Counter(check.evidence[0].kind if check.evidence else "seeds" for check in others)
-    counts = {
-        "the other faults of {}": (len(scenes), "scene", "scenes"),
-        "further seeds in {}": (kinds["seeds"], "check", "checks"),
-    }
-    parts = [text.format(quantity(*count)) for text, count in counts.items() if count[0]]
+    parts = []
+    if scenes:
+        parts.append(f"the other faults of {quantity(len(scenes), 'scene')}")
+    if kinds["seeds"]:
+        parts.append(f"further seeds in {quantity(kinds['seeds'], 'check')}")
     further = (
         (kinds["E"], "search", "searches"),
         (kinds["P"], "proof", "proofs"),
