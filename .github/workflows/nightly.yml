@@ -30,7 +30,7 @@ jobs:
           key: long-tests-${{ github.run_id }}-${{ github.run_attempt }}
   shards:
     runs-on: ubuntu-latest
-    timeout-minutes: 90
+    timeout-minutes: 120
     strategy:
       fail-fast: false
       matrix:
@@ -41,7 +41,7 @@ jobs:
         with:
           python-version: "3.11"
       - run: pip install .
-      - run: logproof verify --shard ${{ matrix.shard }}/4
+      - run: logproof verify --deep --seed ${{ github.run_number }} --shard ${{ matrix.shard }}/4  # other seeds each night
       - uses: actions/upload-artifact@v7
         if: always()
         with:
@@ -62,7 +62,7 @@ jobs:
           pattern: shard-*
           path: shards
       - run: pip install .
-      - run: logproof verify --merge shards --format github
+      - run: logproof verify --deep --seed ${{ github.run_number }} --merge shards --format github
       - uses: actions/upload-artifact@v7
         if: failure()
         with:

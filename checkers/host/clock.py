@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import time  # noqa: TID251 - this is the module that owns it
 from threading import Event
 
@@ -24,6 +25,12 @@ def now() -> float:
 def thread_seconds() -> float:
     """The CPU time of this thread. Unlike `now`, it does not count the time that other programs take."""
     return time.thread_time()
+
+
+def process_seconds() -> float:
+    """The CPU time of this process, and of its child processes that have ended."""
+    times = os.times()
+    return time.process_time() + times.children_user + times.children_system
 
 
 def sleep(seconds: float) -> None:

@@ -26,6 +26,7 @@ class Seeds(NamedTuple):
     gate: int
     default: int
     deep: int
+    """Within these, the search for an injected bug must succeed. One `verify --deep` takes a part of them."""
 
 
 @dataclass(frozen=True, slots=True)

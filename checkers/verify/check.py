@@ -15,6 +15,9 @@ from logproof.specs.catalogue.guarantees import Kind, guarantee_id
 Effort = Literal["quick", "gate", "default", "deep"]
 EFFORTS: Final[tuple[Effort, ...]] = get_args(Effort)
 """The budgets, from the least to the most: `verify --quick`, `pytest tests/guarantees`, `verify`, `verify --deep`."""
+Pairs = Literal["some", "most", "all"]
+PAIRS: Final[tuple[Pairs, ...]] = get_args(Pairs)
+"""The values of `verify --pairs`. With "most", the scenes of joins get a sample, and each other scene all its pairs."""
 PASSED: Final = 0
 FAILED: Final = 1
 UNKNOWN: Final = 2
@@ -215,8 +218,8 @@ class GuaranteeCheck:
     division: Division | None = None
     scene: str | None = None
     """The scene in which it enumerates faults. Its figures then have the `bounds` that it has completed."""
-    tries_all_pairs: bool = False
-    """Whether it tries all further pairs of faults in its scene. `verify --pairs` selects these checks."""
+    pairs: Pairs = "some"
+    """The least value of `verify --pairs` that includes it."""
 
     @property
     def guarantees(self) -> frozenset[str]:

@@ -52,6 +52,8 @@ EXTRA_SEEDS_MAX: Final = 400
 """How many more runs the fuzzers may take for the goals that a budget has not reached."""
 FIRST_EXTRA_SEED: Final = 10_000
 FIRST_SEED_AFTER_A_CHANGE: Final = 20_000
+PARTS_OF_DEEP_SEEDS: Final = 4
+"""`verify --deep` takes a quarter of the further seeds in the table. With `--seed 1` it takes the second, and so on."""
 REFRESH_COMMAND: Final = "python tools/refresh_known_runs.py"
 
 
@@ -87,7 +89,8 @@ def checks() -> Iterator[GuaranteeCheck]:
 
 def checks_of(fuzzer: Entry) -> Iterator[GuaranteeCheck]:
     """Split the seeds that each budget adds to the smaller ones into checks. The first has the control beside it."""
-    for effort, start, end in zip(EFFORTS, (0, *fuzzer.seeds), fuzzer.seeds, strict=False):
+    ends = fuzzer.seeds._replace(deep=fuzzer.seeds.default + deep_seed_count(fuzzer))
+    for effort, start, end in zip(EFFORTS, (0, *ends), ends, strict=False):
         if effort == "quick" and end and not is_of_cluster(fuzzer):
             yield from quick_checks_of_component(fuzzer)
             continue
@@ -98,6 +101,21 @@ def checks_of(fuzzer: Entry) -> Iterator[GuaranteeCheck]:
             yield replace(check, group=group, effort=effort)
             if first == 0:
                 yield replace(check_of_control(fuzzer), group=group, effort=effort)
+
+
+def deep_seed_count(fuzzer: Entry) -> int:
+    """How many seeds `verify --deep` adds to those of `verify`."""
+    return (fuzzer.seeds.deep - fuzzer.seeds.default) // PARTS_OF_DEEP_SEEDS
+
+
+def at_later_seeds(check: GuaranteeCheck, part: int) -> GuaranteeCheck:
+    """A check as `verify --deep --seed PART` has it. Only deep random runs differ. Their names stay, for the costs."""
+    name, seeds = seeds_of(check) or (None, ())
+    if name is None or check.effort != "deep":
+        return check
+    distance = part * deep_seed_count(FUZZERS[name])
+    later = check_of_seeds(name, range(seeds[0] + distance, seeds[-1] + distance + 1))
+    return replace(check, command=later.command, run=later.run)
 
 
 def quick_checks_of_component(fuzzer: Entry) -> Iterator[GuaranteeCheck]:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from contextlib import nullcontext
 from functools import partial
 
 from logproof.checkers.prove.induction.parallel import in_this_process
@@ -20,8 +19,8 @@ def division_of(proof: Proof, part: Share, *, is_deep: bool) -> Division:
 
 
 def run_proof(proof: Proof, part: Share = WHOLE, *, is_deep: bool = False) -> CheckOutcome:
-    """Prove the obligations, run the negative controls, or both. Only a deep proof is worth further processes."""
-    with nullcontext() if is_deep else in_this_process():
+    """Prove the obligations, run the negative controls, or both. The other processors have other checks."""
+    with in_this_process():
         result = carry_out_share(proof, part, deep=is_deep)
     return outcome_of(proof, part, [result], is_deep=is_deep)
 

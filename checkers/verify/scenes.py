@@ -13,12 +13,15 @@ from logproof.checkers.reference.scenes.catalogue import ALL_SCENES, CONTROLS, S
 from logproof.checkers.reference.scenes.cover import read_cover
 from logproof.checkers.results.spec_runs import merge_runs
 from logproof.checkers.search.fault_sequences import ALL, Enumeration, describe_bounds, enumerate_faults, try_sequences
-from logproof.checkers.verify.check import CheckOutcome, Effort, GuaranteeCheck, Stage
+from logproof.checkers.verify.check import CheckOutcome, Effort, GuaranteeCheck, Pairs, Stage
 from logproof.checkers.verify.fuzzing import FAMILY, list_examinations
 from logproof.checkers.verify.seeded_tests import outcome_of_failure
 
 PREFIX: Final = "scene-"
 SOME_PAIRS: Final = 80
+PAIRS_OF_A_JOIN: Final = 400
+"""The three scenes of joins have as many pairs as all other scenes together, so `--pairs most` takes a sample."""
+SOME_TRIPLES: Final = 60
 OUTDATED_COVER: Final = (
     "The messages of some scenes have changed, so these got all their single faults, which takes longer. "
     "Run: python tools/write_scene_cover.py"
@@ -32,14 +35,25 @@ class Budget(NamedTuple):
     effort: Effort
     sequences: tuple[int, ...]
     judged_before: tuple[int, ...] = ()
+    pairs: Pairs = "some"
 
 
 NO_FAULT: Final = Budget("", "quick", ())
 SINGLES: Final = Budget("-single-faults", "gate", (ALL, 8))
 PAIRS: Final = Budget("-pairs", "default", (ALL, SOME_PAIRS), SINGLES.sequences)
-ALL_PAIRS: Final = Budget("-all-pairs", "default", (ALL, ALL), PAIRS.sequences)
-TRIPLES: Final = Budget("-triples", "deep", (ALL, SOME_PAIRS, 500), PAIRS.sequences)
-OPTIONS: Final = {NO_FAULT: " --quick", SINGLES: "", PAIRS: "", ALL_PAIRS: " --pairs all", TRIPLES: " --deep"}
+ALL_PAIRS: Final = Budget("-all-pairs", "default", (ALL, ALL), PAIRS.sequences, "most")
+SAMPLE_OF_A_JOIN: Final = Budget("-more-pairs", "default", (ALL, PAIRS_OF_A_JOIN), PAIRS.sequences, "most")
+REST_OF_A_JOIN: Final = Budget("-all-pairs", "default", (ALL, ALL), SAMPLE_OF_A_JOIN.sequences, "all")
+TRIPLES: Final = Budget("-triples", "deep", (ALL, SOME_PAIRS, SOME_TRIPLES), PAIRS.sequences)
+OPTIONS: Final = {
+    NO_FAULT: " --quick",
+    SINGLES: "",
+    PAIRS: "",
+    ALL_PAIRS: " --pairs most",
+    SAMPLE_OF_A_JOIN: " --pairs most",
+    REST_OF_A_JOIN: " --pairs all",
+    TRIPLES: " --deep",
+}
 OPTIONS_OF_TRANSACTIONS: Final = {Budget("", "default", (8,)): "", Budget("-pairs", "deep", PAIRS.sequences): " --deep"}
 
 
@@ -47,6 +61,8 @@ def checks() -> Iterator[GuaranteeCheck]:
     """For each scene and each budget, the sequences that the smaller budgets lack. And the controls of the search."""
     for budget, option in OPTIONS.items():
         for name, scene in SCENES.items():
+            if budget in ((ALL_PAIRS,) if scene.step == "join" else (SAMPLE_OF_A_JOIN, REST_OF_A_JOIN)):
+                continue
             check = GuaranteeCheck(
                 name=f"{PREFIX}{name}{budget.suffix}",
                 group=f"{PREFIX}{scene.step if budget is SINGLES else name}{budget.suffix}",
@@ -57,7 +73,7 @@ def checks() -> Iterator[GuaranteeCheck]:
                 may_examine=scene.guarantees,
                 family=FAMILY,
                 scene=name,
-                tries_all_pairs=budget is ALL_PAIRS,
+                pairs=budget.pairs,
             )
             yield from quick_checks(name, check) if budget is NO_FAULT else (check,)
     yield from checks_of_transactions()

@@ -9,7 +9,7 @@ from typing import Final
 from logproof.checkers.results.verdict import UserError
 from logproof.cli.connection import add_command_config
 
-OPTIONS_THAT_NEED_A_BROKER: Final = "nodes in_memory patience command_config seed strict expected_failures scripts"
+OPTIONS_THAT_NEED_A_BROKER: Final = "nodes in_memory patience command_config strict expected_failures scripts"
 SCRIPTS: Final = Path("logproof-scripts")
 
 
@@ -31,7 +31,7 @@ def add_for_verify(parser: ArgumentParser) -> None:
     group = add_target(parser)
     group.description = "logproof verify --start './broker {port} {directory}'"
     add = group.add_argument
-    add("--seed", type=int, metavar="N", help="the seed of the random scripts (0)")
+    add("--seed", type=int, metavar="N", help="the seed of the random scripts, or with --deep, which further seeds (0)")
     add("--strict", action="store_true", help="fail if responses differ from those of Apache Kafka")
     text = "also check the steps that the brokers log to {trace} or to their output against this spec; may be repeated"
     add("--spec", action="append", dest="specs", metavar="SPEC", help=text)

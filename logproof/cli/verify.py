@@ -22,7 +22,7 @@ from logproof.checkers.host.clock import now
 from logproof.checkers.host.worker_processes import prepare_processes, processors
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.verdict import UserError
-from logproof.checkers.verify.check import GuaranteeCheck, Site
+from logproof.checkers.verify.check import PAIRS, GuaranteeCheck, Site
 from logproof.checkers.verify.results.coverage import Coverage, coverage_without, overall_verdict, verdict_of
 from logproof.checkers.verify.results.git_revisions import checkout_root, is_run_from_checkout
 from logproof.checkers.verify.results.kept_results import KeptResults
@@ -41,7 +41,7 @@ from logproof.cli.options import (
 )
 from logproof.cli.report import Report, emit, print_text, render
 from logproof.cli.verify_output import publish
-from logproof.cli.verify_selection import select_checks, select_guarantees, tries_all_pairs
+from logproof.cli.verify_selection import checks_for, select_guarantees
 from logproof.cli.verify_shards import merged_results, verify_shard
 from logproof.reports.evidence.advice import advice_lines
 from logproof.reports.evidence.causes import cause_of
@@ -96,8 +96,8 @@ def add(parser: ArgumentParser) -> None:
     add_flag(reference, "--fresh", "repeat all checks, not only those for which something has changed")
     text = "take the edit of model/ since this git revision (default: since the last whole run that has passed)"
     reference.add_argument("--since", metavar="REVISION", help=text)
-    text = "the pairs of faults in the scenes (all; but some with --quick, --max-seconds, or IDs other than core)"
-    reference.add_argument("--pairs", choices=("all", "some"), help=text)
+    text = "the pairs of faults in the scenes (most; but some with --quick, --max-seconds, or IDs other than core)"
+    reference.add_argument("--pairs", choices=PAIRS, help=text)
     machines = reference.add_mutually_exclusive_group()
     text = "run only this part of the checks, such as 2/4, and write logproof-shard-I-of-N.json"
     machines.add_argument("--shard", metavar="I/N", help=text)
@@ -149,6 +149,10 @@ def refuse_contradictions(arguments: Namespace) -> None:
     for option in ("pairs", "shard", "merge"):
         if getattr(arguments, option) is not None and is_of_other_code:
             raise UserError(f"--{option} is about the reference implementation; leave it out to check other code")
+    if (arguments.seed or 0) < 0 and arguments.start is None and arguments.bootstrap is None:
+        raise UserError(f"--seed {arguments.seed}: must be 0 or more")
+    if arguments.seed is not None and not is_of_other_code and arguments.effort != "deep":
+        raise UserError("--seed needs --start COMMAND or --bootstrap HOST:PORT, or else --kafka VERSION or --deep")
     if arguments.part and arguments.kafka is None:
         raise UserError("--part needs --kafka VERSION")
     if arguments.against is not None and arguments.kafka is None:
@@ -165,7 +169,7 @@ def verify_reference(arguments: Namespace, ids: frozenset[str]) -> int:
         return verify_shard(arguments, checks, lambda own: results_of(own, kept, deadline, arguments, ()))
     changes = ModelChanges(results_folder(), kept.sources.copies, arguments.since)
     if arguments.merge:
-        checks, left_out = select_checks(arguments.ids, arguments.effort, all_pairs=tries_all_pairs(arguments))
+        checks, left_out = checks_for(arguments)
         results = merged_results(arguments, checks)
         results += run_checks(goal_checks(results, arguments.effort), resources_of(arguments, deadline), kept)
     else:
@@ -198,7 +202,7 @@ def start_checks(kept: KeptResults, arguments: Namespace) -> tuple[list[Guarante
     """Select the checks. If the code is new, the processes for them start meanwhile."""
     if arguments.executor is None and (arguments.fresh or kept.sources.is_new):
         prepare_processes(PRELOADED_CHECKS)
-    return select_checks(arguments.ids, arguments.effort, all_pairs=tries_all_pairs(arguments))
+    return checks_for(arguments)
 
 
 def find_advice(
@@ -245,7 +249,7 @@ def plan(
     """The checks, of which an edit makes some urgent, and what follows them: extra seeds, and the check of goals."""
     from logproof.checkers.verify.results.aiming import extra_seeds, mark_urgent  # noqa: PLC0415 - slow to import
 
-    runs = frozenset(check.name for check in checks if check.may_examine and not check.tries_all_pairs)
+    runs = frozenset(check.name for check in checks if check.may_examine and check.pairs == "some")
     goals = FollowUp(runs, partial(goal_checks, effort=effort))
     return mark_urgent(checks, changes), [extra_seeds(checks, changes, kept), goals]
 

@@ -62,8 +62,6 @@ def verify_kafka(arguments: Namespace, ids: frozenset[str]) -> int:
     for name in OPTIONS_OF_OTHER_TARGETS.split():
         if getattr(arguments, name) not in {None, False}:
             raise UserError(f"--{name.replace('_', '-')} can't be combined with --kafka")
-    if (arguments.seed or 0) < 0:
-        raise UserError(f"--seed {arguments.seed}: must be 0 or more")
     all_parts = list_parts(FOLDER)
     parts = select_parts(all_parts, arguments.part or (), ids)
     expected = read_expected(arguments.expected_failures, all_parts) if arguments.expected_failures else {}

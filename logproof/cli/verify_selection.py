@@ -5,9 +5,10 @@ from __future__ import annotations
 from argparse import Namespace
 from collections.abc import Sequence
 from dataclasses import replace
+from typing import cast
 
 from logproof.checkers.results.verdict import UserError
-from logproof.checkers.verify.check import EFFORTS, GuaranteeCheck
+from logproof.checkers.verify.check import EFFORTS, PAIRS, GuaranteeCheck, Pairs
 from logproof.specs.catalogue.guarantees import AREA_WORDS, AREAS, CORE, CORE_GUARANTEES, GUARANTEES
 from logproof.specs.language.nearest_names import hint_for
 
@@ -29,7 +30,7 @@ def select_guarantees(names: Sequence[str]) -> frozenset[str]:
 
 
 def select_checks(
-    names: Sequence[str], effort: str, *, all_pairs: bool = False
+    names: Sequence[str], effort: str, *, pairs: Pairs = "some"
 ) -> tuple[list[GuaranteeCheck], list[GuaranteeCheck]]:
     """The checks that support the named guarantees: those to run at an effort, and the others of `verify`.
 
@@ -45,8 +46,10 @@ def select_checks(
     affordable = EFFORTS[: EFFORTS.index(effort) + 1]
 
     def is_run(check: GuaranteeCheck) -> bool:
-        if check.tries_all_pairs or (all_pairs and check.scene is not None and check.effort != "deep"):
-            return all_pairs
+        if PAIRS.index(check.pairs) > PAIRS.index(pairs):
+            return False
+        if pairs != "some" and check.scene is not None and check.effort != "deep":
+            return True
         if has_quick_core:
             return core.is_in_quick_core(check) or (check.effort in affordable and bool(check.guarantees & other_ids))
         if effort == "quick" and ids <= CORE_GUARANTEES:
@@ -60,13 +63,25 @@ def select_checks(
         raise UserError(f"nothing to check for {', '.join(sorted(ids))}: {reason}")
     if has_quick_core:  # so that the slow proofs start first, and don't run alone at the end
         checks = [replace(check, effort="quick") for check in checks]
-    return checks, [check for check in supporting if check.effort != "deep" and not is_run(check)]
+    return checks, [check for check in supporting if is_in_plain_verify(check) and not is_run(check)]
 
 
-def tries_all_pairs(arguments: Namespace) -> bool:
-    """All pairs of faults take an hour of a processor. So a run that is meant to be short has only some by default."""
+def is_in_plain_verify(check: GuaranteeCheck) -> bool:
+    return check.effort != "deep" and check.pairs != "all"
+
+
+def pairs_of(arguments: Namespace) -> Pairs:
+    """Most pairs of faults take half an hour of a processor. So a run that is meant to be short has only some."""
     if arguments.pairs is not None:
-        return bool(arguments.pairs == "all")
+        return cast("Pairs", arguments.pairs)
     is_whole = not arguments.ids or CORE in map(str.lower, arguments.ids)
     is_short = arguments.effort == "quick" or arguments.max_seconds is not None or not is_whole
-    return arguments.effort == "deep" or not is_short
+    return "some" if is_short and arguments.effort != "deep" else "most"
+
+
+def checks_for(arguments: Namespace) -> tuple[list[GuaranteeCheck], list[GuaranteeCheck]]:
+    """The checks that a command line runs, and those that it leaves to a larger budget. Raises UserError."""
+    from logproof.checkers.verify.fuzzing import at_later_seeds  # noqa: PLC0415 - it imports the simulator
+
+    checks, left_out = select_checks(arguments.ids, arguments.effort, pairs=pairs_of(arguments))
+    return [at_later_seeds(check, arguments.seed or 0) for check in checks], left_out

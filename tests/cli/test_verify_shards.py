@@ -2,15 +2,18 @@
 
 import json
 from argparse import Namespace
+from itertools import chain
 
 import pytest
 
+from logproof.checkers.reference.fuzzers import FUZZERS
 from logproof.checkers.verify.catalogue import all_checks
 from logproof.checkers.verify.check import CheckOutcome
+from logproof.checkers.verify.fuzzing import seeds_of
 from logproof.checkers.verify.results import shards
 from logproof.checkers.verify.results.costs import expected_seconds, stored_costs
 from logproof.checkers.verify.results.runner import Result
-from logproof.cli.verify_selection import select_checks, tries_all_pairs
+from logproof.cli.verify_selection import checks_for, select_checks
 from logproof.reports.evidence.tally import Tally
 from tests.command_line import logproof, logproof_json
 
@@ -24,7 +27,7 @@ def folder(tmp_path, monkeypatch):
 
 
 def test_four_shards_have_each_check_once_and_equal_costs():
-    checks, _ = select_checks((), "default", all_pairs=True)
+    checks, _ = select_checks((), "default", pairs="most")
     parts = [shards.checks_of(shards.Shard(number, 4), checks) for number in range(1, 5)]
     assert sorted(check.name for part in parts for check in part) == sorted(check.name for check in checks)
     assert sum(len({check.group for check in part}) for part in parts) == len({check.group for check in checks})
@@ -87,26 +90,41 @@ def test_wrong_arguments(folder, arguments, message, capsys):
     assert (code, message in " ".join(error.split())) == (2, True), error
 
 
+def selected(**changes):
+    defaults = {"ids": [], "effort": "default", "max_seconds": None, "pairs": None, "seed": None}
+    return checks_for(Namespace(**defaults | changes))[0]
+
+
 @pytest.mark.parametrize(
-    ("changes", "has_all"),
+    ("changes", "pairs"),
     [
-        ({}, True),
-        ({"ids": ["core"]}, True),
-        ({"ids": ["REP-3"]}, False),
-        ({"ids": ["REP-3"], "pairs": "all"}, True),
-        ({"ids": ["REP-3"], "effort": "deep"}, True),
-        ({"effort": "quick"}, False),
-        ({"effort": "quick", "pairs": "all"}, True),
-        ({"max_seconds": 900}, False),
-        ({"pairs": "some"}, False),
+        ({}, "most"),
+        ({"ids": ["core"]}, "most"),
+        ({"ids": ["REP-3", "GRP-1"]}, "some"),
+        ({"ids": ["REP-3", "GRP-1"], "pairs": "all"}, "all"),
+        ({"ids": ["REP-3", "GRP-1"], "effort": "deep"}, "most"),
+        ({"effort": "quick"}, "some"),
+        ({"effort": "quick", "pairs": "all"}, "all"),
+        ({"max_seconds": 900}, "some"),
+        ({"pairs": "some"}, "some"),
     ],
 )
-def test_which_selections_try_all_pairs(changes, has_all):
-    arguments = Namespace(**{"ids": [], "effort": "default", "max_seconds": None, "pairs": None} | changes)
-    checks, _ = select_checks(arguments.ids, arguments.effort, all_pairs=tries_all_pairs(arguments))
-    names = {check.name for check in checks}
+def test_which_selections_try_all_pairs(changes, pairs):
+    names = {check.name for check in selected(**changes)}
     assert "scene-produce" in names
-    assert ({"scene-produce-pairs", "scene-produce-all-pairs"} <= names) == has_all
+    assert ({"scene-produce-pairs", "scene-produce-all-pairs", "scene-join-eager-more-pairs"} <= names) == (
+        pairs != "some"
+    )
+    assert ("scene-join-eager-all-pairs" in names) == (pairs == "all")
+
+
+def test_each_seed_of_a_deep_run_takes_the_next_seeds_of_a_fuzzer():
+    def seeds_in(checks):
+        return [seed for name, own in filter(None, map(seeds_of, checks)) if name == "replication" for seed in own]
+
+    usual = seeds_in(selected())
+    further = [seeds_in(selected(effort="deep", seed=seed))[len(usual) :] for seed in (None, 1, 2, 3)]
+    assert list(chain(usual, *further)) == list(range(FUZZERS["replication"].seeds.deep))
 
 
 def test_the_table_fills_in_and_an_area_gets_a_line_when_a_kind_is_done():

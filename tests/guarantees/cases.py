@@ -10,8 +10,8 @@ from logproof.checkers.verify.fuzzing import CROWDED_SUFFIX
 from logproof.checkers.verify.proofs import CONTROLS_SUFFIX
 from logproof.specs.catalogue.guarantees import CORE_GUARANTEES, GUARANTEES
 
-CHECKS = tuple(check for check in all_checks() if check.effort != "deep" and not check.tries_all_pairs)
-"""`test_deep_areas.py` runs the deep checks, and all pairs of faults."""
+CHECKS = tuple(check for check in all_checks() if check.effort != "deep" and check.pairs == "some")
+"""`test_deep_areas.py` runs the deep checks, and the further pairs of faults."""
 CORE_CHECKS = frozenset(check.name for check in CHECKS if is_in_quick_core(check))
 
 

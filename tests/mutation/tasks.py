@@ -48,7 +48,7 @@ def seeds_of(check):
 
 def all_tasks(*, only_quick=False):
     for check in filter(runs_the_model, all_checks()):
-        if check.tries_all_pairs or (only_quick and check.effort != "quick"):
+        if check.pairs != "some" or (only_quick and check.effort != "quick"):
             continue
         if search := seeds_of(check):
             subject, seeds = search

@@ -10,7 +10,7 @@ from typing import NamedTuple
 from logproof.checkers.host.cache_key import CacheKey
 from logproof.checkers.host.cache_key.code import installed_versions
 from logproof.checkers.host.cache_key.used_modules import RECORD
-from logproof.checkers.host.clock import now
+from logproof.checkers.host.clock import process_seconds
 from logproof.checkers.host.watched_reads import READS
 from logproof.checkers.verify.check import CheckOutcome, Division, GuaranteeCheck
 from logproof.checkers.verify.results.kept_results import UsedCode, used_code
@@ -53,10 +53,10 @@ def submit_in_parts(executor: Executor, check: GuaranteeCheck, processes: int) -
 def run_part(run: Callable[[], object], roots: tuple[str, ...]) -> Part:
     RECORD.has_run_checks = True
     READS.include_children()
-    started = now()
+    started = process_seconds()
     result = run()
     with READS.paused():
-        return Part(result, now() - started, installed_versions(), used_code(roots))
+        return Part(result, process_seconds() - started, installed_versions(), used_code(roots))
 
 
 def join(division: Division, parts: Sequence[Part]) -> GroupOutcome:

@@ -18,7 +18,7 @@ from typing import Final, NamedTuple
 
 from logproof.checkers.host.cache_key.code import installed_versions
 from logproof.checkers.host.cache_key.used_modules import RECORD
-from logproof.checkers.host.clock import now
+from logproof.checkers.host.clock import now, process_seconds
 from logproof.checkers.host.watched_reads import READS
 from logproof.checkers.host.worker_processes import FamilyTask, open_executor, prepare_processes, processors
 from logproof.checkers.results.verdict import UserError
@@ -38,7 +38,7 @@ class Result:
     check: GuaranteeCheck
     outcome: CheckOutcome
     seconds: float = 0.0
-    """How long the check took; nothing if its result was kept from an earlier run."""
+    """The CPU time of the check; nothing if its result was kept from an earlier run."""
     is_kept: bool = False
 
     @cached_property
@@ -174,7 +174,7 @@ class Rank(NamedTuple):
 
     is_calm: bool
     """False if it has failed, has used a function that has changed since, or drives an edited file."""
-    tries_all_pairs: bool
+    has_further_pairs: bool
     is_proof: bool
     is_unchanged: bool
     effort: int
@@ -212,7 +212,7 @@ def groups_of(checks: Sequence[GuaranteeCheck], kept: KeptResults | None) -> lis
         seconds = sum(map(seconds_of, group))
         return Rank(
             is_calm=change is not Change.OWN_FUNCTION and not any(check.is_urgent for check in group),
-            tries_all_pairs=group[0].tries_all_pairs,
+            has_further_pairs=group[0].pairs != "some",
             is_unchanged=change is Change.NONE,
             effort=min(EFFORTS.index(check.effort) for check in group),
             stage=min(check.stage for check in group),
@@ -288,7 +288,7 @@ def run_group(
 
 def run_one(run: Callable[[], CheckOutcome]) -> tuple[CheckOutcome, float]:
     """Run a check. If that raises an error, the verdict is unknown."""
-    started = now()
+    started = process_seconds()
     try:
         outcome = run()
     except (Exception, SystemExit) as error:  # noqa: BLE001 - whatever it is, it is no verdict, and the other checks go on
@@ -296,4 +296,4 @@ def run_one(run: Callable[[], CheckOutcome]) -> tuple[CheckOutcome, float]:
         text = ", ".join((str(error), *getattr(error, "__notes__", ())))
         problem = f"{type(error).__name__}: {text} ({frame.filename}, line {frame.lineno})"
         outcome = CheckOutcome("unknown", "", f"internal error: {problem}")
-    return outcome, now() - started
+    return outcome, process_seconds() - started

@@ -32,7 +32,7 @@ def test_the_first_command_keeps_its_budget(first_command):
 
 def test_verify_core_has_all_that_the_first_command_leaves_out():
     checks, left_out = select_checks(["core"], "quick")
-    whole, _ = select_checks(["core"], "default", all_pairs=True)
+    whole, _ = select_checks(["core"], "default", pairs="most")
     assert sorted(check.name for check in (*checks, *left_out)) == sorted(check.name for check in whole)
     moved = {"scene-produce-single-faults", "fuzz-brokers-crowded", "proof-end_to_end-controls", "bug-unfenced_commit"}
     assert moved <= {check.name for check in left_out}
