@@ -17,8 +17,8 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from logproof import old_names
-from logproof.testing import notes, plain_imports
-from logproof.testing.scenario_hooks import ScenarioHooks, add_kafka_option
+from logproof.testing import notes, plain_imports, plugin_names
+from logproof.testing.scenario_hooks import ScenarioHooks
 
 if TYPE_CHECKING:
     from logproof.testing.crashing_disk import CrashingDisk
@@ -46,34 +46,35 @@ UNWRAPPED = pytest.StashKey[dict[object, Callable[..., Any]]]()
 NOTE_TITLE = "not examined by logproof"
 
 
-def pytest_addoption(parser: pytest.Parser) -> None:
-    add = parser.getgroup("logproof", "tests with @pytest.mark.interleave or the fixture `processes`").addoption
-    add("--interleave-seeds", type=int, metavar="N", help="how many seeds each test gets")
-    add("--interleave-seed", type=int, metavar="N", help="only this seed, or the first of --interleave-seeds")
-    add("--interleave-replay", metavar="FILE", help="first repeat the run that a failed test has saved")
-    add("--processes-seeds", type=int, metavar="N", help="how many seeds each test with the fixture `processes` gets")
-    add("--processes-seed", type=int, metavar="N", help="only this seed, or the first of --processes-seeds")
-    add = parser.getgroup("logproof-scenarios", "tests with start_cluster").addoption
-    add("--save-runs", type=Path, metavar="DIRECTORY", help="save and draw the run of each test, also if it passes")
+def pytest_addoption(parser: pytest.Parser, pluginmanager: pytest.PytestPluginManager) -> None:
+    plugin_names.add_long_options(parser)
+    if any(name.endswith("conftest.py") for name, _ in pluginmanager.list_name_plugin()):
+        plugin_names.add_short_options(parser, plugin_names.HELP)  # a conftest.py loads us, too late for the next hook
 
 
 @pytest.hookimpl(wrapper=True)
-def pytest_load_initial_conftests(parser: pytest.Parser, args: list[str]) -> Generator[None, None, None]:
+def pytest_load_initial_conftests(
+    early_config: pytest.Config, parser: pytest.Parser, args: list[str]
+) -> Generator[None, None, None]:
     yield
-    add_kafka_option(parser, args)
+    if plugin_names.add_short_options(parser, args):
+        plugin_names.load_missed_conftests(early_config, parser, args)
 
 
 def pytest_configure(config: pytest.Config) -> None:
     config.pluginmanager.register(InterleaveHooks())
     config.pluginmanager.register(ScenarioHooks())
-    config.addinivalue_line("markers", "interleave(seeds, delay): runs an async test under many seeds, in virtual time")
-    config.addinivalue_line("markers", "kafka_cluster(settings, users, tls): configures the fixture kafka_cluster")
-    config.addinivalue_line("markers", "processes(seeds): runs a test with the fixture processes once for each seed")
+    for marker in plugin_names.MARKERS:
+        config.addinivalue_line("markers", marker)
+    plugin_names.let_other_fixtures_win(config.pluginmanager, __name__)
 
 
 def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
     """Make a test for each seed of the fixture `processes`."""
-    if "processes_seed" not in metafunc.fixturenames:
+    fixtures = metafunc.definition._fixtureinfo.name2fixturedefs
+    has_our_fixture = any(fixture.func.__module__ == __name__ for fixture in fixtures.get("processes", ())[-1:])
+    is_projects_name = "processes_seed" in fixtures and not has_our_fixture
+    if "processes_seed" not in metafunc.fixturenames or is_projects_name:
         return
     from logproof.testing.processes.seeds import seeds_of  # noqa: PLC0415 - see the module
 
@@ -136,7 +137,7 @@ class InterleaveHooks:
     @pytest.hookimpl(tryfirst=True)
     def pytest_runtest_setup(self, item: pytest.Item) -> None:
         """Keep the original functions, before other plugins wrap them to run on an event loop of theirs."""
-        if isinstance(item, pytest.Function) and item.get_closest_marker("interleave"):
+        if isinstance(item, pytest.Function) and plugin_names.is_interleaved(item):
             definitions = chain.from_iterable(item._fixtureinfo.name2fixturedefs.values())
             functions: dict[object, Callable[..., Any]] = {item: item.obj}
             functions.update((fixture, fixture.func) for fixture in definitions if fixture.scope == "function")

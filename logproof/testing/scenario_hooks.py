@@ -14,74 +14,82 @@ from logproof.checkers.simulator.scripted.surroundings import (
     DEFAULT_KAFKA,
     DRAW_RUN,
     FILE_OF_FAILED_RUN,
+    IS_IN_PYTEST,
     ON_RESULT,
     ON_START,
     setting,
 )
 from logproof.systems.apache_kafka.scenarios.limits import NotOnKafka
 from logproof.testing.kept_files import name_of_file, shorten_path
+from logproof.testing.plugin_names import option_of
 
 SECTION: Final = "logproof scenario"
-KAFKA: Final = "logproof_kafka"
-HELP: Final = "--help", "-h"
 RUNS_SAVED_MAX: Final = 5
 """Of a test that starts more clusters, as one of Hypothesis does, the last ones are saved."""
-
-
-def add_kafka_option(parser: pytest.Parser, arguments: Sequence[str]) -> None:
-    """Call this after the first conftest.py files are loaded. A project that has its own `--kafka` keeps it."""
-    is_wanted = any(argument.partition("=")[0] in ("--kafka", *HELP) for argument in arguments)
-    if is_wanted and lacks_kafka_option(parser, arguments):
-        text = "run them on the servers of Apache Kafka: an installed version, or the folder of a build"
-        parser.getgroup("logproof-scenarios").addoption("--kafka", dest=KAFKA, metavar="VERSION", help=text)
-
-
-def lacks_kafka_option(parser: pytest.Parser, arguments: Sequence[str]) -> bool:
-    probe = "--kafka=0"
-    try:
-        _, unknown = parser.parse_known_and_unknown_args([probe, *(one for one in arguments if one not in HELP)])
-    except pytest.UsageError:  # the project's option refuses this value, or pytest is about to refuse the arguments
-        return False
-    return probe in unknown
 
 
 class ScenarioHooks:
     """Imports the simulator only for a test that has started a cluster, or with `--kafka`."""
 
-    _kafka: str | None = None
+    def __init__(self) -> None:
+        self._kafka: str | None = None
+        self._clusters_of_test = deque[Any](maxlen=RUNS_SAVED_MAX)
+        self._clusters_of_fixtures: dict[pytest.FixtureDef[object], Any] = {}
+        """The last cluster that each living fixture has started."""
 
     def pytest_sessionstart(self, session: pytest.Session) -> None:
-        kafka = session.config.getoption(KAFKA, None)
+        kafka = option_of(session.config, "kafka")
         if kafka is not None and not session.config.option.collectonly:
             self._kafka = checked_build(kafka)
 
     @pytest.hookimpl(wrapper=True)
-    def pytest_runtest_protocol(self) -> Generator[None, object, object]:
-        """A cluster that a fixture starts is on Kafka, too."""
-        with setting(DEFAULT_KAFKA, self._kafka):
+    def pytest_runtest_protocol(self, item: pytest.Item) -> Generator[None, object, object]:
+        """All of this also holds for a cluster that a fixture starts."""
+        has_cache = hasattr(item.config, "cache")
+        try:
+            with (
+                setting(DEFAULT_KAFKA, self._kafka),
+                setting(FILE_OF_FAILED_RUN, partial(file_in_cache, item) if has_cache else None),
+                setting(DRAW_RUN, draw_run),
+                setting(ON_START, self._clusters_of_test.append),
+                setting(IS_IN_PYTEST, value=True),
+            ):
+                return (yield)
+        finally:
+            self._clusters_of_test.clear()
+
+    @pytest.hookimpl(wrapper=True)
+    def pytest_fixture_setup(self, fixturedef: pytest.FixtureDef[object]) -> Generator[None, object, object]:
+        with setting(ON_START, partial(self._clusters_of_fixtures.__setitem__, fixturedef)):
             return (yield)
+
+    def pytest_fixture_post_finalizer(self, fixturedef: pytest.FixtureDef[object]) -> None:
+        self._clusters_of_fixtures.pop(fixturedef, None)
 
     @pytest.hookimpl(wrapper=True)
     def pytest_runtest_call(self, item: pytest.Item) -> Generator[None, None, None]:
         __tracebackhide__ = True
-        folder = item.config.getoption("--save-runs", None)
-        clusters = deque[Any](maxlen=RUNS_SAVED_MAX)
+        folder = option_of(item.config, "save-runs")
         lines = list[str]()
-        has_cache = hasattr(item.config, "cache")
         try:
-            with (
-                setting(FILE_OF_FAILED_RUN, partial(file_in_cache, item) if has_cache else None),
-                setting(ON_START, None if folder is None else clusters.append),
-                setting(DRAW_RUN, draw_run),
-                setting(ON_RESULT, lines.append),
-            ):
+            with setting(ON_RESULT, lines.append):
                 yield
         except NotOnKafka as reason:  # otherwise pytest names a line of its own as the place of the skip
             raise pytest.skip.Exception(str(reason), _use_item_location=True) from None
         finally:
-            if clusters:
-                lines += save_runs(clusters, item.config.invocation_params.dir / folder, item.nodeid)
+            if folder is not None:
+                lines += save_runs(self._clusters_of(item), item.config.invocation_params.dir / folder, item.nodeid)
             item.add_report_section("call", SECTION, "\n".join(lines))
+
+    def pytest_runtest_makereport(self, item: pytest.Item, call: pytest.CallInfo[None]) -> None:
+        """Before pytest makes its report, add the story of the last cluster to the error, unless it has one."""
+        if call.excinfo is not None and call.when != "teardown" and (clusters := self._clusters_of(item)):
+            clusters[-1].add_story(call.excinfo.value)
+
+    def _clusters_of(self, item: pytest.Item) -> list[Any]:
+        names = item.fixturenames if isinstance(item, pytest.Function) else ()
+        of_fixtures = (cluster for fixture, cluster in self._clusters_of_fixtures.items() if fixture.argname in names)
+        return [*of_fixtures, *self._clusters_of_test]
 
     def pytest_terminal_summary(self, terminalreporter: Any) -> None:
         for report in terminalreporter.stats.get("passed", ()):

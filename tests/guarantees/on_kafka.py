@@ -3,11 +3,11 @@
 import pytest
 
 from logproof.systems.apache_kafka.scenarios.known_outcomes import find_known_outcome
-from logproof.testing.scenario_hooks import KAFKA
+from logproof.testing.plugin_names import option_of
 
 
 def has_kafka(config):
-    return config.getoption(KAFKA, None) is not None
+    return option_of(config, "kafka") is not None
 
 
 def scenario_of(item):

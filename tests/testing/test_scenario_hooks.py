@@ -42,6 +42,53 @@ def test_pytest_names_the_command_for_a_failed_run_and_draws_a_passing_one_on_re
     assert "Broker 0 appends m0" in (pytester.path / page).read_text(encoding="utf-8")
 
 
+OTHER_FAILURES = """
+import pytest
+from logproof.simulator import start_cluster
+
+@pytest.fixture(scope="module")
+def started():
+    with start_cluster("orders") as cluster:
+        yield cluster
+
+def test_first_use(started):
+    started.send()
+
+def test_in_a_fixture(started):
+    assert started.messages.stored == []
+
+def test_after_the_with():
+    with start_cluster("orders") as cluster:
+        cluster.send()
+    assert cluster.messages.stored == []
+
+def test_other_error():
+    with start_cluster("orders") as cluster:
+        cluster.send()
+        {}["missing"]
+
+def test_an_expected_error_keeps_its_message():
+    with pytest.raises(ValueError, match=r"the members are ..$"), start_cluster("orders") as cluster:
+        cluster.owned_by(99)
+
+def test_without_a_cluster():
+    assert False
+"""
+
+
+def test_each_failed_scenario_has_its_story_and_its_saved_run(pytester):
+    pytester.makepyfile(test_failures=OTHER_FAILURES)
+    output = pytester.runpytest_subprocess("-p", "no:xdist", "-rN").stdout.str()
+    _, *parts = re.split(r"(?m)^_+ (test_\w+) _+$", output)
+    stories = dict(zip(parts[::2], parts[1::2], strict=True))
+    assert "logproof replay" not in stories.pop("test_without_a_cluster")
+    assert list(stories) == ["test_in_a_fixture", "test_after_the_with", "test_other_error"]
+    for story in stories.values():
+        (file,) = re.findall(r"logproof replay (\S+)", story)
+        assert "the test: Send" in story
+        assert json.loads((pytester.path / file).read_text(encoding="utf-8"))["failure"]
+
+
 def deliver_outdated_commit(bug):
     cluster = start_cluster("orders", members=2, protocol="eager", bug=bug)
     zombie, successor = cluster.members

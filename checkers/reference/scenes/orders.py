@@ -10,7 +10,8 @@ from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from logproof.checkers.results.quantity import quantity
-from logproof.checkers.simulator.scripted.cluster import RunDoesNotHold, ScriptedCluster
+from logproof.checkers.simulator.scripted.cluster import ScriptedCluster
+from logproof.checkers.simulator.scripted.failures import is_failure
 from logproof.checkers.simulator.scripted.late_messages import Delay, LateMessages
 from logproof.checkers.simulator.scripted.surroundings import ON_START, setting
 
@@ -22,7 +23,7 @@ class Tried(NamedTuple):
 
     order: Order
     messages: LateMessages
-    error: Exception | None
+    error: BaseException | None
 
 
 @dataclass(slots=True)
@@ -68,8 +69,8 @@ class Orders:
             if len(started) != 1:
                 raise RuntimeError("a test under all orders must call start_cluster, and only once")
             self._judge(started[0].cluster)
-        except Exception as error:
-            if len(started) != 1:
+        except BaseException as error:
+            if len(started) != 1 or not is_failure(error):
                 raise
             return Tried(order, started[0], error)
         return Tried(order, started[0], None)
@@ -80,13 +81,9 @@ class Orders:
             cluster.finish(None)
         if self.at_the_end is None:
             return
-        try:
-            answer = self.at_the_end(cluster)
-            if answer is not None and not answer:
-                raise RunDoesNotHold(f"`at_the_end` fails: it returns {answer!r}")
-        except (AssertionError, TimeoutError) as error:
-            cluster.finish(error)
-            raise
+        answer = self.at_the_end(cluster)
+        if answer is not None and not answer:
+            raise AssertionError(f"`at_the_end` fails: it returns {answer!r}")
 
     def first_level(self) -> Level:
         """The test as it is. Raises its error."""
@@ -120,6 +117,7 @@ class Orders:
 def add(level: Level, tried: Tried) -> None:
     __tracebackhide__ = True
     if tried.error is not None:
+        tried.messages.cluster.add_story(tried.error)
         if tried.order:
             tried.error.add_note(describe_delays(tried.messages.describe()))
         raise tried.error

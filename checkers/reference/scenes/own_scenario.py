@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from functools import partial, wraps
@@ -10,14 +11,15 @@ from typing import Final, ParamSpec
 
 from logproof.checkers.reference.cluster.checks.anomalies import checking_each_history_once
 from logproof.checkers.reference.scenes.orders import Level, Order, Orders
+from logproof.checkers.reference.scenes.own_assertions import OwnAssertions
 from logproof.checkers.reference.scenes.scene import Scene
 from logproof.checkers.results.quantity import quantity
-from logproof.checkers.search.fault_sequences import ALL, Bound, Enumeration, add_bounds, enumerate_faults
+from logproof.checkers.search.fault_sequences import ALL, Bound, Enumeration, add_bounds
 from logproof.checkers.simulator.clusters import require
-from logproof.checkers.simulator.scripted.cluster import RunDoesNotHold, ScriptedCluster
+from logproof.checkers.simulator.scripted.cluster import ScriptedCluster
+from logproof.checkers.simulator.scripted.failures import RunDoesNotHold
 from logproof.checkers.simulator.scripted.late_messages import LateMessages
 from logproof.checkers.simulator.scripted.surroundings import ON_RESULT, ON_START, setting
-from logproof.checkers.simulator.shrinking.explanation import explain
 
 P = ParamSpec("P")
 Decorator = Callable[[Callable[P, object]], Callable[P, None]]
@@ -28,10 +30,11 @@ DELAY_MS: Final = 25
 """A little longer than the time between two polls of a member."""
 
 
-def under_all_orders(
+def under_all_orders(  # noqa: PLR0913 - each is one feature
     delays: int = 1,
     *,
     faults: int = 0,
+    assert_under_faults: bool | None = None,
     delay_ms: int = DELAY_MS,
     at_the_end: EndCheck | None = None,
     runs_max: int | None = None,
@@ -40,9 +43,12 @@ def under_all_orders(
 
     In an order, up to `delays` messages are each overtaken by those that reach its receiver within `delay_ms`. The
     test's own assertions count in each order. With `faults`, each order also runs under each sequence of up to so many
-    faults, in which only the specs judge. The assertions of `at_the_end`, which gets the healed cluster, always count.
-    `runs_max` limits the runs for each number of delays and of faults. A test that passes prints the bound that it has
-    completed, and a failure has the fewest delays and faults. Raises ValueError for a wrong argument.
+    faults. With `assert_under_faults=True`, its assertions and waits count there too, and an assertion after the `with`
+    sees the healed cluster. Otherwise they only end such a run early, and the result says how often they did.
+
+    The specs always count, and so does `at_the_end`, which gets the healed cluster. `runs_max` limits the runs for each
+    number of delays and of faults. A test that passes prints the bound that it has completed, and a failure has the
+    fewest delays and faults. Raises ValueError for a wrong argument.
     """
     if callable(delays):
         raise ValueError("under_all_orders needs its parentheses: @under_all_orders()")
@@ -53,17 +59,22 @@ def under_all_orders(
             raise ValueError(f"{name}={number!r}: must be a whole number from 1 on")
     if at_the_end is not None and not callable(at_the_end):
         raise ValueError(f"at_the_end={at_the_end!r}: must be a function that takes the cluster")
+    if assert_under_faults is not None and type(assert_under_faults) is not bool:
+        raise ValueError(f"assert_under_faults={assert_under_faults!r}: must be True or False")
 
     def decorate(test: Callable[P, object]) -> Callable[P, None]:
         @wraps(test)
         def search(*arguments: P.args, **keywords: P.kwargs) -> None:
             __tracebackhide__ = True
             orders = Orders(partial(test, *arguments, **keywords), delay_ms, at_the_end)
+            assertions = OwnAssertions(assert_under_faults)
             with checking_each_history_once():
-                bounds = Search(test.__name__, orders, runs_max or ALL).run(delays, faults)
+                bounds = Search(test.__name__, orders, assertions, runs_max or ALL).run(delays, faults)
             result = f"holds under {', and '.join(bounds)}"
             print(result)
-            ON_RESULT.get()(result)
+            for caveat in assertions.describe():
+                print(caveat, file=sys.stderr)
+            ON_RESULT.get()("; ".join((result, *assertions.describe())))
 
         return search
 
@@ -71,12 +82,18 @@ def under_all_orders(
 
 
 def under_all_faults(
-    faults: int = 1, *, at_the_end: EndCheck | None = None, runs_max: int | None = None
+    faults: int = 1,
+    *,
+    assert_under_faults: bool | None = None,
+    at_the_end: EndCheck | None = None,
+    runs_max: int | None = None,
 ) -> Decorator[P]:
     """Run a test as it is, and under each sequence of up to so many faults: `under_all_orders` without delays."""
     if callable(faults):
         raise ValueError("under_all_faults needs its parentheses: @under_all_faults()")
-    return under_all_orders(0, faults=faults, at_the_end=at_the_end, runs_max=runs_max)
+    return under_all_orders(
+        0, faults=faults, assert_under_faults=assert_under_faults, at_the_end=at_the_end, runs_max=runs_max
+    )
 
 
 @dataclass(frozen=True, slots=True)
@@ -85,6 +102,7 @@ class Search:
 
     name: str
     orders: Orders
+    assertions: OwnAssertions
     runs_max: int
 
     def run(self, delays_max: int, faults_max: int) -> list[str]:
@@ -133,10 +151,8 @@ class Search:
         steps = script if order else self.orders.script
         scene = Scene(self.name, steps, None, frozenset(), wait_ms=None, at_the_end=self.orders.at_the_end)
         with setting(ON_START, None):
-            enumeration = enumerate_faults(scene.play, budgets, judged_before)
-            totals = enumeration.totals
-            if totals.failure is not None:
-                raise RunDoesNotHold(describe_failure(scene, enumeration, started))
+            enumeration = self.assertions.try_faults(scene, started, budgets, judged_before)
+        totals = enumeration.totals
         if enumeration.bounds[-1].tried and totals.verdict != "holds":
             raise RunDoesNotHold(f"unknown: {'; '.join(map(str, totals.scope.gaps))}")
         return enumeration
@@ -146,19 +162,3 @@ def cost_of(bound: tuple[int, int]) -> tuple[int, int]:
     """Fewer delays and faults come first. A delay is the milder of the two."""
     delays, faults = bound
     return delays + faults, faults
-
-
-def describe_failure(scene: Scene, enumeration: Enumeration, started: Sequence[LateMessages]) -> str:
-    """Repeat the failing run, and save it. Shorter sequences were tried first, so it has the fewest faults."""
-    assert enumeration.totals.failure is not None
-    run = scene.begin_run(enumeration.failing_faults)
-    run.play(scene.script)
-    run.heal()
-    cluster = run.cluster
-    lines = [f"the faults: {'; then '.join(map(str, enumeration.failing_faults)) or 'none'}"]
-    lines += (f"the delays: {'; and '.join(messages.describe())}" for messages in started)
-    if cluster.violation is not None:
-        lines.append(explain(cluster))
-    else:
-        lines += f"`at_the_end` fails: {enumeration.totals.failure.violation.found}", cluster.describe_run()
-    return "\n".join((*lines, cluster.keep_failed_run(lines[0])))

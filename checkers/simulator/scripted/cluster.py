@@ -24,6 +24,14 @@ from logproof.checkers.simulator.scenario import ALL_CHECKS, Checks, Scenario
 from logproof.checkers.simulator.scripted import application_calls
 from logproof.checkers.simulator.scripted.advice import advice_on_unknown
 from logproof.checkers.simulator.scripted.argument_types import checks_types, has_type
+from logproof.checkers.simulator.scripted.failures import (
+    RunDoesNotHold,
+    add_story,
+    describe_error,
+    gets_story_at_once,
+    lacks_story,
+    summary_of_failure,
+)
 from logproof.checkers.simulator.scripted.held_requests import HeldRequest, Wanted, hold_request
 from logproof.checkers.simulator.scripted.settings import with_settings
 from logproof.checkers.simulator.scripted.surroundings import FILE_OF_FAILED_RUN, ON_START, OTHER_SYSTEM
@@ -63,15 +71,6 @@ WAIT_MS: Final = 5_000
 TIMEOUTS_OF_A_WAIT: Final = 4
 RETRY_MS: Final = 10
 POLL_MS: Final = 100
-FAILURE_CHARACTERS_MAX: Final = 200
-
-
-class RunDoesNotHold(AssertionError):
-    """The statements of a test have passed, but the specs or the history checkers have not found that its run holds."""
-
-
-def summary_of_failure(failure: str) -> str:
-    return printable(failure.partition("\n")[0])[:FAILURE_CHARACTERS_MAX]
 
 
 def wait_ms_for(system: System) -> int:
@@ -105,6 +104,8 @@ class ScriptedCluster(Simulation):
         """How long a step waits unless it says otherwise."""
         self.is_directed = False
         """Whether a search adds faults to the test. That search heals and judges the run, and not the `with`."""
+        self.on_exit: Callable[[], None] | None = None
+        """What that search does at the end of the `with`, unless the test has failed."""
         self.takes_faults = True
         """Whether such a search may begin a fault now."""
         self.healed_ms: int | None = None
@@ -118,6 +119,8 @@ class ScriptedCluster(Simulation):
         __tracebackhide__ = True
         if not self.is_directed:
             self.finish(error)
+        elif error is None and self.on_exit is not None:
+            self.on_exit()
 
     def finish(self, error: BaseException | None) -> None:
         """What the end of the `with` does. `error` is what the test has raised."""
@@ -127,12 +130,14 @@ class ScriptedCluster(Simulation):
             if self.verdict != "holds":
                 explanation = "\n".join((explain(self), *advice_on_unknown(self)))
                 raise RunDoesNotHold(f"{explanation}\n{self.keep_failed_run(explanation)}")
-        elif isinstance(error, Exception) and self.error_of_check is None:
-            if self.violation is not None:
-                error.add_note("\n".join(describe_violation(self.violation)))
-            if isinstance(error, AssertionError | TimeoutError):
-                error.add_note(self.describe_run())
-                error.add_note(self.keep_failed_run(str(error) or type(error).__name__))
+        elif gets_story_at_once(error):
+            self.add_story(error)
+
+    def add_story(self, error: BaseException) -> None:
+        """Save the run, and add to an error of the test what the specs have found and what has happened last."""
+        if lacks_story(error) and self.error_of_check is None:
+            violation = () if self.violation is None else describe_violation(self.violation)
+            add_story(error, *violation, self.describe_run(), self.keep_failed_run(describe_error(error)))
 
     def keep_failed_run(self, failure: str) -> str:
         """Save the run, in pytest's cache or else in that of logproof. Returns the line that says how to look at it."""

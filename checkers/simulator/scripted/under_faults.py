@@ -1,8 +1,8 @@
 """Runs a test that is written with `start_cluster` under a given sequence of faults.
 
 The test needs no change for that. Its faults begin at the points of `fault_points`, from when the cluster has started.
-Under faults, what the test expects may not come true, so a failed assertion or wait only ends it early. Then the run
-is healed, and the specs and the checkers of histories judge it.
+Under faults, what the test expects may not come true. So by default, a failed assertion or wait only ends it early.
+Then the run is healed, and the specs and the checkers of histories judge it.
 """
 
 from __future__ import annotations
@@ -14,6 +14,7 @@ from typing import Final
 from logproof.checkers.search.fault_sequences import Faults
 from logproof.checkers.simulator.scenario import ALL_CHECKS, Checks
 from logproof.checkers.simulator.scripted.cluster import DIRECTOR, ScriptedCluster
+from logproof.checkers.simulator.scripted.failures import is_impossible_step
 from logproof.checkers.simulator.scripted.fault_points import FaultPoints
 from logproof.model.deployment import System
 
@@ -37,9 +38,12 @@ class RunUnderFaults:
     checks: Checks = ALL_CHECKS
     wait_ms: int | None = None
     """How long a step of the test waits, if not as long as usual."""
+    counts_assertions: bool = False
+    """Whether a failed assertion or wait is an error. Then the end of the test's `with` heals the run."""
     points: FaultPoints = field(init=False)
     unmet: Exception | None = field(default=None, init=False)
     """What has ended the test early."""
+    is_healed: bool = field(default=False, init=False)
 
     @property
     def cluster(self) -> ScriptedCluster:
@@ -51,6 +55,7 @@ class RunUnderFaults:
             raise RuntimeError("a test under all faults must call start_cluster only once")
         cluster = ScriptedCluster(replace(system, delivers_abandoned=True), seed, self.checks)
         cluster.is_directed = True
+        cluster.on_exit = self._end_and_heal if self.counts_assertions else None
         cluster.wait_ms = self.wait_ms or cluster.wait_ms
         cluster.events_at_once = EVENTS_AT_ONCE
         cluster.scheduler.caught = Exception
@@ -66,13 +71,21 @@ class RunUnderFaults:
         try:
             test()
         except UNMET_EXPECTATIONS as error:
-            if not hasattr(self, "points"):
+            if not hasattr(self, "points") or (self.counts_assertions and not is_impossible_step(error)):
                 raise
             self.unmet = error
         finally:
             DIRECTOR.reset(token)
         if not hasattr(self, "points"):
             raise RuntimeError("a test under all faults must call start_cluster")
+        if not self.is_healed:
+            self._end_steps()
+
+    def _end_and_heal(self) -> None:
+        self._end_steps()
+        self.heal()
+
+    def _end_steps(self) -> None:
         if self.unmet is None and self.apis is None:
             self._await_last_sends()
         self.points.close()
@@ -89,6 +102,9 @@ class RunUnderFaults:
 
     def heal(self) -> None:
         """End the faults, let the late messages arrive, and let the cluster converge."""
+        if self.is_healed:
+            return
+        self.is_healed = True
         self.cluster.end_faults()
         self.cluster.run_for(LATE_MESSAGES_MS)
         self.cluster.heal()

@@ -36,6 +36,7 @@ from logproof.testing.interleave.run import MarkedTest, Run
 from logproof.testing.interleave.story import shown_story, story_of
 from logproof.testing.kept_files import shorten_path
 from logproof.testing.notes import note
+from logproof.testing.plugin_names import option_of
 from logproof.testing.recorded_history import NothingExamined
 from logproof.testing.trace_notes import TraceNotes
 
@@ -67,7 +68,7 @@ def interleave(item: pytest.Function, function: Callable[..., Any], kept_file: C
     search = Search(item, MarkedTest(body, item.funcargs, kept_file, cluster_mark, delay))
     if "kafka_cluster" in item.funcargs and find_spec("aiokafka") is not None:
         import_module("aiokafka")  # if only the test did, its first run would differ from the others
-    saved = item.config.getoption("interleave_replay")
+    saved = option_of(item.config, "interleave-replay")
     try:
         with replacements(), replace_kept_clocks([item.instance, *item.funcargs.values()]):
             if saved is not None:
@@ -88,8 +89,8 @@ def settings_of(item: pytest.Function) -> tuple[range, float]:
     given = dict(zip(("seeds", "delay", "more"), mark.args, strict=False)) | dict(mark.kwargs)
     count = given.pop("seeds", SEEDS)
     delay = given.pop("delay", DELAY_SECONDS)
-    first_seed = item.config.getoption("interleave_seed")
-    if (requested := item.config.getoption("interleave_seeds")) is not None:
+    first_seed = option_of(item.config, "interleave-seed")
+    if (requested := option_of(item.config, "interleave-seeds")) is not None:
         count = requested
     elif first_seed is not None:
         count = 1

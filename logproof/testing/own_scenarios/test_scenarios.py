@@ -3,7 +3,7 @@
 With `--save-runs runs`, pytest also draws the run of each test that passes.
 """
 
-from logproof.simulator import Error, Kill, Pause, start_cluster, under_all_orders
+from logproof.simulator import Error, Kill, Pause, start_cluster, under_all_faults, under_all_orders
 from logproof.testing.strategies import given_faults, possible_faults
 
 ACKS = 1  # with "all", every test passes
@@ -43,11 +43,13 @@ def test_in_every_order_the_followers_have_an_acknowledged_record():
         assert cluster.replica(1).log == cluster.replica(2).log == [0]
 
 
-@under_all_orders(delays=0, faults=1, at_the_end=lambda cluster: cluster.messages.lost == [])
+@under_all_faults(1, assert_under_faults=True)
 def test_no_single_fault_loses_an_acknowledged_record():
     with start_cluster("orders", acks=ACKS, consumers=0) as cluster:
         cluster.send()
         cluster.run_for(20)
+
+    assert cluster.messages.lost == []  # after the `with`, the cluster has healed
 
 
 @given_faults(examples=10)

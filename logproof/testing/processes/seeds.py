@@ -7,6 +7,7 @@ import shlex
 import pytest
 
 from logproof.testing.kept_files import shorten_path
+from logproof.testing.plugin_names import option_of
 
 
 def seeds_of(mark: pytest.Mark | None, config: pytest.Config) -> range:
@@ -15,8 +16,8 @@ def seeds_of(mark: pytest.Mark | None, config: pytest.Config) -> range:
     marked = given.pop("seeds") if "seeds" in given else given.pop(0, 1)
     if given or type(marked) is not int or marked < 1:
         pytest.fail("@pytest.mark.processes takes only seeds=N, with an integer from 1", pytrace=False)
-    first = config.getoption("processes_seed")
-    count = config.getoption("processes_seeds")
+    first = option_of(config, "processes-seed")
+    count = option_of(config, "processes-seeds")
     if count is None:
         count = marked if first is None else 1
     first = first or 0

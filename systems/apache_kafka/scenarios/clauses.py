@@ -16,7 +16,7 @@ from logproof.checkers.environment.choices import Choices
 from logproof.checkers.environment.event_loop.world import NoVerdict
 from logproof.checkers.results.violation import Property, count_examined
 from logproof.checkers.search.subject import Outcome
-from logproof.checkers.simulator.scripted.cluster import RunDoesNotHold
+from logproof.checkers.simulator.scripted.failures import RunDoesNotHold
 from logproof.checkers.simulator.scripted.surroundings import ON_RESULT, OTHER_SYSTEM, setting
 from logproof.specs.catalogue.guarantees import CORE_GUARANTEES, GUARANTEES
 from logproof.systems.apache_kafka.classes.build import KafkaBuild

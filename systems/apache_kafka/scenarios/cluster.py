@@ -28,10 +28,16 @@ from logproof.checkers.simulator.scripted.cluster import (
     GROUP,
     POLL_MS,
     RETRY_MS,
-    RunDoesNotHold,
     ScriptedCluster,
-    summary_of_failure,
     wait_ms_for,
+)
+from logproof.checkers.simulator.scripted.failures import (
+    RunDoesNotHold,
+    add_story,
+    describe_error,
+    gets_story_at_once,
+    lacks_story,
+    summary_of_failure,
 )
 from logproof.checkers.simulator.scripted.held_requests import Wanted
 from logproof.checkers.simulator.scripted.real_cluster import RealCluster
@@ -152,13 +158,16 @@ class ClusterOnKafka(RealCluster):
                 raise RunDoesNotHold(f"{self.explain()}\n{self._keep_log()}")
             if excuses := [name for name, has_excused in self.excuses.items() if has_excused]:
                 ON_RESULT.get()(f"the judge has left out what breaks the assumption {', '.join(excuses)}")
-        elif isinstance(error, AssertionError | TimeoutError) and self._current is not None:
-            self.failure = summary_of_failure(str(error) or type(error).__name__)
-            error.add_note(self.describe_run())
+        elif gets_story_at_once(error):
+            self.add_story(error)
+
+    def add_story(self, error: BaseException) -> None:
+        """Save the run, and add to an error of the test what has happened last and what the judge finds."""
+        if lacks_story(error) and self._current is not None:
+            self.failure = summary_of_failure(describe_error(error))
+            last_changes = self.describe_run()
             self.heal()
-            if self.symptoms:
-                error.add_note("\n".join(self._describe_symptoms()))
-            error.add_note(self._keep_log())
+            add_story(error, last_changes, *self._describe_symptoms(), self._keep_log())
 
     def heal(self) -> None:
         """End the faults, let the cluster recover, stop the applications, and judge the run."""

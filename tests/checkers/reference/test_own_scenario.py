@@ -1,8 +1,10 @@
 """A user's test under all faults passes with its bound, or names the fewest faults that break it."""
 
+import re
+
 import pytest
 
-from logproof.simulator import start_cluster, under_all_faults
+from logproof.simulator import start_cluster, under_all_faults, under_all_orders
 
 
 def send_one_record(**options):
@@ -63,6 +65,7 @@ def test_a_test_without_a_possible_fault_is_no_pass():
     [
         ({"faults": 4}, "faults=4"),
         ({"faults": send_one_record}, "parentheses"),
+        ({"assert_under_faults": "yes"}, "assert_under_faults='yes': must be True or False"),
         ({"runs_max": 0}, "runs_max=0"),
         ({"at_the_end": True}, "at_the_end=True"),
     ],
@@ -81,3 +84,93 @@ def test_a_last_send_that_does_not_wait_meets_faults_too():
 
     with pytest.raises(AssertionError, match="`at_the_end` fails"):
         end_without_waiting()
+
+
+def expect_no_loss(acks):
+    with start_cluster("orders", acks=acks, consumers=0) as cluster:
+        cluster.send()
+        cluster.run_for(5)
+
+    assert cluster.messages.lost == []
+
+
+@pytest.mark.ignores_notes
+def test_an_assertion_that_counts_judges_the_healed_cluster(capsys):
+    under_all_faults(assert_under_faults=True)(expect_no_loss)(acks="all")
+    assert re.fullmatch(r"holds under all \d+ single faults\n", "".join(capsys.readouterr()))
+    with pytest.raises(
+        AssertionError, match=r"(?s)logproof replay .*the test fails with the faults: (kill|power|move)"
+    ):
+        under_all_faults(assert_under_faults=True)(expect_no_loss)(acks=1)
+
+
+@pytest.mark.ignores_notes
+@pytest.mark.parametrize(
+    ("counts", "line"),
+    [
+        (
+            None,
+            r"^but an assertion has failed in \d+ of the 10 runs .*, first: assert .*assert_under_faults=True",
+        ),
+        (False, r"^its assertions don't count under faults, and have failed in \d+ of 10 runs$"),
+    ],
+)
+def test_the_line_of_a_pass_counts_the_assertions_that_have_failed(counts, line, capsys):
+    under_all_faults(assert_under_faults=counts, runs_max=10)(expect_no_loss)(acks=1)
+    assert re.search(line, capsys.readouterr().err)
+
+
+@pytest.mark.ignores_notes
+@pytest.mark.parametrize("counts", [None, True])
+def test_a_run_with_an_impossible_step_is_counted_apart(counts, capsys):
+    @under_all_faults(assert_under_faults=counts, runs_max=10)
+    def look_at_a_replica():
+        with start_cluster("orders", consumers=0) as cluster:
+            cluster.send(wait=False)
+            cluster.run_for(5)
+            cluster.replica(0 if cluster.partition().leader == 0 else 99)
+
+    look_at_a_replica()
+    assert re.match(r"\d of the 10 runs with faults ended early, .*: ValueError: broker 99", capsys.readouterr().err)
+
+
+def wait_in_vain(cluster):
+    cluster.run_until(lambda: cluster.replica(1).log, within_ms=1)
+
+
+def unpack_nothing(cluster):
+    (_,) = cluster.replica(1).log
+
+
+def look_up_nothing(cluster):
+    return cluster.replica(1).log[0]
+
+
+def call_fail(cluster):
+    if not cluster.replica(1).log:
+        pytest.fail("no record")
+
+
+@pytest.mark.parametrize(
+    ("step", "kind"),
+    [
+        (wait_in_vain, TimeoutError),
+        (unpack_nothing, ValueError),
+        (look_up_nothing, IndexError),
+        (call_fail, pytest.fail.Exception),
+    ],
+)
+@pytest.mark.parametrize("bounds", [{"delays": 0, "faults": 1}, {"delays": 1}])
+def test_any_error_fails_with_its_cause_its_story_and_its_run(step, kind, bounds):
+    @under_all_orders(**bounds, assert_under_faults=True)
+    def expect_a_quick_follower():
+        with start_cluster("orders", acks=1, consumers=0) as cluster:
+            cluster.send()
+            cluster.run_for(5)
+            step(cluster)
+
+    with pytest.raises(kind) as raised:
+        expect_a_quick_follower()
+    story, cause = raised.value.__notes__
+    assert re.search("(?s)the test: Send.*logproof replay ", story)
+    assert cause.startswith(("the test fails with the faults: ", "the test fails in another order"))

@@ -2,7 +2,7 @@
 
 import pytest
 
-from logproof.checkers.simulator.scripted.cluster import RunDoesNotHold
+from logproof.checkers.simulator.scripted.failures import RunDoesNotHold
 from logproof.simulator import (
     AbortTransaction,
     Coordinator,
