@@ -230,7 +230,7 @@ def check_history(  # noqa: PLR0913 - as the options of the command
         sent: Further exports, whose records were acknowledged and not read.
         **options: What a recording of logs does not say, as for `logproof check`: `partial` and `ends_early` (bools);
             `compacted`, `retention`, `recreated`, `pipeline` and `complete` (a text or a list); `id`, `promise`
-            and `isolation`.
+            and `isolation`. And for any history `order_by`, which is "lines" or "times".
 
     Returns:
         The result. Its `verdict` is "holds", "violated" or "unknown"; `linearizability` and `anomalies` say why.

@@ -11,6 +11,7 @@ from logproof.checkers.history.check_history import CheckOptions
 from logproof.checkers.history.check_recordings import Request
 from logproof.checkers.history.events.completeness import parse_kinds
 from logproof.checkers.history.logs.settings import Isolation, Settings
+from logproof.checkers.history.reading.time_order import ORDERS, OrderBy
 from logproof.checkers.results.verdict import UserError
 
 
@@ -27,6 +28,7 @@ class LogOptions(TypedDict, total=False):
     isolation: Isolation | None
     ends_early: bool
     complete: str | Sequence[str]
+    order_by: OrderBy | None
 
 
 def _as_tuple(names: str | Sequence[str]) -> tuple[str, ...]:
@@ -40,6 +42,8 @@ def request_of(options: CheckOptions, log: LogOptions) -> Request:
             raise TypeError(f"unknown option {name!r}; those for logs are {', '.join(LogOptions.__annotations__)}")
     if log.get("isolation") not in (None, "read_committed", "read_uncommitted"):
         raise UserError(f"unknown isolation {log['isolation']!r}; choose from read_committed, read_uncommitted")
+    if log.get("order_by") not in (None, *ORDERS):
+        raise UserError(f"unknown order_by {log['order_by']!r}; choose from {', '.join(ORDERS)}")
     settings = replace(
         options.settings,
         drained=not log.get("ends_early"),
@@ -51,7 +55,7 @@ def request_of(options: CheckOptions, log: LogOptions) -> Request:
         promise=log.get("promise", Settings().promise),
         complete=parse_kinds(_as_tuple(log.get("complete", ())), "--complete"),
     )
-    return Request(replace(options, settings=settings), log.get("partial"), log.get("isolation"))
+    return Request(replace(options, settings=settings), log.get("partial"), log.get("isolation"), log.get("order_by"))
 
 
 def command_words(log: LogOptions) -> Iterator[str]:

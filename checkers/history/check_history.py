@@ -152,8 +152,9 @@ def analyse_logs(history: History, settings: Settings, others: OtherFiles | None
     """The analysis for Kafka's anomalies, and the history as the check of linearizability must see it."""
     with_ids = identify_by_field(with_own_listeners(without_own_events(history, settings), settings), settings)
     analysis = analyse(separate_restarts(with_ids), settings, others)
-    other_files_commit = others is not None and others.commit
-    has_all_commits = not settings.partial and not other_files_commit
+    # A file that only fetches sees the commits of the other files, also those that these have not recorded.
+    sees_other_commits = others is not None and (others.commit or not np.any(history.kind == Kind.COMMIT))
+    has_all_commits = not settings.partial and not sees_other_commits
     return analysis, without_the_past(analysis.history, analysis.is_foreign_key, has_all_commits=has_all_commits)
 
 

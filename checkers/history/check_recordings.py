@@ -39,6 +39,7 @@ from logproof.checkers.history.logs.settings import Isolation, Settings, isolati
 from logproof.checkers.history.logs.subscriptions import PROCESSED, choices_of_partitions, events_of
 from logproof.checkers.history.logs.topics import topic_of
 from logproof.checkers.history.models.model_choice import LOG, NO_MODEL, OFFSETS, applicable_models
+from logproof.checkers.history.reading.both_orders import Checked, check_in_order
 from logproof.checkers.history.reading.own_events import without_own_events
 from logproof.checkers.history.reading.recordings import Recordings
 from logproof.checkers.history.reading.related_files import (
@@ -50,6 +51,8 @@ from logproof.checkers.history.reading.related_files import (
     processed_in,
     settings_for,
 )
+from logproof.checkers.history.reading.time_order import OrderBy
+from logproof.checkers.history.reading.unread_fields import unread_fields
 from logproof.checkers.history.result_anomalies import with_polls_without_result
 from logproof.checkers.history.tool_output.tool_file import FileOptions, canonical
 from logproof.checkers.results.scope import Examined, NotExamined
@@ -92,6 +95,7 @@ class Request:
     options: CheckOptions = field(default_factory=CheckOptions)
     partial: bool | None = None
     isolation: Isolation | None = None
+    order_by: OrderBy | None = None
     rule: FailureRule = field(default_factory=FailureRule)
     """Options are suggested if they would change the verdict under this rule."""
 
@@ -99,7 +103,7 @@ class Request:
 def check_recordings(recordings: Recordings | History, request: Request) -> tuple[History | None, CheckResult]:
     """The result, and the history if there is just one that was checked as a whole. Raises UserError."""
     if isinstance(recordings, History):
-        return _check_family({0: recordings}, LedgerBuilder([recordings.source]), request)
+        return _check_as_read({0: recordings}, LedgerBuilder([recordings.source]), request)
     with reading_calls(is_wanted=isinstance(request.options.model, type)):
         histories = dict(recordings.histories())
     tools = recordings.tool_files()
@@ -121,7 +125,7 @@ def check_recordings(recordings: Recordings | History, request: Request) -> tupl
         family_request = replace(request, options=replace(request.options, settings=settings_for(settings, foreign)))
         members = {number: history for number, history in histories.items() if number in family.files}
         family_builder = builder if builder is not None and TOOLS in family.files else LedgerBuilder(names)
-        results.append(_check_family(members, family_builder, family_request))
+        results.append(_check_as_read(members, family_builder, family_request))
     return results[0] if len(results) == 1 else (None, join_results([result for _, result in results]))
 
 
@@ -161,6 +165,21 @@ def _read_tools(recordings: Recordings, histories: Collection[History], request:
     )
     recordings.read_tools(builder, options)
     return builder
+
+
+def _check_as_read(
+    histories: Mapping[int, History], builder: LedgerBuilder, request: Request
+) -> tuple[History | None, CheckResult]:
+    """Check a family of files, and add what the files have that the check has not used: fields, and times."""
+    unread = [field for history in histories.values() for field in unread_fields(history, request.options.model)]
+    can_repeat = not (builder.clients or builder.log_ends)  # the files of tools are read only once
+    names = [source.name for source in builder.sources]
+
+    def check(ordered: Mapping[int, History], *, is_first: bool) -> Checked:
+        return _check_family(ordered, builder if is_first else LedgerBuilder(names), request)
+
+    history, result = check_in_order(histories, check, request.order_by, request.rule, can_repeat=can_repeat)
+    return history, replace(result, not_examined=(*result.not_examined, *unread))
 
 
 def _check_family(

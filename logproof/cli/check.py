@@ -31,6 +31,7 @@ from logproof.checkers.history.linearizability.models.own_model import OwnModel,
 from logproof.checkers.history.logs.settings import Settings
 from logproof.checkers.history.reading.detect import AUTO, FORMATS, Progress
 from logproof.checkers.history.reading.recordings import ReadOptions, Recordings
+from logproof.checkers.history.reading.time_order import ORDERS
 from logproof.checkers.history.severity import SEVERITIES
 from logproof.checkers.host.files.decompress import UNPACKED_BYTES_MAX
 from logproof.checkers.results.verdict import UserError
@@ -76,6 +77,8 @@ def add(parser: ArgumentParser) -> None:
     text = "the initial value of registers, counters, sets or keys, as JSON or plain text"
     group.add_argument("--initial", type=parse_value, metavar="VALUE", help=text)
     add_list(group, "--ignore", "FUNCTION", "ignore operations of this function, which must not affect others")
+    text = "what gives the order of the events (both are tried if they differ)"
+    group.add_argument("--order-by", choices=ORDERS, help=text)
     add_log_arguments(parser.add_argument_group("options for recordings of logs"))
     group = parser.add_argument_group("options for the output of tools, for all such files or for one")
     add_list(group, "--group", "[FILE=]NAME", "its consumer group, which all verifiable consumers otherwise share")

@@ -8,7 +8,7 @@ from __future__ import annotations
 import numpy as np
 
 from logproof.checkers.history.accounting.fates import Fates
-from logproof.checkers.history.accounting.ledger import LINE_BITS, UNKNOWN
+from logproof.checkers.history.accounting.ledger import LINE_BITS, UNKNOWN, Offsets, Status
 from logproof.checkers.history.accounting.moves import Moves
 from logproof.checkers.history.accounting.ranges import Ranges
 from logproof.checkers.history.accounting.runs import has_listener, is_seek
@@ -169,7 +169,11 @@ def gravest_ignored_seeks(fates: Fates) -> tuple[Ints, bool]:
     runs = fates.runs
     rows = np.flatnonzero(np.roll(is_seek(ledger, runs), 1) & runs.keeps_assignment & (runs.high > runs.low))
     if len(rows):
-        rows = rows[(runs.first_offset[rows] != runs.first_offset[rows - 1]) & _seeks_to_a_message(fates, rows - 1)]
+        rows = rows[runs.first_offset[rows] != runs.first_offset[rows - 1]]
+        is_in_range = _seeks_to_a_message(fates, rows - 1)
+        begins_below = ~is_in_range & (runs.first_offset[rows] < runs.first_offset[rows - 1])
+        is_in_range[begins_below] = _has_reached(fates, rows[begins_below] - 1)
+        rows = rows[is_in_range]
     is_certain = ~runs.may_be_shared[rows] | has_listener(ledger, runs.client[rows], runs.log[rows], runs.begin[rows])
     return (rows[is_certain], False) if is_certain.any() else (rows, len(rows) > 0)
 
@@ -204,3 +208,22 @@ def _seeks_to_a_message(fates: Fates, seeks: Ints) -> Bools:
     stays = fates.is_committed & ~fates.removal.is_removable & ~fates.removal.is_compacted
     is_exact: Bools = messages.offset[target] == fates.runs.first_offset[seeks]
     return is_exact & was_known & stays[target]
+
+
+def _has_reached(fates: Fates, seeks: Ints) -> Bools:
+    """Whether an earlier line of its file shows that the log had grown to the offset of each seek.
+
+    A poll that begins below such an offset shows that the log starts below it too. So the offset was in range.
+    """
+    ledger = fates.ledger
+    runs = fates.runs
+    has_reached = np.zeros(len(seeks), bool)
+    acknowledged = ledger.sends.where(ledger.sends.status == Status.CERTAIN)
+    delivered = ledger.deliveries.where(ledger.deliveries.status != Status.POSITION)
+    for marks, distance_to_end in ((ledger.answered_ends, 0), (acknowledged, 1), (delivered, 1)):
+        for number, seek in enumerate(seeks.tolist()):
+            place = runs.begin[seek]
+            is_earlier = (marks.place >> LINE_BITS == place >> LINE_BITS) & (marks.place < place)
+            is_far_enough = marks.offset >= runs.first_offset[seek] - distance_to_end
+            has_reached[number] |= np.any(is_earlier & is_far_enough & (marks.log == runs.log[seek]))
+    return has_reached & ledger.logs_with(Offsets.EXACT)[runs.log[seeks]]

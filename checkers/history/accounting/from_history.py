@@ -34,7 +34,7 @@ from logproof.checkers.history.accounting.ledger import (
     marks_of,
     records_of,
 )
-from logproof.checkers.history.events.event_fields import observation_rows, string_field
+from logproof.checkers.history.events.event_fields import field_of, int_field, observation_rows, string_field
 from logproof.checkers.history.events.grouping import (
     Bools,
     DistinctPairs,
@@ -112,6 +112,7 @@ def ledger_of(history: History, settings: Settings) -> Ledger:
         deliveries = _with_keys(history, deliveries, delivered)
     removals = [(NONE, key, EVERYTHING, event) for key, event in history.deleted.items()]
     is_failed = outcome[polls] != EventType.OK
+    other_resets = [*_seeks_and_ownerships(history, clients), *_regained_at_once(history, clients)]
     return Ledger(
         sources=[Source(history.source, "history", history.index, history.notes, complete=settings.complete)],
         logs=[Log(name, topic_of(name)) for name in history.keys.names],
@@ -121,8 +122,9 @@ def ledger_of(history: History, settings: Settings) -> Ledger:
         deliveries=_with_positions(history, deliveries, clients, settings),
         commits=successful(Kind.COMMIT),
         fetches=successful(Kind.FETCH),
+        answered_ends=successful(Kind.END),
         assignments=marks_of([*_assignments(history, outcome, clients), *_assignments_of_committers(history, clients)]),
-        resets=Marks.join([_resets(history, outcome, clients), marks_of([*_seeks_and_ownerships(history, clients)])]),
+        resets=Marks.join([_resets(history, outcome, clients), marks_of(other_resets)]),
         removals=marks_of([*removals, *((NONE, *start) for start in log_starts(history))]),
         blind_spots=marks_of([*_blind_spots(history, outcome, clients)]),
         failed_polls=marks(delivered[is_failed], polls[is_failed]),
@@ -393,6 +395,21 @@ def _seeks_and_ownerships(history: History, clients: _Clients) -> Iterator[MarkR
             yield int(clients.of_event[event]), key, Reset.OWNS, event
         if not has_subscriptions:  # otherwise a step across the rebalance is reported as allowed
             yield int(clients.of_event[event]), key, Reset.DISCARDS, event
+
+
+def _regained_at_once(history: History, clients: _Clients) -> Iterator[MarkRow]:
+    """Yield a reset for each `assigned` of a partition that its member has owned in the generation just before."""
+    last_generations: dict[tuple[int, int], int] = {}
+    rows = np.sort(np.concatenate([observation_rows(history, function) for function in REBALANCING]))
+    for event, key in zip(history.event[rows].tolist(), history.key[rows].tolist(), strict=True):
+        client = int(clients.of_event[event])
+        generation = int_field(history, event, "generation")
+        if generation is None or generation < 0:
+            continue
+        if history.function_name(event) == "assigned" and last_generations.get((client, key)) == generation - 1:
+            yield client, key, Reset.REGAINS, event
+        if history.function_name(event) == "assigned" or not field_of(history, event, "lost"):
+            last_generations[client, key] = generation
 
 
 def _is_blind(history: History, outcome: Outcomes) -> Bools:

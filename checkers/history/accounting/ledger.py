@@ -72,6 +72,7 @@ class Reset(IntEnum):
     REBALANCES = 2  # within a poll
     OWNS = 3  # the listener has reported an assignment, so later rebalances are recorded too
     SEEKS = 4
+    REGAINS = 5  # beside OWNS: the client had the log in the previous generation, so no other owner fits in between
 
 
 class Offsets(Enum):
@@ -248,6 +249,8 @@ class Ledger:
     """What the events of a history do to a client's position in a log, or in all. The offset is a `Reset`."""
     ends: Marks = field(default_factory=lambda: marks_of([]))
     """The offsets at which a tool says that it has reached the end of a log."""
+    answered_ends: Marks = field(default_factory=lambda: marks_of([]))
+    """The end offsets that clients of a history have asked for."""
     failed_polls: Marks = field(default_factory=lambda: marks_of([]))
     """The places of deliveries to operations that failed, or whose outcome is unknown."""
     batches: Ints = field(default_factory=lambda: np.zeros((0, BATCH_COLUMNS), np.int64))

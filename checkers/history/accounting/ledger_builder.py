@@ -34,7 +34,17 @@ from logproof.checkers.history.logs.open_transactions import OpenTransaction
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.scope import NotExamined
 
-MARKS = ("commits", "fetches", "assignments", "removals", "blind_spots", "ends", "failed_polls", "resets")
+MARKS = (
+    "commits",
+    "fetches",
+    "assignments",
+    "removals",
+    "blind_spots",
+    "ends",
+    "answered_ends",
+    "failed_polls",
+    "resets",
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -226,6 +236,7 @@ class LedgerBuilder:
             notes=tuple(dict.fromkeys(self.notes)),
             resets=marks["resets"],
             ends=marks["ends"],
+            answered_ends=marks["answered_ends"],
             log_ends=self.log_ends,
             open_transactions=self.open_transactions,
             damage=self.damage,

@@ -9,11 +9,11 @@ from __future__ import annotations
 import numpy as np
 
 from logproof.checkers.history.accounting.fates import Fates
-from logproof.checkers.history.accounting.ledger import LINE_MASK, Offsets, Reset
+from logproof.checkers.history.accounting.ledger import LINE_MASK, Marks, Offsets, Reset
 from logproof.checkers.history.accounting.moves import Moves
 from logproof.checkers.history.accounting.ranges import NO_RANGES, Ranges
 from logproof.checkers.history.accounting.repeats import last_commit_before
-from logproof.checkers.history.events.grouping import Bools, Ints
+from logproof.checkers.history.events.grouping import Bools, Ints, last_before, number_pairs
 from logproof.checkers.history.events.history import NONE
 
 
@@ -54,7 +54,30 @@ def _may_follow_unrecorded_member(fates: Fates, run: Ints, commit: Ints) -> Bool
     # Asynchronous commits of a member are recorded as those of another process.
     is_of_member = np.where(readers.is_fetched[commit], is_own & has_read_before, is_own | has_read_before)
     may_follow: Bools = is_before_assignment & is_of_member & ~readers.has_recorded_peers[runs.client[run]]
-    return may_follow
+    return may_follow & ~_has_kept_since(fates, run, readers.commits.place[commit])
+
+
+def _has_kept_since(fates: Fates, run: Ints, place: Ints) -> Bools:
+    """Whether the reader of each run has owned the partition in every generation since a place."""
+    runs = fates.runs
+    resets = fates.ledger.resets
+    logs = len(fates.ledger.logs)
+
+    def last_line_of(marks: Marks) -> Ints:
+        lines = marks.place & LINE_MASK
+        pair = runs.client[run] * logs + runs.log[run]
+        found = last_before(pair, runs.begin[run] & LINE_MASK, marks.client.astype(np.int64) * logs + marks.log, lines)
+        return np.append(lines, np.int64(NONE))[found]  # the index NONE (-1) selects the appended value
+
+    regained = resets.where(resets.offset == Reset.REGAINS)
+    if not len(regained):
+        return np.zeros(len(run), bool)
+    owned = resets.where(resets.offset == Reset.OWNS)
+    both = Marks.join([owned, regained])
+    is_regained = np.isin(*np.split(number_pairs(both.log, both.place).number, [len(owned)]))
+    line = place & LINE_MASK
+    has_kept: Bools = (last_line_of(regained) > line) & (last_line_of(owned.where(~is_regained)) < line)
+    return has_kept
 
 
 def _first_runs(fates: Fates) -> Ints:

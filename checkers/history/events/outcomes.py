@@ -42,24 +42,3 @@ def rows_at_outcomes(history: History, kinds: Sequence[Kind]) -> tuple[Ints, NDA
         rows = rows[order]
         owner = owner[order]
     return rows, owner
-
-
-def begins_of_reported_commits(history: History) -> dict[int, int]:
-    """For each commit that only a callback reports, within an open call, the event after which it was made.
-
-    An automatic commit has no invoke, and may be older than the poll that reports it. It is taken to follow the
-    previous commit of its process, or else the first event of the process.
-    """
-    commits = np.flatnonzero(
-        (history.function == history.functions.find("commit")) & (history.type != EventType.INVOKE)
-    )
-    begins: dict[int, int] = {}
-    for process in np.unique(history.process[commits[history.partner[commits] == NONE]]).tolist():
-        events = np.flatnonzero(history.process == process)
-        is_invoke = history.type[events] == EventType.INVOKE
-        open_calls = np.cumsum(is_invoke) - np.cumsum(~is_invoke & (history.partner[events] != NONE))
-        own = commits[history.process[commits] == process]
-        previous = np.append(events[:1], own[:-1])
-        is_reported = (history.partner[own] == NONE) & (open_calls[np.searchsorted(events, own)] > 0)
-        begins.update(zip(own[is_reported].tolist(), previous[is_reported].tolist(), strict=True))
-    return begins

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import csv
 from collections.abc import Iterable, Iterator
+from decimal import Decimal
 
 import msgspec
 
@@ -13,9 +14,11 @@ from logproof.checkers.history.formats.call_fields import (
     has_call_fields,
 )
 from logproof.checkers.history.formats.field_values import without_fraction
+from logproof.checkers.results.scope import NotExamined
 from logproof.checkers.results.verdict import UserError
 
 DELIMITERS = ",;\t|"
+COMPARED_FIELDS = "value", "result", "key"
 
 
 def find_header(lines: Iterable[str]) -> tuple[int, str] | None:
@@ -42,7 +45,31 @@ def csv_cell(column: str, text: str) -> Json:
     return without_fraction(value)
 
 
-def csv_rows(lines: list[str], header: tuple[int, str], name: str) -> Iterator[tuple[int, list[tuple[str, Json]]]]:
+class Spellings:
+    """Keeps apart the cells that would become the same number, such as the versions 2.1 and 2.10."""
+
+    def __init__(self, name: str) -> None:
+        self._name = name
+        self._first: dict[Json, str] = {}
+        """For each number, how it was written first."""
+        self.doubts: list[NotExamined] = []
+
+    def value_of(self, text: str, number: float, line: int, *, is_marked_as_text: bool) -> Json:
+        """The text itself, if it is known to differ from an earlier cell with the same number."""
+        first = self._first.setdefault(number, text)
+        if first == text:
+            return number
+        if is_marked_as_text or Decimal(first) != Decimal(text):
+            return text
+        if type(number) is float and not self.doubts:  # 1 and 1.0 are the same in a table of pandas
+            reason = "they may be one number or two texts; write them alike, or put texts in quotes and times not"
+            self.doubts.append(NotExamined(f"whether {first} and {text} differ ({self._name}, line {line})", reason))
+        return number
+
+
+def csv_rows(
+    lines: list[str], header: tuple[int, str], name: str, spellings: Spellings
+) -> Iterator[tuple[int, list[tuple[str, Json]]]]:
     """Yield the cells of each row with the names of their columns, after its line."""
     skipped, delimiter = header
     reader = csv.reader(lines[skipped:], delimiter=delimiter, skipinitialspace=True)
@@ -53,12 +80,21 @@ def csv_rows(lines: list[str], header: tuple[int, str], name: str) -> Iterator[t
             if any(cell.strip() for cell in cells[len(names) :]) or (any(cells) and len(cells) < len(names)):
                 raise UserError(f"{name}, line {line}: has {len(cells)} cells, and the header has {len(names)}")
             if any(cell.strip() for cell in cells):
-                yield (
-                    line,
-                    [(column, csv_cell(column, cell)) for column, cell in zip(names, cells, strict=False) if column],
-                )
+                named = [(column, cell) for column, cell in zip(names, cells, strict=False) if column]
+                yield line, list(values_of(named, lines[line - 1], line, spellings))
     except csv.Error as error:
         raise UserError(f"{name}, line {skipped + reader.line_num}: is not CSV: {error}") from None
+
+
+def values_of(cells: list[tuple[str, str]], row: str, line: int, spellings: Spellings) -> Iterator[tuple[str, Json]]:
+    """Quotes mark a text only in a row that also has a cell without them. Some programs put all cells in quotes."""
+    has_bare_cell = '"' in row and any(text and '"' not in text and f'"{text}"' not in row for _, text in cells)
+    for column, text in cells:
+        value = csv_cell(column, text)
+        if isinstance(value, int | float) and not isinstance(value, bool) and field_of(column) in COMPARED_FIELDS:
+            is_marked_as_text = has_bare_cell and f'"{text}"' in row
+            value = spellings.value_of(text.strip(), value, line, is_marked_as_text=is_marked_as_text)
+        yield column, value
 
 
 def decode_line(line: bytes) -> str:

@@ -7,6 +7,7 @@ from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from datetime import UTC, datetime, timedelta  # noqa: TID251 - it only parses dates
 from decimal import Decimal
+from functools import lru_cache
 from math import isfinite
 from typing import NamedTuple
 
@@ -32,6 +33,10 @@ TIME_NAME = re.compile(
     r"(?:time|at)?(?P<unit>ns|us|ms|s)?"
 )
 NANOSECONDS = {"ns": 1, "us": 10**3, "ms": 10**6, "s": 10**9}
+NUMBER = re.compile(r"-?\d{1,30}(?:[.,]\d{1,30})?(?:[eE][+-]?\d{1,2})?")
+ROUNDED_BY_A_SPREADSHEET = re.compile(r"\d(?:[.,]\d{1,5})?E\+(?:1[1-9]|[2-9]\d)")
+"""Such as 1.71456E+18. All calls would have the same time, and so could have happened in any order."""
+YEAR_FIRST = re.compile(r"^(\d{4})[/.](\d\d)[/.](\d\d)")
 EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 
 
@@ -39,6 +44,7 @@ def plain_name(name: str) -> str:
     return re.sub(r"[_\s-]", "", name).lower()
 
 
+@lru_cache(maxsize=1024)
 def field_of(name: str) -> str | None:
     """The field that a name of a column means, or None for one of the user's own."""
     if time := TIME_NAME.fullmatch(plain_name(name)):
@@ -61,11 +67,12 @@ def as_time(value: Json) -> int | Decimal | Time | None:
     if isinstance(value, str):
         if re.fullmatch(r"[1-9]\d{0,2},\d{3}", value):  # the comma may separate thousands
             return None
-        if re.fullmatch(r"-?\d{1,30}(?:[.,]\d{1,30})?", value):
+        if NUMBER.fullmatch(value) and not ROUNDED_BY_A_SPREADSHEET.fullmatch(value):
             number = Decimal(value.replace(",", "."))
             return int(number) if number == int(number) else number
         with suppress(ValueError):
-            date = datetime.fromisoformat(value)
+            iso_text = YEAR_FIRST.sub(r"\1-\2-\3", value).removesuffix(" UTC")
+            date = datetime.fromisoformat(iso_text)
             microseconds = (date.replace(tzinfo=date.tzinfo or UTC) - EPOCH) // timedelta(microseconds=1)
             return Time(microseconds, NANOSECONDS["us"])
     return None

@@ -20,7 +20,7 @@ import msgspec
 
 from logproof.checkers.history.events.builder import HistoryBuilder
 from logproof.checkers.history.events.history import History, Json
-from logproof.checkers.history.formats.call_csv import csv_rows, decode_line, find_header
+from logproof.checkers.history.formats.call_csv import Spellings, csv_rows, decode_line, find_header
 from logproof.checkers.history.formats.call_fields import (
     NAMES,
     NANOSECONDS,
@@ -31,11 +31,13 @@ from logproof.checkers.history.formats.call_fields import (
     has_call_fields,
     plain_name,
 )
+from logproof.checkers.history.formats.call_outcome import outcome_of_call, statements_in, statements_in_result
 from logproof.checkers.history.formats.events import Events
 from logproof.checkers.history.formats.field_values import FieldEncoder, without_fraction
 from logproof.checkers.history.formats.independent_keys import READ_FUNCTIONS, IndependentKeys
 from logproof.checkers.history.formats.json_objects import first_objects
 from logproof.checkers.history.formats.method_calls import READS_CALLS
+from logproof.checkers.history.formats.outcome_fields import meaning_of, outcome_in
 from logproof.checkers.history.formats.porcupine import NEVER_RETURNED, objects_in
 from logproof.checkers.history.formats.skipped_lines import SkippedLines
 from logproof.checkers.history.formats.timed_calls import Event, TimedCall, events_in_order
@@ -44,15 +46,6 @@ from logproof.checkers.host.files.decompress import START_BYTES, numbered_lines,
 from logproof.checkers.host.files.json_input import MAX_INTEGER, shorten_value
 from logproof.checkers.results.verdict import UserError
 
-OUTCOMES = {
-    "ok": "ok",
-    "success": "ok",
-    "fail": "fail",
-    "failed": "fail",
-    "info": "info",
-    "unknown": "info",
-    "timeout": "info",
-}
 QUERIES = (*READ_FUNCTIONS, "poll", "fetch", "end_offset")
 """The functions whose completion says nothing without a result."""
 OF_CONSUMERS = ("poll", "txn", "subscribe", "assign", "assigned", "revoked", "seek")
@@ -73,10 +66,15 @@ def is_call_rows(start: bytes) -> bool:
 def is_call(row: Mapping[str, Json]) -> bool:
     """Whether an object is the row of a call. One of porcupine's has the function in its input."""
     fields = {field_of(name): value for name, value in row.items()}
-    has_times = as_time(fields.get("start")) is not None and as_time(fields.get("end")) is not None
+    has_times = may_be_time(fields.get("start")) and may_be_time(fields.get("end"))
     argument = next((value for name, value in row.items() if name.lower() == "input"), None)
     is_nested = isinstance(argument, dict) and "op" in map(plain_name, argument)
     return has_call_fields(row) and has_times and not is_nested
+
+
+def may_be_time(value: Json) -> bool:
+    """Also a date in a form that is not read, so that the error is about that date."""
+    return as_time(value) is not None or (isinstance(value, str) and any(map(str.isdigit, value)))
 
 
 class Row(NamedTuple):
@@ -140,9 +138,8 @@ class CallRows:
             return None
         time = as_time(value)
         if time is None:
-            self.refuse(
-                f"{name} = {shorten_value(value)}: must be a time: a number, or a date as in 2024-05-01T12:00:00.5Z"
-            )
+            forms = "a number with all its digits, or a date as in 2024-05-01T12:00:00.5Z"
+            self.refuse(f"{name} = {shorten_value(value)}: must be a time: {forms}")
         if isinstance(time, Time):
             return time
         match = TIME_NAME.fullmatch(plain_name(name))
@@ -181,9 +178,7 @@ class CallRows:
             self.refuse(f"end = {row.end.number}: must not be before start = {row.start.number}")
         fields = row.fields
         function = fields["f"]
-        event = {
-            name: value for name, value in fields.items() if name not in ("value", "result", "type", "ok", "error")
-        }
+        event = {name: value for name, value in fields.items() if not is_about_the_ending(name, value)}
         outcome = self._outcome_of(fields)
         completion = event | {"type": outcome, "value": self._result_of(row, outcome), "error": fields.get("error")}
         moment = (start if end is None else end) or 0
@@ -199,19 +194,12 @@ class CallRows:
         return TimedCall(row.line, start, moment, invoke, completion if has_ended else None)
 
     def _outcome_of(self, fields: Mapping[str, Json]) -> str:
-        stated = fields.get("type")
-        if stated is not None:
-            if not isinstance(stated, str) or stated.strip().lower() not in OUTCOMES:
-                self.refuse(
-                    f'type = {shorten_value(stated)}: must be "ok", "fail" (it did not happen) or "info" (it may have)'
-                )
-            return OUTCOMES[stated.strip().lower()]
-        if fields.get("ok") is not None and not isinstance(fields["ok"], bool):
-            self.refuse(f"ok = {shorten_value(fields['ok'])}: must be true or false")
-        if fields.get("error") not in (None, "", False):
-            return "info"
-        is_refused = fields.get("result") is False and fields["f"] not in QUERIES and not READS_CALLS.get()
-        return "fail" if is_refused or fields.get("ok") is False else "ok"
+        others = {name: value for name, value in fields.items() if name not in NAMES or name in ("ok", "error")}
+        statements = list(statements_in(others))
+        function = fields["f"]
+        if function not in QUERIES and not READS_CALLS.get() and (fields.get("type") is None or function == "cas"):
+            statements += statements_in_result(function, fields.get("result"))
+        return outcome_of_call(fields.get("type"), statements, self.refuse)
 
     def _result_of(self, row: Row, outcome: str) -> Json:
         """The value of a completion: what a call has returned, or else what it was given."""
@@ -223,10 +211,18 @@ class CallRows:
         if fields["f"] in QUERIES and row.end and fields.keys().isdisjoint(("result", "value")):
             self.refuse(f'lacks the field "result", with what the {fields["f"]} has returned')
         own = [name for name, value in fields.items() if name not in NAMES and name != "time" and value is not None]
+        own = [name for name in own if not is_about_the_ending(name, fields[name])]
         if fields["f"] in QUERIES and row.end and own and "result" not in fields and fields["value"] is None:
             self.refuse(f'has no "result": rename {shorten_value(own[0])} if it is the result, or add a null "result"')
         has_result = fields["f"] in (*QUERIES, "send", "txn") and fields.get("result") is not None
         return fields["result"] if has_result else fields.get("value")
+
+
+def is_about_the_ending(name: str, value: Json) -> bool:
+    """Whether a field of a row goes into the value or the type of its events, and is no further field of them."""
+    if name in ("value", "result", "type", "ok", "error"):
+        return True
+    return meaning_of(name) is not None and (value is None or outcome_in(name, value) not in (None, "unclear"))
 
 
 def argument_of(fields: Mapping[str, Json]) -> Json:
@@ -273,11 +269,12 @@ def read_call_rows(chunks: Iterable[bytes], name: str) -> History:
     rows = CallRows(name)
     start, chunks = peek(iter(chunks), START_BYTES)
     skipped = SkippedLines()
+    spellings = Spellings(name)
     if not re.match(rb"\s*\[?\s*\{", start) and (header := find_header(start.decode("utf-8", "replace").splitlines())):
         lines = [part for _, line in numbered_lines(chunks, name) for part in (line + b"\n").splitlines(keepends=True)]
-        for line, cells in csv_rows(list(map(decode_line, lines)), header, name):
+        for line, cells in csv_rows(list(map(decode_line, lines)), header, name, spellings):
             rows.add(cells, line)
     else:
         for line, text in objects_in(chunks, name, PART_OF_ROW, skipped):
             rows.add_json(text, line)
-    return replace(rows.build(), notes=skipped.notes, omissions=tuple(skipped.not_examined(name)))
+    return replace(rows.build(), notes=skipped.notes, omissions=(*skipped.not_examined(name), *spellings.doubts))

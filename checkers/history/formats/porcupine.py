@@ -6,8 +6,8 @@
 function), `key`, `value`, and `old` and `new` of a compare-and-set. Read from the output is `value`, or the output
 itself if it is not an object. An operation did not happen if its output is false or has `ok` false. It may have
 happened if its output has `unknown` true or an `err`, or if it has no `Return`. A get or put without a key accesses the
-only register. Further fields of an operation, such as `Metadata`, are ignored. Those of its input and output are
-refused, since they may change what it means.
+only register. Further fields of an operation, such as `Metadata`, are named in the report, and read only if they give
+its outcome. Those of its input and output are refused, since they may change what it means.
 
 If one operation returns at the same time at which another is called, they overlap, as in porcupine.
 
@@ -25,15 +25,18 @@ import msgspec
 
 from logproof.checkers.history.events.builder import HistoryBuilder
 from logproof.checkers.history.events.history import History, Json
+from logproof.checkers.history.formats.call_outcome import outcome_of_call, statements_in, statements_in_result
 from logproof.checkers.history.formats.events import Events
 from logproof.checkers.history.formats.field_values import FieldEncoder, without_fraction
 from logproof.checkers.history.formats.json_objects import JsonObjects, first_objects
-from logproof.checkers.history.formats.skipped_lines import SkippedLines
+from logproof.checkers.history.formats.outcome_fields import meaning_of
+from logproof.checkers.history.formats.skipped_lines import SkippedLines, unread_field
 from logproof.checkers.history.formats.timed_calls import TimedCall, events_in_order
 from logproof.checkers.host.files.decompress import START_BYTES, numbered_lines, peek
 from logproof.checkers.host.files.json_input import MAX_INTEGER, shorten_value
 from logproof.checkers.results.verdict import UserError
 
+OPERATION = ("clientid", "input", "output", "call", "return")
 INPUT = ("op", "key", "value", "old", "new")
 OUTPUT = ("value", "ok", "exists", "unknown", "err")
 PART_OF_OPERATION = re.compile(rb'^\s*[{}"]|"(?:input|output|call|return)"\s*:', re.IGNORECASE)
@@ -50,6 +53,7 @@ class Operations:
         self._name = name
         self._line = 0
         self._calls: list[TimedCall] = []
+        self.unread: dict[str, None] = {}
 
     def add(self, text: bytes, line: int) -> None:
         self._line = line
@@ -76,6 +80,8 @@ class Operations:
         value = (
             [input_fields.get("old"), input_fields.get("new")] if "new" in input_fields else input_fields.get("value")
         )
+        others = {name: value for name, value in operation.items() if name not in OPERATION}
+        self.unread |= dict.fromkeys(name for name in others if meaning_of(name) is None)
         call = self._parse_time(operation, "call")
         invoke = event | {"type": "invoke", "value": value}
         if operation.get("return") in NEVER_RETURNED:
@@ -88,6 +94,9 @@ class Operations:
         if isinstance(output, bool) and not is_read:
             output_fields = {"ok": output}
         kind = _completion_type(function, output_fields)
+        if kind == "ok":
+            in_output = () if is_read or isinstance(output, dict) else statements_in_result(function, output)
+            kind = outcome_of_call(None, [*statements_in(others), *in_output], self._refuse)
         if is_read and kind == "ok":
             value = None if output_fields.get("exists") is False else output_fields.get("value")
         completion = event | {"type": kind, "value": value}
@@ -144,7 +153,8 @@ def read_porcupine(chunks: Iterable[bytes], name: str) -> History:
     skipped = SkippedLines()
     for line, text in objects_in(chunks, name, PART_OF_OPERATION, skipped):
         operations.add(text, line)
-    return replace(operations.build(), notes=skipped.notes, omissions=tuple(skipped.not_examined(name)))
+    unread = (unread_field(field, name) for field in operations.unread)
+    return replace(operations.build(), notes=skipped.notes, omissions=(*skipped.not_examined(name), *unread))
 
 
 def objects_in(

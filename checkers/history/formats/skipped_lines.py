@@ -6,6 +6,7 @@ import re
 from collections.abc import Iterator
 from typing import Final, Literal
 
+from logproof.checkers.host.files.json_input import shorten_value
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.scope import NotExamined
 
@@ -78,6 +79,12 @@ class SkippedLines:
             more = f" and {quantity(count - 1, 'later line')}" if count > 1 else ""
             reason, rule = EXPLANATIONS[kind]
             yield NotExamined(f"{name}, line {first}{more}", reason, rule)
+
+
+def unread_field(name: str, file: str) -> NotExamined:
+    """A field or a column of the user's own. Its name is shown, in case it was meant to be one of logproof's."""
+    rule = "its name is none that the format has"
+    return NotExamined(f"the field {shorten_value(name)} of {file}", "no rule reads it", rule)
 
 
 def is_chatter(text: str) -> bool:

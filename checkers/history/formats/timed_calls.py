@@ -8,8 +8,9 @@ very time.
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Collection, Iterator, Sequence
-from itertools import count
+from heapq import heappop, heappush
 from typing import NamedTuple
 
 from logproof.checkers.history.events.history import Json
@@ -43,6 +44,24 @@ class Instant(NamedTuple):
     is_end: bool
 
 
+class Lanes:
+    """The processes of one client, numbered from 0. A call takes the lowest one that has no open call."""
+
+    def __init__(self) -> None:
+        self._of_open_calls: dict[int, int] = {}
+        self._free: list[int] = []
+
+    def take(self, call: int) -> int:
+        lane = heappop(self._free) if self._free else len(self._of_open_calls)
+        self._of_open_calls[call] = lane
+        return lane
+
+    def release(self, call: int) -> int:
+        lane = self._of_open_calls.pop(call)
+        heappush(self._free, lane)
+        return lane
+
+
 def instants_of(calls: Sequence[TimedCall], consumers: Collection[str]) -> Iterator[Instant]:
     own = [call for call in calls if call.client in consumers]
     handovers = {(call.client, call.start) for call in own} & {
@@ -58,18 +77,13 @@ def instants_of(calls: Sequence[TimedCall], consumers: Collection[str]) -> Itera
 
 def events_in_order(calls: Sequence[TimedCall], consumers: Collection[str] = ()) -> Iterator[tuple[int, Event]]:
     """Yield the events, each with its line. `consumers` has the `client` of the calls that stay with their process."""
-    lanes_of_client: dict[str, dict[int, int]] = {}
+    lanes_of_client = defaultdict[str, Lanes](Lanes)
     for time, _, (_, _, number), is_end in sorted(instants_of(calls, consumers)):
         call = calls[number]
         event = (call.completion if is_end else call.invoke) or {}
-        lanes = lanes_of_client.setdefault(call.client, {})  # the lane of each open call; every lane is a process
-        if call.client in consumers or call.invoke is None:
-            lane = 0
-        elif is_end:
-            lane = lanes.pop(number)
-        else:
-            taken = set(lanes.values())
-            lane = next(free for free in count() if free not in taken)
-            lanes[number] = lane
+        lanes = lanes_of_client[call.client]
+        lane = 0
+        if call.client not in consumers and call.invoke is not None:
+            lane = lanes.release(number) if is_end else lanes.take(number)
         process = event.get("process")
         yield call.line, event | {"process": f"{process}.{lane + 1}" if lane else process, "time": time}

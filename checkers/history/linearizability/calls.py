@@ -16,7 +16,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from logproof.checkers.history.events.history import NIL, NONE, EventType, History, Kind
-from logproof.checkers.history.events.outcomes import begins_of_reported_commits
+from logproof.checkers.history.events.reported_commits import begins_of_reported_commits
 from logproof.checkers.history.formats.events import INPUT_KINDS
 from logproof.checkers.history.linearizability.wing_gong_lowe.preparation import OPEN
 

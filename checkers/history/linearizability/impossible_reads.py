@@ -60,7 +60,8 @@ def find_impossible_reads(encoded: Encoded, *, overwrites: bool) -> ImpossibleRe
     overwriter, moment = _latest_overwriters(encoded, objects, readers) if overwrites else _no_overwriters(len(readers))
     last_written = _last_completion(written, objects[readers] * span + required[readers], encoded.complete[readers])
     last_written = np.where((last_written < 0) & (required[readers] == INITIAL_CONTENT), INITIALLY, last_written)
-    is_impossible = last_written <= moment
+    # The two are equal only for a write without a recorded invocation, which began just before the event `moment`.
+    is_impossible = last_written < moment
     return ImpossibleReads(
         readers[is_impossible], np.where(last_written[is_impossible] < INITIALLY, -1, overwriter[is_impossible])
     )
@@ -111,7 +112,7 @@ def _last_completion(writes: _Writes, place: Ints, moment: Ints) -> Ints:
     exists[exists] = written_places[number[exists]] == place[exists]
     # The number of a place and a time are packed into one key, so that a single binary search serves all places.
     keys = (np.cumsum(is_group_start(writes.place)) - 1) * span + writes.invoke
-    last_invoked = np.searchsorted(keys, number * span + moment) - 1
+    last_invoked = np.searchsorted(keys, number * span + moment, "right") - 1
     exists &= last_invoked >= np.searchsorted(writes.place, place)
     return np.where(exists, writes.complete[np.maximum(last_invoked, 0)], NEVER_WRITTEN)
 

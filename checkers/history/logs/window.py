@@ -10,17 +10,21 @@ import numpy as np
 from logproof.checkers.history.events.event_fields import string_field
 from logproof.checkers.history.events.grouping import Bools, number_pairs
 from logproof.checkers.history.events.history import NIL, NONE, EventType, History, Kind
+from logproof.checkers.history.events.reported_commits import FirstPolls
 
 
 def without_the_past(history: History, is_foreign_key: Bools, *, has_all_commits: bool) -> History:
     """The history in which results that unrecorded operations may explain are mere observations.
 
     These are the records of foreign keys at offsets that no acknowledgement has. Unless the history has all commits,
-    they are also the fetches of offsets that the group had not committed in it.
+    they are also the fetches of offsets that the group had not committed in it. And a group without any recorded
+    commit may commit automatically.
     """
-    if has_all_commits and not is_foreign_key.any():
+    of_automatic_commits = list(_fetches_of_automatic_commits(history))
+    if has_all_commits and not is_foreign_key.any() and not of_automatic_commits:
         return history
     kind = history.kind.copy()
+    kind[of_automatic_commits] = Kind.OBSERVE
     is_ok = history.type[history.event] == EventType.OK
     records = np.flatnonzero((kind == Kind.RECORD) & np.append(is_foreign_key, False)[history.key])
     sends = np.flatnonzero((kind == Kind.SEND) & is_ok & (history.offset != NIL))
@@ -31,6 +35,21 @@ def without_the_past(history: History, is_foreign_key: Bools, *, has_all_commits
     if not has_all_commits:
         kind[list(_fetches_of_unrecorded_commits(history, is_ok))] = Kind.OBSERVE
     return replace(history, kind=kind)
+
+
+def _fetches_of_automatic_commits(history: History) -> Iterator[int]:
+    """Yield the rows of fetches that return a position which polls have reached, in groups without a commit."""
+    fetches = np.flatnonzero((history.kind == Kind.FETCH) & (history.offset != NIL)).tolist()
+    if not fetches:
+        return
+    commits = np.unique(history.event[history.kind == Kind.COMMIT]).tolist()
+    committing = {string_field(history, event, "group") for event in commits}
+    polls = FirstPolls(history)
+    for row in fetches:
+        event = int(history.event[row])
+        is_silent = string_field(history, event, "group") not in committing
+        if is_silent and polls.is_position(int(history.key[row]), int(history.offset[row]), event):
+            yield row
 
 
 def _fetches_of_unrecorded_commits(history: History, is_ok: Bools) -> Iterator[int]:

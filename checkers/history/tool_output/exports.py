@@ -14,7 +14,7 @@ from __future__ import annotations
 import csv
 import io
 import re
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from itertools import chain, islice
 from typing import Annotated, Any, NamedTuple
 
@@ -24,6 +24,8 @@ import numpy as np
 from logproof.checkers.history.accounting.ledger import Group, Status
 from logproof.checkers.history.accounting.ledger_builder import RecordColumns
 from logproof.checkers.history.formats.json_objects import first_objects
+from logproof.checkers.history.formats.outcome_fields import meaning_of, outcome_in
+from logproof.checkers.history.formats.skipped_lines import unread_field
 from logproof.checkers.history.tool_output.export_columns import Integers, find_columns, parse_headers, plain_name
 from logproof.checkers.history.tool_output.json_records import decode_blocks, decode_objects, exact
 from logproof.checkers.history.tool_output.tool_file import BATCH_ROWS, NOT_PRINTED, Batch, ToolFile
@@ -32,6 +34,8 @@ from logproof.checkers.host.files.json_input import shorten_value
 
 TOTAL = re.compile(r"(?:grand )?totals?|sum|summe|gesamt", re.IGNORECASE)
 END = re.compile(rb"% Reached end of topic ([\w.-]+) \[([0-9]{1,9})\] at offset ([0-9]{1,18})\b")
+FIELDS_OF_KCAT = "tstype", "ts", "broker"
+"""Each line has them, and they say nothing about order or delivery."""
 DELIMITERS = ",;\t|"
 TITLE_LINES_MAX = 100
 """The header of a CSV file is searched in this many lines."""
@@ -68,6 +72,7 @@ class Export:
         matching = [name for name in names if plain_name(name) == plain_name(file.options.id or "") and name.strip()]
         if matching and matching[0] not in self.columns.values():
             self.columns["id"] = matching[0]
+        self.unread = dict.fromkeys(name for name in names if name.strip() and name not in self.columns.values())
 
     def convert(self, fields: Mapping[str, Any], line: int, columns: Mapping[str, str] | None = None) -> Row | None:
         """The row for an object; None if it has neither a partition nor an offset. Raises UserError."""
@@ -75,11 +80,22 @@ class Export:
         cells = {column: fields[name] for column, name in columns.items() if name in fields}
         if cells.get("partition") in (None, "") and cells.get("offset") in (None, ""):
             return None
+        if len(cells) < len(fields):
+            self._note_other_fields(fields, line, set(columns.values()))
         cells["partition"] = self._partitions.parse(cells.get("partition"), line)
         cells["offset"] = self._offsets.parse(cells.get("offset"), line)
         for column in ("topic", "group"):
             cells[column] = "" if cells.get(column) is None else str(cells[column]).strip()
         return Row(**cells)
+
+    def _note_other_fields(self, fields: Mapping[str, Any], line: int, read: Collection[str]) -> None:
+        """Raises UserError if a row of --sent may be a send that has failed. It would count as a lost write."""
+        for name, value in fields.items():
+            if name not in read and name.strip():
+                self.unread[name] = None
+                if self.file.options.is_sent and outcome_in(name, value) not in (None, "ok"):
+                    advice = "each row of --sent counts as acknowledged, so leave out the other rows, or this column"
+                    self.file.refuse(line, f"{shorten_value(name)} = {shorten_value(value)}: {advice}")
 
     def add(self, rows: list[Row], lines: Any) -> None:
         """Add rows with their lines."""
@@ -130,6 +146,8 @@ class Export:
 
     def finish(self) -> None:
         """Put the deliveries into the order of their offsets, unless they are kcat's, and hand over the ends."""
+        unread = (name for name in self.unread if not (self._is_kcat and name in FIELDS_OF_KCAT))
+        self.file.builder.omissions += (unread_field(name, self.file.name) for name in unread)
         if None in self._clients:
             for (topic, partition), (offset, line) in self._ends.items():
                 self.file.mark("ends", self._clients[None], self.file.log(topic, partition, line), offset, line)
@@ -171,7 +189,8 @@ def read_json_export(file: ToolFile, start: bytes, chunks: Iterable[bytes], *, i
         names.append("headers")
     export = Export(file, names, is_kcat=is_kcat)
     if next((is_line for _, is_line in first), False):
-        decoder = _line_decoder(export.columns)
+        harmless = [name for name in export.unread if not (file.options.is_sent and meaning_of(name))]
+        decoder = _line_decoder(export.columns, harmless)
         for rows, lines in decode_blocks(file, chunks, decoder, export.convert, export.note_end):
             export.add(rows, lines)
     else:
@@ -179,17 +198,26 @@ def read_json_export(file: ToolFile, start: bytes, chunks: Iterable[bytes], *, i
     export.finish()
 
 
-def _line_decoder(columns: Mapping[str, str]) -> msgspec.json.Decoder[Any]:
-    """A decoder for lines that have the fields of `Row`, under the names that a file has for them."""
+def _line_decoder(columns: Mapping[str, str], skipped: Sequence[str]) -> msgspec.json.Decoder[Any]:
+    """A decoder for lines that have the fields of `Row`, under the names that a file has for them.
+
+    It refuses a line with another field that is not `skipped`, so that `Export.convert` gets to see that field.
+    """
     # A field that happens to be called "id" is not read, unless `columns` asks for it.
     names = {column: column for column in Row.__struct_fields__} | {"id": "(none)", **columns}
-    fields = [
+    fields: list[Any] = [
         (column.name, column.type) if column.required else (column.name, column.type, column.default)
         for column in msgspec.structs.fields(Row)
     ]
+    others = {f"other_{number}": name for number, name in enumerate(skipped) if name not in names.values()}
+    fields += ((attribute, msgspec.Raw, None) for attribute in others)
     # msgspec refuses names that JSON must escape.
-    can_rename = all(name.isprintable() and not set(name) & set('"\\') for name in names.values())
-    return msgspec.json.Decoder(msgspec.defstruct("Line", fields, rename=names if can_rename else {}, gc=False))
+    rename = {attribute: name for attribute, name in (names | others).items() if is_plain_json_name(name)}
+    return msgspec.json.Decoder(msgspec.defstruct("Line", fields, rename=rename, gc=False, forbid_unknown_fields=True))
+
+
+def is_plain_json_name(name: str) -> bool:
+    return name.isprintable() and not set(name) & set('"\\')
 
 
 def _rows_of_objects(export: Export, chunks: Iterable[bytes]) -> Iterator[tuple[int, Row]]:

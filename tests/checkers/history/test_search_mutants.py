@@ -194,7 +194,7 @@ MUTANTS: dict[str, tuple[str, tuple[tuple[str, str], ...]]] = {
     ),
     "a value may be read before it is written": (
         "linearizability/impossible_reads.py",
-        (("number * span + moment) - 1", "number * span + OPEN) - 1"),),
+        (("number * span + moment, ", "number * span + OPEN, "),),
     ),
     "every write overwrites all earlier values": (
         "linearizability/impossible_reads.py",

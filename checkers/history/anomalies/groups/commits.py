@@ -91,14 +91,14 @@ class LogEnd:
 def commit_beyond_end(model: GroupModel) -> Iterator[Case | NotExamined]:
     """Successful commits of an offset beyond the end of the log. The group will skip the next records."""
     history = model.history
-    if not model.commits or not np.any(history.kind == Kind.END):
+    if not np.any(history.kind == Kind.END):
         return
     rows = np.flatnonzero(np.isin(history.kind, (Kind.SEND, Kind.RECORD, Kind.END)))
     rows = rows[np.argsort(history.key[rows], kind="stable")]
     keys = history.key[rows]
     sent_keys = np.unique(history.key[history.kind == Kind.SEND]).tolist()
     sent_topics = {topic_of(model.analysis.key(key)) for key in sent_keys}
-    for key, commits in grouped(model.commits, lambda commit: commit.key).items():
+    for key, commits in grouped(commits_and_their_traces(model), lambda commit: commit.key).items():
         low, high = np.searchsorted(keys, [key, key + 1])
         log_end = LogEnd(model, rows[low:high])
         has_producers = topic_of(model.analysis.key(key)) in sent_topics and not model.analysis.is_foreign_key[key]
@@ -111,6 +111,17 @@ def commit_beyond_end(model: GroupModel) -> Iterator[Case | NotExamined]:
                     yield Case(describe_commit(model, commit) | evidence)
                 elif not model.analysis.is_foreign_key[key]:
                     yield NotExamined("commit_beyond_end", UNRECORDED_SEND, UNLESS_NAMED)
+
+
+def commits_and_their_traces(model: GroupModel) -> Iterator[OffsetOperation]:
+    """The commits that have succeeded, and the first fetch of each offset whose commit is not recorded."""
+    yield from model.commits
+    known = {(one.consumer.group, one.key, one.offset) for one in model.offset_operations if one.commits}
+    for fetch in model.offset_operations:
+        label = fetch.consumer.group, fetch.key, fetch.offset
+        if label not in known and fetch.offset > 0:
+            known.add(label)
+            yield fetch
 
 
 def describe_commit(model: GroupModel, commit: OffsetOperation) -> Evidence:

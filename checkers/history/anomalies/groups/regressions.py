@@ -3,7 +3,8 @@
 An offset goes back if it is lower than every offset that may have been in force. These are the offsets of ok commits
 that no later ok commit had replaced before the operation was invoked, and of all commits that may have taken effect
 since. A commit whose outcome is unknown may take effect at any later time, unless a message of its transaction was
-polled. A consumer may commit a lower offset after a recorded seek.
+polled. A fetch shows which offset was in force, also one whose commit is not recorded. A consumer may commit a lower
+offset after a recorded seek.
 
 Source: the offset store as a register per group and key (OFF-1); ours.
 Left out: groups whose offsets expire or are deleted. A null offset that is read after a commit counts as going back.
@@ -30,7 +31,7 @@ class Register:
     """The offsets that may be in force for one group and key, while the history is replayed."""
 
     settled: list[OffsetOperation] = field(default_factory=list)
-    """The ok commits that no later one has replaced."""
+    """The ok commits that no later one has replaced, and the fetches that stand for unrecorded ones."""
     pending: dict[int, OffsetOperation] = field(default_factory=dict)
     """The commits under way, by event."""
     endless: OffsetOperation | None = None
@@ -61,7 +62,18 @@ class Register:
             del self.pending[operation.event]
             self.settled = [other for other in self.settled if other.end is None or other.end >= operation.begin]
             self.settled.append(operation)
-        return lowest if lowest is not None and operation.offset < lowest.offset else None
+        goes_back = lowest is not None and operation.offset < lowest.offset
+        if not operation.commits and not (goes_back and lowest is not None and lowest.commits):
+            self._take_fetched(operation)
+        return lowest if goes_back else None
+
+    def _take_fetched(self, fetch: OffsetOperation) -> None:
+        """What had ended before a fetch began, and has another offset, is no longer in force."""
+        replaced = [one for one in self.settled if one.offset != fetch.offset and (one.end or NONE) < fetch.begin]
+        self.settled = [one for one in self.settled if one not in replaced]
+        if all(one.offset != fetch.offset for one in self.settled):
+            earliest_commit = min((one.begin for one in replaced), default=NONE)
+            self.settled.append(replace(fetch, begin=earliest_commit))
 
 
 def with_latest_begin(model: GroupModel, senders: Senders, operation: OffsetOperation) -> OffsetOperation:
@@ -82,13 +94,14 @@ def with_latest_begin(model: GroupModel, senders: Senders, operation: OffsetOper
 def follows_seek(model: GroupModel, operation: OffsetOperation, higher: OffsetOperation) -> bool:
     """Whether a consumer commits a lower offset because it has gone back on purpose since the higher commit.
 
-    An observer may report the commit of any member, also of one whose seeks are in another file.
+    An observer may report the commit of any member, also of one whose seeks are in another file. A fetch may show a
+    commit that is not recorded.
     """
-    if not operation.commits:
+    if not operation.commits and higher.commits and not model.settings.partial:
         return False
     sender = senders_of(model).consumer(operation)
     seekers = {sender}
-    if sender not in model.polls:
+    if sender not in model.polls or not operation.commits:
         seekers |= {consumer for consumer, _ in model.seeks if consumer.group == sender.group}
         if has_seek_in_other_file(model, operation.key):
             return True

@@ -16,7 +16,8 @@ from logproof.checkers.history.anomalies.analysis import Analysis
 from logproof.checkers.history.events.event_fields import int_field, string_field
 from logproof.checkers.history.events.grouping import Bools, Ints, is_group_start
 from logproof.checkers.history.events.history import NIL, NONE, EventType, History, Kind
-from logproof.checkers.history.events.outcomes import begins_of_reported_commits, rows_at_outcomes
+from logproof.checkers.history.events.outcomes import rows_at_outcomes
+from logproof.checkers.history.events.reported_commits import begins_of_reported_commits
 from logproof.checkers.history.logs.subscriptions import ASSIGNING, events_of, seek_rows
 
 NOWHERE = -1

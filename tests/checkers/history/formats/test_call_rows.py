@@ -7,6 +7,7 @@ from random import Random  # noqa: TID251 - always with a seed
 import pytest
 
 from logproof import UserError, check_history
+from logproof.checkers.history.formats.timed_calls import TimedCall, events_in_order
 from logproof.checkers.history.reading.detect import detect_format
 
 
@@ -33,6 +34,15 @@ STALE_READS = {
     "csv": "client,op,value,result,start_ms,end_ms\n0,write,1,,10,20\n1,read,,0,30,40\n",
     "a spreadsheet": "\ufeffMy calls\r\n\r\nClient;Op;Value;Start Time;End Time\r\n"
     "0;write;1;0,1;0,2\r\n1;read;0;0,3;1\r\n;;;;\r\n",
+    "dates with slashes": [
+        row(0, "write", 1, "2026/05/01 12:00:01", "2026/05/01 12:00:02"),
+        row(1, "read", 0, "2026-05-01 12:00:03 UTC", "2026/05/01 12:00:04"),
+    ],
+    "exponents": "client,op,value,start,end\na,write,1,99000,1e+05\nb,read,0,100500,1.01E5\n",
+    "versions in quotes": '"client","op","value","start","end"\n'
+    '"a","write","2.1",10,20\n"a","write","2.10",30,40\n"b","read","2.1",50,60\n',
+    "ids that are too long for a float": "client,op,value,start,end\n"
+    "a,write,1700000000.123456789,10,20\nb,read,1700000000.123456788,30,40\n",
     "dates": "process,f,value,start,end\n0,write,1,2024-05-01T12:00:00Z,2024-05-01T12:00:01Z\n"
     "1,read,0,2024-05-01T10:00:02-02:00,2024-05-01T12:00:03Z\n",
 }
@@ -53,6 +63,15 @@ def test_a_stale_read_is_found_in_each_form(name, tmp_path):
         (WRITE | {"status": "unknown"}, ("holds", "holds")),
         (WRITE | {"type": "fail"}, ("holds", "violated")),
         (WRITE | {"ok": False}, ("holds", "violated")),
+        (WRITE | {"success": False}, ("holds", "violated")),
+        (WRITE | {"Is Successful": "no"}, ("holds", "violated")),
+        (WRITE | {"failed": 1}, ("holds", "violated")),
+        (WRITE | {"result": "FAILED"}, ("holds", "violated")),
+        (WRITE | {"result": {"ok": False}}, ("holds", "violated")),
+        (WRITE | {"success": False, "err": "timeout"}, ("holds", "holds")),
+        (WRITE | {"timed_out": True}, ("holds", "holds")),
+        (WRITE | {"exception": "java.io.IOException"}, ("holds", "holds")),
+        (WRITE | {"success": True, "error": "None", "http_status": 200, "timeout": 5000}, ("violated", "holds")),
     ],
 )
 def test_the_outcome_of_a_write_decides_what_may_be_read(write, verdicts, tmp_path):
@@ -107,6 +126,12 @@ def test_a_client_keeps_its_order_if_each_call_starts_as_the_last_one_ends(sent,
     [
         (row(1, "read", 0, 40, 30), "end = 30: must not be before start = 40"),
         (row(1, "read", 0, "soon", 30), 'start = "soon": must be a time'),
+        (row(1, "read", 0, "01/05/2026 12:00", "01/05/2026 12:01"), "must be a time"),
+        (row(1, "read", 0, "1.71456E+18", "1.71456E+18"), "a number with all its digits"),
+        (row(1, "write", 2, 30, 40, http_status=503), '"http_status" = 503: may say that the call has failed'),
+        (row(1, "write", 2, 30, 40, note="timed out"), '"note" = "timed out": may say'),
+        (row(1, "cas", [1, 2], 30, 40, result=7), '"result" = 7: may say'),
+        (row(1, "cas", [1, 2], 30, 40, status="ok", result=False), '"result" = false: contradicts the type "ok"'),
         (row(1, "read", 0, "1,234", 2000), "must be a time"),
         (row(1, "read", 0, None, 30), 'lacks the field "start"'),
         (row(1, "read", None, 30, None, result=1), "lacks the time of its end"),
@@ -124,3 +149,19 @@ def test_a_bad_row_is_refused_with_its_line(bad, message, tmp_path):
 def test_events_with_times_of_their_own_stay_events():
     events = [{"process": 0, "f": "write", "type": kind, "start": 1, "finished": 2} for kind in ("invoke", "ok")]
     assert detect_format("\n".join(map(json.dumps, events)).encode(), "f") == "json-lines"
+
+
+def test_a_file_that_begins_with_a_date_of_another_form_is_refused_for_that_date(tmp_path):
+    with pytest.raises(UserError, match=r"line 1: start = .*must be a time"):
+        check([row(1, "read", 0, "May 1, 2026 12:00", "May 1, 2026 12:01")], tmp_path)
+
+
+@pytest.mark.parametrize(("read", "verdict"), [("2.10", "unknown"), ("2.1", "holds"), ("3.0", "holds")])
+def test_bare_cells_that_may_be_one_number_or_two_texts_are_no_pass(read, verdict, tmp_path):
+    table = f"client,op,value,start,end\na,write,2.1,1,2\na,write,3,1,2\nb,read,{read},3,4\n"
+    assert check(table, tmp_path).verdict == verdict
+
+
+def test_calls_without_an_end_take_a_process_each_and_ended_ones_free_theirs():
+    calls = [TimedCall(1, 10 * n, 10 * n + 5, {"process": "p"}, {"process": "p"} if n % 2 else None) for n in range(4)]
+    assert [event["process"] for _, event in events_in_order(calls)] == ["p", "p.2", "p.2", "p.2", "p.3", "p.3"]

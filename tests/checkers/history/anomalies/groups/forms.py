@@ -9,9 +9,13 @@ from tests.checkers.history.anomalies.groups.runs import HABITS, TOPIC, Step
 
 GROUP = "billing"
 MEMBERS = ("a", "b", "c")
+NEED_THE_COMMITTER = ("expelled_member_commits", "commit_of_foreign_partition")
+"""A fetch does not show who has committed its offset."""
+COMMITS_UNDER_WAY = 2
 CHOICES = {
     "layout": ("events", "rows", "tool", "verbose tool"),
-    "commits": ("invoked", "callback", "alone", "further process", "observer"),
+    "commits": ("invoked", "callback", "alone", "further process", "observer", "late callback", "unrecorded"),
+    "has_monitor": (False, True),
     "listener": ("alone", "within poll", "observer"),
     "processing": ("member", "worker", "none"),
     "pauses": ("none", "resumed", "topic", "revoked"),
@@ -29,6 +33,9 @@ class Form:
     layout: str = "events"
     """A line for each event or for each call; or the output of Kafka's verifiable tools and others."""
     commits: str = "invoked"
+    """A late callback reports the commits of several rounds together."""
+    has_monitor: bool = False
+    """Whether somebody fetches the offsets after each commit. Unrecorded commits always have a monitor."""
     listener: str = "alone"
     processing: str = "member"
     pauses: str = "none"
@@ -69,6 +76,9 @@ def draw_form(chance):
 
 def can_record(run, form):
     """Whether a form has the kind of event that shows what is planted."""
+    needs_committer = run.planted in NEED_THE_COMMITTER or "unprocessed" in (run.planted or "")
+    if needs_committer and form.commits == "unrecorded" and not form.is_tool:
+        return False
     if "unprocessed" in (run.planted or ""):
         return form.processing != "none" and not form.is_tool
     return not (form.is_tool and run.planted in HABITS)
@@ -108,6 +118,28 @@ def with_pauses(steps, form):
             yield Step(step.ms + 6, step.client, "resume", keys)
 
 
+def with_fetches(steps, form):
+    for step in steps:
+        yield step
+        if step.action == "commit" and step.succeeds and (form.has_monitor or form.commits == "unrecorded"):
+            yield Step(step.ms + 2, "watcher", "fetch", step.value)
+
+
+def with_late_reports(steps):
+    """A member hears of its commits only after its next one, or before it takes part in a rebalance."""
+    waiting = {}
+    for step in steps:
+        own = waiting.setdefault(step.client, [])
+        is_due = len(own) == COMMITS_UNDER_WAY or step.action not in ("commit", "poll", "processed")
+        if is_due and step.action != "fetch":
+            yield from (replace(commit, ms=step.ms - 4 + number) for number, commit in enumerate(own))
+            own.clear()
+        if step.action == "commit":
+            own.append(step)
+        else:
+            yield step
+
+
 def call(process, function, argument, result, fields, *, succeeds=True):  # noqa: PLR0913 - the fields of an event
     event = {"process": process, "f": function, **fields}
     return [
@@ -126,7 +158,9 @@ def commit_events(step, form, fields):
     events = call(process, "commit", step.value, step.value, fields, succeeds=step.succeeds)
     if form.commits in ("invoked", "further process"):
         return events
-    return within_poll(step.client, events[1:]) if form.commits == "callback" else events[1:]
+    if form.commits == "unrecorded":
+        return []
+    return within_poll(step.client, events[1:]) if form.commits.endswith("callback") else events[1:]
 
 
 def listener_events(step, form, fields):
@@ -162,6 +196,8 @@ def events_of(step, form):
         return call(step.client, "send", [["send", key, value]], [["send", key, [offset, value]]], {})
     if step.action == "end_offset":
         return call(step.client, "end_offset", [*step.value], step.value, {})
+    if step.action == "fetch":
+        return call(step.client, "fetch", [*step.value], step.value, {"group": GROUP})
     if step.action == "poll":
         records = {key: [[offset, payload(key, offset)] for offset in offsets] for key, offsets in step.value.items()}
         group = GROUP if step.client in MEMBERS else step.client
@@ -172,7 +208,8 @@ def events_of(step, form):
 def history_files(run, form):
     """The lines of each file. With several files, each client has one, and each observer."""
     files = {}
-    for step in with_pauses(run.steps, form):
+    steps = with_fetches(run.steps, form)
+    for step in with_pauses(with_late_reports(steps) if form.commits == "late callback" else steps, form):
         for microseconds, event in zip(count(1000 * step.ms), events_of(step, form), strict=False):
             name = "history" if form.has_one_file else event["process"].partition("/")[0]
             name = step.client if name == "listener" else name

@@ -33,6 +33,8 @@ FAULTS = {
     "early_handover": "the next owner gets a partition that has not been revoked, and both read it",
     "reset_to_the_end": "the next owner gets no record, and commits the end of the log",
     "next_owner_skips": "the next owner begins beyond the committed offset",
+    "owner_skips_after_rebalance": "a member gets its partition back in the next generation, and begins too late",
+    "poll_below_seek": "a member seeks to the offset before its position, and gets earlier records",
     "next_owner_starts_over": "the next owner begins at offset 0",
     "owner_skips": "the owner misses records between two polls",
     "owner_goes_back": "the owner gets records again",
@@ -218,6 +220,7 @@ class Group:
         handed_over_at = self.committed.get(MOVED)
         self.rounds(1)
         self.plant_fault()
+        self.plant_wrong_position()
         self.plant_habit()
         self.rounds(LAST_ROUNDS)
         if self.has("former_owner_commits"):
@@ -245,6 +248,17 @@ class Group:
             case "owner_skips":
                 self.send()
                 self.positions["a"][KEPT] += 1
+
+    def plant_wrong_position(self):
+        match self.run.planted:
+            case "owner_skips_after_rebalance":
+                self.revoke("a", [KEPT, LENT])
+                self.rebalance(a=(KEPT, LENT), b=(MOVED,))
+                self.send()
+                self.positions["a"][KEPT] += 1
+            case "poll_below_seek":
+                self.add("a", "seek", {KEPT: self.positions["a"][KEPT] - 1})
+                self.positions["a"][KEPT] -= 3
             case "owner_goes_back":
                 self.positions["a"][KEPT] -= 2
 

@@ -8,19 +8,26 @@ import pytest
 
 from logproof import check_history
 from logproof.reports.history_verdict.group_story import PLOTS, group_story
-from tests.checkers.history.anomalies.groups.forms import Form, can_record, draw_form, record, single_changes
-from tests.checkers.history.anomalies.groups.runs import FAULTS, HABITS, generate
+from tests.checkers.history.anomalies.groups.forms import CHOICES, Form, can_record, draw_form, record, single_changes
+from tests.checkers.history.anomalies.groups.runs import FAULTS, HABITS, Step, generate
 
 STALLS = ("partition_stalls", "member_stalls", "partition_never_served")
 
 
-def legal_explanation(planted, form):
+def legal_explanation(planted, form):  # noqa: PLR0911 - one for each explanation
     """The legal run that has the very same recording, if there is one."""
     has_order = form.has_one_file and not form.is_tool
     if planted in ("owner_goes_back", "next_owner_starts_over") and not form.is_declared:
         return "a seek that is not recorded"
     if planted in ("early_handover", "expelled_member_commits") and not form.is_declared and not has_order:
         return "the second owner follows the first one, after a reset of the offset"
+    if planted == "early_handover" and not (has_order or form.has_generations) and form.commits == "unrecorded":
+        return "the second owner follows the first one, which has not committed its last records"
+    may_lack_rebalances = not form.is_declared and (form.listener == "observer" or form.is_tool)
+    if planted == "poll_below_seek" and may_lack_rebalances:
+        return "a rebalance that is not recorded has undone the seek"
+    if planted == "partition_without_owner" and may_lack_rebalances and form.pauses == "revoked" and not form.is_tool:
+        return "the former owner has got the partition back, and has paused it"
     if not form.is_partial:
         return None
     if planted in STALLS and form.listener == "observer" and not form.is_declared and not form.is_tool:
@@ -68,6 +75,30 @@ def test_many_forms_of_a_run(planted, tmp_path):
 def test_one_file_with_all_declarations_is_violated(planted, tmp_path):
     recording = record(generate(0, planted), Form(), tmp_path)
     assert check_history(recording.paths, **recording.options).verdict == "violated"
+
+
+@pytest.mark.parametrize("commits", CHOICES["commits"])
+@pytest.mark.parametrize(
+    "planted", [None, "seeks_back", "commit_goes_back", "next_owner_commits_back", "commit_beyond_end"]
+)
+def test_a_monitor_gets_one_verdict_however_the_commits_are_recorded(planted, commits, tmp_path):
+    for is_partial in (False, True):
+        form = Form(commits=commits, has_monitor=True, is_partial=is_partial)
+        require_right_verdict(generate(0, planted), form, tmp_path)
+
+
+@pytest.mark.parametrize("planted", ["owner_skips_after_rebalance", "poll_below_seek"])
+def test_a_lone_member_of_a_partial_recording_shows_a_wrong_position(planted, tmp_path):
+    run = generate(0, planted)
+    steps = [step for step in run.steps if step.client in ("a", "producer")]
+    if planted == "poll_below_seek":  # only the member's end offset shows that the log has the offset
+        seek = next(step for step in steps if step.action == "seek")
+        steps = [Step(seek.ms - 1, "a", "end_offset", seek.value), *(one for one in steps if one.ms >= seek.ms)]
+        steps = [step for step in steps if step.client == "a"]
+    recording = record(replace(run, steps=steps), Form(is_partial=True, processing="none"), tmp_path)
+    result = check_history(recording.paths, **recording.options, ends_early=True)
+    doubts = [gap for gap in result.scope_of_verdict.gaps if "beyond the group's committed offset" in gap.reason]
+    assert "poll_ignores_seek" in result.forbidden if planted == "poll_below_seek" else doubts
 
 
 @pytest.mark.parametrize("planted", [None, *HABITS, *STALLS])
