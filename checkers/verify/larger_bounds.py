@@ -26,6 +26,8 @@ SAME_LEADER: Final = {"new_leaders": 0}
 NO_DELAYS: Final = {"delays": 0}
 GROUP_ALONE: Final = {"reading": 0, "max_disturbances": 1, "instances": 1}
 LATE_NEWS: Final = {"isr_responses": 1, "slow_restarts": 1, "max_lossy_restarts": 1}
+THREE_REPLICAS: Final = {"replicas": 3, "min_insync_replicas": 2, "max_fences": 1, "max_partition_epoch": 2}
+"""One search has changes of the replicas, and another a lossy restart. A search with both takes too long."""
 MAIN_SPEC_BOUNDS: Final[tuple[tuple[str, Effort, Mapping[str, int]], ...]] = (
     ("partition_log", "default", {"log_size": 3, "consumers": 1}),
     ("partition_log", "default", {"producers": 2, "max_records": 3, "consumers": 1}),
@@ -43,7 +45,8 @@ MAIN_SPEC_BOUNDS: Final[tuple[tuple[str, Effort, Mapping[str, int]], ...]] = (
         ONE_FAULT | {"log_size": 2, "max_records": 2, "fetch_size": 2, "max_leader_epoch": 1},
     ),
     ("whole_replication", "default", ONE_FAULT | LATE_NEWS | {"rare_choices": 1, "max_leader_epoch": 1}),
-    ("whole_replication", "deep", {"replicas": 3, "min_insync_replicas": 2}),
+    ("whole_replication", "deep", THREE_REPLICAS | {"max_lossy_restarts": 0}),
+    ("whole_replication", "deep", THREE_REPLICAS | {"replica_changes": 0, "max_reassignments": 0}),
     ("whole_replication", "deep", {"min_insync_replicas": 2, "max_partition_epoch": 4, "max_reassignments": 0}),
     (
         "whole_replication",

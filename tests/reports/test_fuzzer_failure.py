@@ -123,7 +123,7 @@ def test_ci_annotates_the_changed_function_and_the_guard_and_saves_the_run_for_u
     saved = re.search(r"to reproduce: logproof replay (logproof-failures/\S+\.json)", annotations[0])[1]
     assert logproof("replay", saved)[0] == 1
 
-    monkeypatch.setattr(old_code, "old_code_violates", lambda *_: True)
+    monkeypatch.setattr(old_code, "old_code_violates", lambda *_, **__: True)
     (older,) = verify.with_stories(results, inf, changes, folder)
     assert older.outcome.story[0].startswith("not caused by the edit")
     assert not any(line.startswith("changed:") for line in older.outcome.story)
