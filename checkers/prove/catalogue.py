@@ -8,6 +8,7 @@ from functools import cache
 from importlib import import_module
 
 from logproof.checkers.prove.hypotheses import unfounded_hypotheses
+from logproof.checkers.prove.old_names import COVERED_BY, under_old_name
 from logproof.checkers.prove.proof import Proof
 from logproof.checkers.results.verdict import UserError
 from logproof.specs.language.nearest_names import hint_for
@@ -38,24 +39,6 @@ MODULES = (
     "logproof.checkers.prove.proofs.theory.cap",
 )
 """Each module has a tuple PROOFS."""
-COVERED_BY = {
-    "log_order": "partition_log",
-    "log_order_small": "partition_log",
-    "replication": "replication_messages",
-    "replication_elections": "replication_messages",
-    "replication_log_of_3": "replication_messages",
-    "committed_offsets": "group_offsets",
-    "committed_offsets_small": "group_offsets",
-    "range_any_size": "range_any_group",
-    "range_any_subscriptions": "range_any_group",
-    "assignor_server_range": "range_any_group",
-    "assignor_roundrobin": "round_robin_any_group",
-    "round_robin_any_size": "round_robin_any_group",
-    "round_robin_any_subscriptions": "round_robin_any_group",
-    "sticky_moves": "sticky_any_group",
-    "partition_owners": "consumer_group_offsets",
-}
-"""The names of proofs and lemmas in earlier releases. Each now runs the proof that has replaced it."""
 OF_MAIN_SPECS = {"whole_replication": "replication_messages"}
 """The proofs of the main specs that have another name than their spec. Either name runs them."""
 
@@ -76,11 +59,6 @@ def proofs() -> Mapping[str, Proof]:
 def module_of(proof: Proof) -> str:
     """The module that declares a proof."""
     return next(module for module in MODULES if proof.name in (one.name for one in import_module(module).PROOFS))
-
-
-def under_old_name(proof: Proof, name: str) -> Proof:
-    """The statement says which proof runs, since a name such as `log_order` is also that of another spec."""
-    return replace(proof, name=name, statement=f"This name runs the proof `{proof.name}`. {proof.statement}")
 
 
 def find_proofs(names: list[str], *, deep: bool) -> list[Proof]:

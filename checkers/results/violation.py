@@ -196,10 +196,15 @@ class PropertyViolated(Exception):
 DELAYS_MAX: Final = 50
 """After so many, a run ends all the same. It may be in a loop that only such a rule ends."""
 _on_delay: ContextVar[Callable[[Violation], None] | None] = ContextVar("on delay", default=None)
+PASSED_MAX: Final = 1_000
+"""The same limit for a run that looks for one property. Another rule may be violated in each of its steps."""
+_is_passed: ContextVar[Callable[[Violation], bool] | None] = ContextVar("is passed", default=None)
 
 
 def end_run(violation: Violation) -> None:
-    """Raise PropertyViolated, unless the violation is about progress and the run is to go on after those."""
+    """Raise PropertyViolated, unless the run is to go on after a violation of progress, or after other rules."""
+    if (is_passed := _is_passed.get()) is not None and is_passed(violation):
+        return
     on_delay = _on_delay.get()
     if on_delay is None or not violation.is_about_progress:
         raise PropertyViolated(violation)
@@ -221,6 +226,24 @@ def going_on_after_delays(note: Callable[[Violation], None]) -> Iterator[None]:
         yield
     finally:
         _on_delay.reset(token)
+
+
+@contextmanager
+def passing_other_rules(is_wanted: Callable[[str], bool]) -> Iterator[list[Violation]]:
+    """Within this block, `require` ends a run only for a property with a wanted name. Yields the other violations."""
+    passed = list[Violation]()
+
+    def is_passed(violation: Violation) -> bool:
+        if is_wanted(violation.property) or len(passed) >= PASSED_MAX:
+            return False
+        passed.append(violation)
+        return True
+
+    token = _is_passed.set(is_passed)
+    try:
+        yield passed
+    finally:
+        _is_passed.reset(token)
 
 
 _examined: ContextVar[Counter[Property] | None] = ContextVar("examined", default=None)

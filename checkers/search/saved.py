@@ -7,11 +7,14 @@ from __future__ import annotations
 
 import json
 from dataclasses import dataclass
+from functools import partial
+from operator import eq
 from pathlib import Path
 from typing import Final
 
 from logproof.checkers.host.files.atomic_write import write_atomically
 from logproof.checkers.host.files.json_input import Node
+from logproof.checkers.search.one_property import looking_for
 from logproof.checkers.search.scripts import Script, choices_from_script, script_of
 from logproof.checkers.search.seeds import FailingRun
 from logproof.checkers.search.subject import Outcome, Subject
@@ -57,11 +60,14 @@ class SavedChoices:
     def replay(self, fuzzer: Subject) -> Outcome:
         """Repeat the run. If the code under test has changed, it follows the choices as far as they fit.
 
-        Of several violations, the outcome has that of the saved property.
+        Of several violations, the outcome has that of the saved property, also if another rule would end the run first.
         """
         outcome = fuzzer.run(choices_from_script(self.script))
-        same = (one for one in (outcome, *outcome.further) if one.violation and one.violation.property == self.broken)
-        return next(same, outcome)
+        for one in outcome, *outcome.further:
+            if one.violation is None or one.violation.property == self.broken:
+                return one
+        longer = looking_for(partial(eq, self.broken), fuzzer).run(choices_from_script(self.script))
+        return longer if longer.violation and longer.violation.property == self.broken else outcome
 
 
 def save(fuzzer: Subject, failure: FailingRun, path: Path) -> None:

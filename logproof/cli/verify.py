@@ -170,7 +170,7 @@ def verify_reference(arguments: Namespace, ids: frozenset[str]) -> int:
     changes = ModelChanges(results_folder(), kept.sources.copies, arguments.since)
     if arguments.merge:
         checks, left_out = checks_for(arguments)
-        results = merged_results(arguments, checks)
+        results = merged_results(arguments, checks, ids)
         results += run_checks(goal_checks(results, arguments.effort), resources_of(arguments, deadline), kept)
     else:
         checks, left_out = start_checks(kept, arguments)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from argparse import Namespace
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Sequence
 
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.verdict import UserError
@@ -41,9 +41,22 @@ def verify_shard(arguments: Namespace, checks: Sequence[GuaranteeCheck], run: Ru
     return emit(report, arguments)
 
 
-def merged_results(arguments: Namespace, checks: Sequence[GuaranteeCheck]) -> list[Result]:
+def merged_results(arguments: Namespace, checks: Sequence[GuaranteeCheck], ids: Collection[str]) -> list[Result]:
     """The results of the checks, from the files that --merge names. Raises UserError if there is none."""
     files = {path: shards.read_shard(path) for path in shards.find_shards(arguments.merge)}
     if not files:
         raise UserError(f"--merge {' '.join(map(str, arguments.merge))}: there is no file {shards.FILES} in it")
-    return shards.merge(checks, files, shards.code_version())
+    code = shards.code_version()
+    other_failures = shards.failed_checks(files, code) - {check.name for check in checks}
+    others = shards.merge(find_checks(other_failures), files, code)
+    return [*shards.merge(checks, files, code), *(one for one in others if any(map(one.concerns, ids)))]
+
+
+def find_checks(names: Collection[str]) -> list[GuaranteeCheck]:
+    """The checks that have failed in a shard with a larger budget than that of the merge. Raises UserError."""
+    from logproof.checkers.verify.catalogue import all_checks  # noqa: PLC0415 - it imports all engines
+
+    checks = [check for check in all_checks() if check.name in names]
+    if unknown := sorted(set(names) - {check.name for check in checks}):
+        raise UserError(f"the check {unknown[0]} has failed in a shard; give --merge the arguments of the shards")
+    return checks

@@ -19,7 +19,15 @@ from typing import Any, Final, NamedTuple
 import pytest
 
 HELP: Final = "--help", "-h"
-FIXTURES: Final = "history", "trace", "nodes", "processes", "kafka_cluster", "shared_kafka_cluster", "crashing_disk"
+FIXTURES: Final[tuple[str, ...]] = (
+    "history",
+    "trace",
+    "nodes",
+    "processes",
+    "kafka_cluster",
+    "shared_kafka_cluster",
+    "crashing_disk",
+)
 MARKERS: Final = (
     "interleave(seeds, delay): runs an async test under many seeds, in virtual time",
     "kafka_cluster(settings, users, tls): configures the fixture kafka_cluster",

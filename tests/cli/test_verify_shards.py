@@ -2,6 +2,7 @@
 
 import json
 from argparse import Namespace
+from dataclasses import replace
 from itertools import chain
 
 import pytest
@@ -61,6 +62,21 @@ def test_the_results_of_fuzzers_and_proofs_are_merged():
     assert logproof(*selection, "--fresh", "--shard", "1/1")[0] == 0
     assert any(outcome.examined for outcome, _ in shards.read_shard(shards.Shard(1, 1).file).checks.values())
     assert logproof(*selection, "--merge", ".")[0] == 0
+
+
+def test_a_merge_with_a_smaller_budget_keeps_each_violation(folder, capsys):
+    quick, left_out = select_checks(["PART-3"], "quick")
+    passes = [Result(check, CheckOutcome("holds", "fine")) for check in quick]
+    violation = CheckOutcome("violated", "", "a key has moved", breaks="PART-3")
+    merge = "verify", "PART-3", "--quick", "--merge", "shard"
+    shards.write_shard(folder / "shard", shards.code_version(), [*passes, Result(left_out[0], violation)])
+    code, lines = logproof(*merge)
+    assert (code, "a key has moved" in " ".join(lines)) == (1, True)
+
+    unknown = Result(replace(left_out[0], name="of-an-edit"), violation)
+    shards.write_shard(folder / "shard", shards.code_version(), [*passes, unknown])
+    assert logproof(*merge)[0] == 2
+    assert "of-an-edit has failed in a shard" in capsys.readouterr().err
 
 
 def test_a_violation_in_one_attempt_of_a_shard_wins(folder):

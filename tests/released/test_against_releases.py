@@ -6,7 +6,7 @@ from fnmatch import fnmatchcase
 
 import pytest
 
-from logproof.checkers.simulator.saved.old_properties import RETIRED
+from logproof.checkers.simulator.saved.old_properties import NARROWED, RETIRED
 from logproof.specs.catalogue import NAMES
 from tests.checkers.history.anomalies.groups import forms, runs
 from tests.released.comparison import cases
@@ -89,7 +89,46 @@ def test_a_sample_of_each_kind(release, version, tmp_path):
 @EACH_RELEASE
 def test_each_rule_still_exists_or_is_retired(release, version):
     """Saved runs and `--property` name rules."""
-    assert set(release(version).ask("rule_names")) - set(release(TODAY).ask("rule_names")) - RETIRED == set()
+    earlier, later = release(version).ask("rules"), release(TODAY).ask("rules")
+    assert earlier.keys() - later.keys() - RETIRED == set()
+    reworded = {name for name in earlier.keys() & later.keys() if earlier[name] != later[name]}
+    assert reworded - NARROWED == set(), "if such a rule finds less than it did, add it to NARROWED"
+
+
+@EACH_RELEASE
+def test_a_sample_of_the_programs_that_build_on_a_release(release, version, tmp_path):
+    earlier = release(version)
+    generated = [
+        *(case for case in cases.project_cases() if case["name"] == "project/--save-runs"),
+        *cases.edit_cases(),
+        *earlier.ask("derived_cases", spec="group_offsets", folder=tmp_path),
+        *cases.property_cases(earlier, [("classic-group", "generation_reused")]),
+    ]
+    assert_same(release, version, generated)
+
+
+@pytest.mark.deep
+@EACH_RELEASE
+def test_projects_with_names_of_their_own(release, version):
+    comparison = compare(release(version), release(TODAY), cases.project_cases())
+    assert "holds" in comparison.verdicts.values()
+    assert comparison.differences == []
+
+
+@pytest.mark.deep
+@EACH_RELEASE
+def test_derived_specs(release, version, tmp_path):
+    earlier = release(version)
+    by_spec = (earlier.ask("derived_cases", spec=spec, folder=tmp_path) for spec in earlier.ask("spec_names"))
+    assert_same(release, version, [case for of_spec in by_spec for case in of_spec])
+
+
+@pytest.mark.deep
+@EACH_PART
+@EACH_RELEASE
+def test_searches_for_one_property(release, version, part):
+    earlier = release(version)
+    assert_same(release, version, cases.property_cases(earlier, earlier.ask("fuzzers_with_bugs")[part::PARTS]))
 
 
 @pytest.mark.deep
@@ -217,6 +256,21 @@ def test_it_would_have_caught_what_release_0_9_broke(release, generate, breaks, 
     found = [str(one) for one in comparison.differences if not is_corrected(one, "0.8")]
     missed = [pattern for pattern in breaks if not any(fnmatchcase(text, pattern) for text in found)]
     assert missed == [], "\n".join(found)
+
+
+@pytest.mark.deep
+def test_it_would_have_caught_what_release_0_10_broke(release, tmp_path):
+    earlier = release("0.9")
+    generated = [
+        *cases.project_cases(),
+        *cases.edit_cases(),
+        *earlier.ask("derived_cases", spec="group_offsets", folder=tmp_path),
+        *cases.property_cases(earlier, [("classic-group", "generation_reused")]),
+        *(case for case in earlier.ask("scenario_cases") if "'wait'" in case["name"]),
+    ]
+    differences = compare(earlier, release("0.10"), generated).differences
+    kinds = {difference.case.partition("/")[0] for difference in differences}
+    assert kinds == {"project", "edited", "derived", "property", "scenario"}
 
 
 def test_a_missing_commit_is_an_error(tmp_path):

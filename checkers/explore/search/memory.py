@@ -42,6 +42,11 @@ def usable_bytes() -> int:
     return int(min(available) * (1 - KEEP_FREE))
 
 
+def reservable_bytes() -> int:
+    """How much `reserve_array` can still give. Only `ulimit -v` limits that, since unwritten pages take no memory."""
+    return min((int(rest * (1 - KEEP_FREE)) for rest in _address_space()), default=sys.maxsize)
+
+
 def _meminfo() -> list[int]:
     path = Path("/proc/meminfo")
     lines = path.read_text(encoding="ascii").splitlines() if path.exists() else []

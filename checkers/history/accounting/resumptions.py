@@ -74,7 +74,8 @@ def _has_kept_since(fates: Fates, run: Ints, place: Ints) -> Bools:
         return np.zeros(len(run), bool)
     owned = resets.where(resets.offset == Reset.OWNS)
     both = Marks.join([owned, regained])
-    is_regained = np.isin(*np.split(number_pairs(both.log, both.place).number, [len(owned)]))
+    numbers = number_pairs(both.log, both.place).number
+    is_regained = np.isin(numbers[: len(owned)], numbers[len(owned) :])
     line = place & LINE_MASK
     has_kept: Bools = (last_line_of(regained) > line) & (last_line_of(owned.where(~is_regained)) < line)
     return has_kept

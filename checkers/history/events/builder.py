@@ -40,6 +40,7 @@ class HistoryBuilder:
     errors: Codes = field(default_factory=Codes)
     values: Codes = field(default_factory=Codes)
     fields: dict[int, Mapping[str, Json]] = field(default_factory=dict)
+    is_numbered: bool = False
 
     def __post_init__(self) -> None:
         self.events = {name: array(code) for name, code in EVENT_COLUMNS}
@@ -219,6 +220,7 @@ class HistoryBuilder:
             errors=self.errors,
             values=self.values,
             fields=self.fields,
+            is_numbered=self.is_numbered,
         )
 
 

@@ -170,6 +170,8 @@ class History:
     """Key -> the event at which the deletion of its topic began; see `checkers.history.logs.restarts`."""
     payloads: NDArray[np.int64] | None = None
     """The column `value` as it was recorded, if it has the ids of messages now; see `logs.message_ids`."""
+    is_numbered: bool = False
+    """Whether `index` is from the recording. Otherwise it only counts the events."""
 
     def __len__(self) -> int:
         return len(self.type)

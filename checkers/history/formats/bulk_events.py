@@ -140,6 +140,7 @@ class BulkEvents:
         name_count += int(np.count_nonzero(index != NO_INDEX) + np.count_nonzero(time != NIL))
         if colons != name_count + rows.names or np.any(index < NO_INDEX):
             return False
+        builder.is_numbered |= bool(np.any(index != NO_INDEX))
         columns = EventColumns(
             index=np.where(index == NO_INDEX, np.arange(len(lines)) + len(builder), index),
             time=time,

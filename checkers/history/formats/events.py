@@ -124,6 +124,7 @@ class Events:
 
     def _parse_index(self, event: Mapping[str, Json]) -> int:
         index = event.get("index")
+        self._builder.is_numbered |= index is not None
         return len(self._builder) if index is None else self._fields.check_offset(index, "index")
 
     def _parse_time(self, event: Mapping[str, Json]) -> int:

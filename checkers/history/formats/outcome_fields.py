@@ -34,7 +34,7 @@ WORDS: Final[dict[str, Outcome]] = {
 }
 YES: Final = True, "true", "yes", "y", "t", "1"
 NO: Final = False, "false", "no", "n", "f", "0"
-NO_ERROR: Final = "", "none", "nil", "<nil>", "null", "na", "n/a", "nan", "ok", "noerror", [], {}
+NO_ERROR: Final[tuple[Json, ...]] = "", "none", "nil", "<nil>", "null", "na", "n/a", "nan", "ok", "noerror", [], {}
 SUCCESS_CODE: Final = re.compile(r"0|2\d\d(?: \w+)?")
 """Of a process, of gRPC or of HTTP."""
 

@@ -210,7 +210,7 @@ class PartitionChecker:
         self.verdict[objects[outcome == NOT_LINEARIZABLE]] = "violated"
         self.reason[objects] = ""
         self.reason[objects[outcome == OUT_OF_STEPS]] = f"no verdict within {steps_max} configurations"
-        self.reason[objects[outcome == OUT_OF_MEMORY]] = f"no verdict within {BYTES_MAX >> 30} GiB"
+        self.reason[objects[outcome == OUT_OF_MEMORY]] = f"no verdict within {BYTES_MAX >> 30} GiB, or within ulimit -v"
         stuck = result.reached >= 0
         self.violation_events[objects[stuck]] = result.encoded.complete[result.reached[stuck]]
         return outcome

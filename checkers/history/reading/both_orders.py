@@ -9,7 +9,13 @@ from typing import Final, Protocol
 from logproof.checkers.history.check_result import CheckResult
 from logproof.checkers.history.events.history import History
 from logproof.checkers.history.findings.failure_rule import FailureRule, apply_failure_rule
-from logproof.checkers.history.reading.time_order import OrderBy, find_early_event, find_reversed_clock, in_time_order
+from logproof.checkers.history.reading.time_order import (
+    OrderBy,
+    find_early_event,
+    find_reversed_clock,
+    in_time_order,
+    states_its_order,
+)
 from logproof.checkers.results.scope import NotExamined
 from logproof.checkers.results.verdict import UserError
 
@@ -38,7 +44,8 @@ def check_in_order(
     if place is None:
         return by_lines
     reason = f"{place} is before that of an earlier line"
-    if not can_repeat or any(find_reversed_clock(history) is not None for history in histories.values()):
+    has_wrong_clock = any(find_reversed_clock(history) is not None for history in histories.values())
+    if not can_repeat or has_wrong_clock or all(map(states_its_order, histories.values())):
         return with_omission(by_lines, reason, "the lines give the order, unless you use --order-by times")
     by_times = check(sort_all(histories), is_first=False)
     line_verdict, time_verdict = (apply_failure_rule(result, rule).verdict for _, result in (by_lines, by_times))

@@ -28,6 +28,11 @@ def find_early_event(history: History) -> int | None:
     return int(np.argmax(is_early)) if is_early.any() else None
 
 
+def states_its_order(history: History) -> bool:
+    """Whether one recorder has numbered all events. Then their times are those of clocks that differ."""
+    return history.is_numbered and bool(np.all(np.diff(history.index) > 0))
+
+
 def find_reversed_clock(history: History) -> int | None:
     """The first event whose time is before an earlier one of its own process. Such times give no order."""
     events = np.flatnonzero(history.time != NIL)

@@ -6,6 +6,7 @@ from collections.abc import Iterable, Iterator
 from functools import partial
 from itertools import permutations
 from pathlib import Path
+from typing import Final
 
 from logproof.checkers.compiler.specs.cache_key import code_digest
 from logproof.checkers.host.cache_folder import cached_result
@@ -18,6 +19,9 @@ from logproof.checkers.results.quantity import quantity
 from logproof.specs.language import Node, Nodes, Spec, SpecError
 from logproof.specs.language.instance import Instance, at
 
+INCLUDED: Final = "logproof.specs."
+"""How the modules of the included specs begin."""
+
 
 def check_nodes(spec: Spec, nodes: Nodes) -> str:
     """Say what was checked, or raise SpecError with all problems."""
@@ -25,10 +29,25 @@ def check_nodes(spec: Spec, nodes: Nodes) -> str:
     try:
         problems = cached_result("locality", cache_key_of(instance, nodes), partial(encoded_problems, instance))
     except Unsupported as error:
-        raise SpecError(f"{spec.name}: the nodes can't be checked, because of {error}") from error
-    if problems:
-        raise SpecError(f"{spec.name}: a node may use only its own state and its messages\n{problems.decode()}")
-    return describe_check(spec, nodes)
+        refusal = f"the nodes can't be checked, because of {error}"
+        if is_inherited(spec, nodes):
+            return refusal
+        raise SpecError(f"{spec.name}: {refusal}") from error
+    if not problems:
+        return describe_check(spec, nodes)
+    if is_inherited(spec, nodes):
+        return f"the nodes are those of an included spec, and don't fit this one\n{problems.decode()}"
+    raise SpecError(f"{spec.name}: a node may use only its own state and its messages\n{problems.decode()}")
+
+
+def is_inherited(spec: Spec, nodes: Nodes) -> bool:
+    """Whether a user has changed the actions or the state of an included spec, and has left its nodes as they are.
+
+    That user has not asked for this check, and the same program ran before the included spec had nodes.
+    """
+    has_own_code = not all(part.__module__.startswith(INCLUDED) for part in (spec.state, *spec.actions))
+    declared = (action for node in nodes.nodes for action in node.actions)
+    return has_own_code and all(action.__module__.startswith(INCLUDED) for action in (*declared, *nodes.environment))
 
 
 def encoded_problems(instance: Instance) -> bytes:

@@ -11,6 +11,29 @@ from typing import Final
 
 SPLIT_OFF: Final[Mapping[str, str]] = {"groups_catch_up": "commits_keep_up"}
 """For a rule of an earlier release, the rule that has since taken over some of its cases."""
+NARROWED: Final = frozenset(
+    {
+        "classic_responses_are_due",
+        "classic_timers_are_exact",
+        "consumer_timers_are_exact",
+        "fetches_follow_their_replica",
+        "free_records_are_acquired",
+        "heartbeats_get_what_is_free",
+        "members_commit_what_they_process",
+        "refusals_have_causes",
+        "replicas_recognise_retries",
+        "replicas_show_what_is_committed",
+        "responses_leave_at_their_commits",
+        "responses_leave_when_due",
+        "roles_follow_the_metadata",
+        "roles_follow_the_rules",
+        "segments_begin_and_go_at_their_limits",
+        "sessions_begin_anew",
+        "the_isr_follows_the_fetches",
+        "transaction_timers_are_exact",
+    }
+)
+"""The rules of fuzzers that have found more in an earlier release. Now a spec or any of several rules may find that."""
 BEGINNINGS: Final[Mapping[str, tuple[str, ...]]] = {
     "changes_are_steps": ("the cluster did not tell", "the quorum did not tell", "the group did not tell"),
     "sessions_last": ("a broker was fenced",),

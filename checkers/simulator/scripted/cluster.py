@@ -24,6 +24,7 @@ from logproof.checkers.simulator.scenario import ALL_CHECKS, Checks, Scenario
 from logproof.checkers.simulator.scripted import application_calls
 from logproof.checkers.simulator.scripted.advice import advice_on_unknown
 from logproof.checkers.simulator.scripted.argument_types import checks_types, has_type
+from logproof.checkers.simulator.scripted.expected_timeouts import is_timeout_expected
 from logproof.checkers.simulator.scripted.failures import (
     RunDoesNotHold,
     add_story,
@@ -102,6 +103,8 @@ class ScriptedCluster(Simulation):
         self._failure: str | None = None
         self.wait_ms = wait_ms_for(system)
         """How long a step waits unless it says otherwise."""
+        self._wait_since_0_10_ms: int | None = None
+        """The first value of `wait_ms`, if the cluster has only arguments that release 0.9 had too."""
         self.is_directed = False
         """Whether a search adds faults to the test. That search heals and judges the run, and not the `with`."""
         self.on_exit: Callable[[], None] | None = None
@@ -156,12 +159,17 @@ class ScriptedCluster(Simulation):
         """A test of a group may need no records. It has assertions of its own."""
         return False
 
+    def _usual_wait_ms(self) -> int:
+        """A test of release 0.9 that expects TimeoutError gets it after 5 s, whatever its timeouts are."""
+        may_be_of_0_9 = self.wait_ms > WAIT_MS and self.wait_ms == self._wait_since_0_10_ms
+        return WAIT_MS if may_be_of_0_9 and is_timeout_expected() else self.wait_ms
+
     # -- what a test does
 
     @checks_types
     def run_until(self, condition: Callable[[], object], within_ms: int | None = None) -> None:
         __tracebackhide__ = True
-        super().run_until(condition, self.wait_ms if within_ms is None else within_ms)
+        super().run_until(condition, self._usual_wait_ms() if within_ms is None else within_ms)
 
     @contextmanager
     def without_faults(self) -> Iterator[None]:
@@ -291,14 +299,16 @@ class ScriptedCluster(Simulation):
         for node in (sender, receiver):
             if node is not None and node != self.deployment.operator:
                 nodes_of(self.state, node)  # raises ValueError for a number that no node has
-        self._held.append(hold_request(self, wanted, self.wait_ms if within_ms is None else within_ms, self.note))
+        wait_ms = self._usual_wait_ms() if within_ms is None else within_ms
+        self._held.append(hold_request(self, wanted, wait_ms, self.note))
         return self._held[-1]
 
     def fetch_offsets(self) -> dict[str, int]:
         """Ask the coordinator for the group's committed offsets, as an admin client does, until it answers."""
         names = self.state.log_tracker.keys
         request = OffsetFetchRequest(NO_MEMBER, NO_GENERATION, set_of(names), group_id=GROUP)
-        end_ms = self.now + self.wait_ms
+        wait_ms = self._usual_wait_ms()
+        end_ms = self.now + wait_ms
         while self.now < end_ms:
             broker = self.coordinator
             if broker is not None and self.scheduler.is_running(broker):
@@ -309,7 +319,7 @@ class ScriptedCluster(Simulation):
                 if isinstance(response, OffsetFetchResponse) and not response.error:
                     return {names[one.partition]: one.offset for one in response.offsets if one.offset != NO_OFFSET}
             self.run_for(RETRY_MS)
-        raise TimeoutError(f"no coordinator has answered within {self.wait_ms:,} ms of simulated time")
+        raise TimeoutError(f"no coordinator has answered within {wait_ms:,} ms of simulated time")
 
     def wait_for_rebalance(self) -> None:
         """Let time pass until the members that run are in the group's generation, and have divided all partitions."""
@@ -540,6 +550,9 @@ def start_cluster(  # noqa: PLR0913 - each is one feature
     require("late_members", late_members, range(sum(one.group_id is not None for one in system.consumers) + 1))
     start = OTHER_SYSTEM.get() or start_reference
     cluster: ScriptedCluster = start(Setup(system, seed, late_members, by_hand, kafka))
+    has_kafka_names = any("." in name for given in settings.values() for name in given or ())
+    if not (has_kafka_names or topic_settings or consumer_settings or late_members or by_hand or director):
+        cluster._wait_since_0_10_ms = cluster.wait_ms
     if (on_start := ON_START.get()) is not None:
         on_start(cluster)
     return cluster

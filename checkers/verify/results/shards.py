@@ -95,6 +95,12 @@ def find_shards(paths: Iterable[Path]) -> Iterator[Path]:
         yield from sorted(path.rglob(FILES)) if path.is_dir() else (path,)
 
 
+def failed_checks(shards: Mapping[Path, ShardFile], code: str) -> set[str]:
+    """The names of the checks that have failed in some shard of this code."""
+    of_this_code = (shard for shard in shards.values() if shard.code == code)
+    return {name for shard in of_this_code for name, (outcome, _) in shard.checks.items() if outcome.has_failed}
+
+
 def merge(checks: Sequence[GuaranteeCheck], shards: Mapping[Path, ShardFile], code: str) -> list[Result]:
     """A result for each check. If several shards have one, a violation wins, and then an unknown."""
     of_this_code = [shard for shard in shards.values() if shard.code == code]

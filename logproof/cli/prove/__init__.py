@@ -7,7 +7,8 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from logproof.checkers.host.worker_processes import FreshProcesses, ProcessDied, processors
-from logproof.checkers.prove.catalogue import COVERED_BY, OF_MAIN_SPECS, find_proofs, proofs
+from logproof.checkers.prove.catalogue import OF_MAIN_SPECS, find_proofs, proofs
+from logproof.checkers.prove.old_names import COVERED_BY
 from logproof.checkers.prove.proof import Proof, ProofResult, carry_out, carry_out_share, join_shares, shares_for
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.verdict import VerdictName, worst

@@ -5,15 +5,18 @@ from __future__ import annotations
 import sys
 from argparse import Namespace
 from collections.abc import Iterator
+from functools import partial
+from typing import Final
 
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.scope import NotExamined
 from logproof.checkers.results.verdict import UserError
+from logproof.checkers.search.one_property import looking_for
 from logproof.checkers.search.report import FailureReport, report_failure
 from logproof.checkers.search.seeds import FailingRun, Totals, run_seeds, share_seeds
 from logproof.checkers.search.subject import Outcome, Subject
 from logproof.checkers.search.workers import Workers
-from logproof.checkers.simulator.saved.old_properties import is_selected
+from logproof.checkers.simulator.saved.old_properties import NARROWED, is_selected
 from logproof.checkers.verify.fuzzing import outcome_of
 from logproof.checkers.verify.subjects import SUBJECTS
 from logproof.cli.injected_bugs import refuse_unknown_bug
@@ -22,6 +25,8 @@ from logproof.cli.report import Report, emit, print_text
 from logproof.cli.simulate.retired_properties import drop_retired_property
 from logproof.specs.catalogue.guarantees import GUARANTEES
 from logproof.specs.language.nearest_names import hint_for
+
+OTHER_PROPERTY: Final = "it is violated, and --property names another one"
 
 
 def run(arguments: Namespace) -> int:
@@ -36,33 +41,44 @@ def run(arguments: Namespace) -> int:
         raise UserError(f"--seed {arguments.seed}: must be 0 or more")
     drop_retired_property(arguments)
     fuzzer = SUBJECTS[arguments.name].with_bug(arguments.bug)
-    totals = search(fuzzer, arguments)
+    fuzzer, totals = search(fuzzer, arguments)
     if totals.failure is not None:
         return print_failure(fuzzer, totals.failure, arguments)
-    if arguments.bug is not None:
+    if arguments.bug is not None and all(omission.reason != OTHER_PROPERTY for omission in totals.not_examined):
         print(f"these runs do not show the bug {arguments.bug}; try more seeds, or another fuzzer", file=sys.stderr)
     if arguments.save is not None or arguments.html is not None:
         print("nothing saved: no violation", file=sys.stderr)
     return print_totals(totals, arguments)
 
 
-def search(fuzzer: Subject, arguments: Namespace) -> Totals:
-    """Run the seeds up to the first that violates --property, or anything. Other violations leave no verdict."""
+def search(plain: Subject, arguments: Namespace) -> tuple[Subject, Totals]:
+    """Run the seeds up to the first that violates --property, or anything. Other violations leave no verdict.
+
+    Returns also the fuzzer that repeats the failure.
+    """
+    is_wanted = partial(is_selected, wanted=arguments.property or "")
+    fuzzer = looking_for(is_wanted, plain) if arguments.property else plain
     seeds = range(arguments.seed, arguments.seed + arguments.seeds)
     totals = Totals()
+    seeds_of_others = []
     for seed, outcome in zip(seeds, share_seeds(fuzzer, seeds, Workers(arguments.jobs)), strict=True):
         if outcome.violation is None:
             totals.add(outcome)
-        elif is_selected(outcome.violation.property, arguments.property or ""):
-            return run_seeds(fuzzer, [seed])
+        elif is_wanted(outcome.violation.property):
+            return fuzzer, run_seeds(fuzzer, [seed])
         else:
-            other = NotExamined(outcome.violation.property, "it is violated, and --property names another one")
+            seeds_of_others.append(seed)
+            other = NotExamined(outcome.violation.property, OTHER_PROPERTY)
             totals.add(Outcome(examined=outcome.examined, not_examined=(other,)))
+    if seeds_of_others and arguments.property in NARROWED:
+        reason = "other rules have taken over some of its cases, so their violations count too"
+        print(f"--property {arguments.property}: {reason}", file=sys.stderr)
+        return plain, run_seeds(plain, seeds_of_others[:1])
     examined = sorted({rule.name for rule in totals.examined})
     if arguments.property not in (None, *examined):
         hint = hint_for(arguments.property, examined, "--json lists those that were examined")
         totals.not_examined[NotExamined(f"--property {arguments.property}", f"no run has examined it; {hint}")] = 1
-    return totals
+    return fuzzer, totals
 
 
 def page_of(shrunk: FailureReport, command: str) -> str:

@@ -70,6 +70,15 @@ def test_joined_files_have_no_verdict_until_the_user_says_what_gives_the_order(r
     assert "--order-by times" in check_history(joined).scope.gaps[0].reason
 
 
+@pytest.mark.parametrize(("indexes", "verdict"), [((0, 1, 2, 3), "holds"), ((0, 1, 0, 1), "unknown")])
+def test_one_count_of_all_events_gives_their_order(indexes, verdict, tmp_path):
+    events = [*events_of(READ | {"value": None}, 20), *events_of(WRITE, 10)]
+    numbered = [event | {"index": index} for event, index in zip(events, indexes, strict=True)]
+    for history in numbered, save(tmp_path, "numbered", numbered):
+        result = check_history(history)
+        assert (result.verdict, result.not_examined[0].what) == (verdict, "which order the events really had")
+
+
 def test_times_that_change_no_verdict_are_only_named():
     result = check_history(
         [*events_of(READ | {"value": None}, 20), *events_of(READ | {"process": 2, "value": None}, 10)]

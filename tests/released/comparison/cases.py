@@ -4,6 +4,7 @@ import json
 import re
 from dataclasses import replace
 
+from logproof.testing.plugin_names import FIXTURES, MARKERS, OPTIONS
 from tests.checkers.history.anomalies.groups import forms, runs
 
 STATES_MAX = 100_000
@@ -23,6 +24,36 @@ SLOW_COMMANDS = (
 
 def command_cases(lines):
     return [{"name": f"command/{line}", "command": line.split()} for line in lines]
+
+
+def project_cases():
+    """For each name that today's plugin of pytest registers, a project that has its own thing of that name."""
+    projects = {}
+    for flag in (f"--{option.name}" for option in OPTIONS):
+        projects[flag] = (
+            f"def pytest_addoption(parser): parser.addoption({flag!r}, action='store_true')",
+            f"def test_own(request): assert request.config.getoption({flag!r}) is False",
+        )
+    for marker in (marker.partition("(")[0] for marker in MARKERS):
+        projects[f"marker {marker}"] = "", f"import pytest\n@pytest.mark.{marker}('own')\ndef test_own(): pass"
+    for fixture in FIXTURES:
+        projects[f"fixture {fixture}"] = (
+            f"import pytest\n@pytest.fixture\ndef {fixture}(): return 'own'",
+            f"def test_own({fixture}): assert {fixture} == 'own'",
+        )
+    return [
+        {"name": f"project/{name}", "project": {"conftest.py": conftest, "test_own.py": test}}
+        for name, (conftest, test) in projects.items()
+    ]
+
+
+def edit_cases():
+    """An old name of a proof, after an edit that makes its spec wrong."""
+    return [{"name": "edited/log_order", "proof": "log_order", "edited": "log_order"}]
+
+
+def property_cases(release, pairs):
+    return [case for fuzzer, bug in pairs for case in release.ask("property_cases", fuzzer=fuzzer, bug=bug)]
 
 
 def gallery_of(release, spec):

@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 ROOT = Path(__file__).resolve().parents[3]
-COMMITS = {"0.8": "74aa100e", "0.9": "efd21ca1"}
+COMMITS = {"0.8": "74aa100e", "0.9": "efd21ca1", "0.10": "ce88a697"}
 """The releases with which today's code is compared."""
 CORRECTIONS = tomllib.loads((ROOT / "tests/released/corrections.toml").read_text())
 

@@ -6,7 +6,7 @@ import numpy as np
 
 from logproof.checkers.compiler.llvm.intrinsics import address_of, int64, uint64
 from logproof.checkers.compiler.llvm.kernel import machine_code
-from logproof.checkers.explore.search.memory import reserve_array
+from logproof.checkers.explore.search.memory import reservable_bytes, reserve_array
 from logproof.checkers.history.linearizability.wing_gong_lowe.kernel import (
     AFTER,
     ALTERNATIVE,
@@ -159,7 +159,8 @@ def search_all(problem: Problem, at: Signed, finals: Words, objects: Signed, lim
     reports = np.empty((len(objects), 4), np.int64)
     _, _, initial = problem
     _, _, widths = objects.T
-    _, bytes_max = limits
+    steps_max, wanted_bytes = limits
+    bytes_max = min(wanted_bytes, reservable_bytes() // 6)  # each of three arrays reserves twice as much
     widest = int(widths.max(initial=MASK)) + len(initial)
     # An array grows to at most twice the allowed bytes, and a word has 8 bytes.
     words = 2 * bytes_max // 8 + FIRST_ENTRIES * 4 * widest
@@ -168,7 +169,7 @@ def search_all(problem: Problem, at: Signed, finals: Words, objects: Signed, lim
     entries = reserve_array((words,), np.uint64)
     tables = reserve_array((2 * words,), np.int32)
     room = (finals, current, frames, entries, tables)
-    search_objects(problem, at, room, (objects, reports), limits)
+    search_objects(problem, at, room, (objects, reports), (steps_max, bytes_max))
     return reports
 
 

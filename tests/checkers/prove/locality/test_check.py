@@ -7,6 +7,7 @@ import pytest
 import logproof as api
 from logproof import Node, SpecError
 from logproof.checkers.prove.locality import require_locality
+from logproof.specs.catalogue import find_spec
 from tests.checkers.prove.locality import lease
 from tests.command_line import logproof
 
@@ -82,3 +83,18 @@ def test_a_function_gives_no_verdict_on_a_spec_that_peeks(function):
 def test_a_local_spec_is_explored():
     code, output = logproof("explore", f"{lease.__file__}:SPEC")
     assert (code, "of one node are used by 2 actions" in " ".join(output)) == (0, True)
+
+
+@api.action()
+def operator_describes_group(s):
+    return s.offsets.end > 0
+
+
+def test_a_spec_that_inherits_its_nodes_gets_only_a_note():
+    included = find_spec("group_offsets")
+    derived = replace(included, actions=(*included.actions, operator_describes_group))
+    (note,) = require_locality(derived)
+    assert "operator_describes_group has no node" in note
+    operator = Node("operator", (operator_describes_group,), state=())
+    with pytest.raises(SpecError, match=r"operator_describes_group.* is a step of operator"):
+        require_locality(replace(derived, nodes=replace(included.nodes, nodes=(*included.nodes.nodes, operator))))

@@ -1,7 +1,8 @@
 """Tests on `start_cluster`, each with one unusual setting or argument. Release 0.8 has no such tests."""
 
 from dataclasses import fields
-from itertools import count
+from functools import partial
+from itertools import count, product
 from unittest.mock import patch
 
 from logproof import simulator
@@ -21,6 +22,16 @@ CALLS = (
     ("hold", ["Fetch"], {}), ("replica", [0, "orders", 0], {}), ("partition", [None], {}),
     ("run_for", [1000 / 3], {}), ("hold", ["Fetch"], {"within_ms": 1000 / 3}),
 )  # fmt: skip
+LONG_TIMEOUTS = (
+    {"group_settings": {"session_timeout_ms": 6000}},
+    {"group_settings": {"session.timeout.ms": 6000}},
+    {"group_settings": {"session_timeout_ms": 6000}, "instance_ids": [0, 1]},
+)
+WAITS = {
+    "run_until": lambda cluster, other: cluster.run_until(lambda: cluster.owned_by(other)),
+    "wait_for_rebalance": lambda cluster, _other: cluster.wait_for_rebalance(),
+}
+"""Each ends when the session of a killed member does."""
 
 
 class TooManyEvents(BaseException):
@@ -51,19 +62,36 @@ def scenario_cases():
         return []
     changes = [{"arguments": arguments, "calls": []} for arguments in (*ARGUMENTS, *changed_settings())]
     changes += ({"arguments": {}, "calls": [call]} for call in CALLS)
+    for arguments, wait, is_timeout_expected in product(LONG_TIMEOUTS, WAITS, (False, True)):
+        call = "wait", [wait, is_timeout_expected], {}
+        changes.append({"arguments": arguments, "calls": [call]})
     cases = []
     for number, change in enumerate(changes):
         protocol = PROTOCOLS[number % len(PROTOCOLS)]
-        name = f"scenario/{change['arguments'] or change['calls'][0]}/{protocol}"
+        name = "/".join(map(str, ("scenario", *filter(None, (change["arguments"], *change["calls"])), protocol)))
         cases.append({"name": name, "protocol": protocol, "generated_by": simulator.__file__, **change})
     return cases
+
+
+def wait_for_killed_member(cluster, wait, is_timeout_expected):
+    """A documented exception is a promise too."""
+    other, owner = sorted(cluster.members, key=lambda member: len(cluster.owned_by(member)))
+    cluster.apply(simulator.Kill(owner))
+    if not is_timeout_expected:
+        return WAITS[wait](cluster, other)
+    try:
+        WAITS[wait](cluster, other)
+    except TimeoutError:
+        return None
+    raise AssertionError("the wait has not timed out")
 
 
 def play(case):
     with simulator.start_cluster("orders", members=2, protocol=case["protocol"], **case["arguments"]) as cluster:
         cluster.send(2)
         for method, arguments, keywords in case["calls"]:
-            getattr(cluster, method)(*arguments, **keywords)
+            step = partial(wait_for_killed_member, cluster) if method == "wait" else getattr(cluster, method)
+            step(*arguments, **keywords)
         cluster.send(1)
         cluster.fetch_offsets()
 
@@ -71,6 +99,8 @@ def play(case):
 def judge(case):
     """Only a test that passes is a promise, so each failure counts as an error."""
     events_max = EVENTS_MAX if case["generated_by"] == simulator.__file__ else 10 * EVENTS_MAX
+    if any(method == "wait" for method, _, _ in case["calls"]):
+        events_max *= 10
     events = count()
     perform = Deployment.perform
 

@@ -1,7 +1,8 @@
 """Generates and judges cases with the logproof on the path. It reads calls from stdin, one in each line.
 
 The modules of this folder run in every compared release, so they import only names that all of these have. A case is a
-dict with a `name`, and with a `command`, a `table` for a class in step, the `calls` of a scenario, or a `bound`.
+dict with a `name`, and with a `command`, a `table` for a class in step, the `calls` of a scenario, the files of a
+`project`, an `edited` spec, or a `bound`.
 """
 
 import gc
@@ -14,6 +15,7 @@ from importlib import import_module
 from pathlib import Path
 
 import classes
+import programs
 import scenarios
 import spec_cases
 import walks
@@ -31,9 +33,9 @@ def location():
     return str(Path(logproof.__file__).resolve())
 
 
-def rule_names():
+def rules():
     assumed = import_module("logproof.checkers.rules.assumed")  # the name that it has in the releases
-    return [rule.name for rule in assumed.declared_rules()]
+    return {rule.name: rule.expected for rule in assumed.declared_rules()}
 
 
 def run(command):
@@ -87,6 +89,10 @@ def judge(case):
         verdict, detail = classes.judge(case)
     elif "calls" in case:
         verdict, detail = scenarios.judge(case)
+    elif "project" in case:
+        verdict, detail = programs.judge_project(case)
+    elif "edited" in case:
+        verdict, detail = programs.judge_edit(case)
     else:
         verdict, detail = walks.judge_bound(case)
     return {"verdict": verdict, "detail": detail, "keys": keys}
@@ -111,8 +117,8 @@ def write_histories(file, folder):
 def serve():
     answers = os.fdopen(os.dup(sys.stdout.fileno()), "w")
     os.dup2(sys.stderr.fileno(), sys.stdout.fileno())  # nothing else may write to the answers
-    generators = write_histories, scenarios.scenario_cases, *spec_cases.GENERATORS
-    functions = location, rule_names, run, record, judge, *generators
+    generators = write_histories, scenarios.scenario_cases, *spec_cases.GENERATORS, *programs.GENERATORS
+    functions = location, rules, run, record, judge, *generators
     by_name = {function.__name__: function for function in functions}
     for line in sys.stdin:
         name, arguments = json.loads(line)
