@@ -110,9 +110,7 @@ def ledger_of(history: History, settings: Settings) -> Ledger:
     if compacted or settings.compacted:
         sends = _with_keys(history, sends, sent)
         deliveries = _with_keys(history, deliveries, delivered)
-    removals = [(NONE, key, EVERYTHING, event) for key, event in history.deleted.items()]
     is_failed = outcome[polls] != EventType.OK
-    other_resets = [*_seeks_and_ownerships(history, clients), *_regained_at_once(history, clients)]
     return Ledger(
         sources=[Source(history.source, "history", history.index, history.notes, complete=settings.complete)],
         logs=[Log(name, topic_of(name)) for name in history.keys.names],
@@ -124,14 +122,23 @@ def ledger_of(history: History, settings: Settings) -> Ledger:
         fetches=successful(Kind.FETCH),
         answered_ends=successful(Kind.END),
         assignments=marks_of([*_assignments(history, outcome, clients), *_assignments_of_committers(history, clients)]),
-        resets=Marks.join([_resets(history, outcome, clients), marks_of(other_resets)]),
-        removals=marks_of([*removals, *((NONE, *start) for start in log_starts(history))]),
+        resets=Marks.join([_resets(history, outcome, clients), _other_resets(history, clients)]),
+        removals=_removals(history),
         blind_spots=marks_of([*_blind_spots(history, outcome, clients)]),
         failed_polls=marks(delivered[is_failed], polls[is_failed]),
         compacted=compacted,
         value_at=lambda _, payload: None if payload == NULL else history.decode_value(payload),
         has_polls=bool(np.any(history.type[history.event[history.kind == Kind.POLL]] == EventType.OK)),
     )
+
+
+def _removals(history: History) -> Marks:
+    deletions = ((NONE, key, EVERYTHING, event) for key, event in history.deleted.items())
+    return marks_of([*deletions, *((NONE, *start) for start in log_starts(history))])
+
+
+def _other_resets(history: History, clients: _Clients) -> Marks:
+    return marks_of([*_seeks_and_ownerships(history, clients), *_regained_at_once(history, clients)])
 
 
 def _payloads(history: History, settings: Settings, rows: Ints) -> Ints:

@@ -32,7 +32,8 @@ def begins_of_reported_commits(history: History) -> dict[int, int]:
         latest = len(history)  # a commit can't have begun after a later one of its process
         for commit, previous in zip(reversed(own), reversed(previous_events), strict=True):
             if history.partner[commit] == NONE:
-                latest = begins[commit] = min(previous, latest, seen_at.get(commit, latest) - 1)
+                latest = min(previous, latest, seen_at.get(commit, latest) - 1)
+                begins[commit] = latest
     return begins
 
 

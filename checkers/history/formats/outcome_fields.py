@@ -53,6 +53,12 @@ def outcome_in_word(value: Json) -> Outcome | None:
     return WORDS.get(plain(value)) if isinstance(value, str) and len(value) < 20 else None
 
 
+def outcome_of_success(word: Json) -> Outcome | None:
+    if word in YES:
+        return "ok"
+    return "fail" if word in NO else None
+
+
 def outcome_in(name: str, value: Json) -> Outcome | None:
     """What a field says about its call. None if it is about something else, or empty."""
     meaning = meaning_of(name)
@@ -63,7 +69,7 @@ def outcome_in(name: str, value: Json) -> Outcome | None:
         is_success = value is True or SUCCESS_CODE.fullmatch(str(value))
         return "ok" if is_success else outcome_in_word(value) or "unclear"
     if meaning == "success":
-        return "ok" if word in YES else "fail" if word in NO else outcome_in_word(value) or "unclear"
+        return outcome_of_success(word) or outcome_in_word(value) or "unclear"
     if word in NO or word in NO_ERROR:
         return "ok"
     if meaning == "doubt":  # a `timeout` of 5000 is a setting

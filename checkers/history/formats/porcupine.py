@@ -66,12 +66,7 @@ class Operations:
         output_fields = (
             self._normalise_fields(output, OUTPUT, "Output") if isinstance(output, dict) else {"value": output}
         )
-        function = input_fields.get("op")
-        if not isinstance(function, str) or not function:
-            self._refuse(
-                f'Input.op = {shorten_value(function)}: must be the name of a function, such as "get" or "put"'
-            )
-        function = function.lower()
+        function = self._parse_function(input_fields.get("op"))
         event: dict[str, Json] = {"process": without_fraction(operation.get("clientid", 0)), "f": function}
         if input_fields.get("key") is None:
             event["f"] = WITHOUT_KEY.get(function, function)
@@ -101,6 +96,11 @@ class Operations:
             value = None if output_fields.get("exists") is False else output_fields.get("value")
         completion = event | {"type": kind, "value": value}
         self._calls.append(TimedCall(line, call, end, invoke, completion))
+
+    def _parse_function(self, name: Json) -> str:
+        if not isinstance(name, str) or not name:
+            self._refuse(f'Input.op = {shorten_value(name)}: must be the name of a function, such as "get" or "put"')
+        return name.lower()
 
     def _refuse(self, problem: str) -> NoReturn:
         raise UserError(f"{self._name}, line {self._line}: {problem}")

@@ -52,7 +52,8 @@ def in_time_order(history: History) -> History:
         time = max(time, last_times.get(process, NIL))
         comes_first = kind == EventType.INVOKE and time != last_times.get(process)
         keys.append((time, not comes_first, event))
-        last_times[process] = time_of_last_line = time
+        last_times[process] = time
+        time_of_last_line = time
     return reordered(history, np.array([event for _, _, event in sorted(keys)], np.int64))
 
 

@@ -27,7 +27,9 @@ def describe_error(error: BaseException) -> str:
     """Such as "assert [] == [0]", or "KeyError: 'orders-0'"."""
     name = type(error).__name__
     is_expectation = isinstance(error, AssertionError | TimeoutError)
-    return (str(error) if is_expectation else f"{name}: {error}") if str(error) else name
+    if not str(error):
+        return name
+    return str(error) if is_expectation else f"{name}: {error}"
 
 
 def is_failure(error: BaseException) -> bool:

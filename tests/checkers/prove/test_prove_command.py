@@ -166,7 +166,7 @@ def test_the_name_of_a_removed_proof_runs_the_proof_that_covers_it_and_says_so(o
 
 @pytest.mark.parametrize(("name", "spec"), old_names.SMALL_SPECS.items())
 def test_the_name_of_a_removed_proof_fails_if_its_small_spec_is_wrong(name, spec, monkeypatch) -> None:
-    def never_holds(s):
+    def never_holds(_state):
         return False
 
     monkeypatch.setattr(old_names, "find_spec", lambda found: replace(find_spec(found), invariants=(never_holds,)))
