@@ -18,6 +18,7 @@ from logproof.checkers.results.scope import NotExamined
 from logproof.checkers.results.verdict import UserError
 
 DELIMITERS = ",;\t|"
+BYTE_ORDER_MARK = "\ufeff"
 COMPARED_FIELDS = "value", "result", "key"
 
 
@@ -79,7 +80,8 @@ def csv_rows(
             line = skipped + reader.line_num
             if any(cell.strip() for cell in cells[len(names) :]) or (any(cells) and len(cells) < len(names)):
                 raise UserError(f"{name}, line {line}: has {len(cells)} cells, and the header has {len(names)}")
-            if any(cell.strip() for cell in cells):
+            is_header_again = [cell.strip().lstrip(BYTE_ORDER_MARK) for cell in cells] == names  # of a joined file
+            if any(cell.strip() for cell in cells) and not is_header_again:
                 named = [(column, cell) for column, cell in zip(names, cells, strict=False) if column]
                 yield line, list(values_of(named, lines[line - 1], line, spellings))
     except csv.Error as error:

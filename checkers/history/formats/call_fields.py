@@ -74,7 +74,9 @@ def as_time(value: Json) -> int | Decimal | Time | None:
             iso_text = YEAR_FIRST.sub(r"\1-\2-\3", value).removesuffix(" UTC")
             date = datetime.fromisoformat(iso_text)
             microseconds = (date.replace(tzinfo=date.tzinfo or UTC) - EPOCH) // timedelta(microseconds=1)
-            return Time(microseconds, NANOSECONDS["us"])
+            finer_digits = re.search(r"[.,]\d{6}(\d{1,3})", iso_text)  # a datetime drops them
+            nanoseconds = int(finer_digits[1].ljust(3, "0")) if finer_digits else 0
+            return Time(microseconds * NANOSECONDS["us"] + nanoseconds, NANOSECONDS["ns"])
     return None
 
 

@@ -67,7 +67,7 @@ class Orders:
         try:
             self.run(order, started)
             if len(started) != 1:
-                raise RuntimeError("a test under all orders must call start_cluster, and only once")
+                raise RuntimeError("a test under all orders must call start_cluster, and only once; a fixture can't")
             self._judge(started[0].cluster)
         except BaseException as error:
             if len(started) != 1 or not is_failure(error):

@@ -75,7 +75,7 @@ class OwnAssertions:
             yield f"{ended}, without the test's later steps and assertions, first: {self.by_step.first}"
 
     def _begin_run(self, scene: Scene, faults: Faults) -> RunUnderFaults:
-        return replace(scene.begin_run(faults), counts_assertions=bool(self.do_count))
+        return replace(scene.begin_run(faults), counts_assertions=bool(self.do_count), heals_at_exit=True)
 
     def _play(self, scene: Scene, started: Sequence[LateMessages], faults: Faults, *, is_judged: bool) -> Played:
         __tracebackhide__ = True

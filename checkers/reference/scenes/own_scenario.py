@@ -43,8 +43,8 @@ def under_all_orders(  # noqa: PLR0913 - each is one feature
 
     In an order, up to `delays` messages are each overtaken by those that reach its receiver within `delay_ms`. The
     test's own assertions count in each order. With `faults`, each order also runs under each sequence of up to so many
-    faults. With `assert_under_faults=True`, its assertions and waits count there too, and an assertion after the `with`
-    sees the healed cluster. Otherwise they only end such a run early, and the result says how often they did.
+    faults. With `assert_under_faults=True`, its assertions and waits count there too. Otherwise they only end such
+    a run early, and the result says how often they did. An assertion after the `with` sees the healed cluster.
 
     The specs always count, and so does `at_the_end`, which gets the healed cluster. `runs_max` limits the runs for each
     number of delays and of faults. A test that passes prints the bound that it has completed, and a failure has the

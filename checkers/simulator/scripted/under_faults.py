@@ -39,7 +39,9 @@ class RunUnderFaults:
     wait_ms: int | None = None
     """How long a step of the test waits, if not as long as usual."""
     counts_assertions: bool = False
-    """Whether a failed assertion or wait is an error. Then the end of the test's `with` heals the run."""
+    """Whether a failed assertion or wait is an error."""
+    heals_at_exit: bool = False
+    """Whether the end of the test's `with` heals the run, so that a later assertion sees the healed cluster."""
     points: FaultPoints = field(init=False)
     unmet: Exception | None = field(default=None, init=False)
     """What has ended the test early."""
@@ -55,7 +57,7 @@ class RunUnderFaults:
             raise RuntimeError("a test under all faults must call start_cluster only once")
         cluster = ScriptedCluster(replace(system, delivers_abandoned=True), seed, self.checks)
         cluster.is_directed = True
-        cluster.on_exit = self._end_and_heal if self.counts_assertions else None
+        cluster.on_exit = self._end_and_heal if self.heals_at_exit else None
         cluster.wait_ms = self.wait_ms or cluster.wait_ms
         cluster.events_at_once = EVENTS_AT_ONCE
         cluster.scheduler.caught = Exception

@@ -121,6 +121,18 @@ def test_the_line_of_a_pass_counts_the_assertions_that_have_failed(counts, line,
 
 
 @pytest.mark.ignores_notes
+def test_the_end_of_the_with_heals_also_if_assertions_do_not_count(capsys):
+    @under_all_faults(runs_max=3)
+    def expect_a_healed_cluster():
+        with start_cluster("orders") as cluster:
+            cluster.send(wait=False)
+        assert cluster.healed_ms is not None
+
+    expect_a_healed_cluster()
+    assert capsys.readouterr().err == ""
+
+
+@pytest.mark.ignores_notes
 @pytest.mark.parametrize("counts", [None, True])
 def test_a_run_with_an_impossible_step_is_counted_apart(counts, capsys):
     @under_all_faults(assert_under_faults=counts, runs_max=10)

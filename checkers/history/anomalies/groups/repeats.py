@@ -83,7 +83,9 @@ def judge_repeat(model: GroupModel, tenure: Tenure, pair: tuple[Delivery, Delive
         return None
     offset = int(delivery.offsets[0])
     operations = model.offsets.get((delivery.consumer.group, delivery.key), [])
-    committed = lowest_in_force(operations, tenure.begin.event, delivery.end)
+    commits = [operation for operation in operations if operation.commits]
+    bounds = (lowest_in_force(some, tenure.begin.event, delivery.end) for some in (commits, operations))
+    committed = max((bound for bound in bounds if bound is not None and bound >= 0), default=None)
     evidence: Evidence = {
         "group": delivery.consumer.group,
         "process": model.process_name(delivery.consumer),
@@ -106,9 +108,10 @@ def judge_repeat(model: GroupModel, tenure: Tenure, pair: tuple[Delivery, Delive
 def lowest_in_force(operations: list[OffsetOperation], first: int, last: int) -> int | None:
     """The lowest offset that may have been the committed one between two events, or None if there may have been none.
 
-    A commit that timed out is never replaced, since it may arrive at any time.
+    A commit that timed out is never replaced, since it may arrive at any time. A fetch counts like a commit of its
+    offset, since the real commit may not be recorded.
     """
-    commits = [operation for operation in operations if operation.commits and operation.begin < last]
+    commits = [operation for operation in operations if operation.begin < last]
     replaced_before = max((one.begin for one in commits if one.end is not None and one.end < first), default=NONE)
     if replaced_before == NONE:
         return None

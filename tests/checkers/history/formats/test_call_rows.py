@@ -38,6 +38,11 @@ STALE_READS = {
         row(0, "write", 1, "2026/05/01 12:00:01", "2026/05/01 12:00:02"),
         row(1, "read", 0, "2026-05-01 12:00:03 UTC", "2026/05/01 12:00:04"),
     ],
+    "dates with nanoseconds": [
+        row(0, "write", 1, "2026-05-01T12:00:00.000002Z", "2026-05-01T12:00:00.0000023Z"),
+        row(1, "read", 0, "2026-05-01T12:00:00.000002500Z", "2026-05-01T12:00:01Z"),
+    ],
+    "two tables in one file": "op,client,value,start,end\nread,b,0,30,40\nop,client,value,start,end\nwrite,a,1,10,20\n",
     "exponents": "client,op,value,start,end\na,write,1,99000,1e+05\nb,read,0,100500,1.01E5\n",
     "versions in quotes": '"client","op","value","start","end"\n'
     '"a","write","2.1",10,20\n"a","write","2.10",30,40\n"b","read","2.1",50,60\n',
