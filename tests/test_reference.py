@@ -16,6 +16,7 @@ from tools.reference_pages.api import index_of_api
 from tools.reference_pages.broker_scripts import index_of_cases
 from tools.reference_pages.commands import index_of_commands
 from tools.reference_pages.guarantees import index_of_guarantees
+from tools.reference_pages.kafka_guards import index_of_lacking_guards
 from tools.reference_pages.proofs import index_of_proofs
 
 BUGS_BY_SCRIPTS = [str(len(bugs_with(fact))) for fact in ("scripts", "missed_by_scripts", "invisible_to_scripts")]
@@ -28,6 +29,7 @@ PAGES = {
     "reference/api": index_of_api,
     "reference/anomalies": index_of_anomalies,
     "reference/broker-scripts": index_of_cases,
+    "reference/differences": index_of_lacking_guards,
 }
 
 

@@ -92,7 +92,7 @@ def is_plain(config):
     """Whether this is `pytest` without a selection of tests."""
     option = config.option
     is_selection = option.keyword or option.bug or option.tier or option.markexpr != USUAL_MARKERS
-    asks_for_more = option.hypothesis_profile or option.benchmark_only or option.lf
+    asks_for_more = option.hypothesis_profile or option.benchmark_only or config.getoption("lf", None)
     return config.args_source is pytest.Config.ArgsSource.TESTPATHS and not (is_selection or asks_for_more)
 
 

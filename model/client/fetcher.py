@@ -69,18 +69,26 @@ OUTDATED_METADATA: Final = frozenset(
 class ConsumerSwitches:
     """The bugs of a consumer. By default, there are none."""
 
-    follower_out_of_range_resets: bool = bug(violates="nonmonotonic_poll")
+    follower_out_of_range_resets: bool = bug(
+        kafka_guard="FetchCollector.handleInitializeErrors", finding="follower-reset", violates="nonmonotonic_poll"
+    )
     """Before KIP-392: the consumer resets its position if it is out of range on a follower that lags behind."""
     fetch_returns_whole_batch: bool = bug(
+        kafka_guard="CompletedFetch.nextFetchedRecord",
         missed_by_contracts="the trace has no offset in `seek`, so a consumer's first read may be anywhere",
         missed_by_histories="a repeat after a seek into a batch, which these recordings lack",
     )
     """The consumer hands over the records of a batch that are before its position."""
-    offsets_counted_in_batch: bool = False
+    offsets_counted_in_batch: bool = bug(kafka_guard="DefaultRecord.readFrom")
     """The consumer counts the offsets of a batch from its first one on, although compaction has left gaps."""
-    position_not_validated: bool = bug(violates="no_record_is_skipped", missed_by_contracts=misses.TRACE_ENDS)
+    position_not_validated: bool = bug(
+        kafka_guard="TopicPartitionState.maybeValidatePosition",
+        violates="no_record_is_skipped",
+        missed_by_contracts=misses.TRACE_ENDS,
+    )
     """Before KIP-320: after a change of the leader, the consumer doesn't check whether its position still exists."""
     preferred_replica_kept: bool = bug(
+        kafka_guard="FetchUtils.requestMetadataUpdate",
         violates="ask",
         without_harm="the consumer forgets the replica after metadata.max.age.ms, and skips nothing",
         missed_by_contracts=misses.NEEDLESS_WORK,

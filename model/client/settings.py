@@ -24,27 +24,32 @@ class ProducerSwitches:
     The first two are rules of Apache Kafka 4.0, read from its sources. They were not tried on a real cluster.
     """
 
-    in_flight_limit_per_connection: bool = False
+    in_flight_limit_per_connection: bool = bug(finding="overtaken-batches")
     """Apache Kafka 4.0: batches in flight are counted for each broker. So after a change of the leader, a partition can
     have more of them than the broker remembers. They are written twice, or stop the producer for a while."""
-    doubtful_batches_written_again: bool = False
+    doubtful_batches_written_again: bool = bug(
+        kafka_lacks="a new epoch renumbers all unfinished batches of the partition; not run"
+    )
     """Apache Kafka 4.0: after a batch was given up, the ones behind it are written again in a new epoch, even if
     they may have been appended already."""
-    sequences_restart_in_same_epoch: bool = False
+    sequences_restart_in_same_epoch: bool = bug(kafka_guard="TransactionManager.bumpIdempotentProducerEpoch")
     """Before KIP-360: after a gap, the producer starts again with sequence number 0, but keeps its epoch."""
-    retries_go_first: bool = False
+    retries_go_first: bool = bug(kafka_guard="RecordAccumulator.insertInSequenceOrder")
     """KAFKA-5494: a batch that is sent again goes to the front of the queue, whatever its sequence number."""
     other_partitions_keep_sequences: bool = bug(
-        without_harm="the broker refuses the batch, and the producer sends it again in a new epoch"
+        kafka_guard="TransactionManager.maybeUpdateProducerIdAndEpoch",
+        without_harm="the broker refuses the batch, and the producer sends it again in a new epoch",
     )
     """KAFKA-12152: after a new epoch, only the partition that caused it starts with sequence number 0 again."""
-    newest_batch_goes_first: bool = False
+    newest_batch_goes_first: bool = bug(kafka_guard="RecordAccumulator.appendNewBatch")
     """A new batch overtakes those that have not been sent yet."""
     batches_given_up_leave_no_gap: bool = bug(
-        without_harm="the broker refuses the next batch, which fails; no guarantee forbids that"
+        kafka_guard="TransactionManager.maybeResolveSequences",
+        finding="unfenced-abort",
+        without_harm="the broker refuses the next batch, which fails; no guarantee forbids that",
     )
     """The producer takes a batch for written when it has given it up."""
-    failures_not_reported: bool = False
+    failures_not_reported: bool = bug(kafka_guard="ProducerBatch.completeFutureAndFireCallbacks")
     """The application hears nothing of a batch that has failed."""
 
 

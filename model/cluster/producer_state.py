@@ -48,23 +48,36 @@ class ProducerStateSwitches:
     A bug that `specs.transactions.idempotent_producer` describes has the name of its ablation.
     """
 
-    last_batch_only: bool = bug(violates="duplicate", scripts="TXN-1")
+    last_batch_only: bool = bug(finding="suspended-producer", violates="duplicate", scripts="TXN-1")
     """Apache Kafka up to 4.4: a snapshot has only the last batch of each producer."""
     old_batch_confirmed_at_once: bool = bug(
+        kafka_guard="ProducerAppendInfo.checkSequence",
         violates="responses_follow_commits",
         missed_by_scripts=misses.SMALL_ISR,
         missed_by_contracts="the early acknowledgement has no offset, so it is not logged",
     )
     """A snapshot has only the last batch, and a leader refuses older ones with DUPLICATE_SEQUENCE_NUMBER at once."""
-    any_first_sequence: bool = False
+    any_first_sequence: bool = bug(
+        kafka_guard="ProducerAppendInfo.checkSequence",
+        kafka_lacks="KAFKA-15591: only transactions of version 2 have the check. The served cluster has this bug",
+    )
     """KAFKA-15591: a leader that doesn't know a producer accepts any of its batches as the first one."""
-    one_batch_remembered: bool = bug(violates="duplicate", scripts="TXN-1")
+    one_batch_remembered: bool = bug(
+        kafka_guard="ProducerStateEntry.findDuplicateBatch", violates="duplicate", scripts="TXN-1"
+    )
     """Before KAFKA-5494: a leader recognises only the last batch of a producer as a duplicate."""
-    state_kept_on_truncation: bool = bug(scripts="TXN-1 REP-1")
+    state_kept_on_truncation: bool = bug(kafka_guard="UnifiedLog.truncateTo", scripts="TXN-1 REP-1")
     """KAFKA-6683: the state is ahead of the log after a truncation, so that removed batches count as duplicates."""
-    aborted_list_missing: bool = bug(profile="transactions", scripts="TXN-3")
+    aborted_list_missing: bool = bug(
+        kafka_guard="LocalLog.read", finding="hidden-abort", profile="transactions", scripts="TXN-3"
+    )
     """KAFKA-5376: the response to a read_committed fetch does not list the aborted transactions."""
-    stable_before_replication: bool = bug(profile="transactions", invisible_to_scripts=misses.BETWEEN_MESSAGES)
+    stable_before_replication: bool = bug(
+        kafka_guard="ProducerStateManager.firstUnstableOffset",
+        kafka_lacks="a snapshot forgets the markers that are not replicated yet; not run",
+        profile="transactions",
+        invisible_to_scripts=misses.BETWEEN_MESSAGES,
+    )
     """A transaction is stable as soon as its marker is appended."""
 
     @property

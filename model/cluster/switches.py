@@ -21,127 +21,211 @@ from logproof.model.declarations.bugs import bug
 class Switches:
     """The bugs that are present. By default, there are none."""
 
-    last_replica_standing: bool = bug(refused_step="controller_fence", invisible_to_scripts=misses.LOST_WRITES)
+    last_replica_standing: bool = bug(
+        kafka_guard="PartitionChangeBuilder.build",
+        refused_step="controller_fence",
+        invisible_to_scripts=misses.LOST_WRITES,
+    )
     """The last member never leaves the ISR (before KIP-966)."""
     high_watermark_below_min_isr: bool = bug(
-        refused_step="leader_advance_high_watermark", missed_by_scripts=misses.SMALL_ISR
+        kafka_guard="Partition.maybeIncrementLeaderHW",
+        refused_step="leader_advance_high_watermark",
+        missed_by_scripts=misses.SMALL_ISR,
     )
     """The high watermark advances below min.insync.replicas (KAFKA-15583)."""
     stale_broker_epoch_joins_isr: bool = bug(
-        refused_step="controller_alter_partition", invisible_to_scripts=misses.LOST_WRITES
+        kafka_guard="ReplicationControlManager.ineligibleReplicasForIsr",
+        refused_step="controller_alter_partition",
+        invisible_to_scripts=misses.LOST_WRITES,
     )
     """The controller doesn't check in which broker epoch a new member has fetched (KIP-903)."""
     follower_state_kept_on_readd: bool = bug(
-        refused_step="broker_read_metadata", missed_by_scripts=misses.MISSED_ELECTIONS
+        finding="returning-leader", refused_step="broker_read_metadata", missed_by_scripts=misses.MISSED_ELECTIONS
     )
     """A leader that stays the leader in the next leader epoch keeps what it knew of its followers."""
     fenced_replica_rejoins_isr: bool = bug(
-        refused_step="controller_alter_partition", invisible_to_scripts=misses.BETWEEN_MESSAGES
+        kafka_guard="ReplicationControlManager.ineligibleReplicasForIsr",
+        refused_step="controller_alter_partition",
+        invisible_to_scripts=misses.BETWEEN_MESSAGES,
     )
     """The controller accepts a fenced replica in the ISR (KIP-841)."""
     alter_partition_without_partition_epoch: bool = bug(
-        refused_step="controller_alter_partition", invisible_to_scripts=misses.BETWEEN_MESSAGES
+        kafka_guard="ReplicationControlManager.validateAlterPartitionData",
+        refused_step="controller_alter_partition",
+        invisible_to_scripts=misses.BETWEEN_MESSAGES,
     )
     """The controller accepts a request that was based on outdated metadata."""
-    stale_fetch_response: bool = bug(refused_step="follower_take_response", missed_by_scripts=misses.HELD_FETCH)
+    stale_fetch_response: bool = bug(
+        kafka_guard="AbstractFetcherThread.processFetchRequest",
+        kafka_lacks="a follower truncates after it has released its lock, without a second check; not run",
+        refused_step="follower_take_response",
+        missed_by_scripts=misses.HELD_FETCH,
+    )
     """A follower accepts a fetch response for another leader epoch or another offset."""
-    high_watermark_is_furthest: bool = bug(refused_step="leader_advance_high_watermark", scripts="REP-1")
+    high_watermark_is_furthest: bool = bug(
+        kafka_guard="Partition.maybeIncrementLeaderHW", refused_step="leader_advance_high_watermark", scripts="REP-1"
+    )
     """The high watermark is that of the most advanced member of the ISR instead of the least advanced one."""
     follower_state_kept_by_returning_leader: bool = bug(
+        finding="returning-leader",
         refused_step="broker_read_metadata",
         violates="leaders_have_acknowledged_records",
         missed_by_scripts=misses.MISSED_ELECTIONS,
     )
     """A returning leader keeps what it knew of its followers, even if others led in between (Apache Kafka to 4.4)."""
     removed_epoch_ends_at_log_start: bool = bug(
-        profile="cluster", missed_by_scripts="a deletion while a follower diverges, and then a retry"
+        finding="deleted-divergence",
+        profile="cluster",
+        missed_by_scripts="a deletion while a follower diverges, and then a retry",
     )
     """A leader that has removed a follower's last epoch trusts that log up to its own start (Apache Kafka 4.4)."""
 
-    truncate_to_own_high_watermark: bool = bug(refused_step="broker_read_metadata", scripts="REP-1")
+    truncate_to_own_high_watermark: bool = bug(
+        kafka_guard="ReplicaManager.initialFetchOffset", refused_step="broker_read_metadata", scripts="REP-1"
+    )
     """A follower truncates its log to its own high watermark when the leader changes (before KIP-101)."""
-    kip_101_lookup: bool = bug(refused_step="leader_handle_fetch", scripts="REP-2")
+    kip_101_lookup: bool = bug(kafka_guard="Partition.readRecords", refused_step="leader_handle_fetch", scripts="REP-2")
     """A leader compares only offsets to find out whether logs diverge (KIP-279)."""
     undefined_epoch_uses_high_watermark: bool = bug(
-        refused_step="follower_take_response", invisible_to_scripts=misses.BETWEEN_MESSAGES
+        kafka_guard="AbstractFetcherThread.getOffsetTruncationState",
+        refused_step="follower_take_response",
+        invisible_to_scripts=misses.BETWEEN_MESSAGES,
     )
     """A follower truncates its log to its high watermark if the leader does not have its last epoch (KAFKA-6857)."""
-    single_round_lookup: bool = bug(refused_step="follower_fetch", scripts="REP-2")
+    single_round_lookup: bool = bug(
+        kafka_guard="AbstractFetcherThread.updateFetchOffsetAndMaybeMarkTruncationComplete",
+        refused_step="follower_fetch",
+        scripts="REP-2",
+    )
     """A follower that has truncated its log does not ask again whether it still diverges (KIP-279)."""
-    no_truncation_for_same_leader: bool = bug(refused_step="follower_fetch", scripts="REP-2")
+    no_truncation_for_same_leader: bool = bug(
+        kafka_guard="Partition.makeFollower", refused_step="follower_fetch", scripts="REP-2"
+    )
     """A follower does not ask whether its log diverges if it has missed another leader in between (KAFKA-7164)."""
-    last_epoch_lost_after_empty_response: bool = bug(refused_step="follower_fetch", missed_by_scripts=misses.HELD_FETCH)
+    last_epoch_lost_after_empty_response: bool = bug(
+        kafka_guard="AbstractFetcherThread.processFetchRequest",
+        refused_step="follower_fetch",
+        missed_by_scripts=misses.HELD_FETCH,
+    )
     """A follower does not ask whether its log diverges after a response without records (KAFKA-15510)."""
-    unfenced_fetch: bool = bug(refused_step="leader_handle_fetch", missed_by_scripts=misses.HELD_FETCH)
+    unfenced_fetch: bool = bug(
+        kafka_guard="Partition.checkCurrentLeaderEpoch",
+        refused_step="leader_handle_fetch",
+        missed_by_scripts=misses.HELD_FETCH,
+    )
     """A leader responds to a fetch of another leader epoch (KIP-320)."""
-    diverging_fetch_counts: bool = bug(refused_step="leader_handle_fetch", invisible_to_scripts=misses.BETWEEN_MESSAGES)
+    diverging_fetch_counts: bool = bug(
+        kafka_guard="Partition.fetchRecords",
+        refused_step="leader_handle_fetch",
+        invisible_to_scripts=misses.BETWEEN_MESSAGES,
+    )
     """A leader notes the offset of a follower whose log diverges (KAFKA-13141)."""
     offset_kept_from_earlier_session: bool = bug(
-        refused_step="leader_handle_fetch", invisible_to_scripts=misses.LOST_WRITES
+        kafka_guard="Replica.updateFetchStateOrThrow",
+        refused_step="leader_handle_fetch",
+        invisible_to_scripts=misses.LOST_WRITES,
     )
     """A leader takes the broker epoch from a new fetch, and the offset from one before a restart (KAFKA-15221)."""
     high_watermark_before_truncation: bool = bug(
-        refused_step="follower_take_response", invisible_to_scripts=misses.BETWEEN_MESSAGES
+        kafka_guard="AbstractFetcherThread.processFetchRequest",
+        refused_step="follower_take_response",
+        invisible_to_scripts=misses.BETWEEN_MESSAGES,
     )
     """A follower adopts the high watermark before it truncates its log (KAFKA-14704)."""
     isr_join_at_lagging_high_watermark: bool = bug(
-        refused_step="leader_request_isr_expand", invisible_to_scripts=misses.BETWEEN_MESSAGES
+        kafka_guard="Partition.isFollowerInSync",
+        refused_step="leader_request_isr_expand",
+        invisible_to_scripts=misses.BETWEEN_MESSAGES,
     )
     """A follower may join the ISR before it has reached the start of the leader's epoch (KAFKA-7128)."""
     high_watermark_over_current_isr: bool = bug(
-        refused_step="leader_advance_high_watermark", invisible_to_scripts=misses.BETWEEN_MESSAGES
+        kafka_guard="Partition.maybeIncrementLeaderHW",
+        finding="forgotten-expansion",
+        refused_step="leader_advance_high_watermark",
+        invisible_to_scripts=misses.BETWEEN_MESSAGES,
     )
     """The high watermark does not wait for a replica that is about to join the ISR (KAFKA-8836)."""
     expired_sessions_forget_each_other: bool = bug(
-        refused_step="controller_fence", invisible_to_scripts="two nodes must fail at once"
+        kafka_guard="ReplicationControlManager.maybeFenceOneStaleBroker",
+        refused_step="controller_fence",
+        invisible_to_scripts="two nodes must fail at once",
     )
     """If several sessions expire at once, each change of the ISR starts from the same old state (KAFKA-13173)."""
-    deposed_controller_refuses: bool = bug(refused_step=None, invisible_to_scripts=misses.ONE_CONTROLLER)
+    deposed_controller_refuses: bool = bug(
+        kafka_guard="ReplicationControlManager.validateAlterPartitionData",
+        kafka_lacks="a leader does not retry if the controller does not know the partition yet; not run",
+        refused_step=None,
+        invisible_to_scripts=misses.ONE_CONTROLLER,
+    )
     """A deposed controller refuses requests that are based on newer metadata than it has (KAFKA-14154)."""
     active_before_caught_up: bool = bug(
-        refused_step="controller_elect_leader", invisible_to_scripts=misses.ONE_CONTROLLER
+        kafka_guard="ListenerContext.maybeFireLeaderChange",
+        refused_step="controller_elect_leader",
+        invisible_to_scripts=misses.ONE_CONTROLLER,
     )
     """A controller decides as soon as it is elected, though it may lack committed records (KAFKA-15345)."""
-    unfenced_only_at_log_end: bool = bug(refused_step=None, invisible_to_scripts=misses.ONE_CONTROLLER)
+    unfenced_only_at_log_end: bool = bug(
+        kafka_guard="BrokerHeartbeatManager.calculateNextBrokerState",
+        refused_step=None,
+        invisible_to_scripts=misses.ONE_CONTROLLER,
+    )
     """A broker must have read the whole metadata log before it is unfenced, while that grows (KAFKA-13959)."""
     unload_needs_later_epoch: bool = bug(
-        profile="groups", invisible_to_scripts=misses.DAYS_OR_COMPACTION, missed_by_histories=misses.UNREAD_AT_THE_END
+        kafka_guard="CoordinatorRuntime.scheduleUnloadOperation",
+        profile="groups",
+        invisible_to_scripts=misses.DAYS_OR_COMPACTION,
+        missed_by_histories=misses.UNREAD_AT_THE_END,
     )
     """A coordinator whose partition is deleted stays, since its leader epoch is still the same (KAFKA-19274)."""
 
     retry_acknowledged_at_log_end: bool = bug(
-        profile="cluster", missed_by_scripts="another write while a retry waits; without one, it times out"
+        kafka_guard="UnifiedLog.append",
+        profile="cluster",
+        missed_by_scripts="another write while a retry waits; without one, it times out",
     )
     """A leader recognises a batch that is sent again, and reports the offset that a new one would get."""
-    divergence_never_checked: bool = bug(refused_step=None, scripts="REP-2")
+    divergence_never_checked: bool = bug(
+        kafka_guard="RemoteLeaderEndPoint.buildFetch", refused_step=None, scripts="REP-2"
+    )
     """A follower never reports the epoch of its last record, so it keeps what its leader does not have."""
-    fetch_beyond_high_watermark: bool = bug(profile="cluster", scripts="REP-2")
+    fetch_beyond_high_watermark: bool = bug(kafka_guard="UnifiedLog.read", profile="cluster", scripts="REP-2")
     """A consumer gets the records up to the end of the log."""
     append_below_min_isr: bool = bug(
+        kafka_guard="Partition.appendRecordsToLeader",
         refused_step="leader_append",
         without_harm="the high watermark stands still below min.insync.replicas, so nothing is acknowledged",
         missed_by_scripts=misses.SMALL_ISR,
         missed_by_contracts=misses.INSIDE_THE_PROTOCOL,
     )
     """A leader accepts records with acks=all, however small its ISR is."""
-    former_leader_keeps_leading: bool = bug(refused_step=None, scripts="REP-5")
+    former_leader_keeps_leading: bool = bug(kafka_guard="Partition.makeFollower", refused_step=None, scripts="REP-5")
     """A leader that reads of another leader takes over the new leader epoch, and goes on."""
     unclean_election_fills_isr: bool = bug(
+        kafka_guard="PartitionChangeBuilder.tryElection",
         refused_step="controller_elect_uncleanly",
         missed_by_scripts=misses.SMALL_ISR,
         missed_by_contracts=misses.TRACE_ENDS,
     )
     """An unclean election takes all replicas for in sync, whatever their logs have."""
-    retention_beyond_high_watermark: bool = bug(profile="cluster", missed_by_scripts="retention while a follower lags")
+    retention_beyond_high_watermark: bool = bug(
+        kafka_guard="UnifiedLog.deletableSegments",
+        profile="cluster",
+        missed_by_scripts="retention while a follower lags",
+    )
     """Retention also removes records that are not committed."""
-    fetch_returns_nothing: bool = bug(profile="cluster", scripts="LOG-2 LOG-1")
+    fetch_returns_nothing: bool = bug(kafka_guard="LocalLog.read", profile="cluster", scripts="LOG-2 LOG-1")
     """A consumer gets no records, and no error."""
     client_leader_epoch_ignored: bool = bug(
-        profile="cluster", scripts="REP-5", missed_by_specs="no spec has the leader epochs in the requests of clients"
+        kafka_guard="Partition.checkCurrentLeaderEpoch",
+        profile="cluster",
+        scripts="REP-5",
+        missed_by_specs="no spec has the leader epochs in the requests of clients",
     )
     """A broker serves a consumer that names an old leader epoch (before KIP-320)."""
     high_watermark_goes_back: bool = bug(
-        refused_step=None, missed_by_scripts="a look at the high watermark while a follower catches up"
+        kafka_guard="UnifiedLog.maybeIncrementHighWatermark",
+        refused_step=None,
+        missed_by_scripts="a look at the high watermark while a follower catches up",
     )
     """A leader lowers its high watermark to the offset of a follower that fetches from below it."""
 

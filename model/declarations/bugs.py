@@ -1,9 +1,10 @@
 """Declares an injected bug once: a field of a class of switches, with all that the checkers and tests know of it.
 
-    unfenced_commit: bool = bug(violates="zombie_write", scripts="OFF-1")
+    unfenced_commit: bool = bug(kafka_guard="ClassicGroup.validateOffsetCommit", violates="zombie_write")
 
-The field's docstring describes the bug, and the model reads the field at the guard that the bug disables. A bug that
-needs none of the `Facts` is a plain `bool = False`.
+The field's docstring describes the bug, and the model reads the field at the guard that the bug disables. Each bug says
+whether Apache Kafka 4.4.0 has that guard. For a guard that Kafka has in part, it declares both what is there and what
+is lacking.
 """
 
 from __future__ import annotations
@@ -22,6 +23,12 @@ class Facts(TypedDict, total=False):
     unless it has a reason here. `misses` has the reasons that several bugs share.
     """
 
+    kafka_guard: str
+    """The class and the method of Kafka that has the guard, or that gives the same protection in another way."""
+    finding: str
+    """Kafka lacks the guard, and this finding shows the harm."""
+    kafka_lacks: str
+    """Kafka lacks the guard, and no finding has a page on that. This says what is known."""
     profile: Profile
     """The profile that shows the bug soonest, if that is not the profile of the bug's part."""
     transaction_version: int

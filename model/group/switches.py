@@ -16,88 +16,130 @@ class Switches:
     """The bugs that are present. By default, there are none."""
 
     # the log of the group, and who reads it
-    answered_before_commit: bool = bug(scripts="OFF-1")
+    answered_before_commit: bool = bug(kafka_guard="CoordinatorContext.flushCurrentBatch", scripts="OFF-1")
     """The coordinator responds before the followers have what it has written."""
-    offsets_of_lagging_high_watermark: bool = bug(missed_by_scripts=misses.TIMED_FAILOVER)
+    offsets_of_lagging_high_watermark: bool = bug(
+        kafka_guard="GroupCoordinatorService.fetchOffsets",
+        finding="outdated-offsets",
+        missed_by_scripts=misses.TIMED_FAILOVER,
+    )
     """A new coordinator reports the offsets that it knows as committed, which may lack acknowledged ones."""
-    load_activates_any_coordinator: bool = bug(invisible_to_scripts=misses.BETWEEN_MESSAGES)
+    load_activates_any_coordinator: bool = bug(
+        finding="forgotten-offsets", invisible_to_scripts=misses.BETWEEN_MESSAGES
+    )
     """A load that ends makes the current coordinator active, which may have read nothing (Apache Kafka 4.4)."""
-    former_coordinator_stays: bool = bug(scripts="GRP-4")
+    former_coordinator_stays: bool = bug(kafka_guard="CoordinatorRuntime.scheduleUnloadOperation", scripts="GRP-4")
     """A broker that no longer leads the log keeps its coordinator, and uses it when it leads again (KAFKA-5600)."""
     owners_known_by_epoch: bool = bug(
-        invisible_to_scripts=misses.DAYS_OR_COMPACTION, missed_by_histories=misses.UNREAD_AT_THE_END
+        finding="unloadable-offsets",
+        invisible_to_scripts=misses.DAYS_OR_COMPACTION,
+        missed_by_histories=misses.UNREAD_AT_THE_END,
     )
     """A partition's owner is known by its epoch, and the next owner's must be larger (Apache Kafka 4.4)."""
-    simple_group_stays: bool = bug(scripts="GRP-4")
+    simple_group_stays: bool = bug(
+        kafka_guard="GroupMetadataManager.getOrMaybeCreatePersistedConsumerGroup", scripts="GRP-4"
+    )
     """A coordinator that reads a committed offset first refuses the records of a KIP-848 group (KAFKA-20254)."""
     # offsets
-    unfenced_commit: bool = bug(violates="zombie_write", scripts="OFF-1")
+    unfenced_commit: bool = bug(
+        kafka_guard="ClassicGroup.validateOffsetCommit", violates="zombie_write", scripts="OFF-1"
+    )
     """The coordinator accepts commits of consumers that it does not know as members (KAFKA-2596)."""
     commit_needs_current_epoch: bool = bug(
+        kafka_guard="ConsumerGroup.validateOffsetCommit",
         violates="coordinator_refuse_stale_commit",
         missed_by_scripts=misses.CHECK_OF_REFUSALS,
         missed_by_contracts=misses.REFUSAL_IS_NO_STEP,
         missed_by_histories=misses.AS_AFTER_A_FAULT,
     )
     """A member may not commit before it has heard of its new epoch (KAFKA-20066)."""
-    assignment_epoch_ignored: bool = bug(scripts="OFF-1")
+    assignment_epoch_ignored: bool = bug(kafka_guard="ConsumerGroup.createAssignmentEpochValidator", scripts="OFF-1")
     """At an older epoch, a member may commit whatever it has now."""
     inherited_partitions_lack_epoch: bool = bug(
+        finding="inherited-commit",
         missed_by_scripts="a commit that is held back while two processes take turns with one instance id",
         missed_by_histories=misses.UNCOMMITTED_REPEAT,
     )
     """A static member that takes over partitions may commit them at any older epoch (Apache Kafka 4.4)."""
-    expiry_while_rebalancing: bool = bug(violates="offsets_stay", invisible_to_scripts=misses.DAYS_OR_COMPACTION)
+    expiry_while_rebalancing: bool = bug(
+        kafka_guard="ClassicGroup.offsetExpirationCondition",
+        violates="offsets_stay",
+        invisible_to_scripts=misses.DAYS_OR_COMPACTION,
+    )
     """Offsets expire although the group has members (KAFKA-13636)."""
     expiry_by_commit_time: bool = bug(
-        invisible_to_scripts=misses.DAYS_OR_COMPACTION, missed_by_contracts=misses.UNKNOWN_LIMITS
+        finding="expired-offsets",
+        invisible_to_scripts=misses.DAYS_OR_COMPACTION,
+        missed_by_contracts=misses.UNKNOWN_LIMITS,
     )
     """Old offsets expire as soon as a KIP-848 group is empty for a moment (Apache Kafka 4.4)."""
     empty_since_lost_on_load: bool = bug(
-        invisible_to_scripts=misses.DAYS_OR_COMPACTION, missed_by_contracts=misses.UNKNOWN_LIMITS
+        kafka_guard="GroupMetadataManager.replay",
+        invisible_to_scripts=misses.DAYS_OR_COMPACTION,
+        missed_by_contracts=misses.UNKNOWN_LIMITS,
     )
     """A new coordinator does not know since when the group is empty, so offsets expire too early (KAFKA-8069)."""
-    commit_of_prefetched_records: bool = bug(violates="lost_write")
+    commit_of_prefetched_records: bool = bug(
+        kafka_guard="SubscriptionState.allConsumed", finding="early-auto-commit", violates="lost_write"
+    )
     """A consumer commits records that its application has not seen yet (KAFKA-2942)."""
-    processed_before_acknowledgement: bool = bug(missed_by_histories=misses.UNCOMMITTED_REPEAT)
+    processed_before_acknowledgement: bool = bug(
+        kafka_guard="ConsumerCoordinator.commitOffsetsSync", missed_by_histories=misses.UNCOMMITTED_REPEAT
+    )
     """A consumer that commits first hands over its records as soon as it has sent their commit."""
     processing_while_revoking: bool = bug(
+        kafka_guard="ConsumerCoordinator.maybeMarkPartitionsPendingRevocation",
         violates="member_hand_over",
         missed_by_contracts=misses.NEEDLESS_WORK,
         missed_by_histories=misses.UNCOMMITTED_REPEAT,
     )
     """A consumer goes on reading partitions whose last offsets it is committing (KAFKA-14196)."""
     position_at_end_of_batch: bool = bug(
-        without_harm="the spec alone refuses the skip itself, and the saved run ends there"
+        kafka_guard="CompletedFetch.fetchRecords",
+        without_harm="the spec alone refuses the skip itself, and the saved run ends there",
     )
     """A poll returns at most max.poll.records of a partition, but the member goes on behind further fetched records."""
-    commits_stop_after_failure: bool = bug(missed_by_histories=misses.UNCOMMITTED_REPEAT)
+    commits_stop_after_failure: bool = bug(
+        kafka_guard="ConsumerCoordinator.maybeAutoCommitOffsetsAsync", missed_by_histories=misses.UNCOMMITTED_REPEAT
+    )
     """A member whose commit has got no response in time no longer commits at its interval."""
-    refusal_means_no_offset: bool = bug(violates="committed_offset_regression")
+    refusal_means_no_offset: bool = bug(
+        kafka_guard="CommitRequestManager.handleGroupLevelError", violates="committed_offset_regression"
+    )
     """A member that asks for offsets at an old epoch takes the refusal for "no offset" (platformatic/kafka 267)."""
     # the classic protocol
     unknown_member_joins: bool = bug(
+        kafka_guard="ClassicGroup.validateMember",
         without_harm="the member has missed a generation, so it gives up its old partitions by itself",
         missed_by_contracts=misses.INSIDE_THE_PROTOCOL,
         missed_by_histories=misses.STATE_OF_COORDINATOR,
     )
     """A consumer that was expelled joins again with its old member id, and with its old partitions."""
     instance_joins_twice: bool = bug(
+        kafka_guard="GroupMetadataManager.classicGroupJoinNewStaticMember",
         without_harm="the spec alone states that an instance id is one member",
         scripts="GRP-3",
         missed_by_contracts=misses.INSIDE_THE_PROTOCOL,
         missed_by_histories=misses.AS_AFTER_A_FAULT,
     )
     """During a rebalance, a static member that has restarted is taken for another member (KAFKA-8500)."""
-    replaced_without_rebalance: bool = bug(scripts="GRP-3 GRP-5", missed_by_histories=misses.UNREAD_AT_THE_END)
+    replaced_without_rebalance: bool = bug(
+        kafka_guard="GroupMetadataManager.updateStaticMemberThenRebalanceOrCompleteJoin",
+        scripts="GRP-3 GRP-5",
+        missed_by_histories=misses.UNREAD_AT_THE_END,
+    )
     """The leader does not hear of a static member's new id, and assigns partitions to the old one (KAFKA-9801)."""
     replacement_not_logged: bool = bug(
-        scripts="GRP-4", missed_by_contracts=misses.REFUSAL_IS_NO_STEP, missed_by_histories=misses.AS_AFTER_A_FAULT
+        kafka_guard="GroupMetadataManager.updateStaticMemberThenRebalanceOrCompleteJoin",
+        scripts="GRP-4",
+        missed_by_contracts=misses.REFUSAL_IS_NO_STEP,
+        missed_by_histories=misses.AS_AFTER_A_FAULT,
     )
     """The new member id of a static member is not written to the log (KAFKA-10284)."""
-    rebalance_forgotten: bool = bug(missed_by_histories=misses.UNREAD_AT_THE_END)
+    rebalance_forgotten: bool = bug(finding="abandoned-partition", missed_by_histories=misses.UNREAD_AT_THE_END)
     """A static member that restarts begins no rebalance, although its last process had to (Apache Kafka 4.4)."""
     abandoned_join_replaces_member: bool = bug(
+        kafka_lacks="a late JoinGroup of a static member fences its newer process",
         violates="static_members_keep_their_place",
         invisible_to_scripts=misses.CORRECT_RESPONSES,
         missed_by_specs="the specs have no request that arrives after its client has given it up",
@@ -106,27 +148,32 @@ class Switches:
     )
     """A JoinGroup that a static member has given up arrives late, and fences the member (KAFKA-20985)."""
     missed_generation_ignored: bool = bug(
+        finding="missed-generation",
         violates="consumer_handle_join_response",
-        without_harm="the assignors move no partition that an absent member claims; the spec's leader may",
+        without_harm="no run of the reference is known; on Kafka, it lets a transaction commit records twice",
         missed_by_contracts=misses.INSIDE_THE_PROTOCOL,
         missed_by_histories=misses.UNCOMMITTED_REPEAT,
     )
-    """A member that has missed a generation goes on with its partitions until it has its assignment (KIP-792)."""
+    """A member that has missed a generation keeps its partitions until it has its assignment (Apache Kafka 4.4)."""
     generation_reused: bool = bug(
+        kafka_lacks="after a fail-over, the number of a generation can come again",
         missed_by_scripts=misses.TIMED_FAILOVER,
         missed_by_contracts=misses.INSIDE_THE_PROTOCOL,
         missed_by_histories=misses.STATE_OF_COORDINATOR,
     )
     """The number of a generation is not logged when it begins, and may come again (Apache Kafka 4.4)."""
     heartbeat_resets_joining_consumer: bool = bug(
+        kafka_guard="HeartbeatResponseHandler.handle",
+        kafka_lacks="a refusal of its current generation still resets a joining consumer; not run",
         without_harm="it costs one rebalance; only an endless run of late responses never settles",
         missed_by_contracts=misses.NEEDLESS_WORK,
         missed_by_histories=misses.AS_AFTER_A_FAULT,
     )
     """A consumer that is joining hears that its old generation is over, and starts over (KAFKA-9823)."""
-    partitions_kept_while_joining: bool = False
+    partitions_kept_while_joining: bool = bug(kafka_guard="ConsumerCoordinator.onJoinPrepare")
     """An eager consumer goes on with its partitions while it joins, though others may get them (KAFKA-5154)."""
     member_ids_not_checked: bool = bug(
+        kafka_guard="GroupMetadataManager.acceptJoiningMember",
         violates="group_keeps_its_size",
         missed_by_scripts="a third member for a full group",
         missed_by_specs="the spec of classic groups has no limit on the size of a group",
@@ -134,33 +181,47 @@ class Switches:
         missed_by_histories=misses.STATE_OF_COORDINATOR,
     )
     """Whoever joins with a member id is let in, although the group has become full meanwhile (KAFKA-9885)."""
-    generation_of_user_data_ignored: bool = bug(violates="two_owners")
+    generation_of_user_data_ignored: bool = bug(
+        kafka_guard="AbstractStickyAssignor.allSubscriptionsEqual", violates="two_owners"
+    )
     """A sticky leader believes members that name partitions of a generation before the last one (KAFKA-7026)."""
-    new_commit_with_each_poll: bool = False
+    new_commit_with_each_poll: bool = bug(kafka_guard="ConsumerCoordinator.onJoinPrepare")
     """Each poll sends the last commit again, and no response to an earlier one counts (KAFKA-14024)."""
-    assigned_at_once: bool = False
+    assigned_at_once: bool = bug(kafka_guard="CooperativeStickyAssignor.adjustAssignment")
     """A partition goes to its new owner in the same generation that takes it from the old one."""
     # KIP-848
-    untaken_partitions_not_named: bool = False
+    untaken_partitions_not_named: bool = bug(finding="rewound-offsets")
     """A heartbeat does not name the partitions that the consumer is about to take (Apache Kafka 4.4)."""
-    revocation_forgotten: bool = bug(violates="former_owners_commit_nothing", scripts="GRP-1")
+    revocation_forgotten: bool = bug(
+        kafka_guard="ConsumerGroup.maybeUpdatePartitionEpoch", violates="former_owners_commit_nothing", scripts="GRP-1"
+    )
     """A partition that a member has yet to give up counts as free (KAFKA-16147)."""
-    old_assignment_applied: bool = bug(violates="owners_read_alone")
+    old_assignment_applied: bool = bug(
+        kafka_guard="AbstractMembershipManager.maybeAbortReconciliation",
+        finding="stale-listener",
+        violates="owners_read_alone",
+    )
     """A fenced consumer goes on to take the partitions that it was told to take before (KAFKA-16375)."""
     named_partitions_taken_for_all: bool = bug(
+        kafka_guard="AbstractMembershipManager.findResolvableAssignmentAndTriggerMetadataUpdate",
         violates="members_revoke_what_moves",
         missed_by_contracts=misses.NEEDLESS_WORK,
         missed_by_histories=misses.AS_AFTER_A_FAULT,
     )
     """A consumer that learns a topic's name gives up the partitions of all other topics (KAFKA-16198)."""
     own_revocation_awaited: bool = bug(
-        is_harmless=True, invisible_to_scripts=misses.CORRECT_RESPONSES, missed_by_histories=misses.AS_AFTER_A_FAULT
+        kafka_guard="CurrentAssignmentBuilder.computeNextAssignment",
+        is_harmless=True,
+        invisible_to_scripts=misses.CORRECT_RESPONSES,
+        missed_by_histories=misses.AS_AFTER_A_FAULT,
     )
     """A member waits for a partition that it has just given up itself (KAFKA-19449).
 
     It gets the partition with its next heartbeat. That delay is legal, so no run fails.
     """
     returning_member_needs_room: bool = bug(
+        kafka_guard="GroupMetadataManager.throwIfConsumerGroupIsFull",
+        kafka_lacks="G17: a full classic group refuses a restarted static member until its old session ends",
         violates="static_members_get_back_in",
         scripts="GRP-3",
         missed_by_contracts=misses.REFUSAL_IS_NO_STEP,
@@ -168,6 +229,7 @@ class Switches:
     )
     """A full group refuses a static member that returns, as if it were a new one (KAFKA-20601)."""
     any_answer_ends_leaving: bool = bug(
+        kafka_guard="AbstractMembershipManager.onHeartbeatSuccess",
         violates="consumer_",
         without_harm="the member owns nothing meanwhile, and joins again when the coordinator has removed it",
         missed_by_contracts=misses.NEEDLESS_WORK,
@@ -175,6 +237,7 @@ class Switches:
     )
     """A consumer that joins again takes the response to its leaving for its new epoch (KAFKA-19335)."""
     previous_epoch_refused: bool = bug(
+        kafka_guard="GroupMetadataManager.throwIfConsumerGroupMemberEpochIsInvalid",
         without_harm="the spec alone states that a member is not fenced for a lost response",
         scripts="GRP-5",
         missed_by_contracts=misses.REFUSAL_IS_NO_STEP,
@@ -182,10 +245,14 @@ class Switches:
     )
     """A member that has missed the response with its new epoch is fenced (KAFKA-16367)."""
     second_join_refused: bool = bug(
-        missed_by_contracts=misses.REFUSAL_IS_NO_STEP, missed_by_histories=misses.AS_AFTER_A_FAULT
+        kafka_lacks="G13 is Kafka's own report",
+        missed_by_contracts=misses.REFUSAL_IS_NO_STEP,
+        missed_by_histories=misses.AS_AFTER_A_FAULT,
     )
     """A static member that has missed the response to its joining is refused when it tries again (Apache Kafka 4.4)."""
     deleted_topic_keeps_offsets: bool = bug(
+        kafka_guard="OffsetMetadataManager.onTopicsDeleted",
+        finding="reused-topic-name",
         missed_by_contracts=misses.TRACE_ENDS,
         missed_by_histories="a skip in a recreated topic, but runs that delete a topic are left out",
     )

@@ -9,6 +9,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from enum import Enum
 
+from logproof.model.declarations.bugs import bug
+
 RELATIVE_OFFSET_MAX = 2**31 - 1
 INDEX_BYTES_MIN = 24
 HOUR_MS = 3_600_000
@@ -36,17 +38,19 @@ class CleanupPolicy(Enum):
 class LogSwitches:
     """The bugs of a log. By default, there are none."""
 
-    recovery_cuts_any_damage: bool = False
+    recovery_cuts_any_damage: bool = bug(
+        kafka_lacks="recovery cuts at the first invalid batch, and deletes all later segments; not run"
+    )
     """Recovery takes every fault at the end of a log for the trace of a crash."""
-    failed_log_goes_on: bool = False
+    failed_log_goes_on: bool = bug(kafka_guard="LocalLog.maybeHandleIOException")
     """A log accepts changes after its disk has failed."""
-    segments_never_flushed: bool = False
+    segments_never_flushed: bool = bug(kafka_guard="LocalLog.flush")
     """A log takes its segments for durable without flushing them."""
-    reads_without_a_limit: bool = False
+    reads_without_a_limit: bool = bug(kafka_guard="UnifiedLog.read")
     """A log shows every reader all that it has."""
-    tombstones_removed_at_once: bool = False
+    tombstones_removed_at_once: bool = bug(kafka_guard="Cleaner.shouldRetainRecord")
     """The cleaner does not wait for delete.retention.ms."""
-    any_batch_accepted: bool = False
+    any_batch_accepted: bool = bug(kafka_guard="ProducerAppendInfo.maybeValidateDataBatch")
     """A log checks neither the epochs nor the sequence numbers of producers."""
 
 

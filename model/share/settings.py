@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Final, Literal
 
+from logproof.model.declarations.bugs import bug
 from logproof.model.declarations.settings import between, setting
 from logproof.model.log.records.varint import INT32_MAX
 from logproof.model.protocol import SHARE_STATE_TOPIC, Topic
@@ -14,10 +15,12 @@ from logproof.model.protocol import SHARE_STATE_TOPIC, Topic
 class ShareSwitches:
     """The bugs of share groups. Each has the name of an ablation of `rebalancing.share_group`, which describes it."""
 
-    coordinator_answers_while_loading: bool = False
-    memory_kept_on_reelection: bool = False
-    start_offset_in_memory: bool = False
-    leader_epoch_not_persisted: bool = False
+    coordinator_answers_while_loading: bool = bug(
+        kafka_guard="CoordinatorRuntime.withActiveContextOrThrow", finding="forgotten-share-state"
+    )
+    memory_kept_on_reelection: bool = bug(finding="returning-share-leader")
+    start_offset_in_memory: bool = bug(finding="share-group-start")
+    leader_epoch_not_persisted: bool = bug(kafka_guard="ShareCoordinatorShard.readStateAndMaybeUpdateLeaderEpoch")
 
 
 NO_BUGS: Final = ShareSwitches()

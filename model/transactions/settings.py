@@ -19,38 +19,65 @@ class TransactionSwitches:
     """The bugs of transactions. One without a docstring is described by its ablation in `specs.transactions`."""
 
     # of partitions
-    unverified_transaction: bool = bug(scripts="TXN-5")
-    verification_outlives_marker: bool = bug(transaction_version=1, invisible_to_scripts=misses.BETWEEN_MESSAGES)
-    marker_of_same_epoch: bool = bug(transaction_version=2, invisible_to_scripts=misses.BETWEEN_MESSAGES)
-    repeated_marker_refused: bool = bug(transaction_version=2, invisible_to_scripts=misses.BETWEEN_MESSAGES)
+    unverified_transaction: bool = bug(kafka_guard="UnifiedLog.analyzeAndValidateProducerState", scripts="TXN-5")
+    verification_outlives_marker: bool = bug(
+        kafka_guard="UnifiedLog.updateProducers", transaction_version=1, invisible_to_scripts=misses.BETWEEN_MESSAGES
+    )
+    marker_of_same_epoch: bool = bug(
+        kafka_guard="ProducerAppendInfo.checkProducerEpoch",
+        transaction_version=2,
+        invisible_to_scripts=misses.BETWEEN_MESSAGES,
+    )
+    repeated_marker_refused: bool = bug(
+        kafka_guard="ProducerAppendInfo.checkProducerEpoch",
+        transaction_version=2,
+        invisible_to_scripts=misses.BETWEEN_MESSAGES,
+    )
     # of the coordinator
     timeout_keeps_epoch: bool = bug(
+        kafka_guard="TransactionMetadata.prepareFenceProducerEpoch",
         transaction_version=1,
         without_harm="a processor adds its partitions before it writes, so a broker refuses its late records",
         scripts="TXN-2",
     )
-    old_epoch_ends_transaction: bool = bug(scripts="TXN-2")
-    any_epoch_fences: bool = bug(scripts="TXN-2")
-    epoch_checked_while_ending: bool = bug(transaction_version=2, scripts="TXN-2")
+    old_epoch_ends_transaction: bool = bug(kafka_guard="TransactionCoordinator.endTransaction", scripts="TXN-2")
+    any_epoch_fences: bool = bug(finding="fenced-successor", scripts="TXN-2")
+    epoch_checked_while_ending: bool = bug(
+        kafka_guard="TransactionCoordinator.endTransaction", transaction_version=2, scripts="TXN-2"
+    )
     late_commit_is_invalid: bool = bug(
+        finding="fatal-late-commit",
         transaction_version=2,
         without_harm="only the error code differs; the transaction is aborted, and its producer is told so",
         missed_by_scripts=misses.CHECK_OF_REFUSALS,
     )
-    timeout_keeps_exhausted_id: bool = bug(transaction_version=2, missed_by_scripts=misses.LAST_EPOCH)
-    previous_id_not_stored: bool = bug(missed_by_scripts=misses.LAST_EPOCH)
-    failed_write_stays_pending: bool = bug(missed_by_scripts=misses.SMALL_ISR)
-    expired_producer_recovers: bool = bug(invisible_to_scripts=misses.DAYS_OR_COMPACTION)
-    late_confirmation_counts: bool = False
+    timeout_keeps_exhausted_id: bool = bug(
+        kafka_guard="TransactionCoordinator.endTransaction", transaction_version=2, missed_by_scripts=misses.LAST_EPOCH
+    )
+    previous_id_not_stored: bool = bug(kafka_guard="TransactionLog.valueToBytes", missed_by_scripts=misses.LAST_EPOCH)
+    failed_write_stays_pending: bool = bug(
+        kafka_guard="TransactionStateManager.appendTransactionToLog", missed_by_scripts=misses.SMALL_ISR
+    )
+    expired_producer_recovers: bool = bug(
+        kafka_guard="TransactionManager.maybeTransitionToErrorState",
+        kafka_lacks="T26: only the client has the guard, and the coordinator has none",
+        invisible_to_scripts=misses.DAYS_OR_COMPACTION,
+    )
+    late_confirmation_counts: bool = bug(kafka_guard="TransactionMarkerRequestCompletionHandler.onComplete")
     """A coordinator takes the confirmation of a marker that its broker sent in an earlier epoch for that of its own."""
     # of the group's coordinator, and of applications
-    unstable_offset_fetched: bool = bug(scripts="TXN-4")
-    generation_not_checked: bool = bug(scripts="TXN-4")
-    position_kept_after_abort: bool = False
-    unknown_commit_counts: bool = False
+    unstable_offset_fetched: bool = bug(kafka_guard="OffsetMetadataManager.fetchOffsets", scripts="TXN-4")
+    generation_not_checked: bool = bug(
+        kafka_guard="OffsetMetadataManager.validateTransactionalOffsetCommit", scripts="TXN-4"
+    )
+    position_kept_after_abort: bool = bug(kafka_lacks="the application must go back by itself")
+    unknown_commit_counts: bool = bug(kafka_guard="EndTxnHandler.handleResponse")
     # the holes of version 1: what its runs otherwise assume away
-    late_end: bool = bug(transaction_version=1)
-    late_marker: bool = bug(transaction_version=1)
+    late_end: bool = bug(
+        kafka_lacks="KAFKA-17754: version 1 can't tell a late EndTxn from that of the next transaction",
+        transaction_version=1,
+    )
+    late_marker: bool = bug(finding="delayed-marker", transaction_version=1)
 
 
 NO_BUGS: Final = TransactionSwitches()

@@ -22,7 +22,7 @@ OLD_ASSIGNMENT_APPLIED = ablation(
 )
 COMMIT_CHECKED_BY_EPOCH_ALONE = ablation(
     "commit_checked_by_epoch_alone",
-    "A member may commit any partition at its current epoch (Apache Kafka 4.4). Alone, this does no harm.",
+    "A member may commit any partition at its current epoch, also one that it has given up (Apache Kafka 4.4).",
 )
 COMMIT_NEEDS_CURRENT_EPOCH = ablation(
     "commit_needs_current_epoch",

@@ -85,11 +85,17 @@ class Usage(NamedTuple):
     def has_modern_java_consumers(self) -> bool:
         return any(client.value("group.protocol") == "consumer" for client in self.clients_of("java"))
 
-    def has_eager_java_auto_commits(self) -> bool:
-        """Whether a member of a classic group commits automatically, and may use an eager assignor."""
+    def classic_java_auto_committers(self) -> list[Client]:
         members = (client for client in self.clients_of("java") if client.value("group.id"))
         classic = (client for client in members if client.value("group.protocol") != "consumer")
-        return any(commits_automatically(client) and not is_cooperative(client) for client in classic)
+        return list(filter(commits_automatically, classic))
+
+    def has_eager_java_auto_commits(self) -> bool:
+        """Whether a member of a classic group commits automatically, and may use an eager assignor."""
+        return not all(map(is_cooperative, self.classic_java_auto_committers()))
+
+    def has_cooperative_java_auto_commits(self) -> bool:
+        return any(map(is_cooperative, self.classic_java_auto_committers()))
 
     def has_librdkafka_in_racks(self) -> bool:
         """Whether a consumer of librdkafka has a client.rack and the cooperative assignor."""
@@ -131,6 +137,8 @@ def commits_automatically(client: Client) -> bool:
 MODERN_AUTO_COMMITS: Final = "Java's consumer with group.protocol=consumer and enable.auto.commit=true"
 MODERN_CONSUMERS: Final = "Java's consumer with group.protocol=consumer"
 EAGER_AUTO_COMMITS: Final = "Java's consumer with an eager assignor and enable.auto.commit=true"
+COOPERATIVE_AUTO_COMMITS: Final = "Java's consumer with the cooperative assignor and enable.auto.commit=true"
+CONSUMERS_IN_RACKS: Final = "Java's consumer with a client.rack"
 CONDITIONS: Final[Mapping[str, tuple[Callable[[Usage], bool], tuple[str, ...]]]] = {
     "replicated topics": (
         Usage.is_replicated,
@@ -145,7 +153,7 @@ CONDITIONS: Final[Mapping[str, tuple[Callable[[Usage], bool], tuple[str, ...]]]]
          "cleared-elr", "stale-elr-index", "stale-directory-index"),
     ),
     "unclean elections": (
-        lambda usage: usage.has_setting("unclean.leader.election.enable"), ("overlooked-truncation",),
+        lambda usage: usage.has_setting("unclean.leader.election.enable"), ("overlooked-truncation", "stale-buffer"),
     ),
     "Java's idempotent producer with several requests in flight": (
         Usage.has_java_producer, ("suspended-producer", "overtaken-batches", "renumbered-batch"),
@@ -195,12 +203,21 @@ CONDITIONS: Final[Mapping[str, tuple[Callable[[Usage], bool], tuple[str, ...]]]]
         Usage.has_modern_groups,
         ("unloadable-offsets", "rewound-offsets", "expired-offsets", "forgotten-owner", "missed-upgrade",
          "early-upgrade", "overlooked-rebalance", "leftover-timer", "unmatched-pattern", "inherited-commit",
-         "late-heartbeat"),
+         "late-heartbeat", "kept-epoch"),
     ),
     MODERN_AUTO_COMMITS: (Usage.has_modern_java_auto_commits, ("early-auto-commit",)),
-    MODERN_CONSUMERS: (Usage.has_modern_java_consumers, ("stale-listener",)),
+    MODERN_CONSUMERS: (Usage.has_modern_java_consumers, ("stale-listener", "uncounted-poll")),
+    "transactions beside Java's consumer with group.protocol=consumer": (
+        lambda usage: usage.has_modern_java_consumers() and usage.has_transactions(), ("rejoined-worker",),
+    ),
+    COOPERATIVE_AUTO_COMMITS: (Usage.has_cooperative_java_auto_commits, ("uncommitted-handover",)),
+    CONSUMERS_IN_RACKS: (
+        lambda usage: any(client.value("client.rack") for client in usage.clients_of("java")), ("follower-reset",),
+    ),
     EAGER_AUTO_COMMITS: (Usage.has_eager_java_auto_commits, ("interrupted-rebalance",)),
-    "static members with the cooperative assignor": (Usage.has_static_cooperative_members, ("abandoned-partition",)),
+    "static members with the cooperative assignor": (
+        Usage.has_static_cooperative_members, ("abandoned-partition", "missed-generation"),
+    ),
     "the eager StickyAssignor": (Usage.has_eager_sticky_members, ("former-owner",)),
     "a sticky assignor of the Java consumer": (Usage.has_java_sticky_members, ("shrunken-topic",)),
     "cooperative Java consumers in a rack": (Usage.has_java_cooperative_members_in_racks, ("endless-rebalance",)),
@@ -215,6 +232,8 @@ CLIENT_FEATURES: Final = (
     MODERN_AUTO_COMMITS,
     MODERN_CONSUMERS,
     EAGER_AUTO_COMMITS,
+    COOPERATIVE_AUTO_COMMITS,
+    CONSUMERS_IN_RACKS,
     "librdkafka's idempotent producer",
     "transactions of aiokafka",
     "transactions of kafka-python",

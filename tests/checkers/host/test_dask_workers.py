@@ -107,21 +107,27 @@ def test_dask_runs_tasks_that_start_processes_themselves():
 def test_verify_has_no_verdict_from_a_worker_with_other_code_or_without_a_worker(tmp_path, monkeypatch, capsys):
     for name, folder in folders().items():
         shutil.copytree(folder, tmp_path.joinpath(*name.split(".")), dirs_exist_ok=True)
-    spec = tmp_path / "logproof" / "specs" / "log" / "retention.py"
+    spec = tmp_path / "logproof" / "checkers" / "prove" / "proofs" / "theory" / "cap.py"
     text = spec.read_text()
     spec.write_text(f"{text}\nOTHER = True\n")
     monkeypatch.setattr(dask_workers, "SECONDS_WITHOUT_WORKERS_MAX", 8)
     with cluster_of(0) as address:
-        verify = ["verify", "LOG-7", "--quick", "--fresh", "--executor", address]
+        verify = ["verify", "CAP-1", "--quick", "--fresh", "--executor", address]
         command = [sys.executable, "-m", "distributed.cli.dask_worker", address.replace("dask", "tcp"), "--no-nanny"]
         command += ["--no-dashboard", "--host", "127.0.0.1", "--nthreads", "1"]
         with subprocess.Popen(command, cwd=tmp_path, env=os.environ | {"PYTHONPATH": str(tmp_path)}) as worker:  # noqa: S603
             try:
                 assert main(verify) == 2
-                assert "a worker has another version of logproof.specs.log.retention" in capsys.readouterr().err
+                assert (
+                    "a worker has another version of logproof.checkers.prove.proofs.theory.cap"
+                    in capsys.readouterr().err
+                )
                 spec.write_text(text)  # the worker still runs what it has imported
                 assert main(verify) == 2
-                assert "a worker has another version of logproof.specs.log.retention" in capsys.readouterr().err
+                assert (
+                    "a worker has another version of logproof.checkers.prove.proofs.theory.cap"
+                    in capsys.readouterr().err
+                )
             finally:
                 worker.kill()
         assert main(verify) == 2

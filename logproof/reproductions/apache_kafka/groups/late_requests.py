@@ -1,4 +1,4 @@
-"""The findings `inherited-commit` and `late-heartbeat`: the coordinator of KIP-848 accepts a request that was delayed.
+"""The findings `inherited-commit`, `late-heartbeat` and `kept-epoch`: KIP-848 accepts a request that was delayed.
 
 The members send raw requests. A request that the network holds back is simply sent later, and the history has it
 from then on.
@@ -28,6 +28,8 @@ SESSION_SECONDS: Final = 6
 WAIT_SECONDS: Final = 30.0
 CONTROL_SECONDS: Final = 3.0
 """How long a member waits in vain for a partition that another one has not given up."""
+ASSIGNMENT_INTERVAL_SECONDS: Final = 3
+"""Kafka's default is 1, which a busy machine may miss."""
 SETTINGS: Final = {
     "offsets.topic.num.partitions": "1",
     "offsets.topic.replication.factor": "1",
@@ -46,6 +48,7 @@ class RawMember:
         self.name = name
         self.epoch = JOINS
         self.assigned = frozenset[int]()
+        self.subscribed = [stage.topic]
         self._stage = stage
         self._identity = {"group_id": group_of(stage), "member_id": f"{name}-of-{stage.topic}"}
         self._instance = instance
@@ -65,7 +68,7 @@ class RawMember:
             instance_id=self._instance,
             rack_id=None,
             rebalance_timeout=300_000,
-            subscribed_topic_names=[self._stage.topic],
+            subscribed_topic_names=self.subscribed,
             subscribed_topic_regex=None,
             server_assignor=None,
             topic_partitions=[{"topic_id": self._topic_id, "partitions": sorted(owned)}] if owned else [],
@@ -184,6 +187,43 @@ def play_late_heartbeat(stage: Stage) -> None:
     record_owners(stage.recorder, stage.topic, lines)
 
 
+def play_kept_epoch(stage: Stage) -> None:
+    """Play one round. In the control, the member drops its topic after the interval. The remedy has no interval."""
+    prepare_topic(stage, partitions=1)
+    interval_ms = 0 if stage.has_remedy else 1000 * ASSIGNMENT_INTERVAL_SECONDS
+    requests.configure_group(
+        stage.brokers[0].port, group_of(stage), "consumer.assignment.interval.ms", str(interval_ms)
+    )
+    sleep(1)
+    first = RawMember(stage, "first")
+    second = RawMember(stage, "second")
+    reader = stage.client(replace(CLIENT, group=group_of(stage)))
+    first.join()
+    if stage.is_control:
+        sleep(ASSIGNMENT_INTERVAL_SECONDS + 1)
+    first.subscribed = [f"{stage.topic}-other"]
+    require(lambda: not first.heartbeat({0}) and not first.assigned, "the first member need not give its partition up")
+    old_epoch = first.epoch
+    first.heartbeat()
+    stage.report(f"a member drops its topic, and commits 3 in epoch {old_epoch}; the request is held back")
+    stage.report(f"it gives the partition up, and then has epoch {first.epoch}")
+    second.join()
+    if second.commit(10, second.epoch) or reader.fetch(stage.key) != 10:
+        raise NoVerdict("the second member could not commit")
+    error = first.commit(3, old_epoch)
+    stage.report(
+        "a second member gets the partition, and commits 10; the old commit arrives, and is "
+        f"{f'refused with {error.name}' if error else 'accepted'}; the committed offset is {reader.fetch(stage.key)}"
+    )
+
+
+KEPT_EPOCH = KafkaReproduction(
+    play_kept_epoch,
+    anomalies=("committed_offset_regression",),
+    settings={name: value for name, value in SETTINGS.items() if not name.startswith("group.")},
+    brokers=1,
+    remedy_leaves=(),
+)
 INHERITED_COMMIT = KafkaReproduction(
     play_inherited_commit, anomalies=("committed_offset_regression",), settings=SETTINGS, brokers=1
 )

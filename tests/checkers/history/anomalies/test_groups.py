@@ -73,7 +73,6 @@ HEAL = note("faults", "heal", "all is well", "info")
 BEGUN = sends(0, 1, 2) + assigned("a", 1)
 READ = BEGUN + poll("a", 0, 1, 2)
 HANDED_OVER = READ + commit("a", 1, 2) + revoked("a", 1) + assigned("b", 2)
-FETCHED = call("a", "fetch", ["t-0"], {"t-0": 2}, group="g")
 SEEKS_ARE_RECORDED = seek("z", 0)
 NEVER_PAUSES = note("recorder", "declare", None, "info", recorded_completely=["pauses"])
 ARCHIVED = sends(0, 1, 2) + poll("z", 0, 1, 2, group="archive")
@@ -110,10 +109,6 @@ VIOLATED = {
     "a commit comes first": ("commit_before_processing", READ + commit("a", 1, 3) + processed("a", 0, 1, 2)),
     "a worker is slow": ("commit_before_processing", READ + processed("a", 0, 2) + commit("a", 1, 3)),
     "the next owner starts over": ("needless_repeat", SEEKS_ARE_RECORDED + HANDED_OVER + poll("b", 0, 1, 2)),
-    "the next owner starts over, and only a fetch shows the commit": (
-        "needless_repeat",
-        SEEKS_ARE_RECORDED + READ + FETCHED + revoked("a", 1) + assigned("b", 2) + poll("b", 0, 1, 2),
-    ),
     "a seek is ignored": ("poll_ignores_seek", BEGUN + poll("a", 0, 1) + seek("a", 0) + poll("a", 2)),
     "an owner gets nothing": ("stalled_group", BEHIND + poll("a") * 3 + NEVER_PAUSES),
     "a subscriber gets nothing": (
@@ -232,6 +227,13 @@ def test_swapping_independent_lines_hides_no_violation(name):
             at = chance.choice(places)
             events[at], events[at + 1] = events[at + 1], events[at]
         assert anomaly in check(events).forbidden, events
+
+
+def test_a_fetch_shows_that_repeated_records_were_committed():
+    fetched = call("monitor", "fetch", ["t-0"], {"t-0": 2}, group="g")
+    handed_over = SEEKS_ARE_RECORDED + READ + fetched + revoked("a", 1) + assigned("b", 2)
+    assert "needless_repeat" in check(handed_over + poll("b", 0, 1, 2)).forbidden
+    assert not check(handed_over + poll("b", 2)).forbidden
 
 
 def interleavings(events, others, chance):

@@ -1,0 +1,168 @@
+// Apache Kafka's own consumer, which does what each line of its input says, and answers with one line.
+// java ScriptedConsumer.java NAME=VALUE...
+//
+// The arguments are settings of the consumer, and these two:
+//   listener=quiet|commits   subscribe with a listener, which does nothing or commits before a revocation
+//   output=TOPIC             copy each polled record to this topic in a transaction, which needs a transactional.id
+
+import java.io.BufferedReader;
+import java.io.InputStreamReader;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import org.apache.kafka.clients.consumer.ConsumerRebalanceListener;
+import org.apache.kafka.clients.consumer.ConsumerRecord;
+import org.apache.kafka.clients.consumer.KafkaConsumer;
+import org.apache.kafka.clients.consumer.OffsetAndMetadata;
+import org.apache.kafka.clients.producer.KafkaProducer;
+import org.apache.kafka.clients.producer.ProducerRecord;
+import org.apache.kafka.common.KafkaException;
+import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.serialization.StringDeserializer;
+import org.apache.kafka.common.serialization.StringSerializer;
+
+public class ScriptedConsumer implements ConsumerRebalanceListener {
+    final Map<String, Object> settings = new HashMap<>();
+    final KafkaConsumer<String, String> consumer;
+    KafkaProducer<String, String> copier;
+    /** The offsets after the records of the open transaction. */
+    final Map<TopicPartition, OffsetAndMetadata> copied = new HashMap<>();
+    final List<String> heard = new ArrayList<>();
+
+    ScriptedConsumer(String[] arguments) {
+        for (String argument : arguments) {
+            String[] setting = argument.split("=", 2);
+            settings.put(setting[0], setting[1]);
+        }
+        consumer = new KafkaConsumer<>(settings, new StringDeserializer(), new StringDeserializer());
+        if (settings.containsKey("output")) {
+            copier = new KafkaProducer<>(settings, new StringSerializer(), new StringSerializer());
+            copier.initTransactions();
+        }
+    }
+
+    /** Returns each record as PARTITION=VALUE. */
+    List<String> poll() {
+        List<String> records = new ArrayList<>();
+        for (ConsumerRecord<String, String> record : consumer.poll(Duration.ofMillis(100))) {
+            TopicPartition partition = new TopicPartition(record.topic(), record.partition());
+            records.add(partition + "=" + record.value());
+            if (copier != null) {
+                if (copied.isEmpty()) {
+                    copier.beginTransaction();
+                }
+                copier.send(new ProducerRecord<>((String) settings.get("output"), partition + ":" + record.value()));
+                copier.flush();
+                copied.put(partition, new OffsetAndMetadata(record.offset() + 1));
+            }
+        }
+        return records;
+    }
+
+    String commit() {
+        try {
+            if (copier == null) {
+                consumer.commitSync();
+            } else if (!copied.isEmpty()) {
+                copier.sendOffsetsToTransaction(copied, consumer.groupMetadata());
+                copier.commitTransaction();
+                copied.clear();
+            }
+            return "accepted";
+        } catch (KafkaException refusal) {
+            abort();
+            return refusal.getClass().getSimpleName();
+        }
+    }
+
+    void abort() {
+        if (!copied.isEmpty()) {
+            copier.abortTransaction();
+            copied.clear();
+        }
+    }
+
+    public void onPartitionsAssigned(Collection<TopicPartition> partitions) {}
+
+    public void onPartitionsRevoked(Collection<TopicPartition> partitions) {
+        heard.add("revoked");
+        if (settings.get("listener").equals("commits")) {
+            commit();
+        }
+    }
+
+    public void onPartitionsLost(Collection<TopicPartition> partitions) {
+        heard.add("lost");
+        abort();
+    }
+
+    /** Sends the numbers from `first` to before `end` in batches, with timestamps that are some milliseconds old. */
+    void fill(TopicPartition partition, long first, long end, long batch, long ageMs) throws Exception {
+        var sending = Map.of("bootstrap.servers", settings.get("bootstrap.servers"), "linger.ms", 10_000);
+        long timestamp = System.currentTimeMillis() - ageMs;
+        try (var producer = new KafkaProducer<>(sending, new StringSerializer(), new StringSerializer())) {
+            for (long value = first; value < end; value++) {
+                var sent = producer.send(
+                    new ProducerRecord<>(partition.topic(), partition.partition(), timestamp, null, "" + value));
+                if ((value + 1 - first) % batch == 0 || value + 1 == end) {
+                    producer.flush();
+                    sent.get();
+                }
+            }
+        }
+    }
+
+    static TopicPartition partitionOf(String name) {
+        int dash = name.lastIndexOf('-');
+        return new TopicPartition(name.substring(0, dash), Integer.parseInt(name.substring(dash + 1)));
+    }
+
+    /** Returns the words of the answer. */
+    Collection<?> obey(String command, List<String> words) throws Exception {
+        switch (command) {
+            case "poll": return poll();
+            case "commit": return List.of(commit());
+            case "assignment": return consumer.assignment();
+            case "epoch": return List.of(consumer.groupMetadata().generationId());
+            case "heard": return heard;
+            case "pause": consumer.pause(consumer.assignment()); break;
+            case "resume": consumer.resume(consumer.assignment()); break;
+            case "rebalance": consumer.enforceRebalance(); break;
+            case "subscribe":
+                if (settings.containsKey("listener")) {
+                    consumer.subscribe(words, this);
+                } else {
+                    consumer.subscribe(words);
+                }
+                break;
+            case "assign":
+                consumer.assign(words.stream().map(ScriptedConsumer::partitionOf).toList());
+                consumer.assignment().forEach(partition -> consumer.seek(partition, 0));
+                break;
+            case "fill":
+                long[] numbers = words.stream().skip(1).mapToLong(Long::parseLong).toArray();
+                fill(partitionOf(words.get(0)), numbers[0], numbers[1], numbers[2], numbers[3]);
+                break;
+            default: throw new IllegalArgumentException(command);
+        }
+        return List.of();
+    }
+
+    public static void main(String[] arguments) throws Exception {
+        try {
+            var self = new ScriptedConsumer(arguments);
+            var input = new BufferedReader(new InputStreamReader(System.in));
+            for (String line = input.readLine(); line != null; line = input.readLine()) {
+                List<String> words = List.of(line.split(" "));
+                Collection<?> answer = self.obey(words.get(0), words.subList(1, words.size()));
+                System.out.println(String.join(" ", answer.stream().map(String::valueOf).toList()));
+            }
+        } catch (Exception failure) {
+            failure.printStackTrace();
+        }
+        Runtime.getRuntime().halt(0);
+    }
+}
