@@ -56,7 +56,8 @@ def read_past_retention(stage: Stage, consumer: ScriptedConsumer) -> str:
     """Returns the partition that is second in each response, and whose old records the follower removes."""
     follower, _ = stage.brokers
     poll_until(lambda: len(consumer.polled) > BATCH, "the consumer gets both partitions", consumer)
-    ahead, behind = consumer.polled[0].partition, consumer.polled[-1].partition
+    ahead = consumer.polled[0].partition
+    behind = consumer.polled[-1].partition
     requests.configure_topic(follower.port, behind.removesuffix("-0"), "retention.ms", str(HOUR_MS))
     follower.log.wait_for(rf"partition={behind},.*Incremented log start offset to {OLD.stop}")
     stage.report(

@@ -54,7 +54,7 @@ class ScriptedConsumer:
 
     def fill(self, partition: str, values: range, *, batch: int, age_ms: int = 0) -> None:
         """Send some numbers with a producer of the same process."""
-        self.call("fill", partition, values.start, values.stop, batch, age_ms)
+        self.call(f"fill {partition} {values.start} {values.stop} {batch} {age_ms}")
 
     def poll(self) -> int:
         """Returns the number of its records."""

@@ -153,6 +153,24 @@ def test_early_commits_need_the_new_java_consumer_and_automatic_commits(library,
     assert (("early-auto-commit",) in findings_for(cluster(), [client]).values()) == is_exposed
 
 
+@pytest.mark.parametrize(
+    ("name", "text"),
+    [
+        ("follower-reset", "client.rack=a"),
+        ("uncounted-poll", "group.protocol=consumer"),
+        ("rejoined-worker", "group.protocol=consumer\ntransactional.id=t"),
+        ("uncommitted-handover", "partition.assignment.strategy=CooperativeStickyAssignor"),
+        ("missed-generation", "partition.assignment.strategy=CooperativeStickyAssignor\ngroup.instance.id=i"),
+    ],
+)
+def test_a_finding_of_the_java_consumer_needs_its_settings(name, text):
+    def is_exposed(settings):
+        client = client_of("f", "java", parse_properties(f"group.id=g\n{settings}", "f"))
+        return any(name in names for names in findings_for(cluster(), [client]).values())
+
+    assert (is_exposed(text), is_exposed("")) == (True, False)
+
+
 def test_names_from_a_cluster_stay_text():
     result = audit_settings(cluster(topic("<b>\x1b[2J", (0,)), TopicFacts("<b>\x1b", problem="<b>")), [JAVA])
     assert "\x1b" not in "".join(lines_of(result, 120))
@@ -202,6 +220,7 @@ def test_librdkafka_repeats_without_retries_and_needs_some_to_be_idempotent():
 def test_the_findings_in_clients_apply_with_any_broker():
     in_clients = {finding.name for finding in FINDINGS if finding.system != "Apache Kafka"}
     in_clients |= {"early-auto-commit", "endless-rebalance", "interrupted-rebalance", "stale-listener"}  # of Java
+    in_clients |= {"follower-reset", "uncommitted-handover", "uncounted-poll"}
     assert {feature for feature, (_, names) in CONDITIONS.items() if in_clients.issuperset(names)} == set(
         CLIENT_FEATURES
     )
