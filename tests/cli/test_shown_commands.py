@@ -102,6 +102,7 @@ RUN_ELSEWHERE = {
     *(it.values[0] for it in test_models_page.COMMANDS if not it.marks),
     "verify",  # the nightly workflow, in shards
     "verify --pairs some",  # a part of it
+    "verify --pairs all",  # the same checks with more pairs
     "verify core",
     "verify --shard ${{ matrix.shard }}/4",
     "verify --merge shards --format github",  # tests/cli/test_verify_shards.py, with a small selection
