@@ -552,7 +552,7 @@ def start_cluster(  # noqa: PLR0913 - each is one feature
     cluster: ScriptedCluster = start(Setup(system, seed, late_members, by_hand, kafka))
     has_kafka_names = any("." in name for given in settings.values() for name in given or ())
     if not (has_kafka_names or topic_settings or consumer_settings or late_members or by_hand or director):
-        cluster._wait_since_0_10_ms = cluster.wait_ms
+        cluster._wait_since_0_10_ms = wait_ms_for(system)
     if (on_start := ON_START.get()) is not None:
         on_start(cluster)
     return cluster
