@@ -71,7 +71,7 @@ def is_in_plain_verify(check: GuaranteeCheck) -> bool:
 
 
 def pairs_of(arguments: Namespace) -> Pairs:
-    """Most pairs of faults take half an hour of a processor. So a run that is meant to be short has only some."""
+    """Most pairs of faults take a processor many minutes. So a run that is meant to be short has only some."""
     if arguments.pairs is not None:
         return cast("Pairs", arguments.pairs)
     is_whole = not arguments.ids or CORE in map(str.lower, arguments.ids)

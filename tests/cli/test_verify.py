@@ -20,6 +20,7 @@ from logproof.checkers.verify.results.coverage import refuted_evidence
 from logproof.checkers.verify.results.runner import Result, run_one
 from logproof.cli import verify
 from logproof.cli.main import main
+from logproof.cli.verify_selection import select_checks
 from logproof.specs.catalogue import NAMES, find_spec
 from logproof.specs.catalogue.followed import MAIN_SPECS
 from logproof.specs.catalogue.guarantees import CORE_GUARANTEES, GUARANTEES
@@ -421,7 +422,7 @@ def test_core_is_a_selection_like_an_area():
 
 def test_the_quick_core_has_the_main_specs_with_all_their_proofs_and_a_guarantee_of_it_has_a_part_of_them():
     def names(*selection, effort="quick"):
-        return {check.name for check in verify.select_checks(selection, effort)[0]}
+        return {check.name for check in select_checks(selection, effort)[0]}
 
     core = names("core")
     is_wanted = {
