@@ -21,8 +21,10 @@ from logproof.checkers.simulator.scripted.surroundings import (
 )
 from logproof.systems.apache_kafka.scenarios.limits import NotOnKafka
 from logproof.testing.kept_files import name_of_file, shorten_path
-from logproof.testing.plugin_names import option_of
+from logproof.testing.plugin_names import attribute_of, option_of
 
+KAFKA: Final = attribute_of("kafka")
+"""The name under which `config.getoption` has the value of `--kafka`."""
 SECTION: Final = "logproof scenario"
 RUNS_SAVED_MAX: Final = 5
 """Of a test that starts more clusters, as one of Hypothesis does, the last ones are saved."""
@@ -38,7 +40,7 @@ class ScenarioHooks:
         """The last cluster that each living fixture has started."""
 
     def pytest_sessionstart(self, session: pytest.Session) -> None:
-        kafka = option_of(session.config, "kafka")
+        kafka = session.config.getoption(KAFKA, None)
         if kafka is not None and not session.config.option.collectonly:
             self._kafka = checked_build(kafka)
 

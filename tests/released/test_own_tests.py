@@ -41,6 +41,7 @@ def test_each_difference_from_the_last_release_has_a_reason(tests, tmp_path):
     variables = {name: value for name, value in os.environ.items() if name not in ("COLUMNS", "LINES")}
     done = subprocess.run(command, cwd=tmp_path, env=variables, capture_output=True, text=True, check=False)  # noqa: S603
     output = done.stdout
+    assert (tmp_path / "results.xml").exists(), output + done.stderr
     cases = list(ET.parse(tmp_path / "results.xml").iter("testcase"))  # noqa: S314 - pytest has written it
     failed = [
         f"{case.get('classname')}.{case.get('name')}".strip(".")

@@ -192,9 +192,10 @@ def steps(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 def test_the_arrow_keys_go_from_step_to_step(browser: Browser, steps: Path) -> None:
     page, problems = show(browser, steps)
-    state, current = page.locator(".state"), page.locator("tr[aria-current]")
+    state, current = page.locator(".state"), page.locator("figure.steps tr[aria-current]")
     assert not state.is_visible()
-    for _ in range(3):
+    page.locator(".space-time tbody tr").first.focus()  # elsewhere, the keys go through the story
+    for _ in range(2):
         page.keyboard.press("ArrowDown")
     assert state.locator("h3").inner_text() == "The whole state after step 2"
     assert "leader_epoch=1" in state.locator("dd.changed").inner_text()
