@@ -169,6 +169,6 @@ if __name__ == "__main__":
     for line in sys.argv[1:]:
         plugin = FirstSelectedTest()
         code = pytest.main([*shlex.split(line), "--collect-only", "-qq", "--assert=plain"], plugins=[plugin])
-        lacks_software = code == pytest.ExitCode.NO_TESTS_COLLECTED and plugin.has_skipped and "-m real" in line
-        if code != 0 and not lacks_software:
+        may_select_nothing = (plugin.has_skipped and "-m real" in line) or "--touched" in line  # as in a clean tree
+        if code != 0 and not (code == pytest.ExitCode.NO_TESTS_COLLECTED and may_select_nothing):
             print(f"\nrefused: {line}")

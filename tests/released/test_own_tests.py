@@ -37,6 +37,7 @@ def test_each_difference_from_the_last_release_has_a_reason(tests, tmp_path):
     unpack_release(tmp_path)
     options = ["-n", "0", "-m", "not deep and not real", "--continue-on-collection-errors", "--junit-xml=results.xml"]
     options.append("--ignore=tests/cli/test_shown_commands.py")  # it runs the whole of `verify`
+    options += "-p", "no:tests.guarantees.plugin"  # these tests don't need it, and it imports internal names
     command = [sys.executable, "-P", "-m", "pytest", "-q", "--tb=short", *options, tests]
     variables = {name: value for name, value in os.environ.items() if name not in ("COLUMNS", "LINES")}
     done = subprocess.run(command, cwd=tmp_path, env=variables, capture_output=True, text=True, check=False)  # noqa: S603
