@@ -14,7 +14,7 @@ from logproof.checkers.history.reading.time_order import (
     find_early_event,
     find_reversed_clock,
     in_time_order,
-    states_its_order,
+    may_be_joined,
 )
 from logproof.checkers.results.scope import NotExamined
 from logproof.checkers.results.verdict import UserError
@@ -45,7 +45,7 @@ def check_in_order(
         return by_lines
     reason = f"{place} is before that of an earlier line"
     has_wrong_clock = any(find_reversed_clock(history) is not None for history in histories.values())
-    if not can_repeat or has_wrong_clock or all(map(states_its_order, histories.values())):
+    if not can_repeat or has_wrong_clock or not any(map(may_be_joined, histories.values())):
         return with_omission(by_lines, reason, "the lines give the order, unless you use --order-by times")
     by_times = check(sort_all(histories), is_first=False)
     line_verdict, time_verdict = (apply_failure_rule(result, rule).verdict for _, result in (by_lines, by_times))

@@ -28,9 +28,21 @@ def find_early_event(history: History) -> int | None:
     return int(np.argmax(is_early)) if is_early.any() else None
 
 
-def states_its_order(history: History) -> bool:
-    """Whether one recorder has numbered all events. Then their times are those of clocks that differ."""
-    return history.is_numbered and bool(np.all(np.diff(history.index) > 0))
+def may_be_joined(history: History) -> bool:
+    """Whether a second file may begin at some line: no process occurs on both sides, and a later time stands before it.
+
+    A file with one count of all events is not joined. Times that go back elsewhere come from clocks that differ.
+    """
+    if history.is_numbered and np.all(np.diff(history.index) > 0):
+        return False
+    events = np.arange(len(history))
+    last_of_process = np.zeros(int(history.process.max()) + 1, np.int64)
+    np.maximum.at(last_of_process, history.process, events)
+    ends_a_file = np.maximum.accumulate(last_of_process[history.process]) == events
+    latest_before = np.maximum.accumulate(history.time)
+    latest_in_earlier_files = np.maximum.accumulate(np.where(ends_a_file, latest_before, NIL))
+    times = history.time[1:]
+    return bool(np.any((times != NIL) & (times < latest_in_earlier_files[:-1])))
 
 
 def find_reversed_clock(history: History) -> int | None:

@@ -79,6 +79,13 @@ def test_one_count_of_all_events_gives_their_order(indexes, verdict, tmp_path):
         assert (result.verdict, result.not_examined[0].what) == (verdict, "which order the events really had")
 
 
+@pytest.mark.parametrize(("read", "verdict"), [(None, "holds"), (1, "violated")])
+def test_processes_that_take_turns_keep_the_verdict_of_their_lines(read, verdict):
+    last_read = events_of(READ | {"value": 1}, 30)
+    result = check_history([*events_of(READ | {"value": read}, 20), *events_of(WRITE, 10), *last_read])
+    assert (result.verdict, result.not_examined[0].what) == (verdict, "which order the events really had")
+
+
 def test_times_that_change_no_verdict_are_only_named():
     result = check_history(
         [*events_of(READ | {"value": None}, 20), *events_of(READ | {"process": 2, "value": None}, 10)]
