@@ -45,7 +45,7 @@ NEEDS_REPAIR: Final = (
     "So either only a rare group violates the clauses, or the code is right and the proof needs repair in "
     "checkers/assignors/proofs/any_group/."
 )
-NO_GROUP_FOUND: Final = f"The smallest groups and {RANDOM_GROUPS:,} random ones show no fault."
+NO_GROUP_FOUND: Final = f"The smallest groups and {RANDOM_GROUPS:,} random ones show no violation."
 
 
 class Plan(NamedTuple):

@@ -24,7 +24,7 @@ from logproof.checkers.prove.logic.terms import INT, ZERO, Term, equal, if_, imp
 from logproof.checkers.prove.programs.containers import Dict, Value
 from logproof.checkers.prove.programs.contents import Content, one_if
 from logproof.checkers.prove.programs.interpreter import Program
-from logproof.checkers.prove.programs.library import QUOTIENT, REMAINDER
+from logproof.checkers.prove.programs.library import QUOTIENT
 from logproof.checkers.prove.programs.loops import Invariant, Progress
 from logproof.checkers.prove.programs.scalars import term_of
 from logproof.model.group.assignors.range import assign_without_racks
@@ -76,23 +76,27 @@ def between_topics(local: Any, loop: Progress) -> dict[str, Term]:
 
 
 def between_subscribers(local: Any, loop: Progress) -> dict[str, Term]:
+    """Each range begins where the last one has ended. Which subscribers get one more partition is the code's choice."""
     assert loop.outer is not None
     assert loop.items is not None
     assert loop.items.length is not None
     ranges = loop.items
     subscribers = loop.items.length
     quota = QUOTIENT(PARTITIONS_OF(local.topic), subscribers)
-    extra = REMAINDER(PARTITIONS_OF(local.topic), subscribers)
-    end = loop.position * quota + terms.minimum(loop.position, extra)
 
-    def has_its_share(position: Term) -> Term:
+    def range_at(position: Term) -> tuple[Term, ...]:
         element = ranges.item(position)
         assert isinstance(element, tuple)
-        share = if_(position < loop.position, quota + one_if(position < extra), ZERO)
-        return implies(
-            terms.within(ZERO, position, subscribers), equal(local.owned.row(term_of(element[0])).tally, share)
-        )
+        return tuple(map(term_of, element))
 
+    def has_its_share(position: Term) -> Term:
+        member, _, _ = range_at(position)
+        share = local.owned.row(member).tally
+        is_right = if_(position < loop.position, terms.within(quota, share, quota + 2), equal(share, ZERO))
+        return implies(terms.within(ZERO, position, subscribers), is_right)
+
+    _, last_start, last_length = range_at(loop.position - 1)
+    end = if_(loop.position > 0, last_start + last_length, ZERO)
     return assigned_so_far(local.owned, loop.outer.rest, local.topic, end) | {
         "the ranges do not begin below 0": end >= 0,
         "a topic that is left has no owners": topic_waits(local.owned, loop.outer.rest),

@@ -146,6 +146,9 @@ SHARES = """    if position < members_with_extra:
 WITH_MIN = """quota, extra = divmod(partitions, members)
     return position * quota + min(position, extra), quota + (position < extra)
 """
+EXTRAS_LAST = """    plain = members - members_with_extra
+    return position * quota + max(position - plain, 0), quota + (position >= plain)
+"""
 GENERATOR = "owned[member.id] += (TopicPartition(topic.name, number) for number in range(first, first + count))"
 LOOP = """for number in range(first, first + count):
                 owned[member.id].append(TopicPartition(topic.name, number))"""
@@ -160,6 +163,12 @@ RENAMED = "there is no `topic`; the variables are group, owned, one. Edit `betwe
 )
 def test_the_proof_survives_other_arithmetic(old, new, tmp_path):
     program, contract, _ = subject_with("range", range_share, old, new, tmp_path)
+    assert not any(conditions_of(program, contract).unproved(Solver(), THOROUGH))
+
+
+@pytest.mark.parametrize("subject", ["range", "range with racks"])
+def test_the_proof_holds_whichever_members_get_the_extra_partitions(subject, tmp_path):
+    program, contract, _ = subject_with(subject, range_share, SHARES, EXTRAS_LAST, tmp_path)
     assert not any(conditions_of(program, contract).unproved(Solver(), THOROUGH))
 
 
