@@ -91,10 +91,6 @@ class ResizedRun(RunUnderFaults):
         cluster.note(f"the scene runs with {self.size}")
         return cluster
 
-    def heal(self) -> None:
-        self.cluster.forget_impossible_actions()
-        super().heal()
-
 
 def scene_and_size(seed: int) -> tuple[Scene, str]:
     """Consecutive seeds take the scenes in turn. Each pass over the scenes gives each of them its next size."""

@@ -149,7 +149,8 @@ class Search:
             self.orders.run(order, started)
 
         steps = script if order else self.orders.script
-        scene = Scene(self.name, steps, None, frozenset(), wait_ms=None, at_the_end=self.orders.at_the_end)
+        at_the_end = self.orders.at_the_end
+        scene = Scene(self.name, steps, None, frozenset(), wait_ms=None, at_the_end=at_the_end, needs_each_action=True)
         with setting(ON_START, None):
             enumeration = self.assertions.try_faults(scene, started, budgets, judged_before)
         totals = enumeration.totals

@@ -48,6 +48,11 @@ class Scene:
     """None: as long as in any test on `start_cluster`."""
     at_the_end: Callable[[ScriptedCluster], object] | None = None
     """Further assertions about each healed run."""
+    needs_each_action: bool = False
+    """Whether a run is unknown if its faults make an action impossible, such as closing a consumer that is down.
+
+    Otherwise that only ends its steps early, as a wait in vain does. Without faults, each action is needed anyway.
+    """
 
     @property
     def name(self) -> str:
@@ -65,6 +70,8 @@ class Scene:
             run.play(self.script)
             if not is_judged:
                 return Played(Outcome(), run.points.offers)
+            if may_end_early or (run.faults and not self.needs_each_action):
+                run.cluster.forget_impossible_actions()
             run.heal()
             result = run.cluster.result
             violation = result.violation or self._check_the_end(run.cluster)

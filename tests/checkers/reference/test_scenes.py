@@ -1,5 +1,6 @@
 """The scenes reach their ends, their faults take effect, and a failure repeats from its seed and from its file."""
 
+from dataclasses import replace
 from functools import partial
 
 import pytest
@@ -100,6 +101,34 @@ def test_a_scene_that_fails_its_own_steps_without_a_fault_is_unknown():
 
     scene = Scene("vain", waits_in_vain, frozenset(), frozenset())
     assert enumerate_faults(scene.play, (ALL,)).totals.verdict == "unknown"
+
+
+def closes_its_member(times):
+    """It closes the member early if that is down."""
+    with start_cluster("orders", members=1) as cluster:
+        (member,) = cluster.members
+        cluster.send()
+        end_ms = cluster.now + 200
+        cluster.run_until(lambda: cluster.now >= end_ms or not cluster.scheduler.is_running(member))
+        for _ in range(times):
+            cluster.apply(CloseConsumer(member, downtime_ms=500))
+            cluster.run_for(100)
+
+
+def test_an_action_that_a_fault_makes_impossible_costs_only_a_user_the_verdict():
+    scene = Scene("close", partial(closes_its_member, 1), frozenset({"OffsetCommit"}), frozenset())
+    offers = scene.play((), is_judged=False).offers
+    kill = next(offer.fault for offer in offers if offer.fault.what == "kill" and "consumer" in offer.fault.target)
+    assert scene.play((kill,), is_judged=True).outcome.account.verdict == "holds"
+    strict = replace(scene, needs_each_action=True).play((kill,), is_judged=True)
+    assert "it was not possible" in str(*strict.outcome.account.scope.gaps)
+
+
+def test_an_action_that_is_impossible_without_a_fault_leaves_its_scene_unknown():
+    scene = Scene("close", partial(closes_its_member, 2), frozenset(), frozenset())
+    totals = enumerate_faults(scene.play, ()).totals
+    assert totals.verdict == "unknown"
+    assert any("not possible" in str(gap) for gap in totals.scope.gaps)
 
 
 @pytest.mark.parametrize(("name", "bug"), CONTROLS.items())
