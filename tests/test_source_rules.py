@@ -127,6 +127,29 @@ def test_the_model_calls_nothing_that_it_has_looked_up_by_name() -> None:
     assert wrong == [], "\n".join(wrong)
 
 
+def optional_attributes(nodes: Iterable[ast.AST]) -> Iterator[tuple[int, str]]:
+    """The line and the name of each `hasattr`, and of each `getattr` with a default."""
+    for node in nodes:
+        match node:
+            case ast.Call(ast.Name("hasattr"), [_, ast.Constant(str(name))]) | ast.Call(
+                ast.Name("getattr"), [_, ast.Constant(str(name)), _]
+            ):
+                yield node.lineno, name
+
+
+def test_no_checker_asks_by_a_string_for_an_attribute_that_is_gone() -> None:
+    """An editor's rename leaves strings as they are. These calls would then find nothing, and raise no error."""
+    used = {node.attr for nodes in sources().values() for node in nodes if isinstance(node, ast.Attribute)}
+    wrong = [
+        f"{path}:{line} asks for `{name}`, which nothing has any more; rename it there too"
+        for path, nodes in sources().items()
+        if path.startswith(("checkers/reference/", "checkers/simulator/"))
+        for line, name in optional_attributes(nodes)
+        if name not in used and not name.startswith("_")
+    ]
+    assert wrong == [], "\n".join(wrong)
+
+
 def test_modules_say_what_they_are_and_functions_stay_short() -> None:
     wrong = [
         f"{path} has no docstring"

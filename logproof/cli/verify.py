@@ -25,6 +25,7 @@ from logproof.checkers.results.verdict import UserError
 from logproof.checkers.verify.check import PAIRS, GuaranteeCheck, Site
 from logproof.checkers.verify.results.coverage import Coverage, coverage_without, overall_verdict, verdict_of
 from logproof.checkers.verify.results.git_revisions import checkout_root, is_run_from_checkout
+from logproof.checkers.verify.results.gone_names import is_about_gone_name
 from logproof.checkers.verify.results.kept_results import KeptResults
 from logproof.checkers.verify.results.main_spec_runs import count_main_spec_runs
 from logproof.checkers.verify.results.model_changes import ModelChanges
@@ -211,7 +212,8 @@ def find_advice(
 ) -> Advice | None:
     """The advice on an edit that no check has caught. The upgrade of an installed logproof is no edit."""
     is_edit = bool(changes.functions or changes.files) and (arguments.since is not None or is_run_from_checkout())
-    if not is_edit or any(result.outcome.is_violation for result in results):
+    outcomes = (result.outcome for result in results)
+    if not is_edit or any(outcome.is_violation or is_about_gone_name(outcome.problem) for outcome in outcomes):
         return None
     from logproof.checkers.verify.edits.kept_advice import advice_on  # noqa: PLC0415 - most runs have no edit
 
@@ -370,7 +372,7 @@ def collect_results(checks: Sequence[GuaranteeCheck], arriving: Iterator[Result]
     places = {check.name: place for place, check in enumerate(checks)}
     results: list[Result] = []
     with check_progress(checks, select_guarantees(arguments.ids)) as progress:
-        on_interrupt(lambda: render(report_at_interrupt(results, len(checks)), arguments))
+        on_interrupt(lambda: render(report_at_interrupt(results, places), arguments))
         for result in arriving:
             results.append(result)
             progress.add(result, is_planned=result.check.name in places)
@@ -378,9 +380,10 @@ def collect_results(checks: Sequence[GuaranteeCheck], arriving: Iterator[Result]
     return sorted(results, key=lambda result: (places.get(result.check.name, len(places)), result.check.name))
 
 
-def report_at_interrupt(results: Sequence[Result], checks: int) -> Report:
-    """The number of checks that were run before Ctrl-C, and the failed ones."""
-    counts = f"{len(results)} of {quantity(checks, 'check')} done, {count_problems(results)}"
+def report_at_interrupt(results: Sequence[Result], planned: Collection[str]) -> Report:
+    """The number of checks that were run before Ctrl-C, and the failed ones. Some were not planned at the start."""
+    known = {*planned, *(result.check.name for result in results)}
+    counts = f"{len(results)} of {quantity(len(known), 'check')} done, {count_problems(results)}"
     reason = f"interrupted (Ctrl-C): {counts}"
     not_passed = [check_as_json(result) for result in results if result.outcome.problem is not None]
     return Report(

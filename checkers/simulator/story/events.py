@@ -154,7 +154,7 @@ def describe_event(run: Run, event: Event) -> Description:
         if exchange is None:
             return Description("")
         if isinstance(event, client_events.HandleRequest):
-            expects_response = getattr(exchange.request, "acks", None) != 0
+            expects_response = not isinstance(exchange.request, protocol.ProduceRequest) or exchange.request.acks != 0
             is_given_up = exchange.done is None and expects_response
             late = ", which it has given up" if is_given_up else ""
             return Description(describe_request(run, exchange.request) + late, node=event.broker, sender=event.client)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ast
+import re
 from collections import Counter
 from collections.abc import Iterator, Mapping
 from difflib import SequenceMatcher
@@ -110,11 +111,24 @@ class Edit:
     def _changed_lines(self) -> dict[str, set[int]]:
         changed = {file: set[int]() for file in self.files}
         for file in self.files:
-            blocks = SequenceMatcher(None, self.old.lines(file), self.new.lines(file), autojunk=False).get_opcodes()
+            old_lines = map(self._without_renamed, self.old.lines(file))
+            new_lines = map(self._without_renamed, self.new.lines(file))
+            blocks = SequenceMatcher(None, list(old_lines), list(new_lines), autojunk=False).get_opcodes()
             for kind, _, _, start, end in blocks:
                 if kind != "equal":  # a deleted line changes the statement around it
                     changed[file].update(range(start + 1, max(end, start + 1) + 1))
         return changed
+
+    @cached_property
+    def _renamed(self) -> set[str]:
+        """The earlier and the later names of the functions that the edit may have renamed."""
+        old = {each.name for each in self.removed if isinstance(each.node, ast.FunctionDef)}
+        new = {each.name for each in self.added if isinstance(each.node, ast.FunctionDef)}
+        return {name.rpartition(".")[2] for name in old ^ new} if old - new and new - old else set()
+
+    def _without_renamed(self, line: str) -> str:
+        """A line in which only a function has another name is no changed line."""
+        return re.sub(r"\w+", lambda word: "" if word[0] in self._renamed else word[0], line)
 
 
 def count_nodes(definitions: list[Definition]) -> Counter[str]:

@@ -21,6 +21,8 @@ from logproof.checkers.verify.edits.probes import Probe
 from logproof.checkers.verify.edits.rewriting import RewrittenModel
 
 SECONDS_OF_A_RUN_MAX: Final = 60
+DOES_NOT_END: Final = f"does not end within {SECONDS_OF_A_RUN_MAX} s"
+"""Such a run ends its search, since the next fuzzer would take as long."""
 FAILURES_MAX: Final = 4
 """Each is of another fuzzer."""
 WORTH_OF_A_CALL: Final = 0.1
@@ -111,7 +113,8 @@ def search(task: Task, candidates: list[Candidate], reached: set[int]) -> Findin
         worths[candidate.entry.name] += 1 if has_reached_statement else WORTH_OF_A_CALL * bool(reached)
         candidate.share = worths[candidate.entry.name] / (candidate.runs + 1)
         is_done = not task.constants and len(findings.reached) == len(task.probes)
-        if is_done or len(findings.failures) == FAILURES_MAX:
+        has_hung = any(failure.problem == DOES_NOT_END for failure in failures)
+        if is_done or has_hung or len(findings.failures) == FAILURES_MAX:
             break
     findings.shares = {candidate.entry.name: candidate.share for candidate in candidates}
     return findings
@@ -124,7 +127,7 @@ def failures_of(entry: Entry, seed: int) -> Iterator[Failure]:
             violation = run_seed(entry.with_bug(), seed)[0].violation
         problem = "" if violation is None else f"violates {violation}"
     except TimeIsUp:
-        problem = f"does not end within {SECONDS_OF_A_RUN_MAX} s"
+        problem = DOES_NOT_END
     except Exception as error:  # noqa: BLE001 - a check may be unable to read what a wrong model has done
         problem = f"raises {error!r}"
     if problem:

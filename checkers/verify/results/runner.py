@@ -1,7 +1,8 @@
 """Runs checks in other processes, and yields each result as soon as it is there.
 
 A check that raises an error has the verdict unknown, and so have the checks of a process that dies, for example because
-memory has run out, and those that are not done when the time is up. The other checks are run all the same.
+memory has run out, and those that are not done when the time is up. The other checks are run all the same,
+unless the error is a name that the model no longer has.
 """
 
 from __future__ import annotations
@@ -25,6 +26,7 @@ from logproof.checkers.results.verdict import UserError
 from logproof.checkers.verify.check import EFFORTS, CheckOutcome, Evidence, GuaranteeCheck, Stage, simulated
 from logproof.checkers.verify.results.costs import expected_seconds
 from logproof.checkers.verify.results.divided import GroupOutcome, submit_in_parts
+from logproof.checkers.verify.results.gone_names import describe_gone_name, is_about_gone_name
 from logproof.checkers.verify.results.kept_results import Change, KeptResults, used_code
 
 Group = list[GuaranteeCheck]
@@ -158,10 +160,18 @@ def run_checks(
             yield from backlog.finish(results)
             if not done:
                 reason = f"not done within {resources.seconds_max:g} s"
-            elif resources.stops_at_violation and any(result.outcome.is_violation for result in results):
-                reason = STOPPED
+            else:
+                outcomes = [result.outcome for result in results]
+                reason = reason_to_stop(outcomes, stops_at_violation=resources.stops_at_violation)
     for group in (*running.values(), *backlog.groups):
         yield from without_verdict(group, reason)
+
+
+def reason_to_stop(outcomes: Sequence[CheckOutcome], *, stops_at_violation: bool) -> str:
+    """Why no further check is run after these. It is empty if they are run."""
+    if stops_at_violation and any(outcome.is_violation for outcome in outcomes):
+        return STOPPED
+    return next((str(outcome.problem) for outcome in outcomes if is_about_gone_name(outcome.problem)), "")
 
 
 def is_divisible(group: Group) -> bool:
@@ -257,7 +267,8 @@ def results_of(group: Group, future: Future[GroupOutcome], kept: KeptResults | N
     elif kept:  # a worker of Dask has other libraries
         kept.forget(*(result.check.name for result in results if result.outcome.problem is not None))
     yield from results
-    yield from without_verdict(group[len(results) :], STOPPED)
+    reason = reason_to_stop([result.outcome for result in results[-1:]], stops_at_violation=True)
+    yield from without_verdict(group[len(results) :], reason or STOPPED)
 
 
 def without_verdict(group: Group, reason: str) -> Iterator[Result]:
@@ -280,7 +291,7 @@ def run_group(
     for run in runs:
         outcome, seconds = run_one(run)
         outcomes.append((outcome, seconds))
-        if stops_at_violation and outcome.is_violation:
+        if reason_to_stop([outcome], stops_at_violation=stops_at_violation):
             break
     with READS.paused():
         return outcomes, installed_versions(), used_code(roots)
@@ -295,5 +306,5 @@ def run_one(run: Callable[[], CheckOutcome]) -> tuple[CheckOutcome, float]:
         frame = traceback.extract_tb(error.__traceback__)[-1]
         text = ", ".join((str(error), *getattr(error, "__notes__", ())))
         problem = f"{type(error).__name__}: {text} ({frame.filename}, line {frame.lineno})"
-        outcome = CheckOutcome("unknown", "", f"internal error: {problem}")
+        outcome = CheckOutcome("unknown", "", describe_gone_name(error) or f"internal error: {problem}")
     return outcome, process_seconds() - started

@@ -11,7 +11,14 @@ from logproof.checkers.simulator.check import Check
 from logproof.checkers.simulator.run import Run
 from logproof.model.group.coordinator.consumer_group import ConsumerGroup
 from logproof.model.group.coordinator.coordinator import Coordinator, Group, HostedGroup
-from logproof.model.protocol import GroupRequest, Request, RequestId
+from logproof.model.protocol import (
+    GroupRequest,
+    Request,
+    RequestId,
+    TransactionalProduceRequest,
+    TransactionRequest,
+    TxnOffsetCommitRequest,
+)
 from logproof.model.transactions.coordinator import TransactionCoordinator
 from logproof.model.transactions.metadata import State
 
@@ -28,7 +35,8 @@ class Punctuality(Check):
 
     def receive_request(self, broker: int, _request_id: RequestId, request: Request, now: int) -> None:
         node = self.run.cluster.brokers[broker]
-        if hasattr(request, "transactional_id") and node.transactions is not None:
+        kinds = TransactionRequest, TransactionalProduceRequest, TxnOffsetCommitRequest
+        if isinstance(request, kinds) and node.transactions is not None:
             for transactions in node.transactions.coordinators.values():
                 if transactions.is_active:
                     self.check_transactions(transactions, now)

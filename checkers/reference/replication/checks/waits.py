@@ -130,8 +130,8 @@ class Waits(Check):
 
     def receive_request(self, broker: int, request_id: RequestId, request: Request, now: int) -> None:
         """Note a request that may wait."""
-        # A write with acks=0 gets no response. The other requests have no `acks`.
-        if type(request) in MAY_WAIT and getattr(request, "acks", 1):  # type: ignore[arg-type]
+        gets_no_response = isinstance(request, protocol.ProduceRequest) and request.acks == 0
+        if type(request) in MAY_WAIT and not gets_no_response:
             self.calls[broker, request_id] = request, now
 
     def send_response(self, broker: int, request_id: RequestId, response: Response) -> None:

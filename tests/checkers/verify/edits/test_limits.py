@@ -34,6 +34,12 @@ def test_the_large_constants_of_the_changed_lines_get_small_values(new, values):
     assert {limit.text: limit.small_values for limit in limits(new)} == values
 
 
+def test_a_line_in_which_only_a_function_has_another_name_has_no_new_limit():
+    old = "def take(count):\n    return count\ndef f():\n    return take(500)\n"
+    assert limits(old.replace("take", "drain"), old) == []
+    assert [limit.text for limit in limits(old.replace("take", "drain").replace("500", "400"), old)] == ["400"]
+
+
 def test_a_literal_that_gets_a_name_is_made_small_in_the_old_code_too():
     (limit,) = limits("STEP = 77\n" + OLD.replace("77", "STEP"))
     assert [span.line for span in limit.new_sources] == [1]

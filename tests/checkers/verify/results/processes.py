@@ -8,6 +8,8 @@ from functools import partial
 from pathlib import Path
 
 from logproof.checkers.verify.check import CheckOutcome, GuaranteeCheck
+from logproof.model.client.metadata import ClientMetadata
+from logproof.model.protocol import Error, HeartbeatResponse
 
 
 def hold(summary: str) -> CheckOutcome:
@@ -25,6 +27,19 @@ def append_line(path: Path) -> CheckOutcome:
 def fail(text: str) -> CheckOutcome:
     """A check that has found something."""
     return CheckOutcome("violated", "", text)
+
+
+def call_a_renamed_method() -> CheckOutcome:
+    return hold(ClientMetadata().renamed())
+
+
+def read_a_renamed_field_by_its_name() -> CheckOutcome:
+    names = ("former_field",)
+    return hold(*(getattr(ClientMetadata(), name) for name in names))
+
+
+def mistake_a_response() -> CheckOutcome:
+    return hold(HeartbeatResponse(Error.NONE).offsets)
 
 
 def die() -> CheckOutcome:

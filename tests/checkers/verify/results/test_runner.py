@@ -5,9 +5,14 @@ from __future__ import annotations
 from dataclasses import replace
 from pathlib import Path
 
+import pytest
+
 from logproof.checkers.verify.check import CheckOutcome, Evidence
 from logproof.checkers.verify.results.kept_results import KeptResults, UsedCode
-from logproof.checkers.verify.results.runner import FollowUp, Resources, groups_of, run_checks, task_of
+from logproof.checkers.verify.results.runner import FollowUp, Resources, Result, groups_of, run_checks, task_of
+from logproof.cli.verify import report_at_interrupt
+from logproof.reports.evidence.causes import place_of
+from tests.checkers.verify.results import processes
 from tests.checkers.verify.results.processes import append_line, check, die, fail, hold, sleep_for_ever
 
 
@@ -106,3 +111,30 @@ def test_nothing_more_runs_after_the_first_violation_if_that_is_asked():
     results = list(run_checks(checks, Resources(workers=1, stops_at_violation=True)))
     assert results[0].outcome == fail("wrong")
     assert (len(results), results[-1].outcome.problem) == (7, "not run, since -x stops at the first violation")
+
+
+@pytest.mark.parametrize(
+    ("run", "name"),
+    [(processes.call_a_renamed_method, "renamed"), (processes.read_a_renamed_field_by_its_name, "former_field")],
+)
+def test_a_name_that_the_model_lacks_stops_all_checks_with_one_message(run, name):
+    endless = (check(f"endless {group}", group, sleep_for_ever) for group in "123")
+    first = replace(check("uses it", "1", run), is_urgent=True)
+    results = list(run_checks([first, *endless], Resources(workers=1, seconds_max=10)))
+    (problem,) = {result.outcome.problem for result in results}
+    assert [result.outcome.verdict for result in results] == ["unknown"] * 4
+    assert f"ClientMetadata has no `{name}`" in problem
+    file, line = place_of(results[0])
+    assert name in file.read_text().splitlines()[line - 1]
+
+
+def test_a_message_of_another_kind_stops_no_other_check():
+    checks = [check("mistakes it", "1", processes.mistake_a_response), check("fails", "1", fail, "wrong")]
+    mistaken, failed = run_checks(checks, Resources(workers=1))
+    assert mistaken.outcome.problem.startswith("internal error: AttributeError")
+    assert failed.outcome == fail("wrong")
+
+
+def test_an_interruption_counts_the_checks_that_follow_from_others():
+    results = [Result(check(name, name, hold, "x"), hold("x")) for name in ("planned", "follows", "follows too")]
+    assert "3 of 4 checks done" in report_at_interrupt(results, {"planned", "waits"}).json()["reason"]
