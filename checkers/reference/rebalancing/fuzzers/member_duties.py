@@ -171,12 +171,14 @@ class MemberDuties:
             )
             must_send = is_member and not self.awaits(protocol.HeartbeatRequest)
         is_due = must_send and not member.is_closed
+        may_pause = self.awaits(protocol.SyncGroupRequest)  # a coordinator keeps a member that waits for a response
+        is_needed = is_due and not may_pause
         member.heartbeat(now)
         does_leave = any(map(is_leave, member.requests))
-        MEMBERS_SEND_HEARTBEATS_OR_LEAVE.require(bool(member.requests) or not is_due, "it sends no heartbeat")
+        MEMBERS_SEND_HEARTBEATS_OR_LEAVE.require(bool(member.requests) or not is_needed, "it sends no heartbeat")
         MEMBERS_SEND_HEARTBEATS_OR_LEAVE.require(has_hung or not does_leave, "it leaves although its application polls")
         MEMBERS_SEND_HEARTBEATS_OR_LEAVE.require(
-            does_leave or not (is_due and leaves), "it stays although its application hangs"
+            does_leave or not (is_needed and leaves), "it stays although its application hangs"
         )
         note_convention("the number of its requests", len(member.requests), int(is_due or does_leave))
 

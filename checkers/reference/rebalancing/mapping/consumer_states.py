@@ -86,6 +86,8 @@ class ConsumerGroupStates(GroupStates):
         super().__init__(oracle, events)
         self.partitions = oracle.instance.bounds["partitions"]
         self.ever_assigned: PartitionSet = 0
+        self.joining = set[int]()
+        """The dynamic members whose last heartbeat is a join that has not added them."""
         column_of = oracle.column_of
         self.epoch_column = column_of["epoch",]
         self.joined = column_of["joined",]
@@ -130,12 +132,14 @@ class ConsumerGroupStates(GroupStates):
 
     def add_member(self, group: ConsumerGroup, member: int) -> None:
         """A member has joined."""
+        self.joining.discard(member)
         self.coordinate("coordinator_add_member", (member,), self.group_part(group), self.member_part(group, member))
 
     def assign(self, group: ConsumerGroup) -> None:
         """The assignor has chosen a member for each partition, one after the other.
 
-        Each new epoch that no step has reported yet is for a subscription or for the topics.
+        Each new epoch that no step has reported yet is for a subscription, or for a dynamic member that joins again,
+        which is the coordinator's choice. Any other one needs a change of the topics.
         """
         all_partitions = (1 << self.partitions) - 1
         subscriptions = [member.topics for member in group.members.values()]
@@ -147,7 +151,7 @@ class ConsumerGroupStates(GroupStates):
         new_epochs -= sum(actions[step[0]].name in BEGIN_AN_EPOCH for step in self.new_steps)
         for epoch in range(group.epoch - new_epochs + 1, group.epoch + 1):
             parts = (self.epoch_column, 1, epoch), (self.unassigned, 1, all_partitions)
-            if any(topics is not None for topics in subscriptions):
+            if any(topics is not None for topics in subscriptions) or not self.joining.isdisjoint(group.members):
                 self.coordinate("coordinator_begin_epoch", (), *parts)
             else:
                 self.coordinate("coordinator_notice_topics", (unassigned,), *parts)
@@ -253,6 +257,9 @@ class ConsumerGroupStates(GroupStates):
         super().send(consumer, number, request)
         if isinstance(request, ConsumerGroupHeartbeatRequest) and request.member_epoch >= JOINS:
             member = consumer.member_id
+            self.joining.discard(member)
+            if request.member_epoch == JOINS and consumer.instance is None:
+                self.joining.add(member)
             is_sent = 1
             parts = (
                 (self.heartbeats[member], HEARTBEAT_COLUMNS, is_sent, request.member_epoch, request.owned),
