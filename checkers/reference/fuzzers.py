@@ -52,8 +52,8 @@ from logproof.checkers.reference.rebalancing.fuzzers.group_member import MemberD
 from logproof.checkers.reference.rebalancing.fuzzers.share_state import ShareStateDriver
 from logproof.checkers.reference.replication.fuzzers.brokers.client_driver import ClientsDriver
 from logproof.checkers.reference.replication.fuzzers.brokers.driver import BrokersDriver
-from logproof.checkers.reference.replication.fuzzers.controller.driver import ElectionsDriver
 from logproof.checkers.reference.replication.fuzzers.controller.reference import CONTROLLER_BUGS
+from logproof.checkers.reference.replication.fuzzers.controller.stage import StagedElectionsDriver
 from logproof.checkers.reference.replication.fuzzers.replicas import ReplicasDriver
 from logproof.checkers.reference.scenes.other_sizes import run_resized_scene
 from logproof.checkers.reference.transactions.fuzzers.producer import ProducerDriver
@@ -177,7 +177,7 @@ TABLE: Final = (
                  Seeds(200, 200, 200, 400), DeposedControllersDriver, control="deposed_controller_refuses",
                  examines="REP-5 REP-8"),
     of_component("elections", "who may lead a partition that is moved and configured",
-                 Seeds(200, 200, 200, 4000), ElectionsDriver, control="reassignment_keeps_old_lists",
+                 Seeds(200, 200, 200, 4000), StagedElectionsDriver, control="reassignment_keeps_old_lists",
                  examines="REP-1 REP-5 REP-6 REP-7 REP-8 REP-9"),
     of_component("classic-group", "the responses and timers of a classic group",
                  Seeds(200, 200, 300, 3000), ClassicGroupDriver, control="generation_reused",

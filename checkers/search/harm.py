@@ -4,13 +4,16 @@ from __future__ import annotations
 
 from collections.abc import Container, Iterable
 from functools import partial
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from logproof.checkers.results.violation import Violation
 from logproof.checkers.search.one_property import OUT_OF_STEP, running_on
 from logproof.checkers.search.seeds import LATE_RUNS_MAX, FailingRun, run_seed
 from logproof.checkers.search.subject import Subject
 from logproof.specs.catalogue.guarantees import CLAUSES
+
+FURTHER_SEEDS: Final = 12
+"""How many seeds of a fuzzer are tried, from a failing one on."""
 
 
 class Harm(NamedTuple):

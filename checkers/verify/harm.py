@@ -9,7 +9,7 @@ from typing import Final
 
 from logproof.checkers.reference.scenes import catalogue as scenes
 from logproof.checkers.results.violation import Violation
-from logproof.checkers.search.harm import find_harm, shows_harm
+from logproof.checkers.search.harm import FURTHER_SEEDS, find_harm, shows_harm
 from logproof.checkers.search.seeds import Totals, failing_runs
 from logproof.checkers.search.subject import Subject
 from logproof.checkers.simulator.exceptions import origin_of
@@ -19,7 +19,6 @@ from logproof.checkers.verify.seeded_tests import PROGRESS_PENALTY, outcome_of_f
 from logproof.checkers.verify.subjects import SUBJECTS
 
 FAILED_SEEDS_MAX: Final = 6
-FURTHER_SEEDS: Final = 12
 WITH_CLIENTS: Final = "groups", "cluster"
 """The fuzzers whose histories show harm that the run of one component can't."""
 TOLD_LAST: Final = 10 * PROGRESS_PENALTY

@@ -22,18 +22,18 @@ COMMAND = "simulate", "cluster", "--seeds", 20, "--bug", "stale_fetch_response"
 
 @pytest.fixture(scope="module")
 def saved(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """A run with a wrong step."""
+    """A run that has gone on from a wrong step to a property of the spec."""
     file = tmp_path_factory.mktemp("run") / "run.json"
     assert logproof(*COMMAND, "--save", file)[0] == 1
     return file
 
 
-def test_a_saved_run_replays_to_the_same_wrong_step(saved: Path) -> None:
+def test_a_saved_run_replays_to_the_same_violation(saved: Path) -> None:
     code, lines = logproof("replay", saved)
     run = json.loads(saved.read_bytes())
     assert code == 1
-    assert lines[0] == "violated: the code departs from the spec at this step (follower_take_response) at t-0"
-    assert run["property"] == "follower_take_response"
+    assert lines[0] == "violated: LOG-3 (log_matching) at t-0"
+    assert run["property"] == "log_matching"
     assert [name for name, is_on in run["settings"]["cluster"]["switches"].items() if is_on] == ["stale_fetch_response"]
 
 
@@ -76,7 +76,7 @@ def test_a_trace_is_checked_and_not_believed(saved: Path, tmp_path: Path) -> Non
     run["trace"]["steps"][0]["changed"] = {}
     other.write_text(json.dumps(run))
     code, lines = logproof("replay", other, "--evidence")
-    assert (code, "the evidence does not violate follower_take_response" in lines[0]) == (2, True)
+    assert (code, "the evidence does not violate log_matching" in lines[0]) == (2, True)
 
 
 @pytest.mark.parametrize(

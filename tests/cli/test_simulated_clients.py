@@ -64,7 +64,7 @@ def test_what_the_simulated_cluster_does_not_have_is_refused(
 
 def test_a_bug_of_the_clients_is_found() -> None:
     code, found = logproof_json("simulate", "cluster", "--bug", "one_batch_remembered", "--seeds", 10)
-    assert (code, found["judge"]) == (1, "service")
+    assert (code, found["judge"]) == (1, "clients")
     assert found["violation"]["guarantee"] == "TXN-1"
 
 

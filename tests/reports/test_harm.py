@@ -14,6 +14,7 @@ from tests.checkers.reference.cluster.test_legal_choices import changed_model
 from tests.command_line import logproof
 
 FURTHEST = "cluster/replica.py", "else min(others)", "else max(others)"
+UNCLEAN_STAYS = "cluster/controller.py", "leaves_elrs = metadata.has_elr and not is_clean", "leaves_elrs = False"
 
 
 def fail(tmp_path, fuzzer, bug):
@@ -52,10 +53,31 @@ def test_without_harm_the_report_only_says_that_the_code_departs_from_the_spec(t
         ("group-offsets", "unstable_offset_fetched", "consumer -> coordinator: OffsetFetch("),
         ("replicas", "divergence_never_checked", "of epoch 1]"),
         ("clients", "wake_forgotten", "leads in epoch 0"),
+        ("elections", "reassignment_keeps_old_lists", "controller, metadata of t-0: replicas ["),
     ],
 )
 def test_a_component_tells_what_is_sent_and_what_changes(tmp_path, fuzzer, bug, told):
     assert told in " ".join(" ".join(fail(tmp_path, fuzzer, bug)).split())
+
+
+def test_the_story_of_an_election_has_the_logs_and_a_picture_of_the_loss(tmp_path):
+    with changed_model(*UNCLEAN_STAYS):
+        options = "--seeds", "200", "--jobs", "1", "--save", tmp_path / "run.json"
+        code, lines = logproof("simulate", "fuzzer", "elections", *options)
+        logproof("replay", tmp_path / "run.json", "--svg", tmp_path / "run.svg")
+    assert code == 1
+    restart = next(number for number, line in enumerate(lines) if "without its records" in line)
+    assert lines[restart + 1].endswith("records []")
+    assert all(part in (tmp_path / "run.svg").read_text() for part in ("broker 0", "ISR", ">A<"))
+
+
+def test_simulate_cluster_runs_on_to_the_harm_unless_it_counts_the_first_objections(tmp_path):
+    command = "simulate", "cluster", "--bug", "high_watermark_is_furthest", "--jobs", "1", "--max-shrink-events", "3000"
+    code, lines = logproof(*command, "--save", tmp_path / "run.json")
+    verdicts = [line for line in (*lines, *logproof("replay", tmp_path / "run.json")[1]) if line.startswith("violated")]
+    assert code == 1
+    assert {line.partition(" at ")[0] for line in verdicts} == {"violated: REP-3 (isr_has_what_leaders_expose)"}
+    assert "(leader_advance_high_watermark)" in logproof(*command, "--keep-going")[1][1]
 
 
 def report_for(selection, tmp_path, monkeypatch):

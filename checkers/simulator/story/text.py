@@ -37,7 +37,7 @@ def story_lines(story: Narrative, last: int | None = None) -> Iterator[str]:
     for line in lines:
         start = "" if line.number is None else f"{line.number:>4} {line.at:>6} ms"
         yield from wrap(
-            printable(story.headline_of(line)), WIDTH, initial_indent=f"{start:<16}", subsequent_indent=" " * 18
+            printable(story.headline_of(line)), WIDTH, initial_indent=f"{start:<15} ", subsequent_indent=" " * 18
         )
         for nodes, text in changes_of(story, line):
             yield from wrap(printable(f"{nodes}, {text}"), WIDTH, initial_indent=" " * 20, subsequent_indent=" " * 22)

@@ -11,7 +11,7 @@ from typing import Final
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.scope import NotExamined
 from logproof.checkers.results.verdict import UserError
-from logproof.checkers.search.harm import find_harm, shows_harm
+from logproof.checkers.search.harm import FURTHER_SEEDS, find_harm, shows_harm
 from logproof.checkers.search.one_property import looking_for
 from logproof.checkers.search.report import FailureReport, report_failure
 from logproof.checkers.search.seeds import FailingRun, Totals, run_seeds, share_seeds
@@ -21,7 +21,6 @@ from logproof.checkers.simulator.exceptions import origin_of
 from logproof.checkers.simulator.saved.old_properties import NARROWED, is_selected
 from logproof.checkers.simulator.story import Story
 from logproof.checkers.verify.fuzzing import outcome_of
-from logproof.checkers.verify.harm import FURTHER_SEEDS
 from logproof.checkers.verify.subjects import SUBJECTS
 from logproof.cli.injected_bugs import refuse_unknown_bug
 from logproof.cli.options import refuse_unknown

@@ -11,6 +11,7 @@ import sys
 from argparse import Namespace
 from collections import Counter
 from collections.abc import Iterator
+from dataclasses import replace
 from functools import cache, partial
 from typing import Final, NamedTuple
 
@@ -19,10 +20,12 @@ from logproof.checkers.host.clock import now
 from logproof.checkers.reference.cluster.fuzzers.applications import run_with_options
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.verdict import UserError
+from logproof.checkers.search.harm import FURTHER_SEEDS, find_harm, shows_harm
 from logproof.checkers.search.seeds import Totals, share_seeds
 from logproof.checkers.search.subject import Outcome, Subject
 from logproof.checkers.search.workers import Workers
 from logproof.checkers.simulator.bugs import PARTS, PROFILES, bug_names, bugs_of
+from logproof.checkers.simulator.exceptions import origin_of
 from logproof.checkers.simulator.options import RunOptions, Size
 from logproof.checkers.simulator.profiles import draw_scenario
 from logproof.checkers.simulator.result import IDLE, Result
@@ -35,6 +38,7 @@ from logproof.cli.report import Report, emit, print_text, render
 from logproof.cli.simulate import SIZES, SYSTEMS
 from logproof.cli.simulate.retired_properties import drop_retired_property
 from logproof.cli.simulate.run_report import command_for_seed, report_violation
+from logproof.specs.catalogue.guarantees import GUARANTEES
 from logproof.specs.language.nearest_names import hint_for
 
 TRANSACTION_PARTITIONS_MAX: Final = 40
@@ -58,6 +62,8 @@ class Progress:
         self.counts = Counter[Bucket]()
         """The number of failing runs in each bucket."""
         self.first_seeds = dict[Bucket, int]()
+        self.harm_seed: int | None = None
+        """The seed that has run on after a refused step, and has violated a clause."""
 
     @property
     def total(self) -> Result:
@@ -68,6 +74,8 @@ class Progress:
     @property
     def seed(self) -> int:
         """The seed of the last run."""
+        if self.harm_seed is not None:
+            return self.harm_seed
         return int(self.arguments.seed + self.total.runs - 1)
 
     def add(self, outcome: Outcome) -> None:
@@ -76,6 +84,18 @@ class Progress:
             bucket = Bucket(violation.guarantee, violation.property, violation.check)
             self.counts[bucket] += 1
             self.first_seeds.setdefault(bucket, self.seed)
+
+    def run_on_to_harm(self, subject: Subject, seeds: range) -> None:
+        """If a step was only refused, its run or one of the next ones takes its place once that violates a clause."""
+        violation = self.total.violation
+        if violation is None or shows_harm(violation) or origin_of(violation):
+            return
+        further = range(self.seed, seeds.stop)[:FURTHER_SEEDS]
+        if (harm := find_harm(((subject, seed) for seed in further), GUARANTEES)) is not None:
+            result = harm.run.outcome.account
+            assert isinstance(result, Result)
+            self.totals.account = replace(self.total, violation=harm.run.violation, plan=result.plan)
+            self.harm_seed = harm.run.seed
 
     def so_far(self) -> str:
         """What is known when Ctrl-C ends the command."""
@@ -126,6 +146,8 @@ def run(arguments: Namespace) -> int:
         progress.add(outcome)
         if outcome.violation and not arguments.keep_going:
             break
+    if not (arguments.keep_going or arguments.property):
+        progress.run_on_to_harm(subject, seeds)
     total = progress.total
     summary = progress.as_json()
     if not total.violation and total.idle_runs == total.runs:
