@@ -9,11 +9,11 @@ from operator import eq
 from pathlib import Path
 from typing import Final, NamedTuple
 
+from logproof.checkers.results.model_exceptions import origin_of
 from logproof.checkers.results.verdict import UserError
 from logproof.checkers.search.one_property import looking_for
 from logproof.checkers.search.report import FailureReport, report_failure
 from logproof.checkers.search.seeds import run_seeds
-from logproof.checkers.simulator.exceptions import origin_of
 from logproof.checkers.verify.check import FailingSeed, Site
 from logproof.checkers.verify.subjects import SUBJECTS
 

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
 from logproof.checkers.history.events.history import EventType, History
-from logproof.checkers.history.faults import Fault, faults_of
+from logproof.checkers.history.faults import FaultPeriod, faults_of
 from logproof.checkers.history.findings.losses import Losses, LossGroup, LostMessage
 from logproof.checkers.history.labels import format_name, format_value
 from logproof.checkers.results.quantity import quantity
@@ -62,7 +62,7 @@ def _be(count: int, *, past: bool = False) -> str:
 
 def describe_groups(losses: Losses, clock: Clock) -> Iterator[str]:
     """Yield, for each fault, from which partitions messages are gone that were acknowledged while it lasted."""
-    by_fault: dict[Fault | None, list[LossGroup]] = {}
+    by_fault: dict[FaultPeriod | None, list[LossGroup]] = {}
     for group in losses.groups:
         by_fault.setdefault(group.fault, []).append(group)
     # The faults in the order of their beginnings, and last what was lost outside any.
@@ -75,7 +75,7 @@ def describe_groups(losses: Losses, clock: Clock) -> Iterator[str]:
         yield f"{', '.join(parts)}: acknowledged {_during(fault, groups, clock)}"
 
 
-def _during(fault: Fault | None, groups: Sequence[LossGroup], clock: Clock) -> str:
+def _during(fault: FaultPeriod | None, groups: Sequence[LossGroup], clock: Clock) -> str:
     if fault is None:
         first = clock.format_time(min(group.first for group in groups))
         last = clock.format_time(max(group.last for group in groups))
@@ -116,7 +116,7 @@ def follow(history: History, lost: LostMessage) -> list[StoryStep]:
     return [*steps, StoryStep(len(history) - 1, f"the history ends, and {fate}")]
 
 
-def _concerns(fault: Fault, first: int, last: int) -> bool:
+def _concerns(fault: FaultPeriod, first: int, last: int) -> bool:
     """Whether a fault lasted at some time from one event to another."""
     return fault.begin <= last and (fault.end is None or fault.end >= first)
 

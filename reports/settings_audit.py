@@ -7,7 +7,7 @@ from typing import Any, Final, NamedTuple
 
 from logproof.checkers.results.printable import printable
 from logproof.checkers.results.quantity import quantity
-from logproof.checkers.simulator.scenarios.setups import HARMS, Harm, Producer, Setup
+from logproof.checkers.simulator.audits.setups import HARMS, Harm, Producer, Setup
 from logproof.reports import text_table
 from logproof.reports.paragraphs import indented
 from logproof.reports.settings_fixes import advice_for, changes_of, fixes_of

@@ -7,7 +7,8 @@ from dataclasses import dataclass, field
 
 from logproof.checkers.results.verdict import UserError
 from logproof.specs.language.nearest_names import hint_for
-from logproof.systems.brokers import kafka_install, tansu
+from logproof.systems import kafka_install
+from logproof.systems.brokers import tansu
 from logproof.systems.brokers.apache_kafka import ApacheKafka
 from logproof.systems.brokers.mock import MockCluster
 from logproof.systems.brokers.tansu import Tansu

@@ -27,7 +27,7 @@ ENDED_BY: Mapping[str, str] = {"kill": "start", "pause": "resume", "start": "sto
 
 
 @dataclass(frozen=True, slots=True)
-class Fault:
+class FaultPeriod:
     """A fault. `begin` and `end` are events; `end` is None if the fault outlasted the history."""
 
     text: str
@@ -39,7 +39,7 @@ class Fault:
         return self.begin <= event and (self.end is None or event <= self.end)
 
 
-def faults_of(history: History) -> tuple[Fault, ...]:
+def faults_of(history: History) -> tuple[FaultPeriod, ...]:
     """The faults of a history, in the order in which they began."""
     faults = [*_recorded_faults(history), *_nemesis_faults(history)]
     return tuple(sorted(faults, key=lambda fault: fault.begin))
@@ -67,16 +67,16 @@ def _events(history: History, function: str) -> list[int]:
     return [] if code == NONE else np.flatnonzero(history.function == code).tolist()
 
 
-def _recorded_faults(history: History) -> list[Fault]:
+def _recorded_faults(history: History) -> list[FaultPeriod]:
     """The faults that `logproof record` injected. A heal ends all of them."""
     heals = _events(history, HEAL)
     begins = _events(history, FAULT_BEGINS)
-    faults = list[Fault]()
+    faults = list[FaultPeriod]()
     previous_fault = NONE
     for event in _events(history, FAULT):
         begin = next((begin for begin in begins if previous_fault < begin < event), event)
         end = next((heal for heal in heals if heal > event), None)
-        faults.append(Fault(_text(history, event), begin, end))
+        faults.append(FaultPeriod(_text(history, event), begin, end))
         previous_fault = event
     return faults
 
@@ -89,11 +89,11 @@ def _text(history: History, event: int) -> str:
     return first_content if isinstance(first_content, str) else format_value(first_content)
 
 
-def _nemesis_faults(history: History) -> list[Fault]:
+def _nemesis_faults(history: History) -> list[FaultPeriod]:
     """The faults that Jepsen's nemesis injected. It reports each action twice: when it begins, and when it is done."""
     process = history.processes.find(NEMESIS)
     events = np.flatnonzero(history.process == process).tolist() if process != NONE else []
-    faults: list[Fault] = []
+    faults: list[FaultPeriod] = []
     open_faults: dict[tuple[str, str], int] = {}
     previous_name = ""
     for event in events:
@@ -107,6 +107,6 @@ def _nemesis_faults(history: History) -> list[Fault]:
             faults[number] = replace(faults[number], end=event)
         elif action in ENDED_BY and (action, target) not in open_faults:
             open_faults[action, target] = len(faults)
-            faults.append(Fault(name.replace("_", " "), event))
+            faults.append(FaultPeriod(name.replace("_", " "), event))
         previous_name = name
     return faults

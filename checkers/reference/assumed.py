@@ -20,9 +20,9 @@ from logproof.checkers.results.violation import Property
 from logproof.specs.catalogue import assumptions
 from logproof.specs.catalogue.action_clauses import clauses_of
 from logproof.specs.catalogue.assumptions import ASSUMPTIONS, Assumption
-from logproof.specs.catalogue.followed import FOLLOWED_SPECS
 from logproof.specs.catalogue.guarantees import CLAUSES, guarantee_id
 from logproof.specs.catalogue.hypotheses import CONDITIONS
+from logproof.specs.followed import FOLLOWED_SPECS
 
 AREAS: Final = log, partitioning, replication, quorum, rebalancing, offsets, transactions, clients, queues
 ASSUMED_BY_SPECS: Final[Mapping[str, tuple[Assumption, ...]]] = {

@@ -14,6 +14,7 @@ from logproof.checkers.environment.domains import Domains
 from logproof.checkers.environment.scale import Scale
 from logproof.checkers.oracle.spec_checker import SpecChecker
 from logproof.checkers.results.batch_bytes import without_batch_bytes
+from logproof.checkers.results.model_exceptions import violation_from
 from logproof.checkers.results.violation import (
     PropertyViolated,
     Violation,
@@ -24,7 +25,6 @@ from logproof.checkers.results.violation import (
 )
 from logproof.checkers.search.story import number_steps
 from logproof.checkers.search.subject import Outcome
-from logproof.checkers.simulator.exceptions import violation_from
 from logproof.checkers.simulator.story import Story
 from logproof.checkers.simulator.story.component import StageNarrator
 from logproof.checkers.simulator.story.last_events import CALLS_OF_EARLIER_EVENTS

@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from logproof.checkers.environment.choices import Choices
-from logproof.checkers.simulator.plan import Step
+from logproof.checkers.simulator.plan import PlannedEvent
 from logproof.checkers.simulator.run import Role, Run
 from logproof.model.client import events as client_events
 from logproof.model.cluster import events
@@ -29,20 +29,20 @@ REPLICA_MOVES: Final = {
 }  # fmt: skip
 
 
-def next_move(run: Run, choices: Choices) -> Iterator[Step]:
+def next_move(run: Run, choices: Choices) -> Iterator[PlannedEvent]:
     """A few steps that belong together. Each depends on the state after the one before, and may be impossible."""
     if not run.has_cluster:
         return move_controller(run, choices)
-    return (Step(event, run.now) for event in move_replica(run, choices))
+    return (PlannedEvent(event, run.now) for event in move_replica(run, choices))
 
 
-def move_controller(run: Run, choices: Choices) -> Iterator[Step]:
+def move_controller(run: Run, choices: Choices) -> Iterator[PlannedEvent]:
     nodes = list(run.quorum.nodes.values())
     node = choices.pick(nodes, "node")
     leader = choices.pick([other for other in nodes if other.leads] or nodes, "leader")
     move = choices.pick_by_weight(QUORUM_MOVES, "move")
     if move == "elect" and node.timer != NEVER:
-        yield Step(quorum_events.Poll(node.number, node.timer), max(node.timer, run.now))
+        yield PlannedEvent(quorum_events.Poll(node.number, node.timer), max(node.timer, run.now))
         voters = [other for other in nodes if not choices.happens("a voter is away", once_in=3)]
         moved = elect_controller(node, voters, rounds=choices.pick((2, 2, 2, 1), "rounds of votes"))
     elif move == "fetch":
@@ -59,7 +59,7 @@ def move_controller(run: Run, choices: Choices) -> Iterator[Step]:
             "restart": quorum_events.Restart(node.number, ALL_RECORDS),
         }
         moved = [single.get(move, quorum_events.TakeSnapshot(node.number))]
-    yield from (Step(event, run.now) for event in moved)
+    yield from (PlannedEvent(event, run.now) for event in moved)
 
 
 def elect_controller(candidate: Node, voters: list[Node], rounds: int) -> list[Event]:

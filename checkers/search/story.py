@@ -42,7 +42,7 @@ def describe_violation(violation: Violation, *, is_brief: bool = False) -> Itera
 
 def clauses_resting_on(departure: Violation) -> list[str]:
     """The clause of the refusing guard or of the wrong field, and then the other clauses of the step's action."""
-    from logproof.specs.catalogue.followed import FOLLOWED_SPECS  # noqa: PLC0415 - it imports ten specs
+    from logproof.specs.followed import FOLLOWED_SPECS  # noqa: PLC0415 - it imports ten specs
 
     first = departure.supports or departure.clause or departure.guarantee
     actions = (action for spec in FOLLOWED_SPECS.values() for action in spec.actions)

@@ -13,6 +13,8 @@ from logproof.checkers.simulator.run import Run
 from logproof.model.cluster.observer import Observer
 
 T = TypeVar("T")
+Advance = Callable[[int, Callable[[], bool]], bool]
+"""Runs up to this many events, or until a condition holds. Returns False if a check has found something meanwhile."""
 
 
 class Check(Observer):
@@ -47,6 +49,9 @@ class Check(Observer):
     def recorders(self) -> Iterator[Recorder]:
         """The histories that `finish` gives to the history checkers."""
         yield from ()
+
+
+Checks = tuple[type[Check], ...]
 
 
 def combine(kind: type[T], observers: Sequence[T]) -> T:

@@ -32,7 +32,7 @@ class Settles(IntEnum):
     EVERYTHING = 2
 
 
-class Step(NamedTuple):
+class PlannedEvent(NamedTuple):
     """An event, and the time in ms by the clock of its node."""
 
     event: Event
@@ -47,7 +47,7 @@ class Plan:
     """The description of a system, with its bugs, and its events in order."""
 
     system: System | QuorumSettings
-    steps: tuple[Step, ...] = ()
+    steps: tuple[PlannedEvent, ...] = ()
 
     def __len__(self) -> int:
         return len(self.steps)
@@ -55,7 +55,7 @@ class Plan:
     @classmethod
     def of(cls, system: System | QuorumSettings, events: Iterable[TimedEvent]) -> Plan:
         """The plan of events none of which settles."""
-        return cls(system, tuple(Step(event, now) for event, now in events))
+        return cls(system, tuple(PlannedEvent(event, now) for event, now in events))
 
 
 class Replay:
@@ -71,14 +71,14 @@ class Replay:
         self.run = run
         self.perform = perform or run.scheduler.perform_at
         self.effects = run.scheduler.shell.effects
-        self.steps: list[Step] = []
+        self.steps: list[PlannedEvent] = []
         """The steps that were possible, with the correlation ids that they have met."""
         self.ends: list[int] = []
         """For each of them, how many events the run had after it."""
         self.effect_starts: list[int] = []
         """For each step, how many effects there were before it."""
 
-    def take(self, step: Step) -> bool:
+    def take(self, step: PlannedEvent) -> bool:
         """Take a step, if it is possible."""
         event = step.event
         first_effect = len(self.effects)
@@ -94,7 +94,7 @@ class Replay:
         self.ends.append(len(self.run.events))
         return True
 
-    def settle(self, step: Step, first_effect: int) -> None:
+    def settle(self, step: PlannedEvent, first_effect: int) -> None:
         """Deliver the effects from `first_effect` on, and theirs, in the order in which they arise."""
         effects = self.effects
         queue = deque[Effect]()
@@ -114,7 +114,7 @@ class Replay:
             self.perform(event_of(queue.popleft()), step.at)
         effects += queue
 
-    def find_request(self, step: Step, event: HandleRequest | ReceiveResponse | GiveUp) -> Step:
+    def find_request(self, step: PlannedEvent, event: HandleRequest | ReceiveResponse | GiveUp) -> PlannedEvent:
         """Return the step with the correlation id that its request has in this replay.
 
         Shrinking can change correlation ids. If the client has no request with the step's id, the step gets the nearest

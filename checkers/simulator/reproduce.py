@@ -7,10 +7,11 @@ from dataclasses import dataclass, replace
 from enum import IntEnum
 from typing import Final
 
+from logproof.checkers.results.model_exceptions import origin_of
 from logproof.checkers.results.violation import Violation
-from logproof.checkers.simulator.exceptions import origin_of
+from logproof.checkers.simulator.check import Checks
 from logproof.checkers.simulator.plan import Plan, Replay
-from logproof.checkers.simulator.scenario import ALL_CHECKS, WITHOUT_SPECS, Checks, Scenario
+from logproof.checkers.simulator.scenario import ALL_CHECKS, WITHOUT_SPECS, Scenario
 from logproof.checkers.simulator.simulation import Simulation
 
 HEALING_EVENTS: Final = 3000

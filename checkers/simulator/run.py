@@ -7,10 +7,9 @@ from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
 from enum import Enum
 from functools import cached_property
+from typing import TypeVar
 
 from logproof.checkers.environment.choices import Choices
-from logproof.checkers.reference.log.mapping.log_states import LogStates
-from logproof.checkers.reference.rebalancing.mapping.follower import GroupFollower
 from logproof.checkers.results.scope import NotExamined
 from logproof.checkers.results.violation import Violation
 from logproof.checkers.simulator.history.groups import GroupHistory
@@ -27,6 +26,7 @@ from logproof.model.protocol import Topic
 from logproof.model.quorum.node import Settings as QuorumSettings
 from logproof.model.quorum.quorum import Quorum
 
+T = TypeVar("T")
 Amount = int | range
 """A number, or the numbers from which one is drawn."""
 
@@ -70,12 +70,10 @@ class Run:
         has_transactions = isinstance(description, System) and description.cluster.transactions is not None
         self.log_tracker = LogTracker(has_transactions=has_transactions)
         self.rare_states = RareStates()
-        self.group_followers: dict[str, GroupFollower] = {}
-        """What lets the main spec of each group follow it. The check of offsets adds its steps to these journals."""
         self.group_histories: dict[str, GroupHistory] = {}
         """What the members of each group have seen, if a check records that."""
-        self.log_journals: dict[int, LogStates] = {}
-        """The journal of each partition's log, from which the spec `end_to_end` gets its records."""
+        self.checks: Sequence[object] = ()
+        """The checks that watch the run, once all of them have been created."""
         self.notes = Recorder()
         """When faults began and ended, as a history has it."""
         self.violations: dict[str, Violation] = {}
@@ -125,6 +123,10 @@ class Run:
         """Note that the current event breaks a rule."""
         if violation.property not in self.violations:
             self.violations[violation.property] = replace(violation, event=len(self.events) + 1)
+
+    def find_check(self, kind: type[T]) -> T | None:
+        """The check of a kind, if one watches this run. A check finds the journals of another check in this way."""
+        return next((check for check in self.checks if isinstance(check, kind)), None)
 
     def find_topic(self, name: str | None) -> Topic:
         """A topic as the system begins with it, by default its first. Raises ValueError if it has none of that name."""

@@ -1,6 +1,7 @@
 """A run as a value: what exists, what its users do, what goes wrong, and what must hold.
 
-The simulator knows no check of its own. A scenario hands them over, and this module has the usual ones.
+The simulator knows no check of its own. A scenario hands them over. The rest of the simulator gets the usual ones from
+this module, which alone imports `checkers.reference`.
 """
 
 from __future__ import annotations
@@ -9,63 +10,20 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from typing import Final
 
-from logproof.checkers.reference.cluster.checks.clients import Clients, Resets, Writes
-from logproof.checkers.reference.cluster.checks.deadlines import Deadlines
-from logproof.checkers.reference.cluster.checks.rules import Rules
-from logproof.checkers.reference.cluster.checks.services import Services
-from logproof.checkers.reference.cluster.checks.specs import (
-    ClientSpecs,
-    GroupSpecs,
-    PartitionSpecs,
-    QuorumSpec,
-    ShareSpecs,
-)
-from logproof.checkers.reference.log.checks.log_specs import LogSpecs
-from logproof.checkers.reference.offsets.checks.offset_specs import OffsetSpecs
-from logproof.checkers.reference.quorum.checks.controllers import Controllers
-from logproof.checkers.reference.rebalancing.checks.groups import Groups
-from logproof.checkers.reference.rebalancing.checks.share_groups import ShareGroups
-from logproof.checkers.reference.replication.checks.replicas import Replicas
-from logproof.checkers.reference.replication.checks.waits import Waits
-from logproof.checkers.reference.transactions.checks.exactly_once import ExactlyOnceSpecs
-from logproof.checkers.reference.transactions.checks.markers import Markers
-from logproof.checkers.reference.transactions.checks.transactions import Transactions
+from logproof.checkers.reference.cluster.checks import catalogue
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.simulator.actions import Action
-from logproof.checkers.simulator.check import Check
-from logproof.checkers.simulator.healing import Advance, ClusterHealing, QuorumHealing
+from logproof.checkers.simulator.check import Advance, Check, Checks
 from logproof.checkers.simulator.options import EVENTS
 from logproof.checkers.simulator.run import Run
 from logproof.model.deployment import System
 from logproof.model.quorum.node import Settings as QuorumSettings
 
-Checks = tuple[type[Check], ...]
-SPECS: Final[Checks] = (
-    PartitionSpecs,
-    QuorumSpec,
-    ClientSpecs,
-    GroupSpecs,
-    ShareSpecs,
-    LogSpecs,
-    OffsetSpecs,
-    ExactlyOnceSpecs,
-)
-"""The checks that let compiled specs follow each step."""
-WITHOUT_SPECS: Final[Checks] = (
-    Rules,
-    Deadlines,
-    Resets,
-    Clients,
-    Writes,
-    Groups,
-    Transactions,
-    Markers,
-    ShareGroups,
-    Waits,
-    Replicas,
-    Controllers,
-)
-ALL_CHECKS: Final[Checks] = *SPECS, *WITHOUT_SPECS, Services
+SPECS: Final = catalogue.SPECS
+WITHOUT_SPECS: Final = catalogue.WITHOUT_SPECS
+ALL_CHECKS: Final = catalogue.ALL_CHECKS
+BROKER_CHECKS: Final = catalogue.BROKER_CHECKS
+properties_violated_by = catalogue.properties_violated_by
 
 
 @dataclass(frozen=True, slots=True)
@@ -90,9 +48,9 @@ class Scenario:
     If so, its actions need not happen, and each larger group loses a member in the end.
     """
 
-    def healing_of(self, run: Run, checks: Sequence[Check], advance: Advance) -> ClusterHealing | QuorumHealing:
+    def healing_of(self, run: Run, checks: Sequence[Check], advance: Advance) -> catalogue.Healing:
         """What checks that a run converges after its faults."""
-        return ClusterHealing(run, checks, advance) if run.has_cluster else QuorumHealing(run, advance)
+        return catalogue.healing_of(run, checks, advance)
 
     def describe(self) -> Iterator[tuple[str, str]]:
         """The system, the workload and the faults, for people."""

@@ -12,12 +12,12 @@ from logproof.checkers.environment.choices import choices_from_seed
 from logproof.checkers.history.events.history import History
 from logproof.checkers.oracle.oracle import WrongStep
 from logproof.checkers.oracle.spec_checker import SpecChecker
+from logproof.checkers.results.model_exceptions import violation_from
 from logproof.checkers.results.scope import NotExamined
 from logproof.checkers.results.verdict import VerdictName
 from logproof.checkers.results.violation import Violation, is_looked_for, is_searching
 from logproof.checkers.simulator.actions import Action, At
 from logproof.checkers.simulator.check import Check, combine
-from logproof.checkers.simulator.exceptions import violation_from
 from logproof.checkers.simulator.faults.disks import storage_of
 from logproof.checkers.simulator.history.clients import client_entries, read_all
 from logproof.checkers.simulator.history.recorder import Recorder
@@ -63,6 +63,7 @@ class Simulation:
         self.scheduler = run.scheduler
         self.events = run.events
         self.checks = [kind(run) for kind in scenario.checks if kind.applies_to(run)]
+        run.checks = self.checks
         observer = combine(Observer, [run.log_tracker, run.rare_states, *self.checks])
         if isinstance(scenario.system, System):
             run.deployment = Deployment(scenario.system, observer, storage_of(scenario.system.cluster.disk))

@@ -5,8 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from typing import Final
 
+from logproof.checkers.environment.capacities import RECORDS
 from logproof.checkers.environment.domains import Domains
-from logproof.checkers.reference.replication.mapping.partition_spec import RECORDS
 from logproof.checkers.simulator.actions import Action, Coordinator, Leader, believed_leaders
 from logproof.checkers.simulator.network.links import draw_order
 from logproof.checkers.simulator.run import Amount, Run

@@ -39,8 +39,8 @@ from logproof.checkers.assignors.refutation_case import cases_in
 from logproof.checkers.assignors.result import AssignorResult, Refutation
 from logproof.checkers.assignors.search import Search
 from logproof.checkers.assignors.subject import Subject, Traits
+from logproof.checkers.results.model_exceptions import violation_from
 from logproof.checkers.results.verdict import worst
-from logproof.checkers.simulator.exceptions import violation_from
 from logproof.checkers.verify.check import CheckOutcome, Evidence, GuaranteeCheck, Stage
 from logproof.model.group.assignors import by_sets
 from logproof.model.group.assignors.assignment import Assignment, Group

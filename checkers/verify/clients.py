@@ -9,7 +9,7 @@ from typing import Final
 from logproof.checkers.reference.transactions.mapping.idempotent_writes import wrong_write
 from logproof.checkers.results.violation import Property
 from logproof.checkers.search.property_tests import SeededRun, SeededTest
-from logproof.checkers.simulator.scenarios.experiments.producer_rules import (
+from logproof.checkers.simulator.experiments.producer_rules import (
     wrong_backpressure,
     wrong_batches,
     wrong_retries,

@@ -8,8 +8,8 @@ from logproof.checkers.prove.catalogue import proofs
 from logproof.checkers.reference.fuzzers import FUZZERS
 from logproof.checkers.verify.check import Evidence, GuaranteeCheck
 from logproof.specs.catalogue import NAMES as SPEC_NAMES
-from logproof.specs.catalogue.followed import MAIN_SPECS
 from logproof.specs.catalogue.guarantees import CORE_GUARANTEES
+from logproof.specs.followed import MAIN_SPECS
 
 CORE_FUZZERS: Final = frozenset(
     {

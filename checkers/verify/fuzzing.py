@@ -36,7 +36,7 @@ from logproof.checkers.verify.check import (
 )
 from logproof.checkers.verify.seeded_tests import outcome_of_failure
 from logproof.specs.catalogue.action_clauses import guarantees_of
-from logproof.specs.catalogue.followed import FOLLOWED_SPECS
+from logproof.specs.followed import FOLLOWED_SPECS
 
 FAMILY: Final = "clusters"
 """Runs of whole clusters share processes. A component has its own, so its results depend on no other functions."""

@@ -8,11 +8,11 @@ from itertools import takewhile
 from typing import Final
 
 from logproof.checkers.reference.scenes import catalogue as scenes
+from logproof.checkers.results.model_exceptions import origin_of
 from logproof.checkers.results.violation import Violation
 from logproof.checkers.search.harm import find_harm, shows_harm
 from logproof.checkers.search.seeds import Totals, failing_runs
 from logproof.checkers.search.subject import Subject
-from logproof.checkers.simulator.exceptions import origin_of
 from logproof.checkers.verify.check import CheckOutcome, FailingSeed
 from logproof.checkers.verify.results.runner import Result
 from logproof.checkers.verify.seeded_tests import PROGRESS_PENALTY, outcome_of_failure

@@ -10,10 +10,10 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from functools import partial
 
+from logproof.checkers.reference.replication.schedules.counterexamples import follow
+from logproof.checkers.reference.replication.schedules.state_cover import explore_and_cover
 from logproof.checkers.results.verdict import Violated
 from logproof.checkers.simulator.bugs import bug_names
-from logproof.checkers.simulator.scenarios.schedules.counterexamples import follow
-from logproof.checkers.simulator.scenarios.schedules.state_cover import explore_and_cover
 from logproof.checkers.verify.check import CheckOutcome, GuaranteeCheck
 from logproof.checkers.verify.model_checking import ExpectedViolation, expected_violations, verdict_on
 from logproof.model.cluster.switches import NO_BUGS, Switches

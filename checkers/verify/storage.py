@@ -16,7 +16,7 @@ from logproof.checkers.reference.log.crash_consistency.crash_points import (
     crash_points,
 )
 from logproof.checkers.reference.log.crash_consistency.indexes import check_indexes
-from logproof.checkers.reference.log.crash_consistency.io_errors import ErrorBounds, Fault, error_points
+from logproof.checkers.reference.log.crash_consistency.io_errors import DiskFault, ErrorBounds, error_points
 from logproof.checkers.reference.log.crash_consistency.log_start import wrong_log_start
 from logproof.checkers.reference.log.crash_consistency.misdirected_writes import BATCH_BYTES, misdirected_writes
 from logproof.checkers.reference.log.crash_consistency.operations import CONFIG, Operation
@@ -65,12 +65,12 @@ CRASHES = (
 )
 """The first number is the length of the programs. `verify --deep` has longer ones."""
 ERRORS = (
-    ErrorBounds(1, Fault.ERROR, prepared=(APPEND,)),
-    ErrorBounds(1, Fault.FULL, prepared=(APPEND,)),
-    ErrorBounds(1, Fault.DROPPED, prepared=(APPEND,), system_restarts=True),
+    ErrorBounds(1, DiskFault.ERROR, prepared=(APPEND,)),
+    ErrorBounds(1, DiskFault.FULL, prepared=(APPEND,)),
+    ErrorBounds(1, DiskFault.DROPPED, prepared=(APPEND,), system_restarts=True),
 )
 """All operations, on a disk of which one operation fails, which is full, or which drops what it could not flush."""
-ERRORS_AT_FLUSH = ErrorBounds(1, Fault.DROPPED, (Operation.FLUSH,), prepared=(APPEND,), system_restarts=True)
+ERRORS_AT_FLUSH = ErrorBounds(1, DiskFault.DROPPED, (Operation.FLUSH,), prepared=(APPEND,), system_restarts=True)
 SYMBOLS = 20_000
 UNIFORM = (1 / 256,) * 256
 SKEWED = (0.6, 0.2, 0.1, 0.05, 0.05)

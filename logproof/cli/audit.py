@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from logproof.checkers.results.scope import NotExamined, Scope
 from logproof.checkers.results.verdict import UserError
-from logproof.checkers.simulator.scenarios.setups import HARMS
+from logproof.checkers.simulator.audits.setups import HARMS
 from logproof.cli.connection import add_command_config, connection_settings
 from logproof.cli.help_text import Values
 from logproof.cli.options import add_flag, add_list, add_number, add_output, refuse_unknown

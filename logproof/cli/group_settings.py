@@ -11,8 +11,8 @@ from dataclasses import replace
 from typing import Final, NamedTuple
 
 from logproof.checkers.results.verdict import UserError
-from logproof.checkers.simulator.scenarios.questions import DEFAULTS, Settings
-from logproof.checkers.simulator.scenarios.questions import PROTOCOLS as PROTOCOL_NAMES
+from logproof.checkers.simulator.rebalances.questions import DEFAULTS, Settings
+from logproof.checkers.simulator.rebalances.questions import PROTOCOLS as PROTOCOL_NAMES
 from logproof.model.group.assignors.catalogue import CATALOGUE
 from logproof.model.group.settings import Protocol
 from logproof.specs.language.nearest_names import hint_for

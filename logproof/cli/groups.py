@@ -33,7 +33,7 @@ from logproof.systems.apache_kafka.group_coordinator.search import (
 )
 from logproof.systems.apache_kafka.group_coordinator.stored_log import Contents, load_folder
 from logproof.systems.apache_kafka.group_coordinator.subject import LOADS, case_in, run_consumers
-from logproof.systems.brokers.kafka_install import VERSION
+from logproof.systems.kafka_install import VERSION
 
 SEEDS = 100
 COLUMNS = ("group", "type", "state", "members", "offsets")

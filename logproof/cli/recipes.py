@@ -9,7 +9,7 @@ from typing import Any, Final
 
 from logproof.checkers.results.verdict import UserError
 from logproof.checkers.simulator.faults.recipes import FAULT_RECIPES
-from logproof.checkers.simulator.scenarios.questions import QUESTIONS
+from logproof.checkers.simulator.rebalances.questions import QUESTIONS
 from logproof.cli.group_settings import possible_settings
 from logproof.cli.options import refuse_unknown
 from logproof.cli.report import Report, emit

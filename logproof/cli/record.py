@@ -41,7 +41,7 @@ from logproof.systems.custom_system import EXAMPLE, SIMPLE, load_system, names_a
 from logproof.systems.system import System, find_fault
 from logproof.systems.workload.recipes import RECIPES, Recipe
 from logproof.systems.workload.record import HEALED, Duration, Recording, record
-from logproof.systems.workload.schedule import Plan, draw_plan, plan_lines
+from logproof.systems.workload.schedule import RecordingPlan, draw_plan, plan_lines
 from logproof.systems.workload.settings import (
     DRAWS,
     KAFKA_NAMES,
@@ -255,7 +255,7 @@ def _possible_fault(system: System, requested: Mapping[str, object]) -> object:
     )
 
 
-def _record(system: System, plan: Plan, arguments: Namespace) -> Recording:
+def _record(system: System, plan: RecordingPlan, arguments: Namespace) -> Recording:
     recorder = Recorder(arguments.out)
     duration = arguments.duration and Duration(arguments.duration)
     try:

@@ -10,11 +10,11 @@ from functools import partial
 from shlex import quote
 
 from logproof.checkers.host.files.json_input import Node, parse_json
+from logproof.checkers.reference.saved_evidence import check_saved_history, check_saved_trace
 from logproof.checkers.results.printable import printable
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.verdict import UserError, Violated
 from logproof.checkers.search.story import describe_violation, end_of_story
-from logproof.checkers.simulator.saved.evidence import check_saved_history, check_saved_trace
 from logproof.checkers.simulator.saved.file import CLUSTER_VERSION, SavedRun, read_run, save, to_json
 from logproof.checkers.simulator.shrinking.repair import bugs_in
 from logproof.checkers.simulator.story import build_story, last_events

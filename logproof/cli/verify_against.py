@@ -16,10 +16,10 @@ from logproof.cli.verify_output import publish
 from logproof.reports.evidence.kafka_comparison import KafkaDifferences
 from logproof.reports.progress import status_line
 from logproof.systems.apache_kafka.classes.build import KafkaBuild, find_build
-from logproof.systems.apache_kafka.classes.comparison.search import Comparer, Comparison
-from logproof.systems.apache_kafka.classes.expected import Entry
 from logproof.systems.apache_kafka.classes.jvm import DriverError
-from logproof.systems.apache_kafka.classes.parts import Part
+from logproof.systems.apache_kafka.comparison.search import Comparer, Comparison
+from logproof.systems.apache_kafka.expected import Entry
+from logproof.systems.apache_kafka.parts import Part
 
 
 def verify_against(arguments: Namespace, new: KafkaBuild, parts: Sequence[Part], expected: Mapping[str, Entry]) -> int:

@@ -31,10 +31,10 @@ from logproof.reports.progress import status_line
 from logproof.specs.catalogue.guarantees import GUARANTEES
 from logproof.specs.language.nearest_names import hint_for
 from logproof.systems.apache_kafka.classes.build import VERSION_PATTERN, find_build
-from logproof.systems.apache_kafka.classes.expected import knows_the_clients, read_expected
 from logproof.systems.apache_kafka.classes.jvm import DriverError
 from logproof.systems.apache_kafka.classes.outcomes import Run
-from logproof.systems.apache_kafka.classes.parts import (
+from logproof.systems.apache_kafka.expected import knows_the_clients, read_expected
+from logproof.systems.apache_kafka.parts import (
     CLIENTS,
     KNOWN_CAUSES,
     ON_WHOLE_SERVERS,
@@ -45,11 +45,11 @@ from logproof.systems.apache_kafka.classes.parts import (
     Part,
     list_parts,
 )
-from logproof.systems.apache_kafka.classes.search import PREFIX, Fault, Search, subject_of
 from logproof.systems.apache_kafka.scenarios.scene_results import key_of_runs
 from logproof.systems.apache_kafka.scenarios.scene_search import SceneSearch
 from logproof.systems.apache_kafka.scenarios.scenes import ScenePlayer
-from logproof.systems.brokers.kafka_install import java
+from logproof.systems.apache_kafka.search import PREFIX, FailureKind, Search, subject_of
+from logproof.systems.kafka_install import java
 
 OPTIONS_OF_OTHER_TARGETS: Final = "start bootstrap nodes in_memory patience command_config strict fresh jobs executor"
 CLIENTS_LEFT_OUT: Final = (
@@ -195,7 +195,7 @@ class Searcher:
                 command = f"# {error}"
             self.verdicts.told[search.part.name, fault] = Told(lines, command)
 
-    def shrink(self, search: Search, run: Run, fault: Fault) -> tuple[Violation, Sequence[str], str]:
+    def shrink(self, search: Search, run: Run, fault: FailureKind) -> tuple[Violation, Sequence[str], str]:
         """The violation, the story and the file of a small run with a fault."""
         failure = search.shortest(fault)
         case = failure.outcome.case
@@ -231,4 +231,4 @@ def saved_subject(saved: SavedChoices, kafka: str | None) -> Iterator[Subject]:
     finding = None if options["finding"].value is None else options["finding"].text()
     build = find_build(kafka)
     with part.start(build) as run:
-        yield subject_of(part, build, run, Fault(guarantee="", property=saved.broken, finding=finding))
+        yield subject_of(part, build, run, FailureKind(guarantee="", property=saved.broken, finding=finding))

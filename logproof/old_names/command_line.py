@@ -88,7 +88,7 @@ def take_old_simulate(parser: ArgumentParser) -> None:
 
 def current_simulate(arguments: Namespace, parsers: Mapping[str, ArgumentParser]) -> list[str]:
     """Today's words for a line of `simulate SUBJECT`. Raises UserError for an option that the subject never had."""
-    from logproof.checkers.simulator.scenarios.questions import QUESTIONS  # noqa: PLC0415 - others start without
+    from logproof.checkers.simulator.rebalances.questions import QUESTIONS  # noqa: PLC0415 - others start without
 
     subject = arguments.old_subject
     given = dict(arguments.options)

@@ -35,6 +35,11 @@ MOVED_NAMES: Final[Mapping[str, Mapping[str, str]]] = {
             "coordinator_accept_heartbeat coordinator_handle_heartbeat coordinator_write_commit member_send_commit"
         ),
     },
+    "specs.rebalancing.views": {
+        f"{CLASSIC}.view": "classic_fencing classic_messages classic_view",
+        f"{CONSUMER}.view": "consumer_fencing consumer_messages consumer_view describe_member",
+        "old_names.group_views": "also_offsets",
+    },
     "specs.replication.small.messages": {
         f"{REPLICATION}.follower": "adopted_high_watermark is_answer_now truncation_offset",
         f"{REPLICATION}.leader": (

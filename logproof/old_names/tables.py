@@ -95,7 +95,6 @@ MODULES: Final[Mapping[str, str]] = {
     "systems.apache_kafka": "brokers.apache_kafka",
     "systems.cluster": "brokers.existing_cluster",
     "systems.kafka_client": "kafka_client.client",
-    "systems.kafka_install": "brokers.kafka_install",
     "systems.kafka_library": "kafka_client.library",
     "systems.kafka_settings": "kafka_client.settings",
     "systems.mock": "brokers.mock",

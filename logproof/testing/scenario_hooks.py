@@ -107,7 +107,7 @@ def checked_build(kafka: str) -> str:
     """A version, or an absolute path. Raises pytest.UsageError if there is no such build, or no Java."""
     from logproof.checkers.results.verdict import UserError  # noqa: PLC0415 - see the class
     from logproof.systems.apache_kafka.classes.build import find_build  # noqa: PLC0415 - see the class
-    from logproof.systems.brokers.kafka_install import java  # noqa: PLC0415 - see the class
+    from logproof.systems.kafka_install import java  # noqa: PLC0415 - see the class
 
     try:
         build = find_build(kafka)

@@ -50,21 +50,21 @@ class Replicas(Generic[State]):
     """The value that a client reads in a state."""
 
 
-class Step(NamedTuple, Generic[State]):
+class OperationInState(NamedTuple, Generic[State]):
     """An operation, and the state in which the replica was when it came."""
 
     operation: Operation
     state: State
 
 
-def steps(replicas: Replicas[State], run: Run, messages: int) -> Iterator[Step[State]]:
+def steps(replicas: Replicas[State], run: Run, messages: int) -> Iterator[OperationInState[State]]:
     """Carry out the operations of a run. The first `messages` messages arrive, each before the next operation."""
     states = list(replicas.start)
     for number, operation in enumerate(run):
         here = operation.replica
         other = 1 - operation.replica
         before = states[here]
-        yield Step(operation, before)
+        yield OperationInState(operation, before)
         is_read = operation.written is None
         states[here] = replicas.read(before) if is_read else replicas.write(before, operation.written)
         if number < messages:

@@ -43,7 +43,7 @@ def place_of(result: Result) -> Place:
 
 def definition_of(name: str) -> Place | None:
     """Where a property that a run has violated is written: as an action or a property of a spec, or as a rule."""
-    from logproof.specs.catalogue.followed import FOLLOWED_SPECS  # noqa: PLC0415 - it imports nine specs
+    from logproof.specs.followed import FOLLOWED_SPECS  # noqa: PLC0415 - it imports nine specs
 
     for spec in FOLLOWED_SPECS.values():
         for function in (*spec.actions, *spec.invariants, *spec.step_properties):

@@ -20,7 +20,7 @@ from logproof.specs.catalogue.findings import findings_that_break
 from logproof.specs.catalogue.guarantees import GUARANTEES, guarantee_id
 from logproof.systems.apache_kafka.classes.assumptions import ASSUMPTIONS
 from logproof.systems.apache_kafka.classes.build import KafkaBuild
-from logproof.systems.apache_kafka.classes.expected import (
+from logproof.systems.apache_kafka.expected import (
     ANY_FINDING,
     DIFFERS,
     RARE,
@@ -29,8 +29,8 @@ from logproof.systems.apache_kafka.classes.expected import (
     entry_for_fault,
     entry_for_part,
 )
-from logproof.systems.apache_kafka.classes.parts import SCENARIOS
-from logproof.systems.apache_kafka.classes.search import Fault, Search
+from logproof.systems.apache_kafka.parts import SCENARIOS
+from logproof.systems.apache_kafka.search import FailureKind, Search
 
 NEW: Final = "NEW"
 """Stands in place of the finding of a violation that none explains."""
@@ -58,17 +58,17 @@ class KafkaVerdicts:
     """The guarantees that were asked for."""
     expected: Mapping[str, Entry]
     searches: list[Search] = field(default_factory=list)
-    told: dict[tuple[str, Fault], Told] = field(default_factory=dict)
+    told: dict[tuple[str, FailureKind], Told] = field(default_factory=dict)
     """By the name of a part and a fault."""
     is_whole: bool = False
     """Whether all parts had all their usual seeds. Only then can an entry be out of date."""
     is_verbose: bool = False
     """Whether the runs of known findings are told in full."""
 
-    def faults_of(self, search: Search) -> list[Fault]:
+    def faults_of(self, search: Search) -> list[FailureKind]:
         return sorted((fault for fault in search.counts if self.ids.intersection(fault.broken_guarantees())), key=str)
 
-    def is_expected(self, fault: Fault) -> bool:
+    def is_expected(self, fault: FailureKind) -> bool:
         return not entries_for_fault(fault).isdisjoint(self.expected)
 
     def has_gap(self, search: Search) -> bool:
@@ -76,7 +76,7 @@ class KafkaVerdicts:
         return search.problem is not None and entry_for_part(search.part.name) not in self.expected
 
     @property
-    def faults(self) -> list[Fault]:
+    def faults(self) -> list[FailureKind]:
         return [fault for search in self.searches for fault in self.faults_of(search)]
 
     @property
@@ -240,7 +240,7 @@ class KafkaVerdicts:
         missing = sorted(runs.keys() - self.expected.keys())
         return [entry if runs[entry] >= RELIABLE_RUNS else entry + RARE for entry in missing]
 
-    def cause_of(self, fault: Fault) -> str:
+    def cause_of(self, fault: FailureKind) -> str:
         """The finding of a fault, or its property. A fault that is expected is not new."""
         return fault.finding or (fault.property if self.is_expected(fault) else f"{NEW} ({fault.property})")
 
@@ -295,7 +295,7 @@ class KafkaVerdicts:
             "out_of_date": [entry.text for entry in self.outdated],
         }
 
-    def fault_as_json(self, search: Search, fault: Fault) -> dict[str, Any]:
+    def fault_as_json(self, search: Search, fault: FailureKind) -> dict[str, Any]:
         told = self.told.get((search.part.name, fault))
         return fault._asdict() | {
             "runs": search.counts[fault],
@@ -330,7 +330,7 @@ class KafkaVerdicts:
             outcome = CheckOutcome("unknown", search.problem, problem, figures={"is_skipped": problem is None})
         return result_of(search.part.name, self.command, outcome, self.evidence_of(search))
 
-    def result_of_fault(self, search: Search, fault: Fault, guarantee: str) -> Result:
+    def result_of_fault(self, search: Search, fault: FailureKind, guarantee: str) -> Result:
         told = self.told.get((search.part.name, fault), Told((), self.command))
         violation = str(search.shortest(fault).violation)
         is_expected = self.is_expected(fault)

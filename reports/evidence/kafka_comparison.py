@@ -15,11 +15,11 @@ from logproof.checkers.verify.check import CheckOutcome
 from logproof.checkers.verify.results.runner import Result
 from logproof.reports.evidence.kafka_classes import RELIABLE_RUNS, result_of
 from logproof.systems.apache_kafka.classes.build import KafkaBuild
-from logproof.systems.apache_kafka.classes.comparison.observations import Observation, read_observations
-from logproof.systems.apache_kafka.classes.comparison.search import Comparison, Example
 from logproof.systems.apache_kafka.classes.exchanges import describe_fields, describe_value, shorten
-from logproof.systems.apache_kafka.classes.expected import DIFFERS, RARE, Entry, entry_for_part
-from logproof.systems.apache_kafka.classes.recorder import Step
+from logproof.systems.apache_kafka.classes.recorder import DriverEvent
+from logproof.systems.apache_kafka.comparison.observations import Observation, read_observations
+from logproof.systems.apache_kafka.comparison.search import Comparison, Example
+from logproof.systems.apache_kafka.expected import DIFFERS, RARE, Entry, entry_for_part
 
 STEPS_SHOWN: Final = 40
 LINE_CHARACTERS_MAX: Final = 600
@@ -35,7 +35,7 @@ def describe_observation(observation: Observation | None) -> str:
     return shorten(f"{observation.kind} {describe_value(observation.fields)}", 4 * LINE_CHARACTERS_MAX)
 
 
-def describe_step(step: Step, *, is_last: bool) -> str:
+def describe_step(step: DriverEvent, *, is_last: bool) -> str:
     """An event, and unless it is the one that differs, the responses of the old build."""
     event = json.loads(step.event)
     name = next(event[key] for key in NAMING_FIELDS if key in event)

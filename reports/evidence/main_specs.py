@@ -9,7 +9,7 @@ from logproof.checkers.verify.results.clause_specs import specs_of
 from logproof.checkers.verify.results.coverage import Coverage
 from logproof.checkers.verify.results.main_spec_runs import MainSpecRuns, count_main_spec_runs
 from logproof.checkers.verify.results.runner import Result
-from logproof.specs.catalogue.followed import ONLY_GUARDS
+from logproof.specs.followed import ONLY_GUARDS
 
 
 def describe_main_specs(coverage: Coverage, results: Sequence[Result]) -> Iterator[str]:

@@ -11,9 +11,9 @@ from dataclasses import dataclass
 from typing import NamedTuple
 
 from logproof.checkers.results.quantity import quantity
-from logproof.checkers.simulator.scenarios.course import RebalanceResult, Window, cost_of, window_of
-from logproof.checkers.simulator.scenarios.questions import SECOND, GroupRecipe, name_of
-from logproof.checkers.simulator.scenarios.readers import Stretch
+from logproof.checkers.simulator.rebalances.course import RebalanceResult, Window, cost_of, window_of
+from logproof.checkers.simulator.rebalances.questions import SECOND, GroupRecipe, name_of
+from logproof.checkers.simulator.rebalances.readers import Stretch
 from logproof.model.events import CLIENT
 from logproof.reports.pages.page import render_page
 

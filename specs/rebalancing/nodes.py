@@ -11,7 +11,6 @@ from dataclasses import replace
 from logproof.specs.language import Node, Nodes
 from logproof.specs.language.nodes import Action
 from logproof.specs.offsets.group_offsets import nodes as offsets
-from logproof.specs.rebalancing.consumer_group_offsets.epochs import renumber_below
 
 NO_REQUEST = "a request is no message, so the coordinator reads it from its consumer's state when it handles it"
 NO_HEARTBEAT = "heartbeats and error responses are no messages, so the consumer reads the coordinator's state"
@@ -83,5 +82,4 @@ def consumer_nodes(actions: Sequence[Action]) -> Nodes:
         nodes,
         history=(*nodes.history, "handover", "commits"),
         counters=(*nodes.counters, "disturbances"),
-        cleanups=(renumber_below,),
     )

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from typing import Final, Literal
 
 from logproof.checkers.results.scope import NotExamined
-from logproof.systems.applications.faults import Fault, Script
+from logproof.systems.applications.faults import RequestFault, Script
 
 Miss = Literal["not reached", "early", "late", "held up"]
 """A fault's request never came, its delay was too short or too long, or the machine did not keep the delay."""
@@ -52,7 +52,7 @@ def has_struck(misses: Sequence[Miss]) -> bool:
     return misses.count("early") > 1
 
 
-def aimed_fault(script: Script) -> Fault:
+def aimed_fault(script: Script) -> RequestFault:
     """The SIGTERM of the last round."""
     return next(fault for fault in script.rounds[-1] if fault.action == "terminate after")
 

@@ -107,7 +107,7 @@ class Point(NamedTuple):
         return f"{self.api} {self.number}"
 
 
-class Fault(NamedTuple):
+class RequestFault(NamedTuple):
     """What happens at a request. `error` is the name of the error that it gets.
 
     The delay of a request ends when the request `until` is done. A kill may wait for it, too, which decides a race.
@@ -136,14 +136,14 @@ class Fault(NamedTuple):
         return True
 
 
-Scenario = tuple[Fault, ...]
+FaultSequence = tuple[RequestFault, ...]
 """The faults of one round."""
 
 
 class Script(NamedTuple):
     """The rounds of one trial, and the version of transactions that its cluster offers."""
 
-    rounds: tuple[Scenario, ...]
+    rounds: tuple[FaultSequence, ...]
     transaction_version: int = 2
 
     @property
@@ -163,15 +163,15 @@ class Script(NamedTuple):
         return self.transaction_version == other.transaction_version and self.spreads_outputs == other.spreads_outputs
 
 
-ADD_PARTITION: Final = Script(((Fault("add partition", Point("Fetch", 1)),),))
+ADD_PARTITION: Final = Script(((RequestFault("add partition", Point("Fetch", 1)),),))
 """A group has no commit for a new partition, so auto.offset.reset=latest skips its first messages (KAFKA-12261)."""
 
 
-def is_orderly(scenario: Scenario) -> bool:
+def is_orderly(scenario: FaultSequence) -> bool:
     return all(fault.action in ORDERLY for fault in scenario)
 
 
-def kind_of(scenario: Scenario) -> str:
+def kind_of(scenario: FaultSequence) -> str:
     """What a scenario is counted as."""
     actions = [fault.action for fault in scenario]
     if "several clients" in actions:
@@ -203,13 +203,13 @@ def simpler(script: Script) -> Iterator[Script]:
             yield script._replace(rounds=(*earlier, (*before, *rest)))
 
 
-def in_the_order_of(requests: Sequence[Point], scenario: Scenario) -> Scenario:
+def in_the_order_of(requests: Sequence[Point], scenario: FaultSequence) -> FaultSequence:
     """A scenario in which a kill before a write waits for the commit that came before it in some run.
 
     A client that commits in the background may send the two in either order.
     """
 
-    def ordered(fault: Fault) -> Fault:
+    def ordered(fault: RequestFault) -> RequestFault:
         if fault.action != "kill before" or fault.at.api not in WRITES or fault.until or fault.at not in requests:
             return fault
         previous_commit = next_request(requests[::-1], fault.at, COMMITS)
@@ -223,7 +223,7 @@ def next_request(requests: Sequence[Point], point: Point, apis: Sequence[str]) -
     return next((later for later in requests[requests.index(point) + 1 :] if later.api in apis), None)
 
 
-def version_1_scripts(scenarios: Sequence[Scenario], first_points: Sequence[Point]) -> Iterator[Script]:
+def version_1_scripts(scenarios: Sequence[FaultSequence], first_points: Sequence[Point]) -> Iterator[Script]:
     """The scenarios that are also run with transactions of version 1."""
     for scenario in scenarios:
         if kind_of(scenario) in ("refuse", "lose response", "kill after", "kill unnoticed"):
@@ -278,7 +278,7 @@ class Planner:
         """Whether a request gets all kinds of faults. In a thorough search, each one does."""
         return self.is_thorough or (point.number == 1 and point.api != "Produce elsewhere")
 
-    def _scenarios(self, points: Sequence[Point], first_points: Sequence[Point]) -> list[Scenario]:
+    def _scenarios(self, points: Sequence[Point], first_points: Sequence[Point]) -> list[FaultSequence]:
         """All scenarios, the likeliest first. Some come twice, and some may be impossible for this client."""
         faults = [fault for point in points for fault in self._faults_at(point)]
         # Early requests come first, then likely actions, then writes.
@@ -300,7 +300,7 @@ class Planner:
             return 1, 2
         return (1, last) if api in ("TxnOffsetCommit", "EndTxn") else (1, 2, last)
 
-    def _faults_at(self, point: Point) -> Iterator[Fault]:
+    def _faults_at(self, point: Point) -> Iterator[RequestFault]:
         """All single faults at the first request of a kind. At the others, those whose effect depends on the place."""
         is_first = self._counts_as_first(point)
         actions: list[Action] = ["kill before", "lose response", "expel"]
@@ -308,110 +308,120 @@ class Planner:
             actions += ["move leader", "rebalance", "delay response", "kill unnoticed"]
         if point.api != "Fetch":
             actions += ["kill after", "terminate before"] if is_first else ["kill after"]
-        yield from (Fault(action, point) for action in actions)
+        yield from (RequestFault(action, point) for action in actions)
         errors = self._errors(point.api) if is_first else self._errors(point.api)[:1]
-        yield from (Fault("refuse", point, error) for error in errors)
+        yield from (RequestFault("refuse", point, error) for error in errors)
         if point.api in WRITES:
-            yield from (Fault("fail after", point, "REQUEST_TIMED_OUT"), Fault("isolate leader", point))
+            yield from (RequestFault("fail after", point, "REQUEST_TIMED_OUT"), RequestFault("isolate leader", point))
         elif point.number <= 2 and point.api != "TxnOffsetCommit":  # the next message is in hand then
-            yield Fault("terminate after", point, seconds=round(self.work_seconds / 2, 3))
+            yield RequestFault("terminate after", point, seconds=round(self.work_seconds / 2, 3))
         if point == ("Fetch", 1):
-            yield Fault("aborted input", point)
+            yield RequestFault("aborted input", point)
 
     def _errors(self, api: str) -> tuple[str, ...]:
         """The errors with which a request is refused. A write gets only one retriable error, which comes last."""
         unused = "NOT_LEADER_OR_FOLLOWER" if "acks=all" in self.traits else "NOT_ENOUGH_REPLICAS"
         return tuple(error for error in REFUSALS[api] if api != "Produce" or error != unused)
 
-    def _lasting(self) -> Iterator[Scenario]:
+    def _lasting(self) -> Iterator[FaultSequence]:
         write = next((point for api in WRITES for point in self.requests if point.api == api), None)
         if write is None:
             return
         usual_seconds = max(OUTAGE_SECONDS, round(COMMIT_MARGIN * self.commit_seconds + 2))
-        yield (Fault("refuse always", write, "INVALID_RECORD", seconds=usual_seconds),)
+        yield (RequestFault("refuse always", write, "INVALID_RECORD", seconds=usual_seconds),)
         durations = (usual_seconds, max(usual_seconds, LONG_OUTAGE_SECONDS)) if self.is_thorough else (usual_seconds,)
         for seconds in durations:
-            yield (Fault("stall", write, seconds=seconds),)
-            yield (Fault("outage", write, self._errors("Produce")[-1], seconds=seconds),)
+            yield (RequestFault("stall", write, seconds=seconds),)
+            yield (RequestFault("outage", write, self._errors("Produce")[-1], seconds=seconds),)
 
-    def _large_batches(self) -> Iterator[Scenario]:
+    def _large_batches(self) -> Iterator[FaultSequence]:
         """Outputs finish out of order, or the process ends with most of a batch in hand."""
         fetch = Point("Fetch", 1)
         write = Point("Produce", 1)
-        large = (Fault("large batch", fetch),) if fetch in self.requests else ()
+        large = (RequestFault("large batch", fetch),) if fetch in self.requests else ()
         seconds = round(3 + COMMIT_MARGIN * self.commit_seconds + 2 * self.work_seconds)
         for point in (write, Point("Produce", 2)):
             if point in self.requests:
-                yield *large, Fault("slow leader", point, seconds=seconds)
+                yield *large, RequestFault("slow leader", point, seconds=seconds)
         if large:
             share = 0.5 if write in self.requests else 1.5  # no request marks the moment after a first effect
-            yield *large, Fault("terminate after", fetch, seconds=round(share * self.work_seconds, 3))
+            yield *large, RequestFault("terminate after", fetch, seconds=round(share * self.work_seconds, 3))
             if write in self.requests:
-                yield *large, Fault("terminate before", write)
+                yield *large, RequestFault("terminate before", write)
             if commit := next_request(self.requests, fetch, COMMITS):
-                yield *large, Fault("kill after", commit)
+                yield *large, RequestFault("kill after", commit)
 
-    def _clients_at_once(self) -> Iterator[Scenario]:
+    def _clients_at_once(self) -> Iterator[FaultSequence]:
         """More clients come while the write of the first one is under way, or all come at the same moment."""
         write = Point("Produce", 1)
         if self.takes_several_clients and write in self.requests:
-            yield Fault("several clients", write), Fault("delay request", write, until=Point("Produce", 2))
+            yield (
+                RequestFault("several clients", write),
+                RequestFault("delay request", write, until=Point("Produce", 2)),
+            )
             if self.is_server:
-                yield (Fault("several clients", write),)
+                yield (RequestFault("several clients", write),)
 
-    def _split_inputs(self) -> Iterator[Scenario]:
+    def _split_inputs(self) -> Iterator[FaultSequence]:
         """Input goes on after a fault, and while the process is down."""
         fetch = Point("Fetch", 1)
         write = Point("Produce", 1)
         if fetch not in self.requests:  # the command of --feed goes on after each fault anyway
             if self.requests:
-                yield (Fault("restart", self.requests[0]),)
+                yield (RequestFault("restart", self.requests[0]),)
             return
-        yield (Fault("restart", fetch),)
-        yield (Fault("idle partition", fetch),)
-        late = Fault("late input", fetch)
+        yield (RequestFault("restart", fetch),)
+        yield (RequestFault("idle partition", fetch),)
+        late = RequestFault("late input", fetch)
         point = write if write in self.requests else fetch
-        yield late, Fault("kill before", point)
-        yield late, Fault("expel", point)
-        yield late, Fault("refuse", point, REFUSALS[point.api][0])
+        yield late, RequestFault("kill before", point)
+        yield late, RequestFault("expel", point)
+        yield late, RequestFault("refuse", point, REFUSALS[point.api][0])
 
-    def _overtaken_writes(self, points: Sequence[Point]) -> Iterator[Scenario]:
+    def _overtaken_writes(self, points: Sequence[Point]) -> Iterator[FaultSequence]:
         """A write is slow, and the process dies as soon as it has committed. A correct one waits for the write."""
         last_commit = next((point for point in reversed(self.requests) if point.api in COMMITS), None)
         for point in points:
             if point.api != "Produce":
                 continue
             if commit := next_request(self.requests, point, COMMITS) or last_commit:
-                yield Fault("delay request", point, until=commit), Fault("kill after", commit)
+                yield RequestFault("delay request", point, until=commit), RequestFault("kill after", commit)
 
-    def _two_instance_scenarios(self, points: Sequence[Point]) -> Iterator[Scenario]:
+    def _two_instance_scenarios(self, points: Sequence[Point]) -> Iterator[FaultSequence]:
         """A second instance joins, or takes over from one whose request arrives late. Or one fault follows another."""
         if (offsets := Point("TxnOffsetCommit", 1)) in points:  # the next transaction may commit what was aborted
-            yield Fault("refuse", offsets, "GROUP_AUTHORIZATION_FAILED"), Fault("kill after", Point("EndTxn", 2))
+            yield (
+                RequestFault("refuse", offsets, "GROUP_AUTHORIZATION_FAILED"),
+                RequestFault("kill after", Point("EndTxn", 2)),
+            )
         totals = Counter(point.api for point in self.requests)
         frequent_points = [
             point for point in points if point.api in WRITES or (point.api in COMMITS and not self._commits_rarely)
         ]
         yield from (
-            (Fault("add instance", point),) for point in points if point in frequent_points or point.api == "Fetch"
+            (RequestFault("add instance", point),)
+            for point in points
+            if point in frequent_points or point.api == "Fetch"
         )
         for point in frequent_points:
-            delay = Fault("delay request", point, until=Point(point.api, max(totals[point.api], point.number + 1)))
-            yield Fault("expel", point), Fault("add instance", point), delay
+            delay = RequestFault(
+                "delay request", point, until=Point(point.api, max(totals[point.api], point.number + 1))
+            )
+            yield RequestFault("expel", point), RequestFault("add instance", point), delay
         for point in frequent_points:
             errors = self._errors(point.api)
             if not self.is_thorough:  # a fatal one ends the process, as a kill does, so it is left out
                 errors = (errors[0], errors[-1]) if point.api in WRITES else errors[-1:]
             first_faults = [
-                Fault("lose response", point),
-                *(Fault("refuse", point, error) for error in errors),
-                Fault("expel", point),
+                RequestFault("lose response", point),
+                *(RequestFault("refuse", point, error) for error in errors),
+                RequestFault("expel", point),
             ]
             retry = Point(point.api, point.number + 1)
             commit = next_request(self.requests, point, COMMITS)
-            second_faults = [Fault("kill before", retry)]
+            second_faults = [RequestFault("kill before", retry)]
             if point.api in WRITES or self.is_thorough:
-                second_faults.append(Fault("lose response", retry))
+                second_faults.append(RequestFault("lose response", retry))
             if commit and not self._commits_rarely:
-                second_faults.append(Fault("kill after", commit))
+                second_faults.append(RequestFault("kill after", commit))
             yield from product(first_faults, second_faults)

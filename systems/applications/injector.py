@@ -12,7 +12,15 @@ from typing import Final, NamedTuple
 
 from logproof.systems.applications.aim import Aim, Miss
 from logproof.systems.applications.commits import CommitChecker
-from logproof.systems.applications.faults import LASTING, REFUSALS, ROUND_ACTIONS, STALLS, Fault, Point, Scenario
+from logproof.systems.applications.faults import (
+    LASTING,
+    REFUSALS,
+    ROUND_ACTIONS,
+    STALLS,
+    FaultSequence,
+    Point,
+    RequestFault,
+)
 from logproof.systems.applications.instances import Instance
 from logproof.systems.applications.topics import Topics
 from logproof.systems.applications.traffic import Traffic, batches_in
@@ -58,7 +66,7 @@ class SentOutput(NamedTuple):
 class Lasting(NamedTuple):
     """A fault that goes on. If only one output is refused, whenever it is sent, that is the `poison`."""
 
-    fault: Fault
+    fault: RequestFault
     instance: Instance
     ends_at: float
     poison: SentOutput | None
@@ -81,8 +89,8 @@ class FaultInjector:
         """How long writes were refused in this round. A client may back off for as long again."""
         self.has_run_before = True
         """Whether the groups that the application first asks for get a commit at the start of the input."""
-        self.scenario: Scenario = ()
-        self.happened: list[Fault] = []
+        self.scenario: FaultSequence = ()
+        self.happened: list[RequestFault] = []
         self.refused = Counter[str]()
         """How often each output was refused in this round."""
         self.victim_output = instances[0].output
@@ -100,7 +108,7 @@ class FaultInjector:
         self._done = set[Point]()
         """The requests of this round that have been served or dropped."""
 
-    def begin(self, scenario: Scenario, hold_seconds: float) -> None:
+    def begin(self, scenario: FaultSequence, hold_seconds: float) -> None:
         """Begin a round."""
         self.scenario = scenario
         self.hold_seconds = hold_seconds
@@ -152,7 +160,7 @@ class FaultInjector:
         is_waiting = now <= self._refused_at + pause_max
         return is_waiting and self.refused[lasting.poison.name] < RETRIES_MAX
 
-    def happen(self, fault: Fault, instance: Instance) -> None:
+    def happen(self, fault: RequestFault, instance: Instance) -> None:
         """Note a fault."""
         if not self.happened:
             self.victim_output = instance.output
@@ -266,7 +274,7 @@ class FaultInjector:
         if call.refused_partitions and (seconds := self.instances[0].runtime.refusal_seconds):
             await asyncio.sleep(seconds * max(self.refused.values(), default=0))
 
-    async def _before(self, fault: Fault, instance: Instance, call: Call) -> None:  # noqa: C901 - one case for each
+    async def _before(self, fault: RequestFault, instance: Instance, call: Call) -> None:  # noqa: C901 - one case for each
         """Do what a fault does before the broker gets its request."""
         cluster = self.control.cluster
         traffic = self.traffic
@@ -308,7 +316,9 @@ class FaultInjector:
         else:
             self._suspend(fault, instance, call.broker)
 
-    def _begin_lasting(self, fault: Fault, instance: Instance, outputs: Sequence[SentOutput], broker: int) -> None:
+    def _begin_lasting(
+        self, fault: RequestFault, instance: Instance, outputs: Sequence[SentOutput], broker: int
+    ) -> None:
         poison = None
         if outputs and fault.action == "refuse always":
             in_output_topics = (output for output in outputs if output.topic in self.topics.task.outputs)
@@ -328,7 +338,7 @@ class FaultInjector:
         rebalances_started = [self.control.rebalance(group_id) for group_id in sorted(self.traffic.groups)]
         instance.must_rejoin |= any(rebalances_started) and "classic group" in self.traffic.traits
 
-    def _suspend(self, fault: Fault, instance: Instance, broker: int) -> None:
+    def _suspend(self, fault: RequestFault, instance: Instance, broker: int) -> None:
         """Begin a fault that takes a process or some brokers away for a time."""
         cluster = self.control.cluster
         if fault.action == "pause" and instance.process is not None:
@@ -342,7 +352,7 @@ class FaultInjector:
                     self._end_later(fault, f"broker {victim} starts again", partial(cluster.restart, victim))
             raise Disconnect
 
-    def _end_later(self, fault: Fault, text: str, action: Callable[[], None]) -> None:
+    def _end_later(self, fault: RequestFault, text: str, action: Callable[[], None]) -> None:
         def end() -> None:
             self.holds -= 1
             self._note_fault_change()
@@ -352,7 +362,7 @@ class FaultInjector:
         self.holds += 1
         self.control.cluster.loop.call_later(fault.seconds, end)
 
-    def _terminate_later(self, fault: Fault, instance: Instance) -> None:
+    def _terminate_later(self, fault: RequestFault, instance: Instance) -> None:
         loop = self.control.cluster.loop
         aim = Aim(fault.seconds)
         self.aim = aim
@@ -365,7 +375,7 @@ class FaultInjector:
 
         self._end_later(fault, "SIGTERM", terminate)
 
-    async def _after(self, fault: Fault, instance: Instance) -> None:
+    async def _after(self, fault: RequestFault, instance: Instance) -> None:
         """Do what a fault does when the broker has responded."""
         self.happen(fault, instance)
         if fault.action == "terminate after":

@@ -31,8 +31,8 @@ from logproof.systems.applications.faults import (
     SIMULATED_ONLY,
     WRITES,
     Action,
-    Fault,
     Point,
+    RequestFault,
     Script,
 )
 from logproof.systems.applications.records import MESSAGES_MAX
@@ -58,7 +58,7 @@ class SavedPoint(msgspec.Struct, forbid_unknown_fields=True):
 
 
 class SavedFault(msgspec.Struct, forbid_unknown_fields=True, omit_defaults=True):
-    """The stored form of `Fault`."""
+    """The stored form of `RequestFault`."""
 
     action: Action | FormerName
     at: SavedPoint
@@ -141,7 +141,7 @@ def version_for(task: Task, script: Script) -> Literal[2, 3, 4, 5, 6, 7, 8]:
     return 2 if actions.isdisjoint(SIMULATED_ONLY) else 3
 
 
-def saved_fault(fault: Fault) -> SavedFault:
+def saved_fault(fault: RequestFault) -> SavedFault:
     until = None if fault.until is None else SavedPoint(*fault.until)
     return SavedFault(fault.action, SavedPoint(*fault.at), fault.error, until, fault.seconds)
 
@@ -232,7 +232,7 @@ def message_of(saved: SavedRecord, inputs: tuple[str, ...]) -> Message:
     return Message(topic, bytes_of(saved.key), bytes_of(saved.value), tuple(headers))
 
 
-def fault_of(saved: SavedFault) -> Fault:
+def fault_of(saved: SavedFault) -> RequestFault:
     """A fault of a file. Raises UserError."""
     at = Point(saved.at.request, saved.at.number)
     until = None if saved.until is None else Point(saved.until.request, saved.until.number)
@@ -241,7 +241,7 @@ def fault_of(saved: SavedFault) -> Fault:
         if at.api not in REFUSALS or until is None or until.api not in (LOCAL_WRITE, FILE_CHANGE):
             needed = f"a {LOCAL_WRITE!r} in `until`, or a {FILE_CHANGE!r}"
             raise UserError(f"the fault at {at}: {action} begins at a request, and needs {needed}")
-        return Fault(action, at, until=until)
+        return RequestFault(action, at, until=until)
     for point in (at, until or at):
         if point.api not in REFUSALS:
             raise UserError(f"the request {point.api!r} must be one of {', '.join(REFUSALS)}")
@@ -251,4 +251,4 @@ def fault_of(saved: SavedFault) -> Fault:
         raise UserError(f"the fault at {at}: {saved.action} needs `seconds`, and begins at a Produce")
     if action != "kill before" and (action == "delay request") != (until is not None):
         raise UserError(f"the fault at {at}: `until` is needed by delay request, and otherwise only for kill before")
-    return Fault(action, at, saved.error, until, saved.seconds)
+    return RequestFault(action, at, saved.error, until, saved.seconds)

@@ -34,7 +34,7 @@ from logproof.systems.applications.baseline import (
 from logproof.systems.applications.causes import cause_of
 from logproof.systems.applications.faults import (
     ADD_PARTITION,
-    Scenario,
+    FaultSequence,
     Script,
     in_the_order_of,
     is_orderly,
@@ -489,7 +489,7 @@ class Searcher:
         outcomes = await all_of(run() for _ in range(REPEATS))
         return [outcome for outcome in outcomes if outcome.violation is not None and outcome.violation.kind == kind]
 
-    async def reproduce(self, suspect: TrialResult, scenario: Scenario, kind: str) -> list[TrialResult]:
+    async def reproduce(self, suspect: TrialResult, scenario: FaultSequence, kind: str) -> list[TrialResult]:
         """The repeats of a violation: with its scenario alone if that will do, or else with more of its rounds."""
         script = suspect.script
         alone = self.options.script or script._replace(rounds=(in_the_order_of(suspect.requests, scenario),))

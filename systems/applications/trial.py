@@ -25,9 +25,9 @@ from logproof.systems.applications.faults import (
     LASTING,
     ROUND_ACTIONS,
     SPLIT_INPUT,
-    Fault,
+    FaultSequence,
     Point,
-    Scenario,
+    RequestFault,
     Script,
     Trait,
     is_orderly,
@@ -64,7 +64,7 @@ class TrialResult:
     """What came of a trial. The script ends with the last round in which a fault happened."""
 
     script: Script
-    happened: Scenario
+    happened: FaultSequence
     violation: BrokenPromise | None
     messages: int
     """How many outputs were expected in the last round."""
@@ -90,7 +90,7 @@ class FaultyRound(NamedTuple):
 
     number: int
     first_event: int
-    happened: Scenario
+    happened: FaultSequence
 
 
 @asynccontextmanager
@@ -155,7 +155,7 @@ class Trial:
         self.patience = Patience(application.patience, habits, self.injector, self.input, self.ledger)
         self._symptom: Symptom | None = None
         self.transaction_version = topics.control.cluster.transaction_version
-        self.rounds: list[Scenario] = []
+        self.rounds: list[FaultSequence] = []
         self.is_kept = False
         self.has_orderly_change = False
         """Whether a round with faults has ended before any failure, so that its repeats would have counted."""
@@ -280,7 +280,7 @@ class Trial:
         await self.wait(lambda: first.exits > 0 or has_all() or gives_up())
         return first.is_ready or first.exits > 0
 
-    async def play(self, scenario: Scenario) -> BrokenPromise | None:
+    async def play(self, scenario: FaultSequence) -> BrokenPromise | None:
         """Play the next round."""
         if self._are_outputs_unknown:
             return None
@@ -328,7 +328,7 @@ class Trial:
         await self.input.give(self.task.messages, ())
         self.patience.renew()
 
-    async def begin(self, scenario: Scenario) -> None:
+    async def begin(self, scenario: FaultSequence) -> None:
         """Give the application the messages of the next round."""
         habits = self.habits
         injector = self.injector
@@ -372,7 +372,7 @@ class Trial:
             return expected_like_input(self.task, messages, self.topics.codec)
         return self.habits.expected[round_number] if round_number < len(self.habits.expected) else ()
 
-    async def _give_in_two_parts(self, messages: Sequence[Message], fault: Fault) -> None:
+    async def _give_in_two_parts(self, messages: Sequence[Message], fault: RequestFault) -> None:
         injector = self.injector
         first = self.instances[0]
         early, late = self.input.split(messages, fault.action)

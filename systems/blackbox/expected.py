@@ -21,7 +21,7 @@ from logproof.checkers.host.files.decompress import read_chunks
 from logproof.checkers.results.printable import printable
 from logproof.checkers.results.verdict import UserError
 from logproof.systems.blackbox.oracle import PROPERTIES, VISIBLE
-from logproof.systems.blackbox.steps import Script, Step, faults_of, parse_step, text_of
+from logproof.systems.blackbox.steps import Script, ScriptStep, faults_of, parse_step, text_of
 from logproof.systems.traces.reading.settings import require_rule
 
 NOT_CHECKED: Final = "not checked"
@@ -59,7 +59,7 @@ class Entry(NamedTuple):
     def is_about(self, script: Script) -> bool:
         """Whether a script has the entry's steps in order. A fault alone also stands for one at a request."""
         rest = iter(script)  # shared by all steps, so each search continues after the previous match
-        return all(any(wanted in (step, Step(fault=step.fault)) for step in rest) for wanted in self.steps)
+        return all(any(wanted in (step, ScriptStep(fault=step.fault)) for step in rest) for wanted in self.steps)
 
     def accepts(self, failure: Entry) -> bool:
         """Whether the entry covers a failure.

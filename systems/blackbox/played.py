@@ -10,7 +10,7 @@ from logproof.checkers.results.violation import Violation
 from logproof.systems.blackbox.steps import (
     ISOLATIONS,
     Script,
-    Step,
+    ScriptStep,
 )
 
 LAST_REQUEST: Final = "the last request"
@@ -37,7 +37,7 @@ class Played:
     """The feature that the broker has turned out not to have, if that is why the script is stuck or has skipped."""
     refused: dict[str, str] = field(default_factory=dict)
     """The APIs that have failed in a step that was stuck or skipped, and how."""
-    failed_steps: list[Step | None] = field(default_factory=list)
+    failed_steps: list[ScriptStep | None] = field(default_factory=list)
     """The steps of `skipped` and of `stuck`. None stands for what comes before the first step."""
     has_broker_ended: bool = False
     """Whether a broker has ended by itself while the script was played."""

@@ -27,7 +27,7 @@ from logproof.systems.blackbox.steps import (
     PARTITION,
     REPLICA_CUTS,
     WITHOUT_FOLLOWERS,
-    Step,
+    ScriptStep,
 )
 from logproof.systems.blackbox.tail import Tail
 from logproof.systems.blackbox.transactions import TransactionalProducer
@@ -108,14 +108,14 @@ class ScriptRun:
                     self.faults.wait(arrival=None)
         return played
 
-    def _note_skip(self, step: Step, reason: str, request: str = "") -> None:
+    def _note_skip(self, step: ScriptStep, reason: str, request: str = "") -> None:
         """Note only the first skipped step, since the later ones may follow from it."""
         if not self.played.skipped:
             self.played.skipped = reason
             self.played.request = request
             self.played.failed_steps.append(step)
 
-    def _describe_request(self, step: Step | None, problem: Stuck | Skipped) -> str:
+    def _describe_request(self, step: ScriptStep | None, problem: Stuck | Skipped) -> str:
         """The request that a problem names, or else the last one of a step that is stuck at its own requests."""
         dialogue = self.stage.client.dialogue
         if str(problem) in (TIME_IS_UP, self.faults.problem):
@@ -149,7 +149,7 @@ class ScriptRun:
             with suppress(Stuck):
                 close()
 
-    def _play_step(self, step: Step) -> str:
+    def _play_step(self, step: ScriptStep) -> str:
         stage = self.stage
         summary = FAULT_SUMMARIES.get(step.fault, "")
         stage.client.dialogue.begin_step()
@@ -172,14 +172,14 @@ class ScriptRun:
             fault(lambda: None)
         return summary
 
-    def _arguments(self, step: Step) -> list[int]:
+    def _arguments(self, step: ScriptStep) -> list[int]:
         if step.number is None:
             return []
         if ACTIONS[step.kind][step.action] is PARTITION:
             return [self.stage.partition(step.number)]
         return [step.number]
 
-    def _action(self, step: Step) -> Callable[..., str]:
+    def _action(self, step: ScriptStep) -> Callable[..., str]:
         """The method that performs a step. A client is created at its first step."""
         method_name = step.action.replace("-", "_")
         if step.kind in ("classic", "static", "consumer"):
@@ -198,7 +198,7 @@ class ScriptRun:
             return CLIENTS[kind](self.stage)
         return Producer(self.stage, kind)
 
-    def _await_fault(self, step: Step, send: Callable[[], object]) -> None:
+    def _await_fault(self, step: ScriptStep, send: Callable[[], object]) -> None:
         """Wait until a fault has struck. If it has missed this script's brokers, the step counts as skipped."""
         fault = step.fault
         stage = self.stage

@@ -12,7 +12,15 @@ from itertools import product
 from typing import Final
 
 from logproof.checkers.environment.choices import Choices
-from logproof.systems.blackbox.steps import ACTIONS, LAGS, REQUEST_FAULTS, RESPONSE_FAULTS, Script, Step, parse_script
+from logproof.systems.blackbox.steps import (
+    ACTIONS,
+    LAGS,
+    REQUEST_FAULTS,
+    RESPONSE_FAULTS,
+    Script,
+    ScriptStep,
+    parse_script,
+)
 from logproof.systems.kafka_client.raw_client import Cluster
 from logproof.systems.kafka_client.versions import VERSION_2
 
@@ -307,26 +315,26 @@ def lacking(cluster: Cluster, script: Script) -> str:
 
 def random_elections(choices: Choices, faults: Sequence[str]) -> Script:
     """Leaders change and write while replicas lag, so that their logs diverge. The last fault must be `heal`."""
-    steps = [Step("plain", "send", 0)]
+    steps = [ScriptStep("plain", "send", 0)]
     for fault in faults[:-1]:
-        steps.append(Step(fault=fault))
+        steps.append(ScriptStep(fault=fault))
         steps += (choices.pick(WHILE_LAGGING, "step") for _ in range(choices.between(0, 4, "steps")))
-    return (*steps, Step(fault=faults[-1]), *parse_script(READ_EACH_REPLICA))
+    return (*steps, ScriptStep(fault=faults[-1]), *parse_script(READ_EACH_REPLICA))
 
 
-def random_menu(choices: Choices, cast: Sequence[str]) -> list[Step]:
+def random_menu(choices: Choices, cast: Sequence[str]) -> list[ScriptStep]:
     """The steps from which a random script draws. An action is there as often as its weight says."""
     menu = []
     for client in cast:
-        for action, numbers in ACTIONS[Step(client).kind].items():
+        for action, numbers in ACTIONS[ScriptStep(client).kind].items():
             if action not in NOT_IN_MENU and (action in WEIGHTS or choices.flag("has an action")):
                 for _ in range(WEIGHTS.get(action, 1)):
                     number = choices.pick(numbers[:LOWEST_NUMBERS], "number") if numbers else None
-                    menu.append(Step(client, action, number))
+                    menu.append(ScriptStep(client, action, number))
     return menu
 
 
-def random_step(choices: Choices, menu: Sequence[Step]) -> Step:
+def random_step(choices: Choices, menu: Sequence[ScriptStep]) -> ScriptStep:
     """A step from the menu. Now and then, the response to a write or a commit is lost or delayed."""
     step = choices.pick(menu, "step")
     if step.action in ("send", "commit", "offsets") and choices.happens("lost response", once_in=8):
@@ -338,12 +346,14 @@ def random_script(choices: Choices, cluster: Cluster, faults: Sequence[str]) -> 
     """A script with these faults. Without lags, it has only steps that the brokers support."""
     if not LAGS.keys().isdisjoint(faults):
         return random_elections(choices, faults)
-    supported_casts = [clients for clients in CASTS if not lacking(cluster, (Step(clients[0]),))]
+    supported_casts = [clients for clients in CASTS if not lacking(cluster, (ScriptStep(clients[0]),))]
     cast = (*choices.pick(supported_casts or CASTS, "clients"), "reader")
-    menu = [step for step in random_menu(choices, cast) if not lacking(cluster, (step,))] or [Step("plain", "send", 0)]
+    menu = [step for step in random_menu(choices, cast) if not lacking(cluster, (step,))] or [
+        ScriptStep("plain", "send", 0)
+    ]
 
     # A stretch of steps comes before each fault, and after the last one.
-    steps: list[Step] = []
+    steps: list[ScriptStep] = []
     stretch_max = 14 // (1 + len(faults)) + 2  # the more faults, the fewer steps between two of them
     for fault in (*faults, ""):
         stretch_min = 0 if steps else 3
@@ -352,9 +362,9 @@ def random_script(choices: Choices, cluster: Cluster, faults: Sequence[str]) -> 
         if fault in REQUEST_FAULTS and not steps[-1].fault and choices.happens("at a request", once_in=3):
             steps[-1] = steps[-1]._replace(fault=fault)
         elif fault:
-            steps.append(Step(fault=fault))
+            steps.append(ScriptStep(fault=fault))
 
     # The ending commits the open transactions, and reads all.
-    ending = [Step(client, "commit") for client in dict.fromkeys(cast) if client.startswith("txn")]
-    ending += Step("reader", "read"), Step("reader", "offsets")
+    ending = [ScriptStep(client, "commit") for client in dict.fromkeys(cast) if client.startswith("txn")]
+    ending += ScriptStep("reader", "read"), ScriptStep("reader", "offsets")
     return (*steps, *(step for step in ending if not lacking(cluster, (step,))))

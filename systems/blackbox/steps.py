@@ -83,7 +83,7 @@ ACTIONS: Final[Mapping[str, Mapping[str, range]]] = {
 STEP: Final = re.compile(r"((?P<kind>[a-z2]+)(?:-[ab])?) ([a-z-]+)(?: ([0-9]))?(?: @([a-z-]+))?")
 
 
-class Step(NamedTuple):
+class ScriptStep(NamedTuple):
     """An action of a client, such as `txn-a`, or a fault, or both."""
 
     client: str = ""
@@ -102,14 +102,14 @@ class Step(NamedTuple):
         return " ".join(str(part) for part in parts if part not in ("", None))
 
 
-Script = tuple[Step, ...]
+Script = tuple[ScriptStep, ...]
 
 
-def parse_step(text: str) -> Step:
+def parse_step(text: str) -> ScriptStep:
     """Parse `CLIENT ACTION [NUMBER] [@FAULT]`, or a fault alone. Raises ValueError, which says what would be right."""
     text = " ".join(text.split())
     if text in BROKER_FAULTS:
-        return Step(fault=text)
+        return ScriptStep(fault=text)
     match = STEP.fullmatch(text)
     if match is None or match["kind"] not in ACTIONS:
         raise ValueError(f"must be one of {', '.join(BROKER_FAULTS)}, or an action of one of {', '.join(ACTIONS)}")
@@ -121,7 +121,7 @@ def parse_step(text: str) -> Step:
         raise ValueError(f"{action} takes " + (f"a number from {numbers[0]} to {numbers[-1]}" if numbers else "none"))
     if fault and fault not in REQUEST_FAULTS:
         raise ValueError(f"the faults at a request are {', '.join(REQUEST_FAULTS)}")
-    return Step(client, action, int(number) if number else None, fault or "")
+    return ScriptStep(client, action, int(number) if number else None, fault or "")
 
 
 def parse_script(text: str) -> Script:
@@ -147,8 +147,8 @@ def other_endings(script: Script) -> list[Script]:
     *earlier, last = script
     if last.fault not in BROKER_FAULTS:
         return []
-    fault_first = (*earlier, Step(fault=last.fault), last._replace(fault=""))
-    with_reader = (*script, Step("reader", "read"))
+    fault_first = (*earlier, ScriptStep(fault=last.fault), last._replace(fault=""))
+    with_reader = (*script, ScriptStep("reader", "read"))
     return [fault_first, with_reader] if last.client else [with_reader]
 
 

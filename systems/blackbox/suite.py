@@ -30,7 +30,7 @@ from logproof.systems.blackbox.scripts import (
 )
 from logproof.systems.blackbox.shrinking import shrink_scripts, size_of
 from logproof.systems.blackbox.stage import CLEANUPS
-from logproof.systems.blackbox.steps import LAGS, REPLICA_CUTS, Script, Step, faults_of, needs_cluster
+from logproof.systems.blackbox.steps import LAGS, REPLICA_CUTS, Script, ScriptStep, faults_of, needs_cluster
 
 Status = Literal["holds", "violated", "not supported", "not checked", "differs"]
 RANDOM_SCRIPTS: Final = {"quick": 0, "default": 24, "deep": 100}
@@ -198,7 +198,7 @@ def merge_symptoms(runner: Runner, results: Sequence[Played]) -> None:
 def without_faults(script: Script) -> Script:
     """A script without faults, elections and cleanups, which ends with a read."""
     client_steps = (step for step in script if step.client and step.action not in (*CLEANUPS, "elect"))
-    return (*(step._replace(fault="") for step in client_steps), Step("reader", "read"))
+    return (*(step._replace(fault="") for step in client_steps), ScriptStep("reader", "read"))
 
 
 def entry_of(played: Played, *, is_random: bool) -> Entry:

@@ -13,12 +13,12 @@ from collections.abc import Sequence
 
 from logproof.checkers.host.clock import sleep
 from logproof.systems.brokers.kafka_cluster import START_SECONDS, KafkaCluster, Node
-from logproof.systems.brokers.kafka_install import VERSION
 from logproof.systems.faults.nodes import can_cut_links
 from logproof.systems.faults.process import LOOPBACK, free_ports
 from logproof.systems.faults.proxy import Proxy
 from logproof.systems.kafka_client.client import connect
 from logproof.systems.kafka_client.library import Endpoint, leader_of, make_topics, wait_for_isr
+from logproof.systems.kafka_install import VERSION
 from logproof.systems.system import Client, ClientSettings, Topics, current_fault_name
 
 NODES = (1, 2, 3)

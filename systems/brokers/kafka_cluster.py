@@ -16,13 +16,13 @@ from typing import NamedTuple, Self
 
 from logproof.checkers.host.clock import now, sleep
 from logproof.checkers.results.verdict import UserError
-from logproof.systems.brokers.kafka_install import compile_java, installed_jars, java
 from logproof.systems.faults.nodes import LocalNodes
 from logproof.systems.faults.process import LOOPBACK, Service, free_ports
 from logproof.systems.faults.proxy import Proxy
 from logproof.systems.kafka_client import requests
 from logproof.systems.kafka_client.library import Endpoint, library
 from logproof.systems.kafka_client.requests import PartitionState
+from logproof.systems.kafka_install import compile_java, installed_jars, java
 from logproof.systems.system import Refused, format_key
 
 CONTROLLER = 9

@@ -12,7 +12,7 @@ from typing import Any
 from logproof.checkers.results.verdict import UserError
 from logproof.specs.language.instance import at
 from logproof.specs.replication.contract import majority
-from logproof.systems.faults.aimed.view import Step
+from logproof.systems.faults.aimed.view import LoggedStep
 from logproof.systems.traces.logged_values import as_number
 from logproof.systems.traces.reading.events import EVENT_KEYS, EventReader, flatten
 from logproof.systems.traces.reading.files import find_object, is_cut_short
@@ -31,18 +31,18 @@ class StepReader:
         with suppress(UserError):  # the settings may be for the user's own spec
             self._reader = EventReader([at(majority.SPEC)], settings, has_other_lines=True)
 
-    def read(self, logged: dict[str, Any]) -> Step | None:
+    def read(self, logged: dict[str, Any]) -> LoggedStep | None:
         with suppress(UserError):  # the check reports it
             if self._reader is not None and (line := self._reader.read(logged, "", 0)):
                 stream = {key: value for key, value in line.stream._asdict().items() if value is not None}
-                return Step(line.action, line.parameters | stream)
+                return LoggedStep(line.action, line.parameters | stream)
         fields = flatten(logged, ())
         event = next((fields[key] for key in EVENT_KEYS if isinstance(fields.get(key), str)), None)
         if event is None:
             return None
         parameters = fields.get("parameters")
         epoch = as_number((parameters if isinstance(parameters, dict) else fields).get("epoch"))
-        return Step(self._events.get(event, event), {} if epoch is None else {"epoch": epoch})
+        return LoggedStep(self._events.get(event, event), {} if epoch is None else {"epoch": epoch})
 
 
 class NodeTrace:
@@ -104,7 +104,7 @@ class NodeTrace:
         with self.trace.open("rb") as file:
             return file.read(HEAD_BYTES)
 
-    def new_steps(self, reader: StepReader) -> Iterator[Step]:
+    def new_steps(self, reader: StepReader) -> Iterator[LoggedStep]:
         """The steps in the lines that were completed since the last call."""
         path = self.path
         position = self._positions[path]

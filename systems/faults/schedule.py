@@ -35,17 +35,17 @@ from logproof.systems.faults.proxied_nodes import ProxiedNodes
 from logproof.systems.faults.proxy import Flow
 from logproof.systems.traces.reading.settings import find_settings
 
-Fault = Kill | Pause | Isolate | SplitNetwork
+ProcessFault = Kill | Pause | Isolate | SplitNetwork
 LOOK_SECONDS: Final = 0.005
 RARER: Final = 3
 """How many times rarer than the other usual faults the kill of all nodes is."""
 
 
-def usual_faults(choices: Choices, every_ms: int, nodes: int, *, knows_leader: bool) -> Iterator[Fault]:
+def usual_faults(choices: Choices, every_ms: int, nodes: int, *, knows_leader: bool) -> Iterator[ProcessFault]:
     """A schedule that a seed chooses. Each kind of fault is in most runs, but not in all (swarm testing)."""
     anybody = AnyOf(Role.BROKERS)
     duration_ms = range(every_ms // 10 + 1, 2 * every_ms + 1)
-    kinds: list[Fault] = [Kill(anybody, duration_ms), Pause(anybody, duration_ms)]
+    kinds: list[ProcessFault] = [Kill(anybody, duration_ms), Pause(anybody, duration_ms)]
     if nodes > 1 and can_cut_links():
         kinds += [Isolate(anybody, duration_ms), SplitNetwork(duration_ms=duration_ms)]
         if knows_leader:
@@ -59,9 +59,9 @@ def usual_faults(choices: Choices, every_ms: int, nodes: int, *, knows_leader: b
         yield Kill(Role.BROKERS, duration_ms, when=Every(RARER * round_ms))
 
 
-def require_supported(fault: object, nodes: int) -> Fault:
+def require_supported(fault: object, nodes: int) -> ProcessFault:
     """Raise UserError for what can't be done to real processes."""
-    if not isinstance(fault, Fault):
+    if not isinstance(fault, ProcessFault):
         raise UserError(
             f"{fault}: processes take these faults of logproof.simulator: Kill, Pause, Isolate, SplitNetwork"
         )
@@ -84,7 +84,7 @@ def require_supported(fault: object, nodes: int) -> Fault:
     return fault
 
 
-def target_of(fault: Fault) -> Target:
+def target_of(fault: ProcessFault) -> Target:
     return fault.nodes if isinstance(fault, SplitNetwork) else fault.target
 
 
@@ -108,7 +108,7 @@ class Moment(NamedTuple):
 class Armed:
     """A fault that waits for its trigger."""
 
-    fault: Fault
+    fault: ProcessFault
     choices: Choices
     is_usual: bool = False
     strikes: int = 0
@@ -252,7 +252,7 @@ class Schedule:
 
     # -- triggers
 
-    def arm(self, fault: Fault, subject: object, *, is_usual: bool = False) -> None:
+    def arm(self, fault: ProcessFault, subject: object, *, is_usual: bool = False) -> None:
         """Let a fault strike when its trigger says. The condition of a `When` gets `subject`."""
         armed = Armed(fault, self._new_choices(), is_usual)
         when = fault.when
@@ -267,7 +267,7 @@ class Schedule:
             else:
                 self.after(max(getattr(when, "ms", 0) - self._ms, 0), partial(self._strike_once, armed, subject))
 
-    def apply(self, fault: Fault) -> bool:
+    def apply(self, fault: ProcessFault) -> bool:
         """Let a fault strike now. Returns False if there is nothing for it to hit."""
         with self._lock:
             self.read_steps()

@@ -9,10 +9,10 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from logproof.systems.brokers.kafka_install import installed_jars, java
 from logproof.systems.faults.process import Service
 from logproof.systems.kafka_client.java_producer import HEAP
 from logproof.systems.kafka_client.library import Endpoint
+from logproof.systems.kafka_install import installed_jars, java
 from logproof.systems.system import GroupProtocol
 
 PROGRAM = Path(__file__).with_name("GroupMembers.java")

@@ -8,10 +8,10 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from logproof.systems.brokers.kafka_install import installed_jars, java
 from logproof.systems.faults.process import Service
 from logproof.systems.kafka_client.java_producer import HEAP
 from logproof.systems.kafka_client.library import Endpoint
+from logproof.systems.kafka_install import installed_jars, java
 from logproof.systems.system import parse_key
 
 PROGRAM = Path(__file__).with_name("NumberConsumer.java")

@@ -9,9 +9,9 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Literal
 
-from logproof.systems.brokers.kafka_install import installed_jars, java
 from logproof.systems.faults.process import Service
 from logproof.systems.kafka_client.library import Endpoint
+from logproof.systems.kafka_install import installed_jars, java
 from logproof.systems.system import SendResult, parse_key
 
 PROGRAM = Path(__file__).with_name("NumberProducer.java")

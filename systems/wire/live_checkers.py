@@ -6,12 +6,12 @@ from collections import defaultdict
 from dataclasses import dataclass
 from typing import Final
 
+from logproof.checkers.environment.capacities import RECORDS
 from logproof.checkers.oracle.single_step import SIZES
 from logproof.checkers.oracle.spec_checker import SpecChecker
 from logproof.checkers.reference.rebalancing.mapping.coordinator_checker import CoordinatorChecker
 from logproof.checkers.reference.replication.mapping.cluster_states import PartitionStates
 from logproof.checkers.reference.replication.mapping.partition_resumption import settled_offset
-from logproof.checkers.reference.replication.mapping.partition_spec import RECORDS
 from logproof.checkers.reference.transactions.mapping.transaction_coordinator import objection_to
 from logproof.model.cluster.cluster import Cluster
 from logproof.model.cluster.observer import Observer, TransactionObserver

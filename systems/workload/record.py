@@ -22,7 +22,7 @@ from logproof.checkers.history.formats.json_lines_writer import Event, Recorder
 from logproof.checkers.history.missing_faults import FAULT_BEGINS, FAULTS, MISSING_FAULTS, describe_missing
 from logproof.checkers.host.clock import now
 from logproof.systems.system import OutcomeUnknown, Refused, System, Topics
-from logproof.systems.workload.schedule import FaultPlan, Plan
+from logproof.systems.workload.schedule import FaultPlan, RecordingPlan
 from logproof.systems.workload.settings import Workload
 from logproof.systems.workload.worker import Session, Worker
 
@@ -68,7 +68,7 @@ class Duration:
 
 def record(
     system: System,
-    plan: Plan,
+    plan: RecordingPlan,
     recorder: Recorder,
     report: Callable[[str], None] = lambda _: None,
     duration: Duration | None = None,

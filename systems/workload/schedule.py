@@ -56,7 +56,7 @@ class FaultPlan:
 
 
 @dataclass(frozen=True, slots=True)
-class Plan:
+class RecordingPlan:
     """Everything that is decided before a recording begins."""
 
     workload: Workload
@@ -64,7 +64,7 @@ class Plan:
     faults: tuple[FaultPlan, ...]
 
 
-def draw_plan(workload: Workload) -> Plan:
+def draw_plan(workload: Workload) -> RecordingPlan:
     rng = np.random.default_rng([PLAN_STREAM, workload.seed])
     generator = _OperationGenerator(workload, rng)
     count = workload.clients
@@ -80,7 +80,7 @@ def draw_plan(workload: Workload) -> Plan:
         is_subscriber = bool(subscribes[number])
         operations = generator.operations(operation_count, transactional=is_transactional, subscribes=is_subscriber)
         clients.append(ClientPlan(f"client-{number}", is_transactional, is_subscriber, tuple(operations)))
-    return Plan(workload, tuple(clients), tuple(_draw_faults(workload, rng)))
+    return RecordingPlan(workload, tuple(clients), tuple(_draw_faults(workload, rng)))
 
 
 def _first_flags(set_count: int, count: int) -> np.ndarray[tuple[int], np.dtype[np.bool_]]:
@@ -172,7 +172,7 @@ class _OperationGenerator:
         return Operation("assign", keys=self._draw_subset(workload.keys))
 
 
-def plan_lines(plan: Plan) -> Iterator[str]:
+def plan_lines(plan: RecordingPlan) -> Iterator[str]:
     """The plan as lines of JSON: the workload, the faults, and each client with its operations."""
     yield json.dumps({"workload": plan.workload.as_json()})
     for fault in plan.faults:

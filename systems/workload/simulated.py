@@ -23,17 +23,17 @@ from logproof.checkers.simulator.faults.clients import AbortTransaction, TakeOve
 from logproof.checkers.simulator.faults.network import Isolate, Network
 from logproof.checkers.simulator.faults.nodes import Kill, Pause
 from logproof.checkers.simulator.profiles.systems import names_of
-from logproof.checkers.simulator.run import Role, Run
-from logproof.checkers.simulator.scenario import Scenario
-from logproof.checkers.simulator.scenarios.questions import Settings
-from logproof.checkers.simulator.scenarios.rebalances import system_of
-from logproof.checkers.simulator.scenarios.recording import (
+from logproof.checkers.simulator.rebalances.questions import Settings
+from logproof.checkers.simulator.rebalances.runs import system_of
+from logproof.checkers.simulator.recording import (
     OutliveTransaction,
     PauseLastReplica,
     RecordedGroup,
     Recording,
     record,
 )
+from logproof.checkers.simulator.run import Role, Run
+from logproof.checkers.simulator.scenario import Scenario
 from logproof.checkers.simulator.workload import Send, Write
 from logproof.model.client.fetcher import ConsumerSettings
 from logproof.model.client.settings import ProducerSettings

@@ -14,7 +14,7 @@ import pytest
 
 from logproof.model.log.records.batch import Batch, Producer, encode
 from logproof.model.log.records.record import Record
-from logproof.systems.brokers.kafka_install import installed_jars, java
+from logproof.systems.kafka_install import installed_jars, java
 from tests.benchmarks.test_against_peers import build, measure
 from tests.systems.audit.disks.brokers import START_MS, write_checkpoint
 

@@ -11,15 +11,15 @@ import pytest
 
 from logproof.systems.apache_kafka.servers.part import play_and_judge
 from logproof.systems.apache_kafka.servers.runner import Servers
-from logproof.systems.apache_kafka.servers.script import Program, Step
+from logproof.systems.apache_kafka.servers.script import Program, ServerStep
 from tests.benchmarks.test_wire import usage_of
 from tests.systems.apache_kafka.conftest import kafka_build  # noqa: F401 - a fixture
 from tests.systems.apache_kafka.servers.real_world import play_with_real_processes
 from tests.systems.apache_kafka.servers.test_runs import busy_script
 
 WARM_UP_RUNS = 3
-QUARTER = Step("sleep", ms=15_000)
-FAULTS = Step("kill", "n1", ms=5000), Step("pause", "n2", ms=5000), Step("stop", "n3", ms=5000)
+QUARTER = ServerStep("sleep", ms=15_000)
+FAULTS = ServerStep("kill", "n1", ms=5000), ServerStep("pause", "n2", ms=5000), ServerStep("stop", "n3", ms=5000)
 SCRIPT = busy_script(
     Program("p0", "producer"),
     Program("p1", "transactions"),

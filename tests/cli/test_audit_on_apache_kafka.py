@@ -9,10 +9,10 @@ from confluent_kafka import admin as kafka_admin
 from cryptography.hazmat.primitives.serialization import pkcs12
 
 from logproof.systems.brokers.kafka_cluster import CLUSTER_ID, HEAP, run_tool
-from logproof.systems.brokers.kafka_install import installed_jars, java
 from logproof.systems.faults.process import Service, free_ports
 from logproof.systems.kafka_client.key_stores import write_key
 from logproof.systems.kafka_client.library import Endpoint, admin_client, wait_for_brokers
+from logproof.systems.kafka_install import installed_jars, java
 from tests.command_line import logproof, logproof_json
 
 pytestmark = pytest.mark.real

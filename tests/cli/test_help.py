@@ -22,7 +22,7 @@ from tests.tree import ROOT
 RECORDED = ROOT / "checkers" / "verify" / "recorded"
 ENGINES = (
     "logproof.systems.audit.settings.audit.audit_settings",
-    "logproof.checkers.simulator.scenarios.recording.record",
+    "logproof.checkers.simulator.recording.record",
     "logproof.cli.check_trace.read_files",
     "logproof.cli.explore.run_search",
     "logproof.cli.record._record",

@@ -99,7 +99,7 @@ RUN_ELSEWHERE = {
     "prove",  # `logproof verify` has the same proofs
     "simulate rebalance --recipe protocols --set members=3",  # tests/cli/test_group_recipes.py
     "simulate bugs groups --seeds 1000",  # tests/cli/test_group_bugs.py, with fewer seeds
-    "simulate cover",  # tests/checkers/simulator/scenarios/schedules/test_state_cover.py, as a deep test
+    "simulate cover",  # tests/checkers/reference/replication/schedules/test_state_cover.py, as a deep test
     *(it.values[0] for it in test_models_page.COMMANDS if not it.marks),
     "verify",  # the nightly workflow, in shards
     "verify --pairs some",  # a part of it

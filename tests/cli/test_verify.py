@@ -22,8 +22,8 @@ from logproof.cli import verify
 from logproof.cli.main import main
 from logproof.cli.verify_selection import select_checks
 from logproof.specs.catalogue import NAMES, find_spec
-from logproof.specs.catalogue.followed import MAIN_SPECS
 from logproof.specs.catalogue.guarantees import CORE_GUARANTEES, GUARANTEES
+from logproof.specs.followed import MAIN_SPECS
 from logproof.specs.log.log_order import SPEC as LOG_ORDER
 from logproof.specs.replication.small.alter_partition import SPEC as ALTER_PARTITION
 from tests.command_line import logproof, logproof_json

@@ -15,13 +15,14 @@ from logproof.checkers.results.excuses import excuses
 from logproof.checkers.results.verdict import UserError
 from logproof.cli import verify_kafka
 from logproof.specs.catalogue.findings import FINDINGS
-from logproof.systems.apache_kafka.classes import assumptions, parts
+from logproof.systems.apache_kafka import parts
+from logproof.systems.apache_kafka.classes import assumptions
 from logproof.systems.apache_kafka.classes.build import KafkaBuild, find_build
 from logproof.systems.apache_kafka.classes.controller import KafkaController
 from logproof.systems.apache_kafka.classes.jvm import DriverError
 from logproof.systems.apache_kafka.classes.reference_differences import note_difference
 from logproof.systems.apache_kafka.clients.known_faults import MINOR_FAULTS
-from logproof.systems.brokers.kafka_install import java
+from logproof.systems.kafka_install import java
 from tests.command_line import logproof
 
 CONTROLLER = "verify", "--kafka", "4.4.0", "--part", "controller"

@@ -10,7 +10,7 @@ from logproof.checkers.results.verdict import UserError
 from logproof.reproductions.catalogue import reproduction_of
 from logproof.reproductions.rounds import Request, reproduce
 from logproof.specs.catalogue.findings import FINDINGS
-from logproof.systems.brokers.kafka_install import VERSION, installed_jars, java
+from logproof.systems.kafka_install import VERSION, installed_jars, java
 from tests.tree import ROOT
 
 BY_NAME = {finding.name: finding for finding in FINDINGS}

@@ -18,8 +18,7 @@ from logproof.checkers.history.reading.detect import read_history
 from logproof.checkers.results.verdict import UserError
 from logproof.cli import record, systems
 from logproof.cli.main import parse
-from logproof.systems import catalogue
-from logproof.systems.brokers import kafka_install
+from logproof.systems import catalogue, kafka_install
 from logproof.systems.catalogue import SystemEntry
 from tests.command_line import capture
 from tests.systems.toy_log import ToyLog

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from logproof.cli.list import bugs_of, format_bound
 from logproof.reports.spec_description import actions_of, describe_action, fields_of, introduction_of, record_docs
 from logproof.specs.catalogue import all_specs, find_spec
-from logproof.specs.catalogue.followed import MAIN_SPECS
+from logproof.specs.followed import MAIN_SPECS
 from logproof.specs.language import Spec
 from logproof.specs.language.properties import properties
 

@@ -10,7 +10,7 @@ from typing import Final, NamedTuple
 USUAL_CAUSES: Final = "state that outlives a run, the order of a set of objects, `id()`, or a clock in C"
 
 
-class Step(NamedTuple):
+class TraceLine(NamedTuple):
     """Something that has happened at a virtual time."""
 
     seconds: float
@@ -21,7 +21,7 @@ class Step(NamedTuple):
         return f"at {self.seconds:.6f} s, {self.text}"
 
 
-def first_difference(first: Sequence[Step], second: Sequence[Step]) -> str:
+def first_difference(first: Sequence[TraceLine], second: Sequence[TraceLine]) -> str:
     """Why two runs with the same choices give no verdict. It is empty if they are the same."""
     for number, (one, other) in enumerate(zip_longest(first, second, fillvalue="the end"), 1):
         if one != other:
@@ -30,7 +30,7 @@ def first_difference(first: Sequence[Step], second: Sequence[Step]) -> str:
     return ""
 
 
-def digest_of(steps: Sequence[Step]) -> str:
+def digest_of(steps: Sequence[TraceLine]) -> str:
     """A digest that shows whether a run in another process had the same steps.
 
     Only times count, so that lines may move.

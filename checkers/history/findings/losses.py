@@ -16,7 +16,7 @@ from logproof.checkers.history.accounting.evidence import value_of
 from logproof.checkers.history.accounting.fates import Fates
 from logproof.checkers.history.events.grouping import Ints
 from logproof.checkers.history.events.history import NONE, History, Json
-from logproof.checkers.history.faults import Fault, faults_of
+from logproof.checkers.history.faults import FaultPeriod, faults_of
 
 
 @dataclass(frozen=True, slots=True)
@@ -24,7 +24,7 @@ class LossGroup:
     """The messages of a partition that are gone and were acknowledged during the same fault; None: during none."""
 
     key: Json
-    fault: Fault | None
+    fault: FaultPeriod | None
     count: int
     first: int
     """The first and the last event that acknowledged any of them."""
@@ -112,7 +112,7 @@ def _group_losses(fates: Fates, history: History) -> tuple[LossGroup, ...]:
     return tuple(sorted(in_order, key=lambda group: -group.count))
 
 
-def _fault_at(faults: Sequence[Fault], event: int) -> int:
+def _fault_at(faults: Sequence[FaultPeriod], event: int) -> int:
     """The number of the last fault that had begun and not ended at an event, or NONE."""
     return max((number for number, fault in enumerate(faults) if fault.contains(event)), default=NONE)
 

@@ -22,7 +22,7 @@ TIMESTAMP_MAX = 1 << 43
 
 
 @dataclass(slots=True)
-class Step:
+class MemberEvent:
     """A line of the file, or the first of several that are joined."""
 
     function: str
@@ -39,8 +39,8 @@ class MemberHistory:
 
     def __init__(self, name: str) -> None:
         self._name = name
-        self._steps: list[Step] = []
-        self._growing: dict[tuple[str, Json], Step] = {}
+        self._steps: list[MemberEvent] = []
+        self._growing: dict[tuple[str, Json], MemberEvent] = {}
         """The last poll and commit of each partition, if later lines may join them."""
         self._positions: dict[Json, int] = {}
         self._revoked_at: dict[Json, int | None] = {}
@@ -55,14 +55,14 @@ class MemberHistory:
         self._line = line
         self._time = timestamp * 10**6 if type(timestamp) is int and abs(timestamp) < TIMESTAMP_MAX else NIL
 
-    def _add(self, function: str, keys: list[Json], offset: int = NONE) -> Step:
-        self._steps.append(Step(function, self._line, self._time, keys, offset))
+    def _add(self, function: str, keys: list[Json], offset: int = NONE) -> MemberEvent:
+        self._steps.append(MemberEvent(function, self._line, self._time, keys, offset))
         return self._steps[-1]
 
     def _end_silence(self) -> None:
         if NIL not in (self._polled_at, self._time) and self._time - self._polled_at > JOINED_NS_MAX:
             times = self._polled_at, (self._polled_at + self._time) // 2, self._time
-            self._steps += (Step("poll", self._line, time, []) for time in times)
+            self._steps += (MemberEvent("poll", self._line, time, []) for time in times)
         self._polled_at = self._time
 
     def start(self) -> None:
@@ -99,7 +99,7 @@ class MemberHistory:
         position = self._revoked_at.get(key, NONE)
         step.has_invoke = position is not None and offset > position
 
-    def _grow(self, function: str, key: Json, offset: int) -> Step:
+    def _grow(self, function: str, key: Json, offset: int) -> MemberEvent:
         """The step that a line joins. An offset that goes back ends the partition's poll and its commit."""
         step = self._growing.get((function, key))
         if step is not None and offset < step.last_offset:
@@ -125,7 +125,7 @@ class MemberHistory:
         return builder.build()
 
 
-def _add_rows(builder: HistoryBuilder, step: Step, *, is_completion: bool) -> None:
+def _add_rows(builder: HistoryBuilder, step: MemberEvent, *, is_completion: bool) -> None:
     if step.function == "poll":
         builder.add_row(Kind.POLL)
     for key in map(builder.keys.code, step.keys):

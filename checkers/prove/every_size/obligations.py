@@ -15,7 +15,7 @@ from logproof.checkers.prove.induction.induction import INITIAL, RANGES, SAFETY
 from logproof.checkers.prove.logic import terms
 from logproof.checkers.prove.logic.terms import TRUE, Term, and_
 from logproof.checkers.prove.translation.path import Requirement
-from logproof.checkers.prove.translation.system import Function, Step, System
+from logproof.checkers.prove.translation.system import Function, System, Transition
 from logproof.specs.language import SpecError
 from logproof.specs.language.instance import Instance
 
@@ -166,14 +166,14 @@ class Obligations:
             yield Obligation(SAFETY, name, goal, facts, conjuncts, system.in_range, predicate.requirements)
             conjuncts = conjuncts | {name: predicate.holds}  # a later consequence may assume this one
 
-    def step_of(self, section: str) -> Step:
+    def step_of(self, section: str) -> Transition:
         if section == INITIAL:
             return self.system.initial
         action = next(action.source for action in self.theorem.instance.actions if action.name == section)
         self.system.check_history_variables(action)
         return self.system.step(action)
 
-    def _given_for(self, step: Step) -> dict[str, Term]:
+    def _given_for(self, step: Transition) -> dict[str, Term]:
         system = self.system
         formulas = self._formulas(self.theorem.given)
         for function in self.theorem.given:

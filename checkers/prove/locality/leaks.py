@@ -19,7 +19,7 @@ from logproof.checkers.prove.locality.field_paths import FieldPath
 from logproof.checkers.prove.logic import terms
 from logproof.checkers.prove.logic.terms import Lambda, Symbol, Term
 from logproof.checkers.prove.translation.shapes import Path, Scalar
-from logproof.checkers.prove.translation.system import Step, System
+from logproof.checkers.prove.translation.system import System, Transition
 from logproof.specs.language import SpecError
 
 PARTS_OF_CONTAINERS = {"has", "is_none", "count", "items", "is_present", "content", "removed"}
@@ -59,7 +59,7 @@ class ActionFlow:
     """The information that flows into the guard and the effect of one action."""
 
     system: System
-    step: Step
+    step: Transition
     rights: Rights
 
     @cached_property

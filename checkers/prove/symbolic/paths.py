@@ -46,7 +46,7 @@ class Cell(Protocol):
 
 
 @dataclass(frozen=True, slots=True)
-class Fault:
+class CodeError:
     """A fault, such as a failed assertion or an index out of range, and the condition under which it occurs."""
 
     condition: z3.BoolRef
@@ -101,7 +101,7 @@ class Paths:
     assumptions: Iterable[z3.BoolRef] = ()
     paths_run: int = 0
     """The number of completed paths."""
-    faults: list[Fault] = field(default_factory=list)
+    faults: list[CodeError] = field(default_factory=list)
 
     def __post_init__(self) -> None:
         self._solver = z3.Solver()
@@ -301,7 +301,7 @@ class Paths:
             if is_from_engine(error):
                 where = place_of(error) or name_of(function)
                 raise UnsupportedError(f"{where}: can't be run on symbolic values: {error!r}") from error
-            self.faults.append(Fault(and_(*self._path_condition), message_of(error)))
+            self.faults.append(CodeError(and_(*self._path_condition), message_of(error)))
             return
         self.paths_run += 1
         yield self._outcome(condition_count, cell_count, returned)

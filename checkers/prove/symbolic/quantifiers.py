@@ -21,7 +21,7 @@ from typing import Any, NamedTuple
 import z3
 
 from logproof.checkers.prove.symbolic.arithmetic import are_bits, highest_of, lowest_of
-from logproof.checkers.prove.symbolic.paths import Fault, PathResult, Paths
+from logproof.checkers.prove.symbolic.paths import CodeError, PathResult, Paths
 from logproof.checkers.prove.symbolic.terms import and_, not_, or_, simplify, truth
 from logproof.checkers.prove.symbolic.values import INDEX_MAX, SymbolicBool, SymbolicInt, bool_term
 from logproof.specs.language import SpecError
@@ -278,7 +278,7 @@ class GeneratorExpression:
             raise SpecError("a generator expression changes the state; use a loop instead")
         return outcomes
 
-    def faults(self, deciding: list[tuple[int, z3.BoolRef]]) -> list[Fault]:
+    def faults(self, deciding: list[tuple[int, z3.BoolRef]]) -> list[CodeError]:
         """The faults of the runs, each under the condition that no earlier element was decisive.
 
         `deciding` has the numbers of runs, each with the condition that its element is decisive.
@@ -292,7 +292,7 @@ class GeneratorExpression:
                 fault = faults[index]
                 place = [loop.position for loop in run.loops if loop.faults_before <= index]
                 condition = simplify(and_(fault.condition, *self.undecided_before(number, place, deciding)))
-                reachable_faults.append(Fault(condition, fault.message, (*run.bound, *fault.bound)))
+                reachable_faults.append(CodeError(condition, fault.message, (*run.bound, *fault.bound)))
         return reachable_faults
 
     def undecided_before(

@@ -8,7 +8,7 @@ from typing import Any
 import z3
 
 from logproof.checkers.prove.symbolic.cells import Cell
-from logproof.checkers.prove.symbolic.paths import Fault
+from logproof.checkers.prove.symbolic.paths import CodeError
 from logproof.checkers.prove.symbolic.state import SymbolicRecord
 from logproof.specs.language.instance import BoundAction
 
@@ -33,7 +33,7 @@ class InitialStates:
     accepted: z3.BoolRef
     """The condition that `initial` does not return False."""
     values: tuple[Any, ...]
-    faults: tuple[Fault, ...]
+    faults: tuple[CodeError, ...]
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,5 +45,5 @@ class SymbolicStep:
     in_range: tuple[z3.BoolRef, ...]
     enabled: z3.BoolRef
     after: tuple[Any, ...]
-    faults: tuple[Fault, ...]
+    faults: tuple[CodeError, ...]
     paths: int

@@ -29,7 +29,7 @@ from logproof.checkers.prove.translation.shapes import (
     Shape,
     parts_of,
 )
-from logproof.checkers.prove.translation.system import Function, Step, System, Unknown
+from logproof.checkers.prove.translation.system import Function, System, Transition, Unknown
 from logproof.checkers.prove.translation.walks import RandomWalk
 from logproof.specs.language import NONE, Record
 from logproof.specs.language.instance import FAULT_ERRORS, BoundAction
@@ -153,7 +153,7 @@ class Comparison:
             self.outcomes["fault" if has_fault else "unsure"] += 1
         return are_met
 
-    def _state_after(self, step: Step, structure: Structure) -> Record:
+    def _state_after(self, step: Transition, structure: Structure) -> Record:
         def read(path: Path, indexes: tuple[int, ...]) -> int:
             cell = self._system.content_after(step, path)
             binding = dict(zip(cell.parameters, indexes, strict=True))

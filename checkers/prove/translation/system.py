@@ -81,7 +81,7 @@ class Predicate:
 
 
 @dataclass(frozen=True)
-class Step:
+class Transition:
     """An action for any values of its parameters, or `initial`."""
 
     parameters: Mapping[str, Unknown]
@@ -128,7 +128,7 @@ class System:
         self.sizes = Sizes(instance.spec, {name: instance.bounds[name] for name in fixed}, unlimited)
         self.state = Unknown(self.sizes.state)
         self.next_state = Unknown(self.sizes.state)
-        self._steps: dict[Function, Step] = {}
+        self._steps: dict[Function, Transition] = {}
         self._predicates: dict[Function, Predicate] = {}
 
     def _interpreter(self) -> Interpreter:
@@ -183,10 +183,10 @@ class System:
             return None
 
     @cached_property
-    def initial(self) -> Step:
+    def initial(self) -> Transition:
         return self._run(self.instance.spec.initial, is_initial=True)
 
-    def step(self, action: Function) -> Step:
+    def step(self, action: Function) -> Transition:
         if action not in self._steps:
             self._steps[action] = self._run(action, is_initial=False)
         return self._steps[action]
@@ -231,7 +231,7 @@ class System:
             if memory.cells[after.owner, path].body is not old_cells[after.owner, path].body
         ]
 
-    def _run(self, function: Function, *, is_initial: bool) -> Step:
+    def _run(self, function: Function, *, is_initial: bool) -> Transition:
         interpreter = self._interpreter()
         memory = interpreter.memory
         state = memory.allocate(self.state.shape) if is_initial else self.state.allocate(memory)
@@ -257,7 +257,7 @@ class System:
                 after[symbol] = cell
         is_changed = self._is_among(after)
         permuted, permutations = self._with_unknown_orders(memory, state, after)
-        return Step(
+        return Transition(
             parameters,
             in_range,
             tuple(memory.path.requirements),
@@ -300,15 +300,15 @@ class System:
                 axioms.append(terms.forall_of((*bag.indexes, position), implies(is_used, is_inverse)))
         return permuted, tuple(axioms)
 
-    def content_after(self, step: Step, path: Path) -> Lambda:
+    def content_after(self, step: Transition, path: Path) -> Lambda:
         """The cell of a field after a step."""
         return step.after.get(self.state.symbols[path]) or self.state.cells[path]
 
-    def invariant_after(self, step: Step, predicate: Predicate) -> Term:
+    def invariant_after(self, step: Transition, predicate: Predicate) -> Term:
         """That a predicate holds in the state after a step."""
         return terms.define(predicate.holds, step.permuted if predicate.reads_order else step.after)
 
-    def property_of(self, step: Step, predicate: Predicate, *, with_requirements: bool = True) -> Term:
+    def property_of(self, step: Transition, predicate: Predicate, *, with_requirements: bool = True) -> Term:
         """That a step property holds for a step, and also that it meets no fault."""
         changed = step.permuted if predicate.reads_order else step.after
         definitions = {

@@ -6,6 +6,7 @@ The other checks of these clauses are the actions of `specs.replication.whole_re
 from __future__ import annotations
 
 from logproof.checkers.reference import reasons
+from logproof.checkers.results import model_exceptions
 from logproof.checkers.results.violation import Property
 from logproof.specs.catalogue.assumptions import CLEAN_ELECTIONS, REPLICAS_SURVIVE
 
@@ -307,9 +308,7 @@ HEALTHY_CLUSTERS_SERVE = Property(
     "convergence",
     supports="REP-8.writes",
 )
-NODES_RAISE_NO_EXCEPTION = Property(
-    "REP-8", "nodes_raise_no_exception", "a node handles each event without an exception", supports="REP-8.writes"
-)
+NODES_RAISE_NO_EXCEPTION = model_exceptions.NODES_RAISE_NO_EXCEPTION
 REASSIGNMENTS_REACH_THEIR_TARGET = Property(
     "REP-8",
     "reassignments_reach_their_target",

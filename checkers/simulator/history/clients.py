@@ -128,3 +128,15 @@ def read_all(
             else read_log(system.cluster.partitions[number])
         )
         yield Polled(now, system.operator, now, position, tuple(read), number)
+
+
+def acknowledged(seen: Sequence[Seen]) -> dict[int, tuple[Sent, int]]:
+    """Each acknowledged record by its number, with how it was sent, and its partition."""
+    sent = {ticket: item for item in seen if isinstance(item, Sent) for ticket in item.tickets}
+    deliveries = (item.delivery for item in seen if isinstance(item, Delivered))
+    return {
+        ticket: (sent[ticket], delivery.partition)
+        for delivery in deliveries
+        if delivery.outcome is SendOutcome.ACKNOWLEDGED
+        for ticket in delivery.tickets
+    }

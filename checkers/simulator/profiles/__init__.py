@@ -18,12 +18,13 @@ from typing import Final
 
 from logproof.checkers.environment.choices import Choices, choices_from_seed
 from logproof.checkers.simulator.bugs import NO_BUGS, SystemSwitches
+from logproof.checkers.simulator.check import Checks
 from logproof.checkers.simulator.options import RunOptions
 from logproof.checkers.simulator.profiles.faults import draw_faults, draw_quorum_faults, faults_of_recipe
 from logproof.checkers.simulator.profiles.settings import with_independent_settings
 from logproof.checkers.simulator.profiles.systems import draw_clients, draw_cluster, draw_quorum, draw_system
 from logproof.checkers.simulator.profiles.workloads import draw_administration, draw_quorum_workload, draw_workload
-from logproof.checkers.simulator.scenario import ALL_CHECKS, Checks, Scenario
+from logproof.checkers.simulator.scenario import ALL_CHECKS, Scenario
 from logproof.checkers.simulator.simulation import Simulation
 from logproof.model.deployment import System
 from logproof.model.protocol import ACKS_ALL

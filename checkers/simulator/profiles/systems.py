@@ -11,8 +11,8 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Final
 
+from logproof.checkers.environment.capacities import FETCH_SIZE
 from logproof.checkers.environment.choices import Choices
-from logproof.checkers.reference.quorum.mapping.quorum_oracle import FETCH_SIZE
 from logproof.checkers.simulator.bugs import NO_BUGS, Profile, SystemSwitches, version_for
 from logproof.checkers.simulator.faults.disks import draw_disk
 from logproof.checkers.simulator.options import RunOptions

@@ -9,7 +9,7 @@ from typing import Any, Final
 import msgspec
 
 from logproof.checkers.host.files.json_input import Node
-from logproof.checkers.simulator.plan import Settles, Step
+from logproof.checkers.simulator.plan import PlannedEvent, Settles
 from logproof.model.client.events import ClientEvent
 from logproof.model.cluster.events import BrokerEvent, ClusterEvent, PartitionEvent
 from logproof.model.events import Event
@@ -33,13 +33,13 @@ def kinds() -> Mapping[str, type[Event]]:
     return {str(kind.__struct_config__.tag): kind for root in roots for kind in leaves_of(root)}
 
 
-def step_as_json(step: Step) -> dict[str, Any]:
+def step_as_json(step: PlannedEvent) -> dict[str, Any]:
     """A step as an object."""
     settles = {"settles": step.settles.name.lower()} if step.settles else {}
     return {**msgspec.to_builtins(step.event), "at": step.at, **settles}
 
 
-def read_step(node: Node) -> Step:
+def read_step(node: Node) -> PlannedEvent:
     """A step. Raises UserError."""
     members = node.mapping()
     if "event" not in members or "at" not in members:
@@ -58,4 +58,4 @@ def read_step(node: Node) -> Step:
             event = OutsideRequest.of(event.broker, event.correlation_id, event.request)
     except msgspec.DecodeError as error:
         node.refuse(str(error))
-    return Step(event, members["at"].integer(), settles)
+    return PlannedEvent(event, members["at"].integer(), settles)

@@ -7,107 +7,18 @@ the spec, which the cluster does not have.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from typing import Any, Final, NamedTuple, cast
-
 import numpy as np
 
-from logproof.checkers.counterexample.conditions import find_guard
-from logproof.checkers.counterexample.earlier_editions import names_in_steps, rename_fields, rename_step
-from logproof.checkers.counterexample.faults import FAULT_ERRORS
-from logproof.checkers.counterexample.file_format import Change, changes, fields_of, read_integers, read_step
-from logproof.checkers.counterexample.validation import TraceBuilder
 from logproof.checkers.history.logs.settings import Settings as HistorySettings
-from logproof.checkers.host.files.json_input import Node
-from logproof.checkers.oracle.oracle import safety_properties
-from logproof.checkers.oracle.oracle_code import FAULT, NOT_ALLOWED
-from logproof.checkers.oracle.spec_checker import FOUND, SpecChecker
-from logproof.checkers.reference.cluster.checks.anomalies import find_anomalies
-from logproof.checkers.reference.end_to_end import journal as whole_journal
-from logproof.checkers.reference.log.mapping import log_states
-from logproof.checkers.reference.offsets.mapping import consumer_states, offset_states
-from logproof.checkers.reference.quorum.mapping import quorum_oracle
-from logproof.checkers.reference.rebalancing.mapping import classic_oracle, consumer_oracle, follower, share_states
-from logproof.checkers.reference.replication.mapping.partition_spec import bounds_of
-from logproof.checkers.reference.transactions.mapping import exactly_once_states, producer_states
-from logproof.checkers.results.verdict import Trace, TraceStep, UserError, Violated
-from logproof.checkers.results.violation import Violation
-from logproof.checkers.simulator.history.recorder import build_history
+from logproof.checkers.oracle.spec_checker import SpecChecker
 from logproof.checkers.simulator.reproduce import Failure, Phase
-from logproof.checkers.simulator.saved.settings import FETCH_SIZE_MAX, REPLICAS_MAX, read
-from logproof.model.cluster.settings import Settings
-from logproof.specs.catalogue.followed import MAIN_SPECS
-from logproof.specs.end_to_end import spec as end_to_end
-from logproof.specs.end_to_end.transactions import spec as exactly_once
-from logproof.specs.language import Record, Spec, SpecError
-from logproof.specs.language.changes import ChangesSince, known_renames
-from logproof.specs.language.editions import editions_of
-from logproof.specs.language.instance import FIXED, Instance, Step, variants
+from logproof.checkers.simulator.scenario import properties_violated_by
 from logproof.specs.language.schema import show_path
-from logproof.specs.log import partition_log
-from logproof.specs.offsets import consumer
-from logproof.specs.offsets.group_offsets import protocol as group_offsets
-from logproof.specs.quorum import protocol as quorum
-from logproof.specs.rebalancing import changing_topics, share_partition
-from logproof.specs.rebalancing.classic_group_offsets import spec as classic_group_offsets
-from logproof.specs.rebalancing.classic_group_offsets import with_offsets as classic_group
-from logproof.specs.rebalancing.consumer_group_offsets import spec as consumer_group_offsets
-from logproof.specs.rebalancing.consumer_group_offsets import with_offsets as consumer_group
-from logproof.specs.replication.whole_replication import spec as whole_protocol
-from logproof.specs.replication.whole_replication.state import HISTORY as REPLICATION_HISTORY
-from logproof.specs.transactions import producer
-
-
-class Subject(NamedTuple):
-    """A spec that checks runs, its history variables, and the largest bounds that a file may ask for."""
-
-    spec: Spec
-    history: tuple[str, ...]
-    bounds_max: Mapping[str, int]
-    later_bounds: Mapping[str, int] = {}
-    """The values that bounds had in effect before the spec got them."""
-
-
-LARGEST_CLUSTER: Final = Settings(replica_fetch_wait_max_ms=1, fetch_size=FETCH_SIZE_MAX)
-GROUP_BOUNDS_MAX: Final = {
-    "members": consumer_oracle.MEMBERS, "max_size": consumer_oracle.MEMBERS, "instances": consumer_oracle.INSTANCES,
-    "partitions": follower.PARTITIONS, "max_disturbances": 1_000_000,
-    **consumer_oracle.bounds_of_offsets(is_large=True),
-}  # fmt: skip
-CAPACITY_OF_RELEASE_0_8: Final = "max_commits", 2560
-"""The capacity that a long journal of offsets had then. A commit has another field by now, so fewer fit."""
-CLASSIC_BOUNDS_MAX: Final = GROUP_BOUNDS_MAX | {"max_generation": classic_oracle.GENERATIONS}
-CONSUMER_BOUNDS_MAX: Final = GROUP_BOUNDS_MAX | {"max_epoch": consumer_oracle.EPOCHS}
-SUBJECTS: Final[Mapping[str, Subject]] = {
-    subject.spec.name: subject
-    for subject in (
-        Subject(
-            whole_protocol.SPEC,
-            tuple(REPLICATION_HISTORY),
-            bounds_of(LARGEST_CLUSTER, REPLICAS_MAX, REPLICAS_MAX),
-            later_bounds={"gaps": 1},
-        ),
-        Subject(quorum.SPEC, (), quorum_oracle.bounds_of()),
-        Subject(producer.SPEC, (), {"partitions": producer_states.PARTITIONS}),
-        Subject(consumer.SPEC, (), {"positions": consumer_states.POSITIONS}),
-        Subject(share_partition.SPEC, share_partition.HISTORY, {"offsets": share_states.OFFSETS}),
-        Subject(classic_group_offsets.SPEC, classic_group.HISTORY, CLASSIC_BOUNDS_MAX),
-        Subject(consumer_group_offsets.SPEC, consumer_group.HISTORY, CONSUMER_BOUNDS_MAX),
-        Subject(partition_log.SPEC, log_states.HISTORY, log_states.UNLIMITED | log_states.LARGE),
-        Subject(group_offsets.SPEC, offset_states.HISTORY, offset_states.UNLIMITED | offset_states.LARGE),
-        Subject(end_to_end.SPEC, whole_journal.HISTORY, whole_journal.UNLIMITED | whole_journal.LARGE),
-        Subject(exactly_once.SPEC, exactly_once_states.HISTORY, whole_journal.UNLIMITED | whole_journal.LARGE),
-        # Runs that were saved before 0.8 have the specs of groups without offsets.
-        Subject(changing_topics.CLASSIC, ("disturbances",), CLASSIC_BOUNDS_MAX),
-        Subject(changing_topics.CONSUMER, ("disturbances",), CONSUMER_BOUNDS_MAX),
-    )
-}
 
 
 def evidence_of(failure: Failure) -> dict[str, object]:
     """The trace of the spec that has found a violation, or the history in which it is. A rule has neither."""
     simulation = failure.simulation
-    name = failure.violation.property
     checker = simulation.spec_checker_of(failure.violation)
     is_drained = failure.phase is Phase.AFTER_HEALING
     trace = checker and trace_as_json(checker, simulation.refused_position(checker))
@@ -117,8 +28,8 @@ def evidence_of(failure: Failure) -> dict[str, object]:
     for check in simulation.checks:
         settings = {"drained": is_drained, "subscribed": bool(simulation.deployment.processors)}
         for recorder in check.recorders():
-            anomalies = find_anomalies(recorder.build(), HistorySettings(**settings))  # type: ignore[arg-type]
-            if any(anomaly.property == name for anomaly in anomalies):
+            violated = properties_violated_by(recorder.build(), HistorySettings(**settings))  # type: ignore[arg-type]
+            if failure.violation.property in violated:
                 evidence["history"] = settings | {"events": list(recorder.objects())}
     return evidence
 
@@ -142,150 +53,3 @@ def trace_as_json(checker: SpecChecker, last_position: int) -> dict[str, object]
         parameters = dict(oracle.instance.step(step.action, step.binding).parameters)
         steps.append({"action": step.action.name, "parameters": parameters, "changed": changed})
     return {"subject": oracle.instance.spec.name, "bounds": oracle.instance.bounds, "initial": initial, "steps": steps}
-
-
-class CheckedTrace(NamedTuple):
-    """A trace up to its first wrong step, and what is wrong with that step; nothing if the spec allows all steps."""
-
-    instance: Instance
-    trace: Trace
-    problem: str
-    guard: str = ""
-    false_property: str = ""
-    """The property of the spec that is false after the last step, if the spec allows that step."""
-
-    @property
-    def broken(self) -> str:
-        """The name of the property or of the action that the wrong step violates."""
-        return self.false_property or self.trace.steps[-1].step.action
-
-    @property
-    def violated(self) -> Violated:
-        """The verdict of a trace that has a wrong step."""
-        return Violated(str(self.trace.steps[-1].step), self.trace, self.problem)
-
-
-def check_saved_trace(node: Node) -> CheckedTrace:
-    """Let the spec take the steps of a saved trace, in plain Python. Raises UserError if it does not fit the spec.
-
-    The trace of an earlier release gets the edition of the spec that takes most of its steps.
-    """
-    fields = node.fields(("subject", "bounds", "initial", "steps"))
-    if fields["subject"].text() not in SUBJECTS:
-        fields["subject"].refuse(f"must be one of {', '.join(SUBJECTS)}")
-    subject = SUBJECTS[fields["subject"].text()]
-    steps = tuple(map(read_step, fields["steps"].items()))
-    names = names_in_steps(steps, subject.spec) | set(fields["bounds"].mapping())
-    editions = list(editions_of(subject.spec))
-    fitting = [edition for edition in editions if edition.fits(names)] or editions[:1]
-    since = fitting[-1].changes
-    checked = []
-    for edition in fitting:
-        instance = read_instance(subject._replace(spec=edition.spec), fields["bounds"])
-        checked.append(take_saved_steps(fields, instance, subject.history, since))
-        if len(checked[-1].trace.steps) == len(steps):
-            break
-    return max(checked, key=lambda one: len(one.trace.steps))
-
-
-def take_saved_steps(
-    fields: Mapping[str, Node], instance: Instance, history: tuple[str, ...], since: ChangesSince
-) -> CheckedTrace:
-    """Take the steps up to the first wrong one. `since` has the changes of the spec since the trace was saved."""
-    builder = TraceBuilder(fields["steps"].file, instance)
-    initial_fields = rename_fields(read_integers(fields["initial"]), since)
-    if "first_epoch" in instance.bounds:  # release 0.8 had no log of the group
-        initial_fields.setdefault("log.epoch", initial_fields.get("epoch", 0))
-    initial = builder.initial(initial_fields)
-
-    before = initial
-    state = initial
-    steps = list[TraceStep]()
-    problem = ""
-    for step_node in fields["steps"].items():
-        reported = rename_step(read_step(step_node), since)
-        steps.append(builder.entry(step_node.place, reported))
-        after = state_after(instance, state, steps[-1].step)
-        if isinstance(after, str):
-            problem = after
-        else:
-            expected = changes(fields_of(instance, state), fields_of(instance, after))
-            before, state = state, after
-            problem = describe_difference(reported.changed, rename_fields(expected, since), history)
-        if problem:
-            break
-
-    trace = Trace(initial, tuple(steps))
-    is_checked = steps and not problem and instance.spec.name in MAIN_SPECS
-    if is_checked and (name := find_false_property(instance, before, state)):
-        return CheckedTrace(instance, trace, f"{name} is false after this step", false_property=name)
-    guard = ""
-    if problem == FOUND[NOT_ALLOWED]:
-        step = steps[-1].step
-        action = next(action for action in instance.actions if action.name == step.action)
-        guard = find_guard(instance, state, action, tuple(value for _, value in step.parameters)).text
-    return CheckedTrace(instance, trace, problem, guard)
-
-
-def find_false_property(instance: Instance, before: Record, after: Record) -> str:
-    """The name of the first property that a step violates; nothing if it violates none."""
-    for promise in safety_properties(instance.spec):
-        states = (before, after) if promise.kind == "step" else (after,)
-        if not instance.predicate(cast("Any", promise.source))(*states):
-            return promise.name
-    return ""
-
-
-def read_instance(subject: Subject, node: Node) -> Instance:
-    """The spec at the bounds of a file. Bounds that the file lacks have their defaults."""
-    bounds = {bound.name: bound.default for bound in subject.spec.bounds} | dict(subject.later_bounds)
-    renamed = known_renames(subject.spec.all_changes.renamed_bounds, bounds)
-    names = *bounds, *renamed, *subject.spec.all_changes.removed_bounds
-    given = {renamed.get(name, name): value for name, value in node.fields((), names).items()}
-    for bound in subject.spec.bounds:
-        if bound.name in given:
-            bounds[bound.name] = given[bound.name].integer()
-            high = subject.bounds_max.get(bound.name, bound.high)
-            if (bound.name, bounds[bound.name]) == CAPACITY_OF_RELEASE_0_8:
-                bounds[bound.name] = high
-            if not bound.low <= bounds[bound.name] <= high:
-                given[bound.name].refuse(f"must be from {bound.low} to {high}")
-    instance = Instance(subject.spec, bounds, variants(subject.spec)[FIXED])
-    try:
-        _ = instance.packing, instance.actions  # both are computed on first use, and may refuse the bounds
-    except SpecError as error:
-        raise UserError(f"{node.file}: {error}") from error
-    return instance
-
-
-def state_after(instance: Instance, state: Record, step: Step) -> Record | str:
-    """The state after a step, or why there is none."""
-    try:
-        after = instance.take(state, step)
-    except FAULT_ERRORS:
-        return FOUND[FAULT]
-    return FOUND[NOT_ALLOWED] if after is None else after
-
-
-def describe_difference(
-    reported: Mapping[str, Change], expected: Mapping[str, Change], history: tuple[str, ...]
-) -> str:
-    """The fields that a step has changed in another way than the spec; nothing if there are none."""
-    differences = []
-    for path in {**expected, **reported}:
-        variable = path.partition("[")[0].partition(".")[0]
-        if reported.get(path) != expected.get(path) and variable not in history:
-            # A change is (old, new). The side that has not changed the field still has the old value.
-            actual = reported[path][1] if path in reported else expected[path][0]
-            wanted = expected[path][1] if path in expected else reported[path][0]
-            differences.append(f"{path} is {actual}, where {wanted} would be right")
-    return f"the result differs: {'; '.join(differences)}" if differences else ""
-
-
-def check_saved_history(node: Node) -> tuple[int, list[Violation]]:
-    """The number of events of a saved history, and its anomalies. Version 2 has only events. Raises UserError."""
-    fields = {"events": node} if isinstance(node.value, list) else node.fields(("events", "drained", "subscribed"))
-    settings = {"drained": False} | {name: read(value, bool) for name, value in fields.items() if name != "events"}
-    events = [{name: field.value for name, field in event.mapping().items()} for event in fields["events"].items()]
-    history = build_history(events, f"{node.file}: {fields['events'].place}")  # type: ignore[arg-type]
-    return len(events), list(find_anomalies(history, HistorySettings(**settings)))  # type: ignore[arg-type]

@@ -21,7 +21,6 @@ from typing import Final, NamedTuple, get_args
 from logproof.checkers.counterexample import file_format
 from logproof.checkers.host.files.atomic_write import write_atomically
 from logproof.checkers.host.files.json_input import Node, read_json
-from logproof.checkers.reference.cluster.checks.brokers_alone import BROKER_CHECKS
 from logproof.checkers.results.violation import CheckKind
 from logproof.checkers.simulator.bugs import KNOWN_RUNS, OF_FUZZERS
 from logproof.checkers.simulator.plan import Plan, Replay
@@ -31,7 +30,7 @@ from logproof.checkers.simulator.saved.events import IMPOSSIBLE, read_step, step
 from logproof.checkers.simulator.saved.evidence import evidence_of
 from logproof.checkers.simulator.saved.old_properties import RETIRED, SPLIT_OFF, current_property
 from logproof.checkers.simulator.saved.settings import read_quorum, read_system
-from logproof.checkers.simulator.scenario import ALL_CHECKS, Scenario
+from logproof.checkers.simulator.scenario import ALL_CHECKS, BROKER_CHECKS, Scenario
 from logproof.checkers.simulator.simulation import Simulation
 
 FORMAT: Final = "logproof-run"

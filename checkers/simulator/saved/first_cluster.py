@@ -11,7 +11,6 @@ from contextlib import suppress
 from typing import Any, Final
 
 from logproof.checkers.host.files.json_input import Node
-from logproof.checkers.reference.replication.mapping.cluster_events import batches_until
 from logproof.checkers.simulator.plan import Plan
 from logproof.checkers.simulator.run import Run
 from logproof.checkers.simulator.saved.events import IMPOSSIBLE, kinds
@@ -21,8 +20,10 @@ from logproof.checkers.simulator.simulation import Simulation
 from logproof.model.client import events as client_events
 from logproof.model.client.network_client import NetworkClient
 from logproof.model.cluster import events
+from logproof.model.cluster.cluster import Cluster
 from logproof.model.deployment import System
 from logproof.model.events import CLIENT, Event
+from logproof.model.metadata import PartitionChange
 from logproof.model.protocol import InitProducerIdRequest, MetadataRequest
 
 RENAMED_EVENTS: Final[Mapping[str, str]] = {"take_answer": "take_refusal", "restart_uncleanly": "restart"}
@@ -184,3 +185,14 @@ def next_of_connection(client: NetworkClient, connection: list[int], *, is_respo
         if not is_response and not exchange.has_arrived:
             yield client_events.HandleRequest(client.number, number, exchange.broker)
             return
+
+
+def batches_until(cluster: Cluster, broker: int, partition_epoch: int) -> int:
+    """How many more batches of the metadata log a broker must read to know an epoch of the first partition."""
+    epochs_behind = partition_epoch - cluster.partitions[0].replicas[broker].state.partition_epoch
+    count = 0
+    for records in cluster.log[cluster.brokers[broker].metadata_offset :]:
+        if epochs_behind > 0:
+            epochs_behind -= sum(isinstance(record, PartitionChange) for record in records)
+            count += 1
+    return count

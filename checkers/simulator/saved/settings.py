@@ -12,8 +12,8 @@ from enum import Enum
 from types import UnionType
 from typing import Any, Final, Literal, get_args, get_origin, get_type_hints
 
+from logproof.checkers.environment.capacities import FETCH_SIZE, NODES
 from logproof.checkers.host.files.json_input import Node
-from logproof.checkers.reference.quorum.mapping.quorum_oracle import FETCH_SIZE, NODES
 from logproof.model.client.fetcher import ConsumerSettings
 from logproof.model.client.settings import ProducerSettings
 from logproof.model.cluster.settings import DiskSettings, Settings

@@ -17,12 +17,12 @@ from logproof.checkers.results.printable import printable
 from logproof.checkers.results.verdict import UserError
 from logproof.checkers.search.story import describe_violation
 from logproof.checkers.simulator.actions import Action, Coordinator, nodes_of
+from logproof.checkers.simulator.check import Checks
 from logproof.checkers.simulator.clusters import cluster_with, require
 from logproof.checkers.simulator.run import Amount
 from logproof.checkers.simulator.saved.scripted_run import ScriptedRun, save_scripted_run
-from logproof.checkers.simulator.scenario import ALL_CHECKS, Checks, Scenario
+from logproof.checkers.simulator.scenario import ALL_CHECKS, Scenario
 from logproof.checkers.simulator.scripted import application_calls, operator
-from logproof.checkers.simulator.scripted.advice import advice_on_unknown
 from logproof.checkers.simulator.scripted.argument_types import checks_types, has_type
 from logproof.checkers.simulator.scripted.expected_timeouts import is_timeout_expected
 from logproof.checkers.simulator.scripted.failures import (
@@ -132,7 +132,8 @@ class ScriptedCluster(Simulation):
         if error is None:
             self.heal()
             if self.verdict != "holds":
-                explanation = "\n".join((explain(self), *advice_on_unknown(self)))
+                advice = self.healing.advice_on_unknown() if self.verdict == "unknown" else ()
+                explanation = "\n".join((explain(self), *advice))
                 raise RunDoesNotHold(f"{explanation}\n{self.keep_failed_run(explanation)}")
         elif gets_story_at_once(error):
             self.add_story(error)

@@ -12,7 +12,8 @@ from dataclasses import dataclass, field, replace
 from typing import Final
 
 from logproof.checkers.search.fault_sequences import Faults
-from logproof.checkers.simulator.scenario import ALL_CHECKS, Checks
+from logproof.checkers.simulator.check import Checks
+from logproof.checkers.simulator.scenario import ALL_CHECKS
 from logproof.checkers.simulator.scripted.cluster import DIRECTOR, ScriptedCluster
 from logproof.checkers.simulator.scripted.failures import is_impossible_step
 from logproof.checkers.simulator.scripted.fault_points import FaultPoints

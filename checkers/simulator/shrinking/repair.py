@@ -15,7 +15,7 @@ from typing import Any, Final, TypeVar
 from msgspec import structs
 
 from logproof.checkers.simulator.bugs import PARTS
-from logproof.checkers.simulator.plan import Plan, Replay, Settles, Step, event_of
+from logproof.checkers.simulator.plan import Plan, PlannedEvent, Replay, Settles, event_of
 from logproof.checkers.simulator.run import Run
 from logproof.checkers.simulator.scenario import Scenario
 from logproof.checkers.simulator.shrinking.shrink import client_of, partition_of, settle
@@ -37,7 +37,7 @@ T = TypeVar("T")
 
 def repairs(plan: Plan) -> Iterator[Plan]:
     """Different plans that may mean what the plan meant. Those that change little come first."""
-    seen = set[tuple[Step, ...]]()
+    seen = set[tuple[PlannedEvent, ...]]()
     for variant, corrects_elections in variants(plan):
         with suppress(*CRASHES):
             fitted = fit(variant, corrects_elections=corrects_elections)
@@ -67,7 +67,7 @@ def with_brokers_exchanged(plan: Plan) -> Iterator[Plan]:
             yield replace(plan, steps=(*plan.steps[:start], *later))
 
 
-def exchange(step: Step, one: int, other: int) -> Step:
+def exchange(step: PlannedEvent, one: int, other: int) -> PlannedEvent:
     """The step with each of two brokers in the place of the other."""
     partners = {one: other, other: one}
     values = structs.asdict(step.event)
@@ -99,18 +99,20 @@ def leaders_of(run: Run) -> dict[int, int]:
     return {partition: state.leader for partition, state in states.items() if state.leader is not None}
 
 
-def elect_first_replica(partition: int, cause: Step, replay: Replay) -> None:
+def elect_first_replica(partition: int, cause: PlannedEvent, replay: Replay) -> None:
     state = replay.run.cluster.metadata.partitions[partition]
     for broker in state.replicas:
-        if broker == state.leader or replay.take(Step(events.Elect(partition, broker), cause.at, cause.settles)):
+        if broker == state.leader or replay.take(
+            PlannedEvent(events.Elect(partition, broker), cause.at, cause.settles)
+        ):
             return
 
 
-def similar_events(step: Step, replay: Replay) -> list[Event]:
+def similar_events(step: PlannedEvent, replay: Replay) -> list[Event]:
     """The messages and timers of the step's type, client and partition. The most similar and latest come first."""
 
     def subject_of(event: Event) -> tuple[object, ...]:
-        return type(event), client_of(Step(event)), partition_of(Step(event))
+        return type(event), client_of(PlannedEvent(event)), partition_of(PlannedEvent(event))
 
     def count_differences(event: Event) -> int:
         pairs = zip(structs.astuple(event), structs.astuple(step.event), strict=True)

@@ -18,16 +18,16 @@ from typing import Final
 
 from msgspec import structs
 
-from logproof.checkers.reference.cluster.checks.brokers_alone import BROKER_CHECKS
+from logproof.checkers.results.model_exceptions import origin_of
 from logproof.checkers.results.violation import Violation
 from logproof.checkers.search.harm import shows_harm
 from logproof.checkers.search.shrinking import SavableCase, in_rounds, shrink_case, until_better
-from logproof.checkers.simulator.exceptions import origin_of
+from logproof.checkers.simulator.check import Checks
 from logproof.checkers.simulator.options import SHRINK_BUDGET
-from logproof.checkers.simulator.plan import Plan, Replay, Settles, Step
+from logproof.checkers.simulator.plan import Plan, PlannedEvent, Replay, Settles
 from logproof.checkers.simulator.reproduce import HEALING_EVENTS, Failure, Phase, Search, checks_for, repeat
 from logproof.checkers.simulator.saved import file as saved_events
-from logproof.checkers.simulator.scenario import ALL_CHECKS, Checks, Scenario
+from logproof.checkers.simulator.scenario import ALL_CHECKS, BROKER_CHECKS, Scenario
 from logproof.checkers.simulator.simulation import Simulation
 from logproof.checkers.simulator.story import Story, build_story
 from logproof.checkers.simulator.story.text import story_lines
@@ -194,7 +194,7 @@ def leave_out_kinds(best: Callable[[], Plan]) -> Iterator[Plan]:
 
 
 def in_stretches(
-    best: Callable[[], Plan], change: Callable[[tuple[Step, ...]], tuple[Step, ...]], parts_max: int
+    best: Callable[[], Plan], change: Callable[[tuple[PlannedEvent, ...]], tuple[PlannedEvent, ...]], parts_max: int
 ) -> Iterator[Plan]:
     """Change shorter and shorter stretches of the plan, from its end to its beginning."""
     size = len(best())
@@ -209,27 +209,27 @@ def in_stretches(
         size = min(size, len(best())) // 2
 
 
-def leave_out(_steps: tuple[Step, ...]) -> tuple[Step, ...]:
+def leave_out(_steps: tuple[PlannedEvent, ...]) -> tuple[PlannedEvent, ...]:
     """None of some steps."""
     return ()
 
 
-def settle(steps: tuple[Step, ...], level: Settles) -> tuple[Step, ...]:
+def settle(steps: tuple[PlannedEvent, ...], level: Settles) -> tuple[PlannedEvent, ...]:
     """Let each step settle. The deliveries that this replaces become impossible, and drop out."""
     return tuple(step if step.settles >= level else step._replace(settles=level) for step in steps)
 
 
-def client_of(step: Step) -> int | None:
+def client_of(step: PlannedEvent) -> int | None:
     """The client at which a step happens, if any."""
     return step.event.client if isinstance(step.event, ClientEvent) and step.event.client >= CLIENT else None
 
 
-def partition_of(step: Step) -> int | None:
+def partition_of(step: PlannedEvent) -> int | None:
     """The partition that a step is about, if any."""
     return getattr(step.event, "partition", None)
 
 
-def kind_of(step: Step) -> object:
+def kind_of(step: PlannedEvent) -> object:
     """The API of a request, and otherwise the type of the event."""
     if isinstance(step.event, OutsideRequest):
         return step.event.kind
@@ -241,7 +241,7 @@ def with_single_controller(plan: Plan) -> Iterator[Plan]:
     system = plan.system
     if not isinstance(system, System) or system.cluster.quorum is None:
         return
-    steps = list[Step]()
+    steps = list[PlannedEvent]()
     for step in plan.steps:
         if isinstance(step.event, QuorumEvent):
             continue

@@ -16,7 +16,7 @@ from logproof.checkers.prove.every_size.obligations import Theorem
 from logproof.checkers.prove.included import ProtocolProof
 from logproof.checkers.results.spec_runs import SpecRun
 from logproof.checkers.verify.results.runner import Result
-from logproof.specs.catalogue.followed import FOLLOWED_SPECS, MAIN_SPECS
+from logproof.specs.followed import FOLLOWED_SPECS, MAIN_SPECS
 from logproof.specs.language.history import without_update
 from logproof.specs.language.instance import FIXED
 

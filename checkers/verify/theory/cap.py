@@ -13,7 +13,7 @@ from itertools import product
 
 from logproof.checkers.history.check_history import CheckOptions, check_history
 from logproof.checkers.history.formats.json_lines import read_json_lines
-from logproof.checkers.simulator.scenarios.experiments.cut_off import CONFIGURATIONS, PARTITIONS, Configuration, cut_off
+from logproof.checkers.simulator.experiments.cut_off import CONFIGURATIONS, PARTITIONS, Configuration, cut_off
 from logproof.checkers.verify.check import GuaranteeCheck
 from logproof.checkers.verify.property_tests import PropertyTestResult, property_test_checks, tries
 from logproof.model.theory.cap import Operation, Replicas, Run, every_run, steps

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 import numpy as np
 from scipy.special import pdtr, stdtrit
 
-from logproof.checkers.simulator.scenarios.experiments.failing_brokers import observe
+from logproof.checkers.simulator.experiments.failing_brokers import observe
 from logproof.checkers.verify.check import GuaranteeCheck
 from logproof.checkers.verify.property_tests import PropertyTestResult, comparison_checks, tries
 from logproof.checkers.verify.theory.significance import FALSE_ALARM_RATE

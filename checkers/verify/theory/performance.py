@@ -10,7 +10,7 @@ from typing import Final, NamedTuple
 import numpy as np
 
 from logproof.checkers.environment.choices import Choices, choices_from_seed
-from logproof.checkers.simulator.scenarios.experiments.timing import (
+from logproof.checkers.simulator.experiments.timing import (
     measure_consumer,
     measure_latencies,
     measure_producer,

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from argparse import Namespace
 
-from logproof.checkers.simulator.scenarios.experiments.cut_off import CONFIGURATIONS, PARTITIONS, Partition, cut_off
+from logproof.checkers.simulator.experiments.cut_off import CONFIGURATIONS, PARTITIONS, Partition, cut_off
 from logproof.cli.model.tables import Column, Table, print_tables
 
 COLUMNS = (

@@ -6,8 +6,8 @@ from argparse import Namespace
 
 from logproof.checkers.host.files.atomic_write import refuse_unwritable, write_atomically
 from logproof.checkers.results.verdict import UserError, VerdictName
-from logproof.checkers.simulator.scenarios.failures import SCRIPTS, FailureResult, FailureRun
-from logproof.checkers.simulator.scenarios.setups import Producer, Setup
+from logproof.checkers.simulator.audits.failures import SCRIPTS, FailureResult, FailureRun
+from logproof.checkers.simulator.audits.setups import Producer, Setup
 from logproof.cli.report import Report, emit
 from logproof.reports.settings_audit import describe_producer
 

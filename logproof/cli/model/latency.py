@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from logproof.checkers.results.verdict import UserError
-from logproof.checkers.simulator.scenarios.experiments.latency import measure_latency, records_to_measure
+from logproof.checkers.simulator.experiments.latency import measure_latency, records_to_measure
 from logproof.cli.model.plots import plot_into, require_plottable
 from logproof.cli.model.tables import Cell, Column, Table, print_tables
 from logproof.cli.model.units import format_seconds, format_size

@@ -11,8 +11,8 @@ from typing import Final
 
 from logproof.checkers.results.verdict import UserError
 from logproof.checkers.simulator.bugs import PARTS, bugs_of
-from logproof.checkers.simulator.scenarios.questions import PROTOCOLS, Settings
-from logproof.checkers.simulator.scenarios.recording import Recording
+from logproof.checkers.simulator.rebalances.questions import PROTOCOLS, Settings
+from logproof.checkers.simulator.recording import Recording
 from logproof.cli.group_settings import NAMES, PROTOCOL_SETTING, STRATEGY_SETTING, settings_of
 from logproof.specs.language.nearest_names import hint_for
 from logproof.systems.workload.simulated import PlannedFault, record_group

@@ -20,10 +20,10 @@ from logproof.checkers.history.missing_faults import FAULT_BEGINS, FAULTS, MISSI
 from logproof.checkers.host.clock import now
 from logproof.checkers.host.files.atomic_write import refuse_unwritable, write_atomically
 from logproof.checkers.results.verdict import UserError
+from logproof.checkers.simulator import recording
 from logproof.checkers.simulator.bugs import bug_names, bugs_of
 from logproof.checkers.simulator.history.recorder import Recorder
 from logproof.checkers.simulator.profiles import draw_recording
-from logproof.checkers.simulator.scenarios import recording
 from logproof.cli.injected_bugs import refuse_unknown_bug
 from logproof.cli.recording import SIMULATION, SOUND_WORKLOAD
 from logproof.cli.recording.group import GROUP_BUGS, describe_group, record_requested_group, selects_group

@@ -10,7 +10,7 @@ from typing import Final, NamedTuple
 
 from logproof.checkers.simulator.faults.recipes import FAULT_RECIPES
 from logproof.checkers.simulator.options import EVENTS, SHRINK_BUDGET
-from logproof.checkers.simulator.scenarios.questions import QUESTIONS
+from logproof.checkers.simulator.rebalances.questions import QUESTIONS
 from logproof.cli.group_settings import possible_settings
 from logproof.cli.help_text import Values
 from logproof.cli.options import add_executor, add_flag, add_list, add_number, add_output, add_verbose

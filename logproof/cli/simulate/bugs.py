@@ -14,6 +14,7 @@ from functools import partial
 from typing import NamedTuple
 
 from logproof.checkers.reference.cluster.fuzzers.applications import run_with_options
+from logproof.checkers.reference.replication.schedules.checker_comparison import compare_spec_and_clients
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.search.seeds import run_seeds
 from logproof.checkers.search.subject import Subject
@@ -22,7 +23,6 @@ from logproof.checkers.simulator.bugs import HARMLESS, PARTS, PROFILES, bug_name
 from logproof.checkers.simulator.options import RunOptions
 from logproof.checkers.simulator.result import Result
 from logproof.checkers.simulator.saved.file import known_run
-from logproof.checkers.simulator.scenarios.schedules.checker_comparison import compare_spec_and_clients
 from logproof.checkers.simulator.shrinking.shrink import shrink
 from logproof.checkers.verify.bug_table import injectable_bugs
 from logproof.cli.report import Report, emit, print_text

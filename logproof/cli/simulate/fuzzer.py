@@ -8,6 +8,7 @@ from collections.abc import Iterator
 from functools import partial
 from typing import Final
 
+from logproof.checkers.results.model_exceptions import origin_of
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.scope import NotExamined
 from logproof.checkers.results.verdict import UserError
@@ -17,7 +18,6 @@ from logproof.checkers.search.report import FailureReport, report_failure
 from logproof.checkers.search.seeds import FailingRun, Totals, run_seeds, share_seeds
 from logproof.checkers.search.subject import Outcome, Subject
 from logproof.checkers.search.workers import Workers
-from logproof.checkers.simulator.exceptions import origin_of
 from logproof.checkers.simulator.saved.old_properties import NARROWED, is_selected
 from logproof.checkers.simulator.story import Story
 from logproof.checkers.verify.fuzzing import outcome_of

@@ -9,9 +9,9 @@ from collections.abc import Iterator, Sequence
 from itertools import groupby, pairwise
 from typing import Final
 
-from logproof.checkers.simulator.scenarios.course import RebalanceResult, Window, cost_of
-from logproof.checkers.simulator.scenarios.questions import SECOND, name_of
-from logproof.checkers.simulator.scenarios.readers import Stretch
+from logproof.checkers.simulator.rebalances.course import RebalanceResult, Window, cost_of
+from logproof.checkers.simulator.rebalances.questions import SECOND, name_of
+from logproof.checkers.simulator.rebalances.readers import Stretch
 from logproof.model.events import CLIENT
 from logproof.reports.counterexample import Look
 

@@ -14,8 +14,8 @@ from textwrap import wrap
 from typing import Final
 
 from logproof.checkers.results.verdict import UserError
-from logproof.checkers.simulator.scenarios.course import Cost, RebalanceResult, cost_of, window_of
-from logproof.checkers.simulator.scenarios.questions import (
+from logproof.checkers.simulator.rebalances.course import Cost, RebalanceResult, cost_of, window_of
+from logproof.checkers.simulator.rebalances.questions import (
     COMPARISON,
     PROTOCOLS,
     QUESTIONS,
@@ -24,7 +24,7 @@ from logproof.checkers.simulator.scenarios.questions import (
     GroupRecipe,
     Settings,
 )
-from logproof.checkers.simulator.scenarios.rebalances import play
+from logproof.checkers.simulator.rebalances.runs import play
 from logproof.cli.group_settings import settings_of
 from logproof.cli.recipes import refuse_other_recipe
 from logproof.cli.report import Report, emit

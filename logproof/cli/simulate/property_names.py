@@ -11,7 +11,7 @@ from logproof.checkers.history.findings.failure_rule import OTHER_FINDINGS
 from logproof.checkers.oracle.spec_checker import CHANGES_ARE_STEPS
 from logproof.checkers.reference.cluster.history_rules import LINEARIZABLE
 from logproof.checkers.results.violation import Property
-from logproof.specs.catalogue.followed import FOLLOWED_SPECS
+from logproof.specs.followed import FOLLOWED_SPECS
 
 AREAS: Final = "log", "offsets", "quorum", "rebalancing", "replication", "transactions"
 CLUSTER_CODE: Final = (

@@ -12,12 +12,12 @@ from dataclasses import dataclass, fields
 from logproof.checkers.counterexample.file_format import load
 from logproof.checkers.counterexample.validation import instance_of, violation_of
 from logproof.checkers.host.clock import now
+from logproof.checkers.reference.replication.schedules.client_check import ClientProblem, problem_after
+from logproof.checkers.reference.replication.schedules.counterexamples import Followed, follow
+from logproof.checkers.reference.replication.schedules.state_cover import SMALL, explore_and_cover
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.verdict import UserError, VerdictName
 from logproof.checkers.simulator.bugs import bug_names, bugs_of
-from logproof.checkers.simulator.scenarios.schedules.client_check import ClientProblem, problem_after
-from logproof.checkers.simulator.scenarios.schedules.counterexamples import Followed, follow
-from logproof.checkers.simulator.scenarios.schedules.state_cover import SMALL, explore_and_cover
 from logproof.cli.injected_bugs import refuse_unknown_bug
 from logproof.cli.report import Report, emit, print_text
 from logproof.cli.simulate.run_report import report_violation

@@ -15,7 +15,7 @@ from logproof.reproductions.apache_kafka.reproduction import KafkaReproduction
 from logproof.reproductions.apache_kafka.stage import Stage
 from logproof.reproductions.rounds import NoVerdict
 from logproof.systems.brokers.kafka_cluster import HEAP, run_tool
-from logproof.systems.brokers.kafka_install import installed_jars, java
+from logproof.systems.kafka_install import installed_jars, java
 
 PROGRAM = Path(__file__).with_name("LateCommit.java")
 FENCED = "ProducerFencedException"

@@ -12,9 +12,9 @@ from logproof.reproductions.apache_kafka.reproduction import KafkaReproduction
 from logproof.reproductions.apache_kafka.stage import Stage
 from logproof.reproductions.rounds import NoVerdict
 from logproof.systems.brokers.kafka_cluster import HEAP, Broker
-from logproof.systems.brokers.kafka_install import java
 from logproof.systems.faults.process import LOOPBACK, Service, free_ports
 from logproof.systems.kafka_client import requests
+from logproof.systems.kafka_install import java
 
 DEBUGGER = Path(__file__).with_name("PausedCheckpoint.java")
 REGISTER = "whether the broker runs"

@@ -21,8 +21,8 @@ from logproof.checkers.results.verdict import UserError
 from logproof.reproductions.assignors.members import Members
 from logproof.reproductions.rounds import NoVerdict, wait_until
 from logproof.reproductions.story import Story, Trial, installed_package
-from logproof.systems.brokers.kafka_install import installed_jars, java
 from logproof.systems.kafka_client import requests
+from logproof.systems.kafka_install import installed_jars, java
 
 HERE = Path(__file__).parent
 GO_MEMBER = HERE / "go_member"

@@ -23,7 +23,7 @@ from logproof.checkers.environment.event_loop.own_tasks import rename_own_task
 from logproof.checkers.environment.event_loop.places import describe_line, is_users_frame, waiting_line, waiting_tasks
 from logproof.checkers.environment.event_loop.replacements import enter
 from logproof.checkers.environment.event_loop.threads import BackgroundThread, Threads
-from logproof.checkers.environment.event_loop.trace import Step
+from logproof.checkers.environment.event_loop.trace import TraceLine
 from logproof.checkers.environment.event_loop.world import Deadlock, NoVerdict, World, choose_by_seed
 from logproof.checkers.history.formats.json_lines_writer import Event
 from logproof.checkers.history.formats.method_calls import CALL, without_tags
@@ -71,7 +71,7 @@ class Run:
         self._running: Process | None = None
         self._choices = choices
         self.world = World(choices.choose, choices.choose(RANDOM_SEEDS, "random numbers"), test.delay)
-        self.steps: list[Step] = []
+        self.steps: list[TraceLine] = []
         self.error: BaseException | None = None
         self._loop = VirtualLoop(
             self.world, Network(on_write=lambda data: self._note(f"{SOCKET_WRITE_PREFIX} {len(data)} bytes"))
@@ -299,7 +299,7 @@ class Run:
         return {} if self._faults is None else self._faults.disks.outside
 
     @property
-    def steps_until_failure(self) -> list[Step]:
+    def steps_until_failure(self) -> list[TraceLine]:
         """If a spec has refused a line of the trace, what came after that line does not matter."""
         refused = None if self._trace is None else self._trace._refused_line
         return self.steps if refused is None else self.steps[: self._trace_positions[refused.number - 1] + 1]
@@ -311,7 +311,7 @@ class Run:
         return self.late_steps.may_explain(self._trace._broken_rules, None if other is None else other.late_steps)
 
     def _note(self, text: str, *, is_fault: bool = False) -> None:
-        self.steps.append(Step(self.world.now, text, is_fault))
+        self.steps.append(TraceLine(self.world.now, text, is_fault))
 
     def _note_line(self, line: Line) -> None:
         self.late_steps.note_step()

@@ -5,7 +5,7 @@ from __future__ import annotations
 from itertools import groupby
 from typing import Final
 
-from logproof.checkers.environment.event_loop.trace import Step
+from logproof.checkers.environment.event_loop.trace import TraceLine
 from logproof.checkers.results.printable import printable
 from logproof.testing.interleave.run import SOCKET_WRITE_PREFIX, Run
 
@@ -25,7 +25,7 @@ def story_of(run: Run) -> list[str]:
     return [format_step(run.steps[position]) for position in told_positions(run)]
 
 
-def format_step(step: Step) -> str:
+def format_step(step: TraceLine) -> str:
     return f"{step.seconds:9.4f} s  {'fault: ' if step.is_fault else ''}{printable(step.text)}"
 
 

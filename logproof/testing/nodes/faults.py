@@ -20,7 +20,7 @@ from logproof.checkers.simulator.network.links import SHAPES, draw_order
 from logproof.checkers.simulator.run import Amount, Role
 from logproof.specs.contract_situations import Situation
 from logproof.systems.faults.aimed.runner import Cut, End, Runner
-from logproof.systems.faults.aimed.view import Step, View
+from logproof.systems.faults.aimed.view import LoggedStep, View
 from logproof.systems.faults.hold_message import HoldMessage
 from logproof.systems.faults.on_step import OnStep
 from logproof.testing.nodes.connections import Hold, Message, Router
@@ -158,8 +158,8 @@ class Faults:
         process = PROCESS.get()
         node = None if process is None else process.node.number
         if node is not None:
-            self.view.take(node, Step(action, parameters))
-            self.group.take_step(node, Step(action, parameters))
+            self.view.take(node, LoggedStep(action, parameters))
+            self.group.take_step(node, LoggedStep(action, parameters))
         for listener in list(self._step_listeners):
             listener(node, action)
         self._tell_runner()

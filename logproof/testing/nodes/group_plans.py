@@ -11,8 +11,17 @@ from collections.abc import Callable
 from typing import Final, NamedTuple
 
 from logproof.checkers.simulator.network.links import both_ways
-from logproof.systems.faults.aimed.runner import LONGEST_FAULT_PERIODS, Cut, End, Plan, Runner, Wait, Waiting, rest
-from logproof.systems.faults.aimed.view import Step
+from logproof.systems.faults.aimed.runner import (
+    LONGEST_FAULT_PERIODS,
+    AimedFaults,
+    Cut,
+    End,
+    Runner,
+    Wait,
+    Waiting,
+    rest,
+)
+from logproof.systems.faults.aimed.view import LoggedStep
 from logproof.systems.traces.ids import name_of
 from logproof.testing.nodes.connections import Hold, Message
 
@@ -58,7 +67,7 @@ class Group:
             self._last = kind_of(message)
             self._received[self._last] += 1
 
-    def take_step(self, node: int, step: Step) -> None:
+    def take_step(self, node: int, step: LoggedStep) -> None:
         values = step.parameters
         if step.action == "assign" and self.coordinator is None:
             self._name = values.get("group")
@@ -105,12 +114,12 @@ class GroupPlans:
         self._hold = hold
         self._count_nodes = count_nodes
 
-    def plans(self) -> list[Plan]:
+    def plans(self) -> list[AimedFaults]:
         group = self._group
         return [
-            Plan("a late commit", lambda: group.has_commits and self._has_members(), self._late_commit),
-            Plan("a member that misses a rebalance", self._has_members, self._paused_member),
-            Plan("a crash of the coordinator", self._has_members, self._crash_of_coordinator),
+            AimedFaults("a late commit", lambda: group.has_commits and self._has_members(), self._late_commit),
+            AimedFaults("a member that misses a rebalance", self._has_members, self._paused_member),
+            AimedFaults("a crash of the coordinator", self._has_members, self._crash_of_coordinator),
         ]
 
     def _has_members(self) -> bool:

@@ -32,7 +32,7 @@ from logproof.specs.rebalancing.classic_group_offsets import (
     state,
     static_members,
 )
-from logproof.specs.rebalancing.views import classic_view
+from logproof.specs.rebalancing.classic_group_offsets.view import classic_view
 
 SINCE_0_8 = ChangesSince("0.8", added_bounds={"new_leaders": 0})
 SPEC = Spec(

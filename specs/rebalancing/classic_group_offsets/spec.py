@@ -21,9 +21,9 @@ from logproof.specs.rebalancing.classic_group_offsets import (
     state,
     with_offsets,
 )
+from logproof.specs.rebalancing.classic_group_offsets.view import view_with_offsets
 from logproof.specs.rebalancing.committed_offsets import OFFSETS, READING
 from logproof.specs.rebalancing.nodes import classic_nodes
-from logproof.specs.rebalancing.views import also_offsets, classic_view
 
 DISTURBED_TWICE = {"reading": 0, "max_disturbances": 2, "instances": 1, "new_leaders": 0, "max_generation": 4}
 GROUP = Include(protocol.SPEC, without=protocol.SPEC.reachable)
@@ -73,7 +73,7 @@ COMPOSED = compose(
         "unknown_member_joins": (Expect("fenced_requests_change_nothing", 7, {"reading": 0, "max_disturbances": 1}),),
     },
     defaults={"partitions": 1, "instances": 0, "max_disturbances": 0, "max_writes": 1, "max_faults": 0},
-    view=also_offsets(classic_view),
+    view=view_with_offsets,
     changes=changes.CHANGES,
 )
 SPEC = replace(

@@ -41,7 +41,7 @@ from logproof.specs.rebalancing.consumer_group_offsets import (
     state,
     static_members,
 )
-from logproof.specs.rebalancing.views import consumer_view
+from logproof.specs.rebalancing.consumer_group_offsets.view import consumer_view
 
 SINCE_0_8 = ChangesSince("0.8", added_actions=("coordinator_accept_heartbeat",), added_bounds={"delays": 0})
 SPEC = Spec(

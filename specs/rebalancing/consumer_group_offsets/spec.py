@@ -25,8 +25,9 @@ from logproof.specs.rebalancing.consumer_group_offsets import (
     state,
     with_offsets,
 )
+from logproof.specs.rebalancing.consumer_group_offsets.epochs import renumber_below
+from logproof.specs.rebalancing.consumer_group_offsets.view import view_with_offsets
 from logproof.specs.rebalancing.nodes import consumer_nodes
-from logproof.specs.rebalancing.views import also_offsets, consumer_view
 
 GROUP = Include(
     protocol.SPEC,
@@ -105,11 +106,11 @@ COMPOSED = compose(
         "assignment_epoch_ignored": (Expect("late_commits_are_refused", 26, {"max_disturbances": 1, "delays": 0}),),
     },
     defaults={"commits": 0, "instances": 0, "max_disturbances": 0, "max_writes": 1, "max_faults": 0},
-    view=also_offsets(consumer_view),
+    view=view_with_offsets,
     changes=changes.CHANGES,
 )
 SPEC = replace(
     with_kafka_rules(COMPOSED),
-    nodes=consumer_nodes(COMPOSED.actions),
+    nodes=replace(consumer_nodes(COMPOSED.actions), cleanups=(renumber_below,)),
     liveness=liveness.liveness_under(COMPOSED.liveness[0].fairness),
 )

@@ -17,6 +17,7 @@ from logproof.specs.language import Ablation, Refinement, Spec
 from logproof.specs.language.redeclare import redeclare
 from logproof.specs.log import log_order
 from logproof.specs.replication.whole_replication import controller, properties, state
+from logproof.specs.replication.whole_replication import spec as whole_protocol
 from logproof.specs.replication.whole_replication.broker import (
     broker_read_metadata,
     broker_restart,
@@ -90,16 +91,7 @@ SPEC = Spec(
     ),
     refines=(Refinement(log_order.SPEC, properties.committed_log, {"log_size": LOG_SIZE, "max_records": MAX_RECORDS}),),
     vacuous_if_zero=(
-        (controller.controller_fence, state.MAX_FENCES),
-        (controller.controller_unfence, state.MAX_FENCES),
-        (broker_restart, state.MAX_FENCES),
-        (broker_restart, state.MAX_CLEAN_RESTARTS),
-        (broker_restart_uncleanly, state.MAX_FENCES),
-        (broker_restart_uncleanly, state.MAX_LOSSY_RESTARTS),
-        (controller_readd_replica, state.MAX_REASSIGNMENTS),
-        (leader_give_up_isr_change, state.MAX_FENCES),
-        (leader_append_with_acks_1, state.ACKS_1),
-        (leader_answer_parked_fetch, state.PARKED_FETCHES),
+        *whole_protocol.VACUOUS_IN_PROTOCOL,
         (properties.isr_is_empty, state.MAX_FENCES),
         (properties.replica_is_in_elr, state.MAX_FENCES),
         (properties.isr_change_is_refused, state.MAX_FENCES),

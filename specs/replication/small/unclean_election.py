@@ -19,6 +19,7 @@ from dataclasses import replace
 from typing import cast
 
 from logproof.specs.language import NONE, Ablation, Variant
+from logproof.specs.language.redeclare import for_clauses
 from logproof.specs.replication.small import messages
 from logproof.specs.replication.whole_replication import (
     broker,
@@ -31,27 +32,9 @@ from logproof.specs.replication.whole_replication import (
 from logproof.specs.replication.whole_replication.state import State
 
 LEFT_OUT = reassignment.controller_readd_replica, broker.broker_restart
-
-
-def leader_completeness(s: State) -> bool:
-    """REP-9.rest: every replica that can be elected cleanly has every acknowledged record that was not lost.
-
-    Harm: A record was committed, but a replica that leads or can be elected does not have it.
-    """
-    return properties.leader_completeness(s)
-
-
-def no_acknowledged_record_lost(s: State) -> bool:
-    """REP-9.rest: an unclean election loses no record that the new leader has.
-
-    Harm: A record was acknowledged, and now no replica has it any more.
-    """
-    return properties.no_acknowledged_record_lost(s)
-
-
-def acknowledged_records_are_final(before: State, after: State) -> bool:
-    """REP-9.only: only an unclean election removes an acknowledged record, and never replaces it by another one."""
-    return conditional_properties.acknowledged_records_are_final(before, after)
+leader_completeness = for_clauses("REP-9.rest", properties.leader_completeness)
+no_acknowledged_record_lost = for_clauses("REP-9.rest", properties.no_acknowledged_record_lost)
+acknowledged_records_are_final = for_clauses("REP-9.only", conditional_properties.acknowledged_records_are_final)
 
 
 def acknowledged_record_is_lost(s: State) -> bool:

@@ -10,8 +10,8 @@ It is explored, proved for every size, and followed by the reference step by ste
     broker                    the metadata log as a broker reads it, and restarts
     reassignment              the creation of a partition, and changes of its replicas
     gaps                      retention and compaction, and the fetches that meet their gaps
-    properties                what holds always
-    conditional_properties    what holds while elections are clean
+    properties                what must hold
+    conditional_properties    which of these properties hold only until an unclean election
     liveness                  what must happen once the faults have ended
 
 `proof` has the inductive invariant. `with_clients` and `proof.refinement` show that the spec refines `partition_log`.

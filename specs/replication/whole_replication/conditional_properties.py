@@ -1,47 +1,42 @@
-"""The properties of the main spec of replication that differ from those in `properties`.
+"""What unclean elections change in the properties of `whole_replication`.
 
-Most hold only until the first unclean election. Those that `spec` takes from `properties` hold always.
+An unclean election makes a replica the leader although it may lack acknowledged records. From then on, several
+properties of `properties` are false by design. The main spec has such elections, so it demands these properties only
+until the first one. The last three properties here exist only in the main spec.
 """
 
 from __future__ import annotations
 
+from collections.abc import Callable
+from functools import wraps
+from typing import TypeVar
+
 from logproof.specs.language import NONE, contains
+from logproof.specs.language.redeclare import for_clauses
 from logproof.specs.replication.whole_replication import properties, state
 from logproof.specs.replication.whole_replication.state import LOG_SIZE, State, are_elections_clean
 
-
-def leader_completeness(s: State) -> bool:
-    """REP-1, REP-9.rest: each replica that can be elected cleanly has each acknowledged record that was not lost.
-
-    Harm: A record was committed, but a replica that leads or can be elected does not have it.
-    """
-    return properties.leader_completeness(s)
+S = TypeVar("S", bound=State)
 
 
-def no_acknowledged_record_lost(s: State) -> bool:
-    """REP-6.loss: fewer lossy restarts than min.insync.replicas since the ISR had that size lose no record.
+def while_clean(invariant: Callable[[S], bool]) -> Callable[[S], bool]:
+    """An invariant that need hold only until the first unclean election."""
 
-    Harm: A record was acknowledged, and now no replica has it any more.
-    """
-    return not are_elections_clean(s) or properties.no_acknowledged_record_lost(s)
+    @wraps(invariant)
+    def holds_while_clean(s: S) -> bool:
+        return not are_elections_clean(s) or invariant(s)
 
-
-def exposed_records_are_acknowledged(s: State) -> bool:
-    """REP-2.safe, LOG-2.total: with clean elections, all leaders show the acknowledged records, and no others."""
-    return not are_elections_clean(s) or properties.exposed_records_are_acknowledged(s)
+    return holds_while_clean
 
 
-def isr_has_what_leaders_expose(s: State) -> bool:
-    """REP-3: with clean elections, the controller's ISR has every record below the high watermark of any leader.
-
-    Harm: A replica that can be elected lacks a record that consumers may have read.
-    """
-    return not are_elections_clean(s) or properties.isr_has_what_leaders_expose(s)
-
-
-def logs_agree_below_high_watermark(s: State) -> bool:
-    """LOG-3.agree: with clean elections, two replicas have the same records below both of their high watermarks."""
-    return not are_elections_clean(s) or properties.logs_agree_below_high_watermark(s)
+# An unclean election takes the records that it loses out of `acknowledged`, so this property needs no condition.
+leader_completeness = for_clauses("REP-1, REP-9.rest", properties.leader_completeness)
+no_acknowledged_record_lost = while_clean(properties.no_acknowledged_record_lost)
+exposed_records_are_acknowledged = while_clean(
+    for_clauses("REP-2.safe, LOG-2.total", properties.exposed_records_are_acknowledged)
+)
+isr_has_what_leaders_expose = while_clean(properties.isr_has_what_leaders_expose)
+logs_agree_below_high_watermark = while_clean(properties.logs_agree_below_high_watermark)
 
 
 def only_acknowledged_records_are_removed(s: State) -> bool:
@@ -67,7 +62,10 @@ def is_within_unclean_election(before: State, after: State) -> bool:
 def acknowledged_records_are_final(before: State, after: State) -> bool:
     """LOG-1.final, REP-9.only: only an unclean election removes an acknowledged record, and none is replaced.
 
-    It does so at once, or until the elected broker has read of it.
+    The record may vanish at the election, or later while the new leader has not yet read of that election:
+      1. Broker 2 is outside the ISR, but happens to have the acknowledged record at offset 5.
+      2. The controller elects broker 2 uncleanly. So far, that record is not lost.
+      3. Before broker 2 reads of its election, it takes a late response of its old leader, and truncates its log.
     """
     return all(
         before.acknowledged[offset] == NONE

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from logproof.specs.catalogue.kafka_rules import with_kafka_rules
 from logproof.specs.language import Spec
-from logproof.specs.replication.small import messages
 from logproof.specs.replication.whole_replication import (
     broker,
     changes,
@@ -118,6 +117,19 @@ STEP_PROPERTIES = (
     properties.outdated_isr_changes_are_refused,
     conditional_properties.log_starts_never_go_back,
 )
+VACUOUS_IN_PROTOCOL = (
+    (controller.controller_fence, state.MAX_FENCES),
+    (controller.controller_unfence, state.MAX_FENCES),
+    (broker.broker_restart, state.MAX_FENCES),
+    (broker.broker_restart, state.MAX_CLEAN_RESTARTS),
+    (broker.broker_restart_uncleanly, state.MAX_FENCES),
+    (broker.broker_restart_uncleanly, state.MAX_LOSSY_RESTARTS),
+    (reassignment.controller_readd_replica, state.MAX_REASSIGNMENTS),
+    (leader.leader_give_up_isr_change, state.MAX_FENCES),
+    (leader.leader_append_with_acks_1, state.ACKS_1),
+    (leader.leader_answer_parked_fetch, state.PARKED_FETCHES),
+)
+"""Actions of `PROTOCOL`, each with a bound at whose value 0 it can never happen."""
 
 REMEDIED = Spec(
     name="whole_replication",
@@ -130,7 +142,7 @@ REMEDIED = Spec(
     reachable=(properties.record_is_acknowledged,),
     liveness=liveness.LIVENESS,
     vacuous_if_zero=(
-        *messages.SPEC.vacuous_if_zero,
+        *VACUOUS_IN_PROTOCOL,
         *((removal, GAPS) for removal in RETENTION_AND_COMPACTION),
         *((step, state.REPLICA_CHANGES) for step in REASSIGNMENT),
         *((step, state.ISR_RESPONSES) for step in ISR_RESPONSE),

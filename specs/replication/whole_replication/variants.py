@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from logproof.specs.language import Expect, Variant, action, contains
+from typing import cast
+
+from logproof.specs.language import Ablation, Expect, Variant, action, contains
 from logproof.specs.language.redeclare import redeclare
-from logproof.specs.replication.small import unclean_election
 from logproof.specs.replication.whole_replication import ablations, controller, state
-from logproof.specs.replication.whole_replication.leader import leader_handle_fetch
+from logproof.specs.replication.whole_replication.leader import OUTDATED_LEADER_COUNTS, leader_handle_fetch
 from logproof.specs.replication.whole_replication.state import REPLICA, State
 
 
@@ -46,8 +47,14 @@ EXPECTATIONS = {
         Expect("isr_has_what_leaders_expose", 7, {"min_insync_replicas": 2, "acks_1": 1, "max_partition_epoch": 4}),
     ),
 }
+SHARED_ABLATIONS = (
+    *(flag for flag in vars(ablations).values() if isinstance(flag, Ablation)),
+    cast("Ablation", OUTDATED_LEADER_COUNTS),
+    cast("Ablation", controller.ELR_KEPT_BY_UNCLEAN_ELECTION),
+)
+"""The ablations whose own expectations are for the small specs that share these actions."""
 VARIANTS = (
-    *(redeclare(flag, EXPECTATIONS) for flag in unclean_election.SPEC.ablations),
+    *(redeclare(flag, EXPECTATIONS) for flag in SHARED_ABLATIONS),
     Variant(
         "election_keeps_epoch",
         "Only the first election of a partition begins a leader epoch.",

@@ -1,5 +1,4 @@
 """Apache Kafka's own, unmodified classes under logproof's fuzzers, without a network or real time.
 
-Each part of Kafka has a thin driver in `java/`, which receives an event and returns the state. `parts` lists the
-searches that `logproof verify --kafka` runs on them.
+Each part of Kafka has a thin driver in `java/`, which receives an event and returns the state.
 """

@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import Final
 
 from logproof.specs.catalogue.assumptions import Assumption
-from logproof.systems.apache_kafka.servers.assumptions import OF_JAVA_CLIENTS
+from logproof.systems.apache_kafka.classes.client_assumptions import OF_JAVA_CLIENTS
 
 CURRENT_EPOCHS_INITIALIZE: Final = Assumption(
     "current_epochs_initialize",

@@ -13,7 +13,7 @@ from typing import Final
 from logproof.checkers.results.verdict import UserError
 from logproof.systems.apache_kafka.classes.adapter import ADAPTER, Replacements, read_replacements
 from logproof.systems.apache_kafka.classes.recorder import Recorder
-from logproof.systems.brokers.kafka_install import VERSION, installed_jars
+from logproof.systems.kafka_install import VERSION, installed_jars
 
 LAYOUTS: Final = (
     ("*.jar",),

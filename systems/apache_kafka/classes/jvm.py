@@ -19,8 +19,8 @@ from logproof.checkers.host.cache_key import digest_of
 from logproof.checkers.results.verdict import UserError
 from logproof.systems.apache_kafka.classes.adapter import adapt
 from logproof.systems.apache_kafka.classes.build import KafkaBuild
-from logproof.systems.apache_kafka.jvm.compiler import build_folder, options_for_jars, run_compiler
-from logproof.systems.brokers.kafka_install import java
+from logproof.systems.jvm.compiler import build_folder, options_for_jars, run_compiler
+from logproof.systems.kafka_install import java
 
 SOURCES: Final = Path(__file__).with_name("java")
 SHARED_SOURCES: Final = tuple(SOURCES / f"{name}.java" for name in ("Driver", "Repeatable", "Wire"))

@@ -11,7 +11,7 @@ BEGIN: Final = re.compile(rb'{"[a-z]+":"[Bb]egin"')
 """How an event starts after which a driver has forgotten everything."""
 
 
-class Step(NamedTuple):
+class DriverEvent(NamedTuple):
     """An event, and the responses and records that it has caused. Both are JSON."""
 
     event: bytes
@@ -22,7 +22,7 @@ class Episode(NamedTuple):
     """The steps of one driver from a beginning on."""
 
     sources: tuple[Path, ...]
-    steps: list[Step]
+    steps: list[DriverEvent]
 
 
 @dataclass(eq=False)
@@ -40,7 +40,7 @@ class Recorder:
         if BEGIN.match(event):
             self.episodes.append(Episode(sources, []))
         if self.episodes:
-            self.episodes[-1].steps.append(Step(event, observations.strip()))
+            self.episodes[-1].steps.append(DriverEvent(event, observations.strip()))
 
     def take(self) -> list[Episode]:
         episodes = self.episodes

@@ -10,7 +10,7 @@ from typing import Final
 from logproof.checkers.environment.choices import choices_from_seed
 from logproof.model.log.records.batch import records
 from logproof.model.protocol import JOINS
-from logproof.systems.apache_kafka.clients.plan import LINK_FAULTS, REQUEST_FAULTS, TIMINGS, Plan
+from logproof.systems.apache_kafka.clients.plan import LINK_FAULTS, REQUEST_FAULTS, TIMINGS, ClientsPlan
 from logproof.systems.applications.traffic import batches_in, errors_in
 from logproof.systems.wire.apis.call import Call, Disconnect, RequestedPartition
 from logproof.systems.wire.apis.records import NO_REPLICA
@@ -75,7 +75,7 @@ def leaves(call: Call) -> bool:
 class MessageFaults:
     """The faults of one run that are drawn for each message."""
 
-    def __init__(self, plan: Plan, note: Note) -> None:
+    def __init__(self, plan: ClientsPlan, note: Note) -> None:
         self.is_calm = False
         self.stalled = set[int]()
         """The brokers that let requests wait."""

@@ -12,7 +12,7 @@ from itertools import pairwise
 from math import inf
 from typing import Final
 
-from logproof.systems.apache_kafka.clients.plan import Plan
+from logproof.systems.apache_kafka.clients.plan import ClientsPlan
 from logproof.systems.apache_kafka.clients.record import Event, Log, Record
 
 EARLY_COMMIT: Final = "early-auto-commit"
@@ -119,7 +119,7 @@ def is_out_after_uncounted_poll(record: Record, index: int) -> bool:
     return is_undisturbed and expired_at <= record.events[index].seconds < polled_at[-1] + interval_seconds
 
 
-def timeout_of_slow_rebalances(plan: Plan) -> float:
+def timeout_of_slow_rebalances(plan: ClientsPlan) -> float:
     """How many seconds after it has heard of a rebalance a member may be removed that polls in time, if ever.
 
     A rebalance may take two polls. A cooperative member works between them, and sends no heartbeat meanwhile.

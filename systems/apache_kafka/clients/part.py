@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Final
 
 from logproof.checkers.environment.choices import Choices
-from logproof.checkers.environment.event_loop.trace import Step, first_difference
+from logproof.checkers.environment.event_loop.trace import TraceLine, first_difference
 from logproof.checkers.environment.event_loop.world import NoVerdict
 from logproof.checkers.results.verdict import UserError
 from logproof.checkers.results.violation import count_examined
@@ -23,12 +23,12 @@ from logproof.systems.apache_kafka.classes.build import KafkaBuild
 from logproof.systems.apache_kafka.classes.jvm import DriverError, compile_sources
 from logproof.systems.apache_kafka.classes.outcomes import Run
 from logproof.systems.apache_kafka.clients.judge import judge
-from logproof.systems.apache_kafka.clients.plan import CALM_SECONDS, Plan, draw_plan
+from logproof.systems.apache_kafka.clients.plan import CALM_SECONDS, ClientsPlan, draw_plan
 from logproof.systems.apache_kafka.clients.record import Event, Record, Symptom, first_symptoms
 from logproof.systems.apache_kafka.clients.run import ClientsRun
 from logproof.systems.applications.simulated.java_launcher import JavaLauncher
 from logproof.systems.applications.simulated.runtime import VirtualTime
-from logproof.systems.brokers.kafka_install import java
+from logproof.systems.kafka_install import java
 
 SOURCES: Final = Path(__file__).with_name("java")
 NEEDED_JARS: Final = re.compile(r"(kafka-clients|slf4j-api)-.*\.jar")
@@ -70,7 +70,7 @@ class Clients:
     def close(self) -> None:
         self._launcher.close()
 
-    def play(self, plan: Plan) -> tuple[Record, list[Step]]:
+    def play(self, plan: ClientsPlan) -> tuple[Record, list[TraceLine]]:
         """The record of a run before its checks, and all its steps."""
         record = Record(plan, self.release)
         self._launcher.follows_old_rules = not plan.varies_hashes
@@ -79,7 +79,7 @@ class Clients:
             runtime.run(ClientsRun(runtime, self._command, record).play())
         except NoVerdict as reason:
             raise DriverError(f"a run of the clients has no verdict: {reason}") from reason
-        return record, [*runtime.trace, *(Step(event.seconds, event.kind) for event in record.events)]
+        return record, [*runtime.trace, *(TraceLine(event.seconds, event.kind) for event in record.events)]
 
     def run(self, choices: Choices) -> Outcome:
         plan = draw_plan(choices, self.release)

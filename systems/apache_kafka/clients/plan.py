@@ -75,7 +75,7 @@ class Action(NamedTuple):
 
 
 @dataclass(frozen=True, slots=True)
-class Plan:
+class ClientsPlan:
     """All that decides a run."""
 
     family: str
@@ -119,14 +119,14 @@ class Plan:
         """The value of a setting, or 0 without one."""
         return int(str(self.settings.get(setting, 0)))
 
-    def with_settings(self, settings: Mapping[str, object]) -> Plan:
+    def with_settings(self, settings: Mapping[str, object]) -> ClientsPlan:
         return replace(self, settings={**self.settings, **settings})
 
-    def with_faults(self, *actions: Action) -> Plan:
+    def with_faults(self, *actions: Action) -> ClientsPlan:
         return replace(self, is_gentle=False, actions=tuple(sorted((*self.actions, *actions))))
 
 
-def draw_plan(choices: Choices, release: tuple[int, ...]) -> Plan:
+def draw_plan(choices: Choices, release: tuple[int, ...]) -> ClientsPlan:
     """A plan that a release of the clients can run."""
     family = FAMILIES[choices.in_turn(TURNS, "family")]
     if family == "consumer" and release < FIRST_WITH_KIP_848:
@@ -139,7 +139,7 @@ def draw_plan(choices: Choices, release: tuple[int, ...]) -> Plan:
     return plan if strain == "none" else add_strain(choices, plan, strain)
 
 
-def draw_program_and_faults(choices: Choices, release: tuple[int, ...], family: str, *, is_quiet: bool) -> Plan:
+def draw_program_and_faults(choices: Choices, release: tuple[int, ...], family: str, *, is_quiet: bool) -> ClientsPlan:
     """A quiet plan has no actions."""
     has_group = family not in ("producer", "transactions")
     is_gentle = is_quiet or (has_group and not choices.choose(2, "faults", (1, 2)))
@@ -165,7 +165,7 @@ def draw_program_and_faults(choices: Choices, release: tuple[int, ...], family: 
     if not is_gentle and settings.get("workload.reading") in ("topics", "pattern"):
         faults += draw_topic_changes(choices, settings)
     kinds = [*MEMBERSHIP * (2 if has_group else 1), *faults]
-    return Plan(
+    return ClientsPlan(
         family,
         settings,
         is_gentle,
@@ -270,7 +270,7 @@ def pipeline_options(choices: Choices, *, is_modern: bool) -> Settings:
     return options if is_modern else options | some_options(choices, {"enforce": 8})
 
 
-def add_strain(choices: Choices, plan: Plan, strain: str) -> Plan:
+def add_strain(choices: Choices, plan: ClientsPlan, strain: str) -> ClientsPlan:
     """The application has a backlog, and takes time for its work. A consumer may pause its partitions after it."""
     settings: Settings = {
         "workload.backlog": choices.pick((4, 8, 12), "backlog"),
@@ -288,7 +288,7 @@ def add_strain(choices: Choices, plan: Plan, strain: str) -> Plan:
     return strains[strain](choices, plan.with_settings(settings))
 
 
-def with_slow_work(choices: Choices, plan: Plan) -> Plan:
+def with_slow_work(choices: Choices, plan: ClientsPlan) -> ClientsPlan:
     """The work on a poll takes more than half of the poll interval, and less than all of it."""
     interval_ms = choices.pick((6000, 8000), "poll interval of slow work")
     percent_max = 65 if plan.is_gentle else 99  # in a gentle run, the other calls of a step must be in time too
@@ -296,7 +296,7 @@ def with_slow_work(choices: Choices, plan: Plan) -> Plan:
     return plan.with_settings({"max.poll.interval.ms": interval_ms, "workload.work.ms": work_ms})
 
 
-def with_outages(choices: Choices, plan: Plan) -> Plan:
+def with_outages(choices: Choices, plan: ClientsPlan) -> ClientsPlan:
     """Processes are away for longer than a session, or than a rebalance, and a spare starts around that time."""
     actions = []
     at_seconds = 0.0
@@ -314,7 +314,7 @@ def with_outages(choices: Choices, plan: Plan) -> Plan:
     return replace(plan, is_static=True).with_settings({"session.timeout.ms": 20_000, "max.poll.interval.ms": 3000})
 
 
-def with_racks(choices: Choices, plan: Plan) -> Plan:
+def with_racks(choices: Choices, plan: ClientsPlan) -> ClientsPlan:
     """Consumers read from a follower, which now and then lacks their offset. The backlog lasts for many fetches."""
     return plan.with_faults().with_settings(
         {
@@ -329,7 +329,7 @@ def with_racks(choices: Choices, plan: Plan) -> Plan:
     )
 
 
-def with_unclean_election(choices: Choices, plan: Plan) -> Plan:
+def with_unclean_election(choices: Choices, plan: ClientsPlan) -> ClientsPlan:
     """A broker falls behind, and is then elected. There is one such election, since two have a fault of their own."""
     at_seconds = choices.pick((0.1, 0.5, 1.0), "start of the lag")
     broker = choices.choose(3, "lagging broker")

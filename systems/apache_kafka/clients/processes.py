@@ -9,7 +9,7 @@ from functools import partial
 from pathlib import Path
 
 from logproof.systems.apache_kafka.clients.faults import Note
-from logproof.systems.apache_kafka.clients.plan import Plan
+from logproof.systems.apache_kafka.clients.plan import ClientsPlan
 from logproof.systems.applications.simulated.runtime import SimulatedProcess, VirtualTime
 from logproof.systems.wire.listeners import Listeners
 
@@ -18,7 +18,7 @@ class Processes:
     """All processes that a run has started, by their names."""
 
     def __init__(
-        self, runtime: VirtualTime, command: Sequence[str], plan: Plan, listeners: Listeners, note: Note
+        self, runtime: VirtualTime, command: Sequence[str], plan: ClientsPlan, listeners: Listeners, note: Note
     ) -> None:
         """The command starts the class Workload."""
         self.all: dict[str, SimulatedProcess] = {}

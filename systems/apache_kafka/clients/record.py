@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from logproof.checkers.results.violation import Property, Violation
-from logproof.systems.apache_kafka.clients.plan import Plan
+from logproof.systems.apache_kafka.clients.plan import ClientsPlan
 
 Log = Mapping[int, str]
 """The values that a consumer with read_committed gets of a partition, by their ascending offsets."""
@@ -46,7 +46,7 @@ def first_symptoms(symptoms: Iterable[Symptom]) -> list[Symptom]:
 class Record:
     """One run. Partitions are named as in `a-0`."""
 
-    plan: Plan
+    plan: ClientsPlan
     release: tuple[int, ...]
     events: list[Event] = field(default_factory=list)
     logs: Mapping[str, Log] = field(default_factory=dict)

@@ -14,7 +14,7 @@ from logproof.model.cluster.replica import Replica
 from logproof.model.log.records.batch import records
 from logproof.model.log.records.record import Record as LogRecord
 from logproof.model.protocol import DeleteTopicsRequest
-from logproof.systems.apache_kafka.clients.plan import CALM_SECONDS, TIMINGS, Plan
+from logproof.systems.apache_kafka.clients.plan import CALM_SECONDS, TIMINGS, ClientsPlan
 from logproof.systems.apache_kafka.clients.record import Log
 from logproof.systems.wire.control import Control
 
@@ -37,7 +37,7 @@ def entries_of(replica: Replica) -> set[tuple[int, str]]:
 class Topics:
     """The checks go by the logs, so it does not matter whether a write or a change succeeds."""
 
-    def __init__(self, control: Control, plan: Plan) -> None:
+    def __init__(self, control: Control, plan: ClientsPlan) -> None:
         self.deleted_logs: dict[str, Log] = {}
         self._control = control
         self._plan = plan

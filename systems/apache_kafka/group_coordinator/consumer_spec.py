@@ -15,7 +15,7 @@ from typing import Any, Final, NamedTuple
 
 from logproof.checkers.oracle.single_step import NO_LIMIT, Refused, SmallSpec
 from logproof.checkers.reference.rebalancing.mapping.consumer_states import ACCEPT_HEARTBEAT, Move
-from logproof.checkers.reference.rebalancing.mapping.consumer_step import Member, Snapshot, Step, Translation
+from logproof.checkers.reference.rebalancing.mapping.consumer_step import ConsumerStep, Member, Snapshot, Translation
 from logproof.model.group.partitions import PartitionSet, partitions_of
 from logproof.model.protocol import JOINS, LEAVES_FOR_A_WHILE
 from logproof.specs.language import NONE
@@ -103,10 +103,10 @@ class Explanation:
         self.change = change
         self.rules = rules
         self.spec = spec_for(rules.max_size, variant)
-        self.step = Step("")
+        self.step = ConsumerStep("")
         if heartbeat := change.heartbeat:
             named = heartbeat.owned | heartbeat.assignment
-            self.step = Step("", (heartbeat.member,), heartbeat.instance, heartbeat.epoch, named)
+            self.step = ConsumerStep("", (heartbeat.member,), heartbeat.instance, heartbeat.epoch, named)
         self.states = Translation(change.before, self.step, change.after, self.spec)
         self.expected = self.states.state_of(change.before)
         self.reached = self.states.state_of(change.after)

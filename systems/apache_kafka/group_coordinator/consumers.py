@@ -41,13 +41,13 @@ ROUNDS: Final = 120
 ROUNDS_OF_REST: Final = 6
 """How long a consumer is down that has ended with an error."""
 
-Step = tuple[str, int]
+ConsumerAction = tuple[str, int]
 """What happens, and to which consumer, or how much. In "give up", a consumer gives up its revoked partitions."""
 CONSUMER_ACTIONS: Final = (
     *("heartbeat", "commit", "miss an answer", "repeat", "give up"),
     *("unsubscribe", "leave", "go away", "restart", "upgrade"),
 )
-STEPS: Final[Sequence[Step]] = (
+STEPS: Final[Sequence[ConsumerAction]] = (
     *product(CONSUMER_ACTIONS, range(MEMBERS)),
     ("wait", 5_000),
     ("wait", 50_000),
@@ -56,7 +56,7 @@ STEPS: Final[Sequence[Step]] = (
     ("delete the group", 0),
     ("fail over", 0),
 )
-OUTDATED_COMMITS: Final[Step] = ("outdated commits", 0)
+OUTDATED_COMMITS: Final[ConsumerAction] = ("outdated commits", 0)
 """Each run ends with this step, because random steps seldom lead to a commit that must be refused."""
 
 
@@ -73,7 +73,7 @@ class Consumers:
             consumer.restart()
         self.log: list[list[RawRecord]] = []
         """The batches of the log."""
-        self.steps: list[Step] = []
+        self.steps: list[ConsumerAction] = []
         """All that has happened so far."""
         self.offset = 0
         """The offset in the last commit."""
@@ -81,7 +81,7 @@ class Consumers:
         self.crashes: list[CoordinatorCrash] = []
         """The requests that ended with an error which Apache Kafka does not expect."""
 
-    def perform(self, step: Step) -> None:
+    def perform(self, step: ConsumerAction) -> None:
         """Carry out a step."""
         self.steps.append(step)
         action, argument = step

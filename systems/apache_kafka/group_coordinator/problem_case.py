@@ -13,7 +13,7 @@ from logproof.systems.apache_kafka.group_coordinator.consumers import GROUP, MEM
 from logproof.systems.apache_kafka.group_coordinator.search import (
     UNSETTLED,
     CoordinatorViolation,
-    Plan,
+    GroupPlan,
     perform,
     settle,
 )
@@ -27,10 +27,10 @@ class ProblemCase(Case):
     problem: CoordinatorViolation
 
     @property
-    def plan(self) -> Plan:
+    def plan(self) -> GroupPlan:
         return self.problem.plan
 
-    def with_plan(self, plan: Plan) -> ProblemCase:
+    def with_plan(self, plan: GroupPlan) -> ProblemCase:
         return replace(self, problem=replace(self.problem, plan=plan))
 
     def play(self) -> ProblemCase | None:
@@ -55,7 +55,7 @@ def with_fewer_steps(best: Callable[[], ProblemCase]) -> Iterator[ProblemCase]:
         yield best().with_plan(plan._replace(steps=(*plan.steps[: chunk.start], *plan.steps[chunk.stop :])))
 
 
-def send_plain_requests(plan: Plan, consumer: int) -> Plan:
+def send_plain_requests(plan: GroupPlan, consumer: int) -> GroupPlan:
     """The plan in which a consumer does nothing special when it sends a request or stops."""
     plain = {
         ("give up", consumer): ("heartbeat", consumer),
@@ -65,7 +65,7 @@ def send_plain_requests(plan: Plan, consumer: int) -> Plan:
     return plan._replace(steps=tuple(plain.get(step, step) for step in plan.steps))
 
 
-def begin_upgraded(plan: Plan, consumer: int) -> Plan:
+def begin_upgraded(plan: GroupPlan, consumer: int) -> GroupPlan:
     """The plan in which a consumer begins with the protocol that it changes to first."""
     if ("upgrade", consumer) not in plan.steps:
         return plan
@@ -75,7 +75,7 @@ def begin_upgraded(plan: Plan, consumer: int) -> Plan:
     return plan._replace(modern=tuple(modern), steps=(*plan.steps[:index], *plan.steps[index + 1 :]))
 
 
-def begin_dynamic(plan: Plan, consumer: int) -> Plan:
+def begin_dynamic(plan: GroupPlan, consumer: int) -> GroupPlan:
     """The plan in which a consumer is no static member."""
     return plan._replace(static=tuple(is_static and number != consumer for number, is_static in enumerate(plan.static)))
 

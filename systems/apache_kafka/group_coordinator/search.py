@@ -32,8 +32,8 @@ from logproof.systems.apache_kafka.group_coordinator.consumers import (
     OUTDATED_COMMITS,
     ROUNDS,
     STEPS,
+    ConsumerAction,
     Consumers,
-    Step,
 )
 from logproof.systems.apache_kafka.group_coordinator.kafka_coordinator import CoordinatorCrash
 from logproof.systems.apache_kafka.group_coordinator.sessions import REMOVAL_AFTER_UPGRADE
@@ -94,14 +94,14 @@ OTHER_STEP_TEXTS = {
 """The steps that need no consumer."""
 
 
-class Plan(NamedTuple):
+class GroupPlan(NamedTuple):
     """The consumers of a run, and what they do."""
 
     static: tuple[bool, ...]
     """Which consumers are static members."""
     modern: tuple[bool, ...]
     """Which consumers begin with the protocol of KIP-848."""
-    steps: tuple[Step, ...]
+    steps: tuple[ConsumerAction, ...]
     has_short_retention: bool = False
 
     @property
@@ -133,7 +133,7 @@ class CoordinatorViolation:
     """Something that went wrong in a run."""
 
     reason: str
-    plan: Plan
+    plan: GroupPlan
     compaction: Compaction | None = None
     """What was compacted; None if the coordinator has gone wrong without reading a log."""
 
@@ -169,43 +169,43 @@ def finding_of(error: str) -> str | None:
     return next((name for text, name in KNOWN.items() if text in error), None)
 
 
-def draw_plan(choices: Choices) -> Plan:
+def draw_plan(choices: Choices) -> GroupPlan:
     """A random run."""
     static = tuple(choices.flag(f"consumer {number} is static") for number in range(MEMBERS))
     modern = tuple(choices.flag(f"consumer {number} uses KIP-848") for number in range(MEMBERS))
     rare_actions = [action for action in dict(STEPS) if action not in COMMON_STEPS]
     left_out = {action for action in rare_actions if choices.flag(f"there is no {action!r}")}
-    steps = list[Step]()
+    steps = list[ConsumerAction]()
     for action, argument in STEPS:
         if action not in left_out:
             steps += [(action, argument)] * COMMON_STEPS.get(action, 1)
-    return Plan(static, modern, tuple(choices.pick(steps, "step") for _ in range(STEPS_OF_A_RUN)))
+    return GroupPlan(static, modern, tuple(choices.pick(steps, "step") for _ in range(STEPS_OF_A_RUN)))
 
 
-def draw_classic_plan(choices: Choices) -> Plan:
+def draw_classic_plan(choices: Choices) -> GroupPlan:
     """A short run in which a classic group gets outdated commits, before and after some random steps."""
     static = tuple(choices.flag(f"classic consumer {number} is static") for number in range(MEMBERS))
     possible = [(action, argument) for action, argument in STEPS if action != "upgrade"]
     drawn = [choices.pick(possible, "classic step") for _ in range(CLASSIC_STEPS_OF_A_RUN)]
     rebalance = (*CLASSIC_ROUND * CLASSIC_ROUNDS, OUTDATED_COMMITS)
-    return Plan(static, modern=(False,) * MEMBERS, steps=(*rebalance, *drawn, *rebalance))
+    return GroupPlan(static, modern=(False,) * MEMBERS, steps=(*rebalance, *drawn, *rebalance))
 
 
-def draw_episodes(choices: Choices) -> Plan:
+def draw_episodes(choices: Choices) -> GroupPlan:
     """A run with consumers of one protocol, and with offsets that expire soon."""
     is_modern = choices.flag("the episodes have KIP-848")
     static = tuple(choices.flag(f"consumer {number} of the episodes is static") for number in range(MEMBERS))
-    steps = list[Step]()
+    steps = list[ConsumerAction]()
     for _ in range(EPISODES_OF_A_RUN):
         number = choices.choose(MEMBERS, "consumer or partition")
         steps += choices.pick(list_episodes(number, "give up" if is_modern else "heartbeat"), "episode")
-    return Plan(static, (is_modern,) * MEMBERS, (*steps, ("commit the transaction", 0)), has_short_retention=True)
+    return GroupPlan(static, (is_modern,) * MEMBERS, (*steps, ("commit the transaction", 0)), has_short_retention=True)
 
 
-def list_episodes(number: int, next_request: str) -> list[list[Step]]:
+def list_episodes(number: int, next_request: str) -> list[list[ConsumerAction]]:
     """The episodes of a consumer or a partition. With the action `next_request`, a consumer follows its protocol."""
 
-    def by_all(action: str) -> list[Step]:
+    def by_all(action: str) -> list[ConsumerAction]:
         return [(action, consumer) for consumer in range(MEMBERS)]
 
     rebalance = [*by_all(next_request), ("wait", 5_000)] * CLASSIC_ROUNDS
@@ -227,7 +227,7 @@ def list_episodes(number: int, next_request: str) -> list[list[Step]]:
     ]
 
 
-def perform(coordinator: CheckedCoordinator, plan: Plan) -> Consumers:
+def perform(coordinator: CheckedCoordinator, plan: GroupPlan) -> Consumers:
     """Let the consumers carry out their steps, until the coordinator contradicts its own log."""
     coordinator.begin(settings=SHORT_RETENTION if plan.has_short_retention else None)
     consumers = Consumers(coordinator, static=plan.static, modern=plan.modern)
@@ -287,7 +287,7 @@ def problems_of_mixed_group(coordinator: CheckedCoordinator, choices: Choices) -
 
 
 def compaction_problems(
-    coordinator: CheckedCoordinator, log: Log, plan: Plan, choices: Choices
+    coordinator: CheckedCoordinator, log: Log, plan: GroupPlan, choices: Choices
 ) -> Iterator[CoordinatorViolation]:
     """What goes wrong when new coordinators read the log of a run: whole, and with random stretches compacted."""
     whole = load(coordinator, log, GROUP)
@@ -305,7 +305,7 @@ def compaction_problems(
             yield CoordinatorViolation(reason, plan, compaction)
 
 
-def settle(coordinator: CheckedCoordinator, consumers: Consumers, plan: Plan) -> CoordinatorViolation | None:
+def settle(coordinator: CheckedCoordinator, consumers: Consumers, plan: GroupPlan) -> CoordinatorViolation | None:
     """Let the consumers run without disturbances. There is a problem if they don't share all partitions then."""
     try:
         unsettled_partitions = consumers.settle()

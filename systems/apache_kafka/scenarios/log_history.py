@@ -7,10 +7,10 @@ from collections.abc import Collection, Iterator
 from typing import Final, NamedTuple
 
 from logproof.model.log.records.batch import read_header
-from logproof.systems.apache_kafka.jvm.world import EPOCH_MS
 from logproof.systems.apache_kafka.scenarios.layout import host_of_node
 from logproof.systems.apache_kafka.servers.cluster import Cluster
 from logproof.systems.apache_kafka.servers.files import read_whole_batches
+from logproof.systems.jvm.world import EPOCH_MS
 
 NS_PER_MS: Final = 1_000_000
 BATCHES_MAX: Final = 32

@@ -19,7 +19,7 @@ from logproof.checkers.search.fault_sequences import Faults
 from logproof.checkers.search.subject import Outcome
 from logproof.systems.apache_kafka.classes.assumptions import ASSUMPTIONS
 from logproof.systems.apache_kafka.classes.build import KafkaBuild
-from logproof.systems.brokers.kafka_install import java
+from logproof.systems.kafka_install import java
 
 OPTIONS_OF_JAVA: Final = "JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS"
 

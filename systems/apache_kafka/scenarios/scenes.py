@@ -22,6 +22,7 @@ from logproof.checkers.simulator.scripted.cluster import Setup
 from logproof.checkers.simulator.scripted.surroundings import OTHER_SYSTEM, setting
 from logproof.checkers.simulator.scripted.under_faults import UNMET_EXPECTATIONS
 from logproof.systems.apache_kafka.classes.build import KafkaBuild
+from logproof.systems.apache_kafka.classes.client_assumptions import OF_SCENARIOS
 from logproof.systems.apache_kafka.classes.jvm import DriverError
 from logproof.systems.apache_kafka.classes.outcomes import Run
 from logproof.systems.apache_kafka.clients.consumers import LOST
@@ -32,7 +33,6 @@ from logproof.systems.apache_kafka.scenarios.limits import NotOnKafka
 from logproof.systems.apache_kafka.scenarios.scene_results import Cases, SceneResult
 from logproof.systems.apache_kafka.scenarios.stage import Stage
 from logproof.systems.apache_kafka.scenarios.whole_run import describe_run
-from logproof.systems.apache_kafka.servers.assumptions import OF_SCENARIOS
 from logproof.systems.apache_kafka.servers.recovery import WRITE
 
 KEEPS_OLD_LISTS: Final = (

@@ -16,7 +16,7 @@ from typing import Any, Final
 from logproof.model.log.records.batch import CorruptBatch, read_header, records
 from logproof.model.log.records.record import Record
 from logproof.model.log.records.varint import decode_unsigned
-from logproof.systems.apache_kafka.jvm.world import EPOCH_MS
+from logproof.systems.jvm.world import EPOCH_MS
 
 METADATA_LOG: Final = "__cluster_metadata-0"
 TOPIC_RECORD: Final = 2

@@ -12,7 +12,7 @@ from logproof.checkers.results.violation import Property
 from logproof.systems.apache_kafka.clients.consumers import NOT_ABORTED
 from logproof.systems.apache_kafka.clients.judge import apply_rules, ask_specs_and_history
 from logproof.systems.apache_kafka.clients.partitions import without_partitions
-from logproof.systems.apache_kafka.clients.plan import Plan
+from logproof.systems.apache_kafka.clients.plan import ClientsPlan
 from logproof.systems.apache_kafka.clients.producers import ACKNOWLEDGED, OUTPUT
 from logproof.systems.apache_kafka.clients.record import Event, Log, Record, Symptom
 from logproof.systems.apache_kafka.clients.spec_steps import ASKS_FORMER_COORDINATOR, follow_offsets
@@ -126,7 +126,7 @@ def check_programs(record: ServersRecord, programs: Sequence[Program], logs: Map
     """Apply the rules of the part `clients` to the programs of one family. Returns what `apply_rules` does."""
     script = record.script
     family = programs[0].family
-    plan = Plan(
+    plan = ClientsPlan(
         RULES_OF_FAMILIES.get(family, family),
         program_settings(script, programs[0]),
         is_gentle=False,

@@ -11,15 +11,15 @@ from math import inf
 from typing import Final, NamedTuple
 
 from logproof.checkers.results.excuses import excuses
-from logproof.systems.apache_kafka.clients.exceptions import DOCUMENTED, OF_PRODUCERS, named_after
-from logproof.systems.apache_kafka.clients.known_faults import STALE_LISTENER
-from logproof.systems.apache_kafka.clients.partitions import partitions_in, words_of
-from logproof.systems.apache_kafka.clients.record import Symptom, first_symptoms
-from logproof.systems.apache_kafka.servers.assumptions import (
+from logproof.systems.apache_kafka.classes.client_assumptions import (
     ANOTHER_REPLICA_SURVIVES,
     OLD_OFFSETS_COME_IN_TIME,
     OLD_TRANSACTIONS_END_IN_TIME,
 )
+from logproof.systems.apache_kafka.clients.exceptions import DOCUMENTED, OF_PRODUCERS, named_after
+from logproof.systems.apache_kafka.clients.known_faults import STALE_LISTENER
+from logproof.systems.apache_kafka.clients.partitions import partitions_in, words_of
+from logproof.systems.apache_kafka.clients.record import Symptom, first_symptoms
 from logproof.systems.apache_kafka.servers.causes import (
     ALL_OFFSETS,
     PARTITION,

@@ -9,8 +9,8 @@ from typing import NamedTuple
 
 from logproof.model.log.records.batch import read_header
 from logproof.model.log.records.control import EndTransaction, decode_control
-from logproof.systems.apache_kafka.jvm.world import EPOCH_MS
 from logproof.systems.apache_kafka.servers.files import PartitionState, read_whole_batches, records_in
+from logproof.systems.jvm.world import EPOCH_MS
 
 
 class Marker(NamedTuple):

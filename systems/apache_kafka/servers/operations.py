@@ -8,7 +8,7 @@ from typing import Final
 from logproof.checkers.environment.choices import Choices, choices_from_seed
 from logproof.systems.apache_kafka.servers.cluster import OPERATOR, Cluster
 from logproof.systems.apache_kafka.servers.files import PartitionState
-from logproof.systems.apache_kafka.servers.script import SPARE_TOPIC, Script, Step
+from logproof.systems.apache_kafka.servers.script import SPARE_TOPIC, Script, ServerStep
 
 OPERATIONS: Final = {
     "elect": "elect",
@@ -22,7 +22,7 @@ OPERATIONS: Final = {
 """The verb of Operator.java for each action."""
 
 
-def begin_operation(cluster: Cluster, step: Step) -> bool:
+def begin_operation(cluster: Cluster, step: ServerStep) -> bool:
     """Returns False if no partition needs it."""
     entries = entries_for(cluster, step)
     if entries:
@@ -32,7 +32,7 @@ def begin_operation(cluster: Cluster, step: Step) -> bool:
     return bool(entries)
 
 
-def entries_for(cluster: Cluster, step: Step) -> dict[str, str]:
+def entries_for(cluster: Cluster, step: ServerStep) -> dict[str, str]:
     partitions = cluster.metadata.partitions()
     states = [state for name, state in partitions.items() if step.subject in ("", name)]
     choices = choices_from_seed(step.number)

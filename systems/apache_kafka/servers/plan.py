@@ -20,8 +20,8 @@ from logproof.systems.apache_kafka.servers.script import (
     Family,
     Program,
     Script,
+    ServerStep,
     Settings,
-    Step,
 )
 from logproof.systems.apache_kafka.servers.settings import FIRST_WITH_FEATURES
 
@@ -148,7 +148,7 @@ class StepDrawer:
         self._apis = [choices.pick((*OF_REPLICATION, *own), "kind of request") for _ in range(3)]
         self._late_apis = own or OF_REPLICATION
 
-    def draw(self) -> Iterator[Step]:
+    def draw(self) -> Iterator[ServerStep]:
         """All bursts of a run have one style."""
         styles = {
             self._draw_mixture: 3,
@@ -160,9 +160,9 @@ class StepDrawer:
         draw_burst = self._choices.pick_by_weight(styles, "style")
         for _ in range(self._choices.between(3, 4, "bursts")):
             yield from draw_burst()
-            yield Step("sleep", ms=self._choices.pick((2000, 500, 3000), "gap"))
+            yield ServerStep("sleep", ms=self._choices.pick((2000, 500, 3000), "gap"))
 
-    def _draw_mixture(self) -> Iterator[Step]:
+    def _draw_mixture(self) -> Iterator[ServerStep]:
         choices = self._choices
         yield from self._draw_event()
         for _ in range(choices.between(1, 5, "length of a burst")):
@@ -173,65 +173,65 @@ class StepDrawer:
             if choices.happens("another event", once_in=3):
                 yield from self._draw_event()
 
-    def _draw_late_requests(self) -> Iterator[Step]:
+    def _draw_late_requests(self) -> Iterator[ServerStep]:
         """Requests arrive after their senders have given up and tried again."""
         api = self._choices.pick(self._late_apis, "late request")
         for _ in range(6):
-            yield Step("hold request", subject=api, ms=self._choices.between(2000, 8000, "delay"))
-            yield Step("await hold", ms=WAIT_MS_MAX)
-            yield Step("reset connections", "sender")
+            yield ServerStep("hold request", subject=api, ms=self._choices.between(2000, 8000, "delay"))
+            yield ServerStep("await hold", ms=WAIT_MS_MAX)
+            yield ServerStep("reset connections", "sender")
 
-    def _draw_outages(self) -> Iterator[Step]:
+    def _draw_outages(self) -> Iterator[ServerStep]:
         """The operator works while one broker is away, and while a second one goes."""
         choices = self._choices
         kinds = (*OPERATIONS[1], *self._operations)
         for broker in draw_brokers(choices, self._script.broker_ids, 2):
-            yield Step("await response", subject=choices.pick(self._apis, "request"), ms=WAIT_MS_MAX // 4)
+            yield ServerStep("await response", subject=choices.pick(self._apis, "request"), ms=WAIT_MS_MAX // 4)
             yield self._draw_outage(f"n{broker}", (8000, 5000))
             yield from self._draw_operations(kinds, choices.between(0, 1, "operations at once"))
-            yield Step("await change", ms=2 * WAIT_MS_MAX)
+            yield ServerStep("await change", ms=2 * WAIT_MS_MAX)
             yield from self._draw_operations(kinds, choices.between(1, 3, "operations"))
 
-    def _draw_interrupted_operation(self) -> Iterator[Step]:
+    def _draw_interrupted_operation(self) -> Iterator[ServerStep]:
         """A broker gets a fault while it carries out a change of the metadata."""
         choices = self._choices
         for _ in range(2):
-            yield Step(choices.pick(INTERRUPTED_OPERATIONS, "operation"), number=choices.choose(1000, "brokers"))
-            yield Step("await output", subject=choices.pick(LINES_AFTER_OPERATIONS, "line"), ms=WAIT_MS_MAX // 2)
+            yield ServerStep(choices.pick(INTERRUPTED_OPERATIONS, "operation"), number=choices.choose(1000, "brokers"))
+            yield ServerStep("await output", subject=choices.pick(LINES_AFTER_OPERATIONS, "line"), ms=WAIT_MS_MAX // 2)
             yield self._draw_outage("sender", (1000, 300, 4000))
-            yield Step("await operator", ms=WAIT_MS_MAX)
+            yield ServerStep("await operator", ms=WAIT_MS_MAX)
 
-    def _draw_lag(self) -> Iterator[Step]:
+    def _draw_lag(self) -> Iterator[ServerStep]:
         """A follower of a broker lags. That broker misses some changes, and gets a fault when it has read them."""
         choices = self._choices
         host, follower = (f"n{broker}" for broker in draw_brokers(choices, self._script.broker_ids, 2))
-        yield Step("hold request", follower, "Fetch", peer=host, ms=choices.pick((2500, 5000), "lag"))
-        yield Step("await hold", ms=WAIT_MS_MAX)
-        yield Step("await request", subject="Produce", peer=host, ms=WAIT_MS_MAX)
-        yield Step("hold request", host, METADATA_FETCH, ms=WAIT_MS_MAX)
-        yield Step("await hold", ms=WAIT_MS_MAX)
+        yield ServerStep("hold request", follower, "Fetch", peer=host, ms=choices.pick((2500, 5000), "lag"))
+        yield ServerStep("await hold", ms=WAIT_MS_MAX)
+        yield ServerStep("await request", subject="Produce", peer=host, ms=WAIT_MS_MAX)
+        yield ServerStep("hold request", host, METADATA_FETCH, ms=WAIT_MS_MAX)
+        yield ServerStep("await hold", ms=WAIT_MS_MAX)
         for _ in range(choices.between(2, 3, "missed changes")):
             if choices.happens("the follower stops", once_in=3):
-                yield Step("stop", follower, ms=choices.pick(DURATIONS_MS, "duration"))
-                yield Step("await change", ms=WAIT_MS_MAX)
+                yield ServerStep("stop", follower, ms=choices.pick(DURATIONS_MS, "duration"))
+                yield ServerStep("await change", ms=WAIT_MS_MAX)
             else:
                 yield from self._draw_operations((*OPERATIONS[0] * 3, *self._operations), 1)
-        yield Step("release", host, METADATA_FETCH)
-        yield Step("await response", subject="Produce", peer=host, ms=WAIT_MS_MAX // 4)
+        yield ServerStep("release", host, METADATA_FETCH)
+        yield ServerStep("await response", subject="Produce", peer=host, ms=WAIT_MS_MAX // 4)
         yield self._draw_outage(host, (4000, 1000))
 
-    def _draw_outage(self, host: str, durations_ms: Sequence[int]) -> Step:
+    def _draw_outage(self, host: str, durations_ms: Sequence[int]) -> ServerStep:
         action = self._choices.pick(OUTAGES if self._script.brokers > 1 else OUTAGES[:2], "outage")
         loses_power = self._may_lose_power and (action, host) == ("kill", "n1")
-        return Step("cut power" if loses_power else action, host, ms=self._choices.pick(durations_ms, "absence"))
+        return ServerStep("cut power" if loses_power else action, host, ms=self._choices.pick(durations_ms, "absence"))
 
-    def _draw_operations(self, kinds: Sequence[Action], count: int) -> Iterator[Step]:
+    def _draw_operations(self, kinds: Sequence[Action], count: int) -> Iterator[ServerStep]:
         for _ in range(count):
-            yield Step(self._choices.pick(kinds, "operation"), number=self._choices.choose(1000, "brokers"))
-            yield Step("await operator", ms=WAIT_MS_MAX)
-            yield Step("sleep", ms=self._choices.pick((50, 5, 500), "pause of the operator"))
+            yield ServerStep(self._choices.pick(kinds, "operation"), number=self._choices.choose(1000, "brokers"))
+            yield ServerStep("await operator", ms=WAIT_MS_MAX)
+            yield ServerStep("sleep", ms=self._choices.pick((50, 5, 500), "pause of the operator"))
 
-    def _draw_event(self) -> Iterator[Step]:
+    def _draw_event(self) -> Iterator[ServerStep]:
         choices = self._choices
         kinds: dict[Action, int] = {
             "await request": 2,
@@ -243,19 +243,21 @@ class StepDrawer:
         }
         action = choices.pick_by_weight(kinds, "event")
         if action == "await change":
-            yield Step(action, ms=2 * WAIT_MS_MAX)
+            yield ServerStep(action, ms=2 * WAIT_MS_MAX)
         elif action == "await output":
-            yield Step(action, subject=choices.pick(LOG_LINES, "line"), ms=WAIT_MS_MAX)
+            yield ServerStep(action, subject=choices.pick(LOG_LINES, "line"), ms=WAIT_MS_MAX)
         elif action.startswith("await"):
-            yield Step(action, subject=choices.pick(self._apis, "request"), ms=WAIT_MS_MAX)
+            yield ServerStep(action, subject=choices.pick(self._apis, "request"), ms=WAIT_MS_MAX)
         else:
-            yield Step(action, subject=choices.pick(self._apis, "request"), ms=choices.pick(DURATIONS_MS, "duration"))
-            yield Step("await hold", ms=WAIT_MS_MAX)
+            yield ServerStep(
+                action, subject=choices.pick(self._apis, "request"), ms=choices.pick(DURATIONS_MS, "duration")
+            )
+            yield ServerStep("await hold", ms=WAIT_MS_MAX)
 
-    def _draw_fault(self) -> Step:
+    def _draw_fault(self) -> ServerStep:
         choices = self._choices
         action = choices.pick(self._faults, "fault")
-        return Step(
+        return ServerStep(
             action,
             host="n1" if action == "cut power" else self._draw_host(),
             peer=choices.pick(list(self._script.nodes), "peer") if action == "cut" else "",

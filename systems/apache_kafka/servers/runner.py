@@ -15,14 +15,14 @@ from logproof.checkers.host.cache_key import digest_of
 from logproof.checkers.results.verdict import UserError
 from logproof.systems.apache_kafka.classes.build import BROKER_JAR, KafkaBuild
 from logproof.systems.apache_kafka.classes.jvm import MEMORY, DriverError, compile_sources
-from logproof.systems.apache_kafka.jvm.world import World
 from logproof.systems.apache_kafka.servers.cluster import Cluster
 from logproof.systems.apache_kafka.servers.record import ServersRecord
 from logproof.systems.apache_kafka.servers.recovery import Recovery
 from logproof.systems.apache_kafka.servers.script import Script
 from logproof.systems.apache_kafka.servers.settings import FIRST_WITH_FEATURES
 from logproof.systems.apache_kafka.servers.steps import Player
-from logproof.systems.brokers.kafka_install import java
+from logproof.systems.jvm.world import World
+from logproof.systems.kafka_install import java
 
 SOURCES: Final = Path(__file__).with_name("java"), Path(__file__).parent.with_name("clients") / "java"
 FIRST_RELEASE: Final = (3, 5)

@@ -59,7 +59,7 @@ def require_known(what: str, values: Iterable[object], known: Iterable[object]) 
             raise ValueError(f"the {what} {value!r} must be one of {', '.join(map(str, choices))}")
 
 
-class Step(msgspec.Struct, frozen=True, forbid_unknown_fields=True, omit_defaults=True):
+class ServerStep(msgspec.Struct, frozen=True, forbid_unknown_fields=True, omit_defaults=True):
     """One wait, fault or operation. docs/guides/kafka-servers.md says which fields each action has."""
 
     action: Action
@@ -135,7 +135,7 @@ class Script(msgspec.Struct, frozen=True, forbid_unknown_fields=True, kw_only=Tr
     timing: Natural = 0
     """The seed of latencies, of the order of threads, and of the calls that the programs make."""
     programs: tuple[Program, ...]
-    steps: tuple[Step, ...] = ()
+    steps: tuple[ServerStep, ...] = ()
 
     def __post_init__(self) -> None:
         require_plain_settings(self.settings)

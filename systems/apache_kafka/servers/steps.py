@@ -11,7 +11,7 @@ from typing import Final
 from logproof.systems.apache_kafka.servers.cluster import Cluster, describe_message
 from logproof.systems.apache_kafka.servers.files import NO_LEADER
 from logproof.systems.apache_kafka.servers.operations import OPERATIONS, begin_operation
-from logproof.systems.apache_kafka.servers.script import API_KEYS, METADATA_FETCH, Step
+from logproof.systems.apache_kafka.servers.script import API_KEYS, METADATA_FETCH, ServerStep
 from logproof.systems.apache_kafka.servers.settings import BROKER_PORT, CONTROLLER_PORT
 
 CRASHES: Final = ("kill", "kill at write", "stop", "cut power", "fail disk")
@@ -21,10 +21,10 @@ ANY: Final = r"\S+"
 
 
 @dataclass(eq=False, slots=True)
-class Fault:
+class OngoingFault:
     """A fault that has not ended."""
 
-    step: Step
+    step: ServerStep
     host: str
     undo: Callable[[], None]
     has_hit: bool = True
@@ -37,7 +37,7 @@ class Player:
     def __init__(self, cluster: Cluster) -> None:
         self._cluster = cluster
         self._world = cluster.world
-        self._faults: list[Fault] = []
+        self._faults: list[OngoingFault] = []
         self._roles: dict[str, str] = {}
         """The sender and the receiver of the last event that a step has waited for."""
 
@@ -57,7 +57,7 @@ class Player:
         for host in self._cluster.nodes:
             self._world.send("delay threads" if are_on else "calm", host)
 
-    def _perform(self, step: Step) -> bool:
+    def _perform(self, step: ServerStep) -> bool:
         """Returns False if a wait ends in vain, or a fault finds no target."""
         host = self._resolve(step.host)
         peer = self._resolve(step.peer)
@@ -95,7 +95,7 @@ class Player:
 
     # -- waits
 
-    def _await(self, step: Step, host: str, peer: str) -> bool:
+    def _await(self, step: ServerStep, host: str, peer: str) -> bool:
         cluster = self._cluster
         if step.action == "await operator":
             return cluster.await_operator(step.ms)
@@ -116,7 +116,7 @@ class Player:
             self._note_match(notice, "awaited:")
         return bool(matches)
 
-    def _has_state(self, step: Step) -> bool:
+    def _has_state(self, step: ServerStep) -> bool:
         state = self._cluster.metadata.partitions().get(step.subject)
         if state is None:
             return False
@@ -132,17 +132,17 @@ class Player:
 
     # -- faults
 
-    def _hold(self, step: Step, host: str, peer: str) -> None:
+    def _hold(self, step: ServerStep, host: str, peer: str) -> None:
         def begin(notice: str) -> None:
             fault.has_hit = True
             self._note_match(notice, "fault: the network holds its")
             self._end_in_time(fault)
 
         name = self._cluster.watch(pattern_of(step, host, peer), begin, holds=True)
-        fault = Fault(step, host, partial(self._world.send, "release", name), has_hit=False)
+        fault = OngoingFault(step, host, partial(self._world.send, "release", name), has_hit=False)
         self._faults.append(fault)
 
-    def _hit(self, step: Step, host: str, peer: str) -> bool:
+    def _hit(self, step: ServerStep, host: str, peer: str) -> bool:
         cluster = self._cluster
         if host not in cluster.running or (step.action in CRASHES and not self._may_crash(step, host)):
             return False
@@ -154,19 +154,19 @@ class Player:
             self._world.send(step.action, host)
             return True
         undo = self._crash(step, host) if step.action in CRASHES else self._disturb(step, host, peer)
-        fault = Fault(step, host, undo)
+        fault = OngoingFault(step, host, undo)
         self._faults.append(fault)
         self._end_in_time(fault)
         return True
 
-    def _may_crash(self, step: Step, host: str) -> bool:
+    def _may_crash(self, step: ServerStep, host: str) -> bool:
         """The reader must see all records before they are deleted, the operator must stay, and no client has a disk."""
         program = self._cluster.programs.get(host)
         if program is None:
             return host in self._cluster.nodes
         return program.family != "reader" and step.action in ("kill", "stop")
 
-    def _crash(self, step: Step, host: str) -> Callable[[], None]:
+    def _crash(self, step: ServerStep, host: str) -> Callable[[], None]:
         cluster = self._cluster
         cluster.kept_down.add(host)
         if step.action == "stop":
@@ -181,7 +181,7 @@ class Player:
             cluster.running.discard(host)
         return partial(self._restart, step, host)
 
-    def _restart(self, step: Step, host: str) -> None:
+    def _restart(self, step: ServerStep, host: str) -> None:
         cluster = self._cluster
         self._world.send("kill at write", host, 0)
         if step.action == "fail disk":  # Kafka uses a failed directory only after a restart
@@ -192,7 +192,7 @@ class Player:
             cluster.kept_down.discard(host)
             cluster.start(host)
 
-    def _disturb(self, step: Step, host: str, peer: str) -> Callable[[], None]:
+    def _disturb(self, step: ServerStep, host: str, peer: str) -> Callable[[], None]:
         send = self._world.send
         if step.action == "pause":
             send("pause", host)
@@ -213,7 +213,7 @@ class Player:
 
         return reconnect
 
-    def _end_in_time(self, fault: Fault) -> None:
+    def _end_in_time(self, fault: OngoingFault) -> None:
         if fault.step.ms:
             self._cluster.after(fault.step.ms, partial(self._end_all, lambda other: other is fault))
 
@@ -221,7 +221,7 @@ class Player:
         holds = [fault for fault in self._faults if fault.step.subject == api and host in ("", fault.host)]
         self._end_all(lambda fault: fault in holds[:1])
 
-    def _end_all(self, is_over: Callable[[Fault], bool]) -> None:
+    def _end_all(self, is_over: Callable[[OngoingFault], bool]) -> None:
         for fault in list(filter(is_over, self._faults)):
             self._faults.remove(fault)
             if fault.has_hit:
@@ -229,7 +229,7 @@ class Player:
             fault.undo()
 
 
-def pattern_of(step: Step, host: str, peer: str) -> str:
+def pattern_of(step: ServerStep, host: str, peer: str) -> str:
     """The pattern of the notices that a step waits for."""
     if step.action == "await output":
         return f"output {host or ANY} .*?{re.escape(step.subject)}"

@@ -5,5 +5,5 @@ Each instance is a real process, so a kill runs no `finally`, loses what is buff
 a virtual loop. Only one process runs at a time: the `runtime` wakes it through its `channel`, and waits until it is
 idle. `schedules` draws the faults of a run, `trials` plays them, and `search` is the fuzzer.
 
-For Java, `java_launcher` gets the processes from the agent in `systems/apache_kafka/jvm`, which has the same protocol.
+For Java, `java_launcher` gets the processes from the agent in `systems/jvm`, which has the same protocol.
 """

@@ -6,9 +6,9 @@ import os
 import socket
 from collections.abc import Iterable, Sequence
 
-from logproof.systems.apache_kafka.jvm.command import read_command
-from logproof.systems.apache_kafka.jvm.host import JvmHost, encode_settings
 from logproof.systems.applications.simulated.launcher import ProcessSettings
+from logproof.systems.jvm.command import read_command
+from logproof.systems.jvm.host import JvmHost, encode_settings
 
 FOR_EVER_MS = 1 << 62
 

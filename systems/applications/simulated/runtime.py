@@ -16,7 +16,7 @@ from typing import Any, Final, TypeVar
 from logproof.checkers.environment.event_loop.loop import VirtualLoop
 from logproof.checkers.environment.event_loop.network import END, Network, Send
 from logproof.checkers.environment.event_loop.sockets import HOST
-from logproof.checkers.environment.event_loop.trace import Step
+from logproof.checkers.environment.event_loop.trace import TraceLine
 from logproof.checkers.environment.event_loop.world import NoVerdict, World, choose_by_seed
 from logproof.systems.applications.runtime import RunningProcess
 from logproof.systems.applications.simulated.channel import Channel, Kind
@@ -46,7 +46,7 @@ class VirtualTime:
         self.is_debugged = is_debugged
         self.world = World(choose_by_seed(seed), seed, LATENCIES_MAX[seed % len(LATENCIES_MAX)])
         self.loop = VirtualLoop(self.world, Network(), is_punctual=True)
-        self.trace: list[Step] = []
+        self.trace: list[TraceLine] = []
         self.modules: list[str] = []
         """The libraries that the processes have imported."""
         self.has_local_writes = False
@@ -219,7 +219,7 @@ class SimulatedProcess:
     def _handle_item(self, kind: int, number: int, data: bytes) -> None:  # noqa: C901 - a case for each kind
         if kind == Kind.DATA:
             text = f"{self._name} writes {len(data)} bytes to its connection {number + 1}"
-            self._runtime.trace.append(Step(self._loop.time(), text))
+            self._runtime.trace.append(TraceLine(self._loop.time(), text))
             self._connections[number](data)
         elif kind == Kind.RESET:
             self._connections[number](None)

@@ -18,9 +18,9 @@ from logproof.systems.applications.faults import (
     LOCAL_WRITE,
     LONG_OUTAGE_SECONDS,
     SPLIT_INPUT,
-    Fault,
+    FaultSequence,
     Point,
-    Scenario,
+    RequestFault,
     Script,
     is_orderly,
     kind_of,
@@ -36,7 +36,7 @@ AWAY_SECONDS: Final = (0.3, 3.0, 12.0, 50.0, 130.0)
 REQUESTS_BEFORE_WRITES: Final = 3
 LOCAL_WRITES: Final = (2, 3, 4)
 WORK_SHARES: Final = (0.25, 0.5, 1.0, 1.5)
-TWO_INSTANCES: Final = (Fault("two instances", Point("Fetch", 1)),)
+TWO_INSTANCES: Final = (RequestFault("two instances", Point("Fetch", 1)),)
 KIND_SHARE_MIN: Final = 0.025
 WEIGHT_SCALE: Final = 1 << 20
 
@@ -56,7 +56,7 @@ class Schedules:
         traits = baseline.outcome.traits
         usual = [script.rounds[0] for script in baseline.planner().plan()]
         thorough = [script.rounds[0] for script in baseline.planner(is_thorough=True).plan()]
-        weights = Counter[Scenario]()
+        weights = Counter[FaultSequence]()
         likeliest = usual[:1]
         if "acks=1" in traits:  # no other fault shows what that setting can lose
             likeliest += (scenario for scenario in usual if kind_of(scenario) == "isolate leader")
@@ -67,7 +67,7 @@ class Schedules:
             for scenario in scenarios:
                 weights[scenario] += 1 + round(share * WEIGHT_SCALE / len(scenarios))
         raise_rare_kinds(weights)
-        self.scenarios: list[Scenario] = [(), *weights]
+        self.scenarios: list[FaultSequence] = [(), *weights]
         self._weights = list(weights.values())
         self._orderly_weights = [weight if is_orderly(scenario) else 0 for scenario, weight in weights.items()]
         self._has_orderly_runs = has_orderly_runs
@@ -75,7 +75,7 @@ class Schedules:
         self._can_share = TWO_INSTANCES[0].is_possible(traits)
         self._versions = (2, 1) if "transactions of version 2" in traits else (2,)
 
-    def draw(self, choices: Choices) -> tuple[Schedule, list[list[Scenario]]]:
+    def draw(self, choices: Choices) -> tuple[Schedule, list[list[FaultSequence]]]:
         """A schedule, and the scenarios that each of its rounds combines."""
         has_long_outages = choices.happens("outages of minutes", once_in=8)  # first, so that shrinking drops them first
         is_orderly_run = self._has_orderly_runs and choices.in_turn((1, 0), "nothing fails")
@@ -93,7 +93,7 @@ class Schedules:
         script = Script(faults or ((),), choices.pick(self._versions, "version of transactions"))
         return Schedule(script, choices.choose(TIMINGS, TIMING)), rounds
 
-    def _draw_round(self, choices: Choices, number: int, weights: Sequence[int]) -> list[Scenario]:
+    def _draw_round(self, choices: Choices, number: int, weights: Sequence[int]) -> list[FaultSequence]:
         """Nearly always one scenario, in a third of the draws a second one, and sometimes two instances."""
         count = len(self.scenarios)
         combined = []
@@ -109,26 +109,26 @@ class Schedules:
         return combined
 
 
-def timed_scenarios(baseline: Baseline) -> Iterator[Scenario]:
+def timed_scenarios(baseline: Baseline) -> Iterator[FaultSequence]:
     """The scenarios that take too long in real time, or that depend on the very moment."""
     for point in baseline.requests:
         for seconds in AWAY_SECONDS:
-            yield (Fault("restart broker", point, seconds=seconds),)
-            yield (Fault("restart cluster", point, seconds=seconds),)
-            yield (Fault("pause", point, seconds=seconds),)
+            yield (RequestFault("restart broker", point, seconds=seconds),)
+            yield (RequestFault("restart cluster", point, seconds=seconds),)
+            yield (RequestFault("pause", point, seconds=seconds),)
         for share in WORK_SHARES:
-            yield (Fault("kill later", point, seconds=round(share * baseline.work_seconds, 3)),)
+            yield (RequestFault("kill later", point, seconds=round(share * baseline.work_seconds, 3)),)
 
 
-def kills_at_local_writes(baseline: Baseline) -> Iterator[Scenario]:
+def kills_at_local_writes(baseline: Baseline) -> Iterator[FaultSequence]:
     """A kill between two local writes, such as the mark that a message was seen and the effect of the message."""
     if baseline.has_local_writes:
         counted = FILE_CHANGE if baseline.sees_file_changes else LOCAL_WRITE
         for point, number in product(baseline.requests[:REQUESTS_BEFORE_WRITES], LOCAL_WRITES):
-            yield (Fault("kill at write", point, until=Point(counted, number)),)
+            yield (RequestFault("kill at write", point, until=Point(counted, number)),)
 
 
-def some_faults(choices: Choices, scenario: Scenario, label: str) -> Scenario:
+def some_faults(choices: Choices, scenario: FaultSequence, label: str) -> FaultSequence:
     """Draw which faults of a scenario happen: nearly always all, but shrinking can leave each one out."""
     if len(scenario) == 1:
         return scenario
@@ -137,14 +137,14 @@ def some_faults(choices: Choices, scenario: Scenario, label: str) -> Scenario:
     return tuple(fault for number, fault in numbered if choices.choose(2, f"{label}, part {number}", weights))
 
 
-def shorten_outage(scenario: Scenario) -> Scenario:
+def shorten_outage(scenario: FaultSequence) -> FaultSequence:
     """Shorten the outages of minutes. Clients retry all through them, which takes the CPU of many runs."""
     return tuple(
         fault._replace(seconds=SHORT_SECONDS) if fault.seconds in LONG_SECONDS else fault for fault in scenario
     )
 
 
-def raise_rare_kinds(weights: Counter[Scenario]) -> None:
+def raise_rare_kinds(weights: Counter[FaultSequence]) -> None:
     """Make each kind so likely that the usual number of seeds does not miss it."""
     kinds = Counter[str]()
     for scenario, weight in weights.items():
@@ -154,7 +154,7 @@ def raise_rare_kinds(weights: Counter[Scenario]) -> None:
         weights[scenario] = round(weights[scenario] * max(least / kinds[kind_of(scenario)], 1))
 
 
-def go_together(first: Sequence[Fault], second: Sequence[Fault]) -> bool:
+def go_together(first: Sequence[RequestFault], second: Sequence[RequestFault]) -> bool:
     """Whether two scenarios can share a round.
 
     A request gets the faults of one scenario. One fault lasts at a time, and none meets an aborted input.

@@ -23,11 +23,10 @@ from logproof.checkers.search.saved import to_json
 from logproof.checkers.search.scripts import choices_from_script, script_of
 from logproof.checkers.search.seeds import FailingRun, run_seeds
 from logproof.checkers.search.subject import Outcome, Subject
-from logproof.systems.apache_kafka.jvm.command import is_java
 from logproof.systems.applications.application import Application, Task
 from logproof.systems.applications.baseline import LATEST_OFFSET_NOTE, SKIPPED_PARTITION
 from logproof.systems.applications.causes import cause_of
-from logproof.systems.applications.faults import ADD_PARTITION, Fault, Point, Scenario, Script, kind_of
+from logproof.systems.applications.faults import ADD_PARTITION, FaultSequence, Point, RequestFault, Script, kind_of
 from logproof.systems.applications.search import (
     FoundViolation,
     Search,
@@ -39,6 +38,7 @@ from logproof.systems.applications.simulated.schedules import ROUNDS, TIMING, TI
 from logproof.systems.applications.simulated.trials import Run, Trials
 from logproof.systems.applications.simulated.workers import play_ahead
 from logproof.systems.applications.trial import TrialResult
+from logproof.systems.jvm.command import is_java
 
 SEEDS = 300
 DEEP_SEEDS = 3_000
@@ -111,7 +111,7 @@ class SimulatedSearcher:
         self.search = Search(task, has_own_script=options.script is not None)
         self.script = options.script
         self.fuzzer = Subject(FUZZER, self.run)
-        self.scenarios_by_round: Sequence[Sequence[Scenario]] = ()
+        self.scenarios_by_round: Sequence[Sequence[FaultSequence]] = ()
         """The scenarios of each round of the latest run."""
         self.causes = set[tuple[str, str]]()
         self.deadline = clock.now() + (options.budget or inf)
@@ -142,7 +142,7 @@ class SimulatedSearcher:
         search.planned = 1
         return True
 
-    def draw(self, choices: Choices) -> tuple[Schedule, list[list[Scenario]]]:
+    def draw(self, choices: Choices) -> tuple[Schedule, list[list[FaultSequence]]]:
         """A schedule, and the scenarios of each of its rounds."""
         if self.script is None:
             return self.schedules.draw(choices)
@@ -227,7 +227,7 @@ class SimulatedSearcher:
                 NotExamined("backlog", "no run had one", rule, "messages that a full queue drops")
             )
             return
-        self.try_script(Script(((Fault("backlog", Point("Fetch", 1)),),)))
+        self.try_script(Script(((RequestFault("backlog", Point("Fetch", 1)),),)))
 
     def try_script(self, script: Script) -> None:
         self.script = script

@@ -8,12 +8,11 @@ from functools import partial
 from pathlib import Path
 from typing import Final, TypeVar
 
-from logproof.checkers.environment.event_loop.trace import Step, first_difference
+from logproof.checkers.environment.event_loop.trace import TraceLine, first_difference
 from logproof.checkers.environment.event_loop.world import NoVerdict
-from logproof.systems.apache_kafka.jvm.command import is_java
 from logproof.systems.applications.application import Application, Task
 from logproof.systems.applications.baseline import Baseline, agreed, first_habits, run_baseline, skips_old_records
-from logproof.systems.applications.faults import LOCAL_WRITE, Scenario, Script
+from logproof.systems.applications.faults import LOCAL_WRITE, FaultSequence, Script
 from logproof.systems.applications.patience import Habits
 from logproof.systems.applications.setup_mistakes import doubt_before_input
 from logproof.systems.applications.simulated.java_launcher import JavaLauncher
@@ -21,6 +20,7 @@ from logproof.systems.applications.simulated.launcher import Launcher, PythonLau
 from logproof.systems.applications.simulated.runtime import VirtualTime
 from logproof.systems.applications.simulated.schedules import Schedule
 from logproof.systems.applications.trial import NO_FAULTS, Trial, TrialResult, open_trial
+from logproof.systems.jvm.command import is_java
 
 T = TypeVar("T")
 TIMEOUTS_SECONDS: Final = 135.0
@@ -33,9 +33,9 @@ class Run:
 
     schedule: Schedule
     result: TrialResult
-    happened: Sequence[Scenario]
+    happened: Sequence[FaultSequence]
     notes: Collection[str]
-    steps: Sequence[Step]
+    steps: Sequence[TraceLine]
 
 
 def launcher_for(application: Application) -> Launcher:
@@ -113,10 +113,10 @@ class Trials:
                     break
             steps = [
                 *runtime.trace,
-                *(Step(event.seconds + trial.traffic.origin, event.text) for event in trial.traffic.events),
+                *(TraceLine(event.seconds + trial.traffic.origin, event.text) for event in trial.traffic.events),
             ]
             steps.sort(key=lambda step: step.seconds)
-            steps.append(Step(runtime.world.now, f"the run ends with {violation or 'no violation'}"))
+            steps.append(TraceLine(runtime.world.now, f"the run ends with {violation or 'no violation'}"))
             return Run(schedule, whole_story(trial, trial.outcome(violation), happened), happened, trial.notes, steps)
 
         return self._run(runtime, play_rounds, schedule.script)
@@ -153,7 +153,7 @@ async def baseline_with_places(trial: Trial, rounds: int) -> Baseline:
     return baseline
 
 
-def whole_story(trial: Trial, result: TrialResult, happened: Sequence[Scenario]) -> TrialResult:
+def whole_story(trial: Trial, result: TrialResult, happened: Sequence[FaultSequence]) -> TrialResult:
     """The result with the faults and events of all rounds, since all of them matter after shrinking."""
     faults = tuple(fault for scenario in happened for fault in scenario)
     return replace(result, happened=faults, events=list(trial.traffic.events))

@@ -9,7 +9,7 @@ from typing import Final, Literal, NamedTuple, cast
 
 from logproof.checkers.results.scope import Conclusion, Examined, NotExamined, Scope
 from logproof.checkers.results.verdict import VerdictName
-from logproof.checkers.simulator.scenarios.setups import HARMS, Harm, Producer, Setup
+from logproof.checkers.simulator.audits.setups import HARMS, Harm, Producer, Setup
 from logproof.model.protocol import OFFSETS_TOPIC, TRANSACTIONS_TOPIC
 from logproof.systems.audit.settings.clients import Client
 from logproof.systems.audit.settings.cluster import MIN_ISR, UNCLEAN, ClusterFacts, Placement, TopicFacts

@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Final, Literal
 
 from logproof.checkers.results.verdict import UserError
-from logproof.checkers.simulator.scenarios.setups import Acks, Producer
+from logproof.checkers.simulator.audits.setups import Acks, Producer
 from logproof.systems.audit.settings.properties import Properties, Property, parse_properties, read_text
 
 ACKS = "acks"

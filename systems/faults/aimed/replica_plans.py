@@ -16,7 +16,16 @@ from statistics import median
 from typing import Final
 
 from logproof.checkers.simulator.network.links import both_ways, draw_order
-from logproof.systems.faults.aimed.runner import LONGEST_FAULT_PERIODS, Cut, End, Plan, Runner, Wait, Waiting, rest
+from logproof.systems.faults.aimed.runner import (
+    LONGEST_FAULT_PERIODS,
+    AimedFaults,
+    Cut,
+    End,
+    Runner,
+    Wait,
+    Waiting,
+    rest,
+)
 
 ELECTIONS_TO_WAIT: Final = 2.5
 FIRST_ELECTION_PERIODS: Final = 1.5
@@ -42,7 +51,7 @@ class ReplicaPlans:
         self._election_periods: list[float] = []
         self._has_waited_in_vain = False
 
-    def plans(self) -> list[Plan]:
+    def plans(self) -> list[AimedFaults]:
         table = (
             ("a deposed leader that returns", self._can_elect, self._return_of_deposed_leader),
             ("a deposed leader as a candidate", self._can_elect, self._deposed_candidate),
@@ -52,7 +61,7 @@ class ReplicaPlans:
             ("a snapshot for a replica that diverges", self._can_elect, self._divergent_snapshot),
             ("a crash right after a commit", self._has_leader, self._crash_after_commit),
         )
-        return [Plan(aim, applies, partial(self._run, plan)) for aim, applies, plan in table]
+        return [AimedFaults(aim, applies, partial(self._run, plan)) for aim, applies, plan in table]
 
     def _has_leader(self) -> bool:
         return self._view.leader is not None

@@ -70,7 +70,7 @@ Waiting = Generator[Wait, bool, T]
 """Each `yield` returns whether its condition has become true."""
 
 
-class Plan(NamedTuple):
+class AimedFaults(NamedTuple):
     """A sequence of faults. `aim` says where it leads, and `applies` whether the logged steps allow it now."""
 
     aim: str
@@ -94,7 +94,7 @@ class Runner:
         self._ends: list[End] = []
         self._wait: Wait | None = None
 
-    def start(self, plans: Sequence[Plan]) -> None:
+    def start(self, plans: Sequence[AimedFaults]) -> None:
         self._course = self._rounds(plans)
         self._wait_for(next(self._course))
 
@@ -117,7 +117,7 @@ class Runner:
         self._wait = wait
         self.cluster.after(max(round(wait.periods * self.period_ms), 1), partial(self._go_on, wait))
 
-    def _rounds(self, plans: Sequence[Plan]) -> Waiting[None]:
+    def _rounds(self, plans: Sequence[AimedFaults]) -> Waiting[None]:
         def has_work() -> bool:
             return any(plan.applies() for plan in plans)
 
@@ -134,7 +134,7 @@ class Runner:
             self.is_aiming = False
             yield rest(RANDOM_PERIODS)
 
-    def _run(self, plan: Plan) -> Waiting[None]:
+    def _run(self, plan: AimedFaults) -> Waiting[None]:
         if plan.applies() and self.choices.choose(2, "a plan runs", RUN_WEIGHTS):
             self.cluster.note(f"aiming at {plan.aim}")
             yield from plan.run()

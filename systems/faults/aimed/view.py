@@ -11,7 +11,7 @@ from logproof.systems.traces.contracts.replica_logs import LOG_ACTIONS
 OF_REPLICAS: Final = frozenset({*LOG_ACTIONS, "become_leader", "step_down", "advance_high_watermark"})
 
 
-class Step(NamedTuple):
+class LoggedStep(NamedTuple):
     """A step or another event of a node. Its parameters include `topic` and `partition`, if it has them."""
 
     action: str
@@ -50,7 +50,7 @@ class View:
     def note_crash(self, node: int) -> None:
         self._epochs.pop(node, None)
 
-    def take(self, node: int, step: Step) -> None:
+    def take(self, node: int, step: LoggedStep) -> None:
         if step.action in OF_REPLICAS:
             partition = step.parameters.get("topic"), step.parameters.get("partition")
             if partition != (None, None):
@@ -61,7 +61,7 @@ class View:
             self._follow_role(node, step)
         self.counts[node, step.action] += 1
 
-    def _follow_log(self, node: int, step: Step) -> None:
+    def _follow_log(self, node: int, step: LoggedStep) -> None:
         end = self.ends.get(node, 0)
         match step.action:
             case "append":
@@ -77,7 +77,7 @@ class View:
                 self.committed_end = max(self.committed_end, step.number("high_watermark", 0))
         self.ends[node] = end
 
-    def _follow_role(self, node: int, step: Step) -> None:
+    def _follow_role(self, node: int, step: LoggedStep) -> None:
         if step.action in ("become_leader", "step_down", "restart"):
             self._epochs.pop(node, None)
         if step.action == "become_leader":

@@ -8,8 +8,8 @@ import pytest
 from logproof.checkers.simulator.reproduce import Search
 from logproof.checkers.simulator.saved.file import known_run
 from logproof.specs.catalogue.action_clauses import clauses_of, upholds
-from logproof.specs.catalogue.followed import FOLLOWED_SPECS
 from logproof.specs.catalogue.guarantees import ID_PATTERN
+from logproof.specs.followed import FOLLOWED_SPECS
 from logproof.specs.language import SpecError
 from logproof.specs.language.instance import at
 

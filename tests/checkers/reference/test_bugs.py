@@ -12,7 +12,7 @@ from logproof.checkers.reference.fuzzers import FUZZERS
 from logproof.checkers.reference.replication.checks.replicas import Replicas
 from logproof.checkers.results.violation import Property
 from logproof.checkers.search.subject import Outcome
-from logproof.checkers.simulator.plan import Plan, Step
+from logproof.checkers.simulator.plan import Plan, PlannedEvent
 from logproof.checkers.simulator.saved.file import known_run
 from logproof.checkers.simulator.shrinking.repair import exchange, fit, without_bug
 from logproof.model.cluster import events
@@ -42,12 +42,14 @@ def change_events(tmp_path, monkeypatch):
 
 
 def test_brokers_change_places_and_partitions_do_not():
-    assert exchange(Step(events.Fetch(partition=1, follower=1)), 1, 2).event == events.Fetch(partition=1, follower=2)
+    assert exchange(PlannedEvent(events.Fetch(partition=1, follower=1)), 1, 2).event == events.Fetch(
+        partition=1, follower=2
+    )
 
 
 def test_an_impossible_event_becomes_the_message_that_is_on_its_way():
     election = events.Elect(0, 1), events.ReadMetadata(1, 1), events.ReadMetadata(2, 1), events.Fetch(0, 2)
-    steps = tuple(map(Step, (*election, events.ServeFetch(0, 3))))
+    steps = tuple(map(PlannedEvent, (*election, events.ServeFetch(0, 3))))
     assert fit(Plan(known_run(NAME).read_plan().system, steps)).steps[-1].event == events.ServeFetch(0, 2)
 
 

@@ -5,10 +5,10 @@ from __future__ import annotations
 import pytest
 
 from logproof.checkers.oracle.spec_checker import SpecChecker
+from logproof.checkers.reference.saved_evidence import SUBJECTS
 from logproof.checkers.reference.spec_controls import SPEC_CONTROLS, find_refusal, refusal_in
-from logproof.checkers.simulator.saved.evidence import SUBJECTS
 from logproof.checkers.simulator.saved.file import known_run
-from logproof.specs.catalogue.followed import FOLLOWED_SPECS
+from logproof.specs.followed import FOLLOWED_SPECS
 
 
 def test_each_spec_has_controls():

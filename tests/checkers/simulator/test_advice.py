@@ -2,7 +2,7 @@
 
 import pytest
 
-from logproof.checkers.simulator import healing
+from logproof.checkers.reference.cluster.checks import healing
 from logproof.simulator import DeleteTopic, Kill, Role, Stop, start_cluster
 
 

@@ -4,9 +4,9 @@ from dataclasses import dataclass, replace
 
 import pytest
 
+from logproof.checkers.environment.capacities import NODES
 from logproof.checkers.environment.choices import choices_from_seed
 from logproof.checkers.reference.cluster.fuzzers.wide_clusters import draw_wide_scenario
-from logproof.checkers.reference.quorum.mapping.quorum_oracle import NODES
 from logproof.checkers.simulator.faults.disks import BATCH_BYTES
 from logproof.checkers.simulator.options import RunOptions
 from logproof.checkers.simulator.profiles import draw_scenario, settings

@@ -8,7 +8,7 @@ import pytest
 from logproof.checkers.results.verdict import UserError
 from logproof.checkers.simulator.bugs import FACTS, bugs_with
 from logproof.specs.catalogue.findings import CURRENT_KAFKA, FINDINGS, KAFKA
-from logproof.systems.brokers.kafka_install import installed_jars
+from logproof.systems.kafka_install import installed_jars
 
 
 def test_each_bug_names_a_guard_of_kafka_or_says_that_it_is_lacking():

@@ -4,8 +4,8 @@ import re
 
 import pytest
 
+from logproof.checkers.reference.cluster.checks import healing
 from logproof.checkers.results.excuses import collect_excuses
-from logproof.checkers.simulator import healing
 from logproof.simulator import (
     ActiveController,
     CreateTopic,

@@ -6,7 +6,7 @@ import pytest
 
 from logproof.checkers.simulator.bugs import bugs_of
 from logproof.checkers.simulator.options import RunOptions
-from logproof.checkers.simulator.plan import Plan, Settles, Step
+from logproof.checkers.simulator.plan import Plan, PlannedEvent, Settles
 from logproof.checkers.simulator.reproduce import Search, repeat
 from logproof.checkers.simulator.shrinking.shrink import merge_reads, shrink
 from logproof.model.client import events as c
@@ -27,7 +27,7 @@ def test_reads_of_metadata_are_merged():
         e.Produce(0, 1), e.Fetch(0, 0), e.ReadMetadata(1, 1), e.ServeFetch(0, 0), e.ExpandIsr(0, 1, 0),
         e.AlterPartition(0, 1),
     )  # fmt: skip
-    failing = Search().reproduce(Plan(system, tuple(map(Step, events))))
+    failing = Search().reproduce(Plan(system, tuple(map(PlannedEvent, events))))
     small = shrink(failing.plan, failing.violation)
     assert tuple(step.event for step in small.plan.steps) == (
         e.Elect(0, 0), e.Fence(0), e.ReadMetadata(0, 2), e.ReadMetadata(1, 2), e.Fetch(0, 0), e.ServeFetch(0, 0),
@@ -37,8 +37,12 @@ def test_reads_of_metadata_are_merged():
 
 
 def test_reads_of_different_brokers_stay_apart():
-    reads = Step(e.ReadMetadata(0, 1), 3), Step(e.ReadMetadata(1, 1), 4), Step(e.ReadMetadata(0, 2), 5)
-    merged = Step(e.ReadMetadata(0, 3), 3), Step(e.ReadMetadata(0, 3), 5)
+    reads = (
+        PlannedEvent(e.ReadMetadata(0, 1), 3),
+        PlannedEvent(e.ReadMetadata(1, 1), 4),
+        PlannedEvent(e.ReadMetadata(0, 2), 5),
+    )
+    merged = PlannedEvent(e.ReadMetadata(0, 3), 3), PlannedEvent(e.ReadMetadata(0, 3), 5)
     assert [plan.steps for plan in merge_reads(Plan(None, reads))] == [(merged[0], reads[1]), (reads[1], merged[1])]
 
 
@@ -46,7 +50,10 @@ def test_reads_of_different_brokers_stay_apart():
     ("settles", "committed", "pending"), [("NOTHING", 0, 1), ("CLUSTER", 0, 1), ("EVERYTHING", 1, 0)]
 )
 def test_all_that_follows_from_a_step_that_settles_happens_at_once(settles, committed, pending):
-    steps = Step(e.ElectFirstLeaders(100), 0, Settles.CLUSTER), Step(c.Send(200, 1, "orders"), 5, Settles[settles])
+    steps = (
+        PlannedEvent(e.ElectFirstLeaders(100), 0, Settles.CLUSTER),
+        PlannedEvent(c.Send(200, 1, "orders"), 5, Settles[settles]),
+    )
     simulation = repeat(Plan(cluster_with(consumers=0), steps))
     partition = simulation.cluster.partitions[0]
     assert (partition.replicas[0].high_watermark, simulation.deployment.senders[0].pending) == (committed, pending)
@@ -54,7 +61,7 @@ def test_all_that_follows_from_a_step_that_settles_happens_at_once(settles, comm
 
 
 def test_a_step_finds_its_request_although_that_was_sent_at_another_time():
-    steps = Step(c.Wake(200), 5), Step(c.HandleRequest(200, 3, 0), 6, api="InitProducerId")
+    steps = PlannedEvent(c.Wake(200), 5), PlannedEvent(c.HandleRequest(200, 3, 0), 6, api="InitProducerId")
     ((_, _), (event, _)) = repeat(Plan(cluster_with(), steps)).events
     assert event.correlation_id == 5 * 16
     assert len(repeat(Plan(cluster_with(), (steps[0], steps[1]._replace(api="")))).events) == 1

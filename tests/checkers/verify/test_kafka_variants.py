@@ -8,8 +8,8 @@ from logproof.checkers.verify.kafka_variants import SEARCHES, search_with_remedi
 from logproof.checkers.verify.model_checking import expected_violations, options_for
 from logproof.specs.catalogue import find_spec
 from logproof.specs.catalogue.findings import FINDINGS, PAGES
-from logproof.specs.catalogue.followed import MAIN_SPECS
 from logproof.specs.catalogue.kafka_rules import KAFKA_RULES, KAFKA_VARIANT
+from logproof.specs.followed import MAIN_SPECS
 from logproof.specs.language.instance import variants
 
 ONLY_OF_CLASSIC_MEMBERS = {("consumer_group_offsets", "revoked_without_commit")}

@@ -22,7 +22,7 @@ from logproof.model.log.records.batch import (
     read_header,
 )
 from logproof.model.log.records.record import Record
-from logproof.systems.brokers import kafka_install
+from logproof.systems import kafka_install
 from tests.model.log.batches import MadeByOthers, describe, made_by_others
 from tests.model.log.batches.make import join_descriptions, mock_broker, send_to_broker
 

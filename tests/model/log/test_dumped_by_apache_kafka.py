@@ -16,7 +16,7 @@ from logproof.model.log.partition_log import PartitionLog
 from logproof.model.log.records.batch import Batch, Compression, Producer, encode, peek_header
 from logproof.model.log.records.control import ControlType
 from logproof.model.log.records.record import Record
-from logproof.systems.brokers.kafka_install import installed_jars, java
+from logproof.systems.kafka_install import installed_jars, java
 from tests.model.log.logs import DIRECTORY, batch, content, marker
 
 pytestmark = pytest.mark.real

@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from logproof.checkers.environment.choices import choices_from_seed
-from logproof.checkers.simulator.scenarios.experiments.latency import measure_latency, records_to_measure
+from logproof.checkers.simulator.experiments.latency import measure_latency, records_to_measure
 from logproof.model.theory.latency import Load, batching_time, latency_of
 from logproof.model.theory.performance import Hardware
 

@@ -4,7 +4,7 @@ import pytest
 
 from logproof.checkers.results.verdict import UserError
 from logproof.systems.apache_kafka.classes.build import find_build
-from logproof.systems.brokers.kafka_install import java
+from logproof.systems.kafka_install import java
 from tests.systems.apache_kafka.classes.agent import ControlAgent
 
 

@@ -10,7 +10,7 @@ import pytest
 from logproof.checkers.results.verdict import UserError
 from logproof.cli.main import main
 from logproof.systems.applications.application import Message, Task, identity_of
-from logproof.systems.applications.faults import Fault, Planner, Point, Script, in_the_order_of
+from logproof.systems.applications.faults import Planner, Point, RequestFault, Script, in_the_order_of
 from logproof.systems.applications.ledger import ExpectedOutput, Ledger, Output, expected_like_input
 from logproof.systems.applications.records import read_lines, with_input
 from logproof.systems.applications.scenario_file import load_scenario, save_scenario
@@ -125,7 +125,7 @@ def test_binary_records_and_headers_are_read_and_saved(tmp_path):
         Message("b", None, b"\0\xff", (("h", b"\xfe"), ("n", None))),
         Message("b", b"\x80", None, (("h", b"1"),)),
     )
-    save_scenario(tmp_path / "saved.json", task, script := Script(((), (Fault("expel", Point("Fetch", 1)),)), 1))
+    save_scenario(tmp_path / "saved.json", task, script := Script(((), (RequestFault("expel", Point("Fetch", 1)),)), 1))
     assert load_scenario(tmp_path / "saved.json") == (task, script)
 
 
@@ -174,7 +174,7 @@ def test_the_input_is_written_once_if_a_response_is_lost():
 
 
 def test_a_kill_before_a_write_waits_for_the_commit_that_came_first():
-    kills = tuple(Fault("kill before", Point("Produce", number)) for number in (1, 3))
+    kills = tuple(RequestFault("kill before", Point("Produce", number)) for number in (1, 3))
     assert [fault.until for fault in in_the_order_of(REQUESTS, kills)] == [None, Point("OffsetCommit", 2)]
 
 

@@ -10,7 +10,7 @@ from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
 from logproof.systems.applications.application import default_payload
-from logproof.systems.applications.faults import Fault, Point, Script
+from logproof.systems.applications.faults import Point, RequestFault, Script
 from logproof.systems.brokers.kafka_cluster import KafkaCluster, Layout
 from logproof.systems.faults.process import Process
 from logproof.systems.kafka_client.requests import describe_topic
@@ -20,10 +20,13 @@ pytestmark = pytest.mark.real
 WRITE, COMMIT = Point("Produce", 1), Point("OffsetCommit", 1)
 API_KEYS = {"Produce": 0, "OffsetCommit": 8}
 SCENARIOS = {
-    "confluent commits_before_flush": (Fault("delay request", WRITE, until=COMMIT), Fault("kill after", COMMIT)),
-    "confluent retries_without_idempotence": (Fault("lose response", WRITE),),
-    "aiokafka sends_before_it_commits": (Fault("kill before", COMMIT),),
-    "kafka_python commits_first": (Fault("kill before", WRITE),),
+    "confluent commits_before_flush": (
+        RequestFault("delay request", WRITE, until=COMMIT),
+        RequestFault("kill after", COMMIT),
+    ),
+    "confluent retries_without_idempotence": (RequestFault("lose response", WRITE),),
+    "aiokafka sends_before_it_commits": (RequestFault("kill before", COMMIT),),
+    "kafka_python commits_first": (RequestFault("kill before", WRITE),),
 }
 SETTINGS = {"group.initial.rebalance.delay.ms": "0", "offsets.topic.num.partitions": "1"}
 VALUES = [default_payload(number).decode() for number in range(1, 7)]

@@ -18,7 +18,7 @@ from logproof import assert_app_holds
 from logproof.cli.main import main
 from logproof.reports.application_search import as_page, lines_of
 from logproof.systems.applications.application import Application, Task
-from logproof.systems.applications.faults import Fault, Point, Script
+from logproof.systems.applications.faults import Point, RequestFault, Script
 from logproof.systems.applications.records import with_input
 from logproof.systems.applications.search import REPEATS, Search, SearchOptions, search_application
 from tests.command_line import heed_ctrl_c
@@ -150,7 +150,9 @@ def test_a_saved_scenario_shows_the_loss_and_spares_the_twin(tmp_path, capsys, m
 
 @pytest.mark.deep
 def test_a_fault_that_never_happens_is_no_pass():
-    found = search("confluent commits_before_flush", script=Script(((Fault("kill before", Point("Produce", 99)),),)))
+    found = search(
+        "confluent commits_before_flush", script=Script(((RequestFault("kill before", Point("Produce", 99)),),))
+    )
     assert (found.verdict, found.unreached) == ("unknown", 1)
     assert "unknown" in as_page(found)
 

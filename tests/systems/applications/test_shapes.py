@@ -13,7 +13,7 @@ import pytest
 from logproof.checkers.results.verdict import UserError
 from logproof.cli.main import main
 from logproof.systems.applications.application import Task
-from logproof.systems.applications.faults import Fault, Point, Script
+from logproof.systems.applications.faults import Point, RequestFault, Script
 from logproof.systems.applications.records import with_input
 from logproof.systems.applications.scenario_file import save_scenario
 from logproof.systems.faults.process import KEPT_BYTES, Process
@@ -23,13 +23,13 @@ from tests.systems.applications.test_search import WORKERS, command_of
 
 SHAPES = (sys.executable, str(WORKERS / "shapes.py"))
 FETCH, WRITE, COMMIT = Point("Fetch", 1), Point("Produce", 1), Point("OffsetCommit", 1)
-REFUSAL, KILL = Fault("refuse", WRITE, "INVALID_RECORD"), Fault("kill before", COMMIT)
-POISON = Fault("refuse always", WRITE, "INVALID_RECORD", seconds=32)
+REFUSAL, KILL = RequestFault("refuse", WRITE, "INVALID_RECORD"), RequestFault("kill before", COMMIT)
+POISON = RequestFault("refuse always", WRITE, "INVALID_RECORD", seconds=32)
 END, OFFSETS = Point("EndTxn", 1), Point("TxnOffsetCommit", 1)
 TAKEOVER = [
-    Fault("expel", WRITE),
-    Fault("add instance", WRITE),
-    Fault("delay request", WRITE, until=Point("Produce", 6)),
+    RequestFault("expel", WRITE),
+    RequestFault("add instance", WRITE),
+    RequestFault("delay request", WRITE, until=Point("Produce", 6)),
 ]
 SLOW_RETRIES = "producer.retry.backoff.ms=5000 producer.retry.backoff.max.ms=5000"
 deep = pytest.mark.deep
@@ -70,13 +70,13 @@ def test_a_count_that_is_too_high_is_found(app):
 
 @deep
 def test_a_count_outside_its_transaction_is_the_cause(app):
-    result = app("transacts_counts", Fault("kill before", END), expect="last-per-key")
+    result = app("transacts_counts", RequestFault("kill before", END), expect="last-per-key")
     assert cause_in(result) == ("wrong", "its state does not match the offsets that it has committed")
 
 
 @deep
 def test_a_count_that_is_right_holds(app):
-    assert app("counts", Fault("move leader", WRITE), expect="last-per-key")["verdict"] == "holds"
+    assert app("counts", RequestFault("move leader", WRITE), expect="last-per-key")["verdict"] == "holds"
 
 
 @deep
@@ -165,10 +165,10 @@ def test_avro_needs_no_command(app, settings, verdict):
 @pytest.mark.parametrize(
     ("acks", "fault", "cause"),
     [
-        ("all", Fault("kill before", WRITE), None),
-        pytest.param("all", Fault("restart", WRITE), None, marks=deep),
-        pytest.param("all", Fault("isolate leader", WRITE), None, marks=deep),
-        pytest.param("1", Fault("isolate leader", WRITE), "acks=1", marks=deep),
+        ("all", RequestFault("kill before", WRITE), None),
+        pytest.param("all", RequestFault("restart", WRITE), None, marks=deep),
+        pytest.param("all", RequestFault("isolate leader", WRITE), None, marks=deep),
+        pytest.param("1", RequestFault("isolate leader", WRITE), "acks=1", marks=deep),
     ],
 )
 def test_what_a_relay_has_accepted_must_arrive(app, acks, fault, cause):
@@ -181,7 +181,7 @@ def test_what_a_relay_has_accepted_must_arrive(app, acks, fault, cause):
 @pytest.mark.parametrize(("version", "verdict"), [("clears", "violated"), ("fixed", "holds")])
 def test_several_clients_offer_records_at_once(app, version, verdict):
     script = "exec 3<>/dev/tcp/127.0.0.1/$LOGPROOF_PORT && cat >&3 && read -r response <&3"
-    faults = Fault("several clients", WRITE), Fault("delay request", WRITE, until=Point("Produce", 2))
+    faults = RequestFault("several clients", WRITE), RequestFault("delay request", WRITE, until=Point("Produce", 2))
     command = [sys.executable, str(WORKERS / "group_commit.py"), version]
     result = app(command, *faults, inputs=(), options=["--feed", f"bash -c '{script}'", "--patience", "4"])
     assert result["verdict"] == verdict, result
@@ -195,7 +195,7 @@ def test_a_relay_that_drops_duplicates_must_go_on_after_its_last_write(app, vers
     options = ["--feed", "cd {directory} && mkdir -p outbox && cat > new && mv new outbox/$$", "--patience", "6"]
     command = [sys.executable, str(WORKERS / "deduplicating_relay.py"), version]
     lines = [("", b"one"), ("", b"two")][:records]
-    result = app(command, Fault("refuse", WRITE, "INVALID_RECORD"), inputs=(), lines=lines, options=options)
+    result = app(command, RequestFault("refuse", WRITE, "INVALID_RECORD"), inputs=(), lines=lines, options=options)
     assert result["verdict"] == verdict, result
     if verdict == "violated":
         assert (result["violation"]["kind"], result["violation"]["messages"]) == ("stuck", ["two"])
@@ -210,7 +210,7 @@ def test_a_feed_that_always_fails_gives_no_verdict(app):
 
 @deep
 def test_a_sigterm_that_comes_too_late_is_aimed_again(app):
-    late = Fault("terminate after", FETCH, seconds=1.5)
+    late = RequestFault("terminate after", FETCH, seconds=1.5)
     lines = [("", b"one"), ("", b"two")]
     result = app([sys.executable, str(WORKERS / "batches.py"), "drops_the_rest"], late, lines=lines, topics={"in": 1})
     assert cause_in(result) == ("lost", "at shutdown, it commits before the write is acknowledged")
@@ -229,11 +229,16 @@ def test_a_fixed_port_is_served(app):
     ("command", "faults", "promise", "cause"),
     [
         ("copies producer.acks=0", [REFUSAL], "at-least-once", "acks=0"),
-        ("tails", [Fault("kill before", WRITE)], "at-least-once", "after a restart, it begins beyond"),
-        ("marks_first", [Fault("kill before", WRITE)], "at-least-once", "it reads the message again"),
-        ("transacts", [Fault("kill after", END)], "exactly-once", None),
+        ("tails", [RequestFault("kill before", WRITE)], "at-least-once", "after a restart, it begins beyond"),
+        ("marks_first", [RequestFault("kill before", WRITE)], "at-least-once", "it reads the message again"),
+        ("transacts", [RequestFault("kill after", END)], "exactly-once", None),
         ("transacts", TAKEOVER, "exactly-once", "its offsets have no generation"),
-        ("transacts_only_offsets", [Fault("kill before", END)], "exactly-once", "it writes outside the transaction"),
+        (
+            "transacts_only_offsets",
+            [RequestFault("kill before", END)],
+            "exactly-once",
+            "it writes outside the transaction",
+        ),
         pytest.param(
             command_of("confluent commits_outside_the_transaction"),
             [KILL],
@@ -241,18 +246,23 @@ def test_a_fixed_port_is_served(app):
             "it commits offsets outside",
             id="commits_outside_the_transaction",  # the command has absolute paths, which differ between machines
         ),
-        (f"transacts_twice {SLOW_RETRIES}", [Fault("lose response", WRITE)], "at-least-once", "the sequence numbers"),
+        (
+            f"transacts_twice {SLOW_RETRIES}",
+            [RequestFault("lose response", WRITE)],
+            "at-least-once",
+            "the sequence numbers",
+        ),
         ("transacts_and_goes_on", [REFUSAL], "exactly-once", "it ignores that the brokers have refused a write"),
-        ("transacts_and_goes_on", [Fault("refuse", OFFSETS, "ILLEGAL_GENERATION")], "exactly-once", None),
+        ("transacts_and_goes_on", [RequestFault("refuse", OFFSETS, "ILLEGAL_GENERATION")], "exactly-once", None),
         (
             "copies consumer.isolation.level=read_uncommitted",
-            [Fault("aborted input", FETCH)],
+            [RequestFault("aborted input", FETCH)],
             "exactly-once",
             "aborted transactions",
         ),
-        ("copies", [Fault("aborted input", FETCH)], "exactly-once", None),
+        ("copies", [RequestFault("aborted input", FETCH)], "exactly-once", None),
         ("copies", [POISON], "at-least-once", None),
-        ("copies consumer.group.instance.id=a", [Fault("kill unnoticed", WRITE)], "at-least-once", None),
+        ("copies consumer.group.instance.id=a", [RequestFault("kill unnoticed", WRITE)], "at-least-once", None),
     ],
 )
 def test_the_cause_is_named(app, command, faults, promise, cause):
@@ -358,10 +368,10 @@ def test_the_clients_of_a_server_start_at_the_same_moment(app, version, verdict)
     script = "exec 3<>/dev/tcp/127.0.0.1/$LOGPROOF_PORT && cat >&3 && read -r response <&3"
     command = [sys.executable, str(WORKERS / "one_slot.py"), version]
     options = ["--feed", f"bash -c '{script}'", "--patience", "4"]
-    assert app(command, Fault("several clients", WRITE), inputs=(), options=options)["verdict"] == verdict
+    assert app(command, RequestFault("several clients", WRITE), inputs=(), options=options)["verdict"] == verdict
 
 
 @deep
 def test_the_latest_offset_skips_a_new_partition(app):
-    result = app("copies", Fault("add partition", Point("Fetch", 1)))
+    result = app("copies", RequestFault("add partition", Point("Fetch", 1)))
     assert "new partition" in cause_in(result)[1]

@@ -10,7 +10,7 @@ from logproof.reports.application_search import lines_of
 from logproof.systems.applications.aim import Aim, describe_miss, has_struck, next_attempt
 from logproof.systems.applications.application import Application, Task
 from logproof.systems.applications.causes import cause_of
-from logproof.systems.applications.faults import Fault, Planner, Point, Script
+from logproof.systems.applications.faults import Planner, Point, RequestFault, Script
 from logproof.systems.applications.ledger import BrokenPromise
 from logproof.systems.applications.records import with_input
 from logproof.systems.applications.search import SearchOptions, search_application
@@ -21,23 +21,29 @@ from tests.systems.applications.test_application import IN_A_GROUP, REQUESTS
 from tests.systems.applications.test_search import WORKERS
 
 FETCH, WRITE = Point("Fetch", 1), Point("Produce", 1)
-LARGE, REFUSAL = Fault("large batch", FETCH), Fault("refuse", Point("Produce", 2), "INVALID_RECORD")
+LARGE, REFUSAL = RequestFault("large batch", FETCH), RequestFault("refuse", Point("Produce", 2), "INVALID_RECORD")
 TASK = with_input(Task(("in",), ("out",), ("at-least-once",)), None)
 SAME_RECORDS = with_input(Task(("in",), ("out",), ("at-least-once",)), [("", b"one"), ("", b"two")])
 MISTAKES = {
     "inserts_once": (
-        [Fault("kill before", Point("OffsetCommit", 1))],
+        [RequestFault("kill before", Point("OffsetCommit", 1))],
         ['a crash loop of 6 starts at the message {"id": ', "exits with 1: FileExistsError", "idempotent"],
     ),
     "closes_its_consumer": ([REFUSAL], ["is stuck", "its consumer has stopped", "--health-check"]),
-    "moves_idle_partitions": ([Fault("idle partition", FETCH)], ["beyond what it was served"]),
-    "commits_in_each_task": ([LARGE, Fault("slow leader", WRITE, seconds=3)], ["of 30 messages", "out of order"]),
-    "drops_the_rest": ([LARGE, Fault("terminate before", WRITE)], ["of 30 messages are lost", "at shutdown"]),
+    "moves_idle_partitions": ([RequestFault("idle partition", FETCH)], ["beyond what it was served"]),
+    "commits_in_each_task": (
+        [LARGE, RequestFault("slow leader", WRITE, seconds=3)],
+        ["of 30 messages", "out of order"],
+    ),
+    "drops_the_rest": ([LARGE, RequestFault("terminate before", WRITE)], ["of 30 messages are lost", "at shutdown"]),
     "keeps_its_producer": (
         [REFUSAL],
         ["writes were refused with OUT_OF_ORDER_SEQ", "}; refused with OUT_OF_ORDER_SEQ"],
     ),
-    "has_no_group": ([Fault("restart", FETCH)], ["2 of 6 messages are lost", "after a restart, it begins beyond"]),
+    "has_no_group": (
+        [RequestFault("restart", FETCH)],
+        ["2 of 6 messages are lost", "after a restart, it begins beyond"],
+    ),
 }
 
 
@@ -89,14 +95,14 @@ def test_a_health_check_tolerates_a_closed_consumer_and_the_database_is_named():
     ],
 )
 def test_an_application_that_drops_duplicates_must_read_on_after_a_fault(application, verdict):
-    refusal = Fault("refuse", Point("OffsetCommit", 1), "REBALANCE_IN_PROGRESS")
+    refusal = RequestFault("refuse", Point("OffsetCommit", 1), "REBALANCE_IN_PROGRESS")
     text = report(application, [refusal], task=SAME_RECORDS)
     assert text.startswith(verdict), text
 
 
 @pytest.mark.parametrize("application", [worker("inserts_once"), worker("has_no_group", "fixed")])
 def test_copies_of_the_input_are_not_held_against_one_that_ends_at_them_or_never_commits(application):
-    text = report(application, [Fault("move leader", WRITE)], task=SAME_RECORDS)
+    text = report(application, [RequestFault("move leader", WRITE)], task=SAME_RECORDS)
     assert text.startswith("holds"), text
 
 
@@ -122,7 +128,7 @@ def test_a_sigterm_must_strike_a_message_in_hand(aim, exit_code, miss):
     ("miss", "delays", "prevents_holds"), [("late", [0.27, 0.09, 0.03, 0.01], False), ("held up", [0.27] * 4, True)]
 )
 def test_a_sigterm_that_always_misses_is_not_examined(miss, delays, prevents_holds):
-    attempts = [Script(((Fault("terminate after", FETCH, seconds=0.27),),))]
+    attempts = [Script(((RequestFault("terminate after", FETCH, seconds=0.27),),))]
     while again := next_attempt(attempts[-1], [miss] * len(attempts)):
         attempts.append(again)
     assert [script.rounds[0][0].seconds for script in attempts] == delays
@@ -139,7 +145,7 @@ def test_a_sigterm_that_always_misses_is_not_examined(miss, delays, prevents_hol
     ],
 )
 def test_a_late_sigterm_is_corrected_until_no_delay_can_be_shorter(seconds, misses):
-    script = Script(((Fault("terminate after", FETCH, seconds=seconds),),))
+    script = Script(((RequestFault("terminate after", FETCH, seconds=seconds),),))
     for count in range(1, len(misses)):
         script = next_attempt(script, misses[:count])
         assert script is not None
@@ -167,7 +173,7 @@ def test_an_early_commit_is_blamed_on_the_client_only_if_that_has_the_finding(so
             traffic.observe(instance, SimpleNamespace(api=api, body=body))
         return traffic.traits
 
-    kill = (Fault("kill after", Point("OffsetCommit", 1)),)
+    kill = (RequestFault("kill after", Point("OffsetCommit", 1)),)
     loss = BrokenPromise("lost", ("1",))
     result = TrialResult(Script((kill,)), kill, loss, 6, (), (), "", asyncio.run(traits()), is_committed=True)
     assert ("early-auto-commit" in cause_of(TASK, result).fix) == is_blamed
@@ -184,7 +190,7 @@ def test_repeats_are_blamed_on_groups_only_if_the_instances_share_none(groups, i
             traffic.observe(instance, SimpleNamespace(api="JoinGroup", body={"group_id": group}))
         return traffic.traits
 
-    faults = (Fault("add instance", Point("OffsetCommit", 1)),)
+    faults = (RequestFault("add instance", Point("OffsetCommit", 1)),)
     repeat = BrokenPromise("repeated", ("1",))
     cause = cause_of(TASK, TrialResult(Script((faults,)), faults, repeat, 6, (), (), "", asyncio.run(traits())))
     assert ("different groups" in cause.name) == cause.is_shown == is_shown

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from logproof.systems.brokers import kafka_install
+from logproof.systems import kafka_install
 from logproof.systems.brokers.apache_kafka import ApacheKafka
 from logproof.systems.workload.recipes import RECIPES
 from tests.command_line import logproof

@@ -2,7 +2,7 @@
 
 import pytest
 
-from logproof.systems.faults.aimed.view import Step
+from logproof.systems.faults.aimed.view import LoggedStep
 from logproof.systems.faults.node_traces import NodeTrace, StepReader
 from logproof.systems.traces.reading.settings import Settings
 
@@ -30,9 +30,9 @@ def test_a_restart_continues_no_torn_line(node, last, kept):
 def test_a_step_is_seen_once_when_its_line_is_complete(node):
     append(node.output, 'starting\n12:00 INFO {"msg": "elected", "epoch": "3"}\n{"action": "become_leader", "param')
     reader = StepReader(Settings(events={"elected": "become_leader"}))
-    assert list(node.new_steps(reader)) == [Step("become_leader", {"epoch": 3})]
+    assert list(node.new_steps(reader)) == [LoggedStep("become_leader", {"epoch": 3})]
     append(node.output, 'eters": {"epoch": 4}}\n{"event": "snapshot"}\n')
-    assert list(node.new_steps(reader)) == [Step("become_leader", {"epoch": 4}), Step("snapshot", {})]
+    assert list(node.new_steps(reader)) == [LoggedStep("become_leader", {"epoch": 4}), LoggedStep("snapshot", {})]
     assert list(node.new_steps(reader)) == []
 
 

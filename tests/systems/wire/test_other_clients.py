@@ -10,7 +10,7 @@ import pytest
 
 from logproof import assert_app_holds
 from logproof.model.log.records.batch import read_header
-from logproof.systems.brokers.kafka_install import compile_java, installed_jars, java
+from logproof.systems.kafka_install import compile_java, installed_jars, java
 from logproof.systems.wire.control import Control
 from logproof.systems.wire.listeners import Listeners
 

@@ -10,7 +10,7 @@ import pytest
 from logproof.checkers.history.formats.json_lines_writer import Event
 from logproof.checkers.results.verdict import UserError
 from logproof.checkers.simulator.history.recorder import Recorder
-from logproof.checkers.simulator.scenarios.recording import Recording
+from logproof.checkers.simulator.recording import Recording
 from logproof.cli.recording.recipe_outcome import RecipeOutcome, check_recording
 from logproof.specs.catalogue.findings import FINDINGS
 from logproof.systems.workload.recipes import RECIPES, missing_parts

@@ -10,17 +10,17 @@ from collections import Counter
 import pytest
 
 from logproof.checkers.results.verdict import UserError
-from logproof.systems.workload.schedule import Plan, draw_plan, plan_lines
+from logproof.systems.workload.schedule import RecordingPlan, draw_plan, plan_lines
 from logproof.systems.workload.settings import DRAWS, draw_workload, format_workload
 
 PLAN = "from tests.systems.workload.test_settings import digest, plan; print(digest(plan(5)))"
 
 
-def plan(seed: int, **given: object) -> Plan:
+def plan(seed: int, **given: object) -> RecordingPlan:
     return draw_plan(draw_workload(seed, 300, given, ("kill", "pause")))
 
 
-def digest(drawn: Plan) -> str:
+def digest(drawn: RecordingPlan) -> str:
     return hashlib.sha256("\n".join(plan_lines(drawn)).encode()).hexdigest()
 
 

@@ -48,7 +48,7 @@ NEEDS_REPAIR: Final = (
 NO_GROUP_FOUND: Final = f"The smallest groups and {RANDOM_GROUPS:,} random ones show no fault."
 
 
-class Plan(NamedTuple):
+class ProofOutline(NamedTuple):
     """What a proof follows, the functions that it trusts, and its controls, which name its clauses."""
 
     subjects: tuple[str, ...]
@@ -73,7 +73,7 @@ class Plan(NamedTuple):
         }
 
 
-def conditions_by_subject(plan: Plan) -> dict[str, Conditions]:
+def conditions_by_subject(plan: ProofOutline) -> dict[str, Conditions]:
     proofs: dict[str, Conditions] = {}
     for name, subject in plan.with_lemmas().items():
         similar = proofs.get(plan.subjects[0]) if name in plan.subjects else None
@@ -82,7 +82,7 @@ def conditions_by_subject(plan: Plan) -> dict[str, Conditions]:
 
 
 def prove_assignors(
-    plan: Plan, *, deep: bool, seed: int = 0, share: Share = WHOLE, cores_file: Path | None = None
+    plan: ProofOutline, *, deep: bool, seed: int = 0, share: Share = WHOLE, cores_file: Path | None = None
 ) -> ProofResult:
     started = now()
     if edits := "\n".join(summaries.edits_of(plan.all_trusted)):
@@ -164,7 +164,7 @@ WITHHELD: Final = "no member gets what another one owns"
 FILL: Final = ConstrainedAssignmentBuilder.fill
 GIVE: Final = ConstrainedAssignmentBuilder.give
 PLANS: Final = {
-    "range_any_group": Plan(
+    "range_any_group": ProofOutline(
         ("range", "server-range"),
         (summaries.TRUSTED_ROUND,),
         (
@@ -174,7 +174,7 @@ PLANS: Final = {
         ),
         (Control("range", range_share, bugs.range_one_too_early, ASSIGNED_SO_FAR, OWNERS),),
     ),
-    "range_any_racks": Plan(
+    "range_any_racks": ProofOutline(
         ("range with racks",),
         (summaries.TRUSTED_ROUND, summaries.TRUSTED_NUMBERS),
         (
@@ -186,7 +186,7 @@ PLANS: Final = {
             Control("range with racks", range_share, bugs.all_to_the_first, "have their shares", ("ASSIGN-2.stale",)),
         ),
     ),
-    "round_robin_any_group": Plan(
+    "round_robin_any_group": ProofOutline(
         ("roundrobin",),
         (),
         (
@@ -195,7 +195,7 @@ PLANS: Final = {
             Control("roundrobin", join_order, bugs.first_come, FIXED_ORDER, ORDER),
         ),
     ),
-    "sticky_any_group": Plan(
+    "sticky_any_group": ProofOutline(
         ("sticky", "cooperative-sticky"),
         summaries.TRUSTED_BY_STICKY,
         (
@@ -218,7 +218,7 @@ PLANS: Final = {
         ),
         (Control("cooperative-sticky", GIVE, bugs.give_without_a_note, "are noted", ("ASSIGN-5.simple",)),),
     ),
-    "sticky_any_racks": Plan(
+    "sticky_any_racks": ProofOutline(
         ("sticky with racks", "cooperative-sticky with racks"),
         (*summaries.TRUSTED_BY_STICKY, summaries.TRUSTED_RACKS),
         (
@@ -238,7 +238,7 @@ PLANS: Final = {
             ),
         ),
     ),
-    "handover_any_group": Plan(
+    "handover_any_group": ProofOutline(
         ("cooperative-sticky with different subscriptions",),
         (summaries.TRUSTED_COMPARISON,),
         (
@@ -251,7 +251,7 @@ PLANS: Final = {
             ),
         ),
     ),
-    "uniform_any_group": Plan(
+    "uniform_any_group": ProofOutline(
         ("server-uniform",),
         summaries.TRUSTED_BY_UNIFORM,
         (

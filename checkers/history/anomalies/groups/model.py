@@ -32,7 +32,7 @@ from logproof.checkers.history.anomalies.groups.steps import (
 from logproof.checkers.history.anomalies.groups.tenures import Member, Tenure, Tenures
 from logproof.checkers.history.events.grouping import Bools, Evidence, Ints
 from logproof.checkers.history.events.history import NIL, NONE, Json
-from logproof.checkers.history.faults import Fault, faults_of
+from logproof.checkers.history.faults import FaultPeriod, faults_of
 from logproof.checkers.history.logs.subscriptions import PauseEvent, pause_events
 
 Item = TypeVar("Item")
@@ -169,7 +169,7 @@ class GroupModel:
     # ----------------------------------------------------------------------------------------- what is around the group
 
     @cached_property
-    def faults(self) -> tuple[Fault, ...]:
+    def faults(self) -> tuple[FaultPeriod, ...]:
         return faults_of(self.history)
 
     @cached_property

@@ -42,15 +42,19 @@ from logproof.checkers.results.excuses import Named, broken_if
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.violation import Place, Violation
 from logproof.checkers.simulator.check import Check
-from logproof.checkers.simulator.history.clients import Seen, client_entries, partitions_by_ticket, read_all
+from logproof.checkers.simulator.history.clients import (
+    acknowledged,
+    client_entries,
+    partitions_by_ticket,
+    read_all,
+)
 from logproof.checkers.simulator.history.log_tracker import read_log, records_of
 from logproof.checkers.simulator.history.recorder import Recorder
 from logproof.checkers.simulator.run import Run
 from logproof.checkers.simulator.statistics.messages import numbers_of
 from logproof.checkers.simulator.workload import describe_key
-from logproof.model.client.applications import Consumer, Delivered, Polled, Sent
+from logproof.model.client.applications import Consumer, Polled
 from logproof.model.client.fetcher import ConsumedRecord, Position, PositionObserver
-from logproof.model.client.producer_batch import SendOutcome
 from logproof.model.cluster.partition import ALL, Partition
 from logproof.model.group.settings import Settings as GroupSettings
 from logproof.model.log.records.encoded_batch import EncodedBatch
@@ -225,18 +229,6 @@ class Writes(Check):
 
 
 # ------------------------------------------------------------------------------------------------------ from end to end
-
-
-def acknowledged(seen: Sequence[Seen]) -> dict[int, tuple[Sent, int]]:
-    """Each acknowledged record by its number, with how it was sent, and its partition."""
-    sent = {ticket: item for item in seen if isinstance(item, Sent) for ticket in item.tickets}
-    deliveries = (item.delivery for item in seen if isinstance(item, Delivered))
-    return {
-        ticket: (sent[ticket], delivery.partition)
-        for delivery in deliveries
-        if delivery.outcome is SendOutcome.ACKNOWLEDGED
-        for ticket in delivery.tickets
-    }
 
 
 def find_misplaced(run: Run) -> Iterator[Violation]:

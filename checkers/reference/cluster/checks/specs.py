@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from logproof.checkers.environment.capacities import NODES
 from logproof.checkers.oracle.spec_checker import SpecChecker
 from logproof.checkers.reference.offsets.mapping.consumer_states import ConsumerStates
-from logproof.checkers.reference.quorum.mapping.quorum_oracle import NODES, oracle_for
+from logproof.checkers.reference.quorum.mapping.quorum_oracle import oracle_for
 from logproof.checkers.reference.quorum.mapping.quorum_states import Part, QuorumStates
 from logproof.checkers.reference.quorum.rules import HELD_FETCHES_ARE_ANSWERED, LEADERS_NEED_A_MAJORITY
 from logproof.checkers.reference.rebalancing.mapping.follower import PARTITIONS, GroupFollower
@@ -157,7 +158,6 @@ class GroupSpecs(Check):
     def __init__(self, run: Run) -> None:
         super().__init__(run)
         self.groups = {group.group_id: GroupFollower(group, run.events) for group in run.system.cluster.all_groups}
-        run.group_followers = self.groups
         self.shown: GroupFollower | None = None
         """The group without a journal whose request is being handled."""
         self.partitions: list[str] = []

@@ -19,7 +19,7 @@ from logproof.checkers.reference.cluster.fuzzers.fault_table import (
     GOALS,
     OPERATOR_APIS,
     PAIRS,
-    Fault,
+    MessageFault,
     MessageKind,
     goal_of,
     kind_of,
@@ -48,11 +48,17 @@ from logproof.model.quorum.events import QuorumEvent
 
 EVENTS: Final = 4000
 FAULTS_IN_TURN: Final = (
-    (Fault.STORAGE_ERROR,),
-    (Fault.CRASH_BEFORE,),
-    (Fault.CRASH_AFTER,),
-    (Fault.HELD_ACROSS_EPOCHS,),
-    (Fault.LOSS, Fault.REPETITION, Fault.DELAY, Fault.ELECTION_AFTER, Fault.NEW_REPLICA_AFTER),
+    (MessageFault.STORAGE_ERROR,),
+    (MessageFault.CRASH_BEFORE,),
+    (MessageFault.CRASH_AFTER,),
+    (MessageFault.HELD_ACROSS_EPOCHS,),
+    (
+        MessageFault.LOSS,
+        MessageFault.REPETITION,
+        MessageFault.DELAY,
+        MessageFault.ELECTION_AFTER,
+        MessageFault.NEW_REPLICA_AFTER,
+    ),
 )
 """The faults of a run, by its seed. The cluster needs time to recover from each of the first four."""
 WITH_TRANSACTIONS: Final = Size(topics=1, partitions=1, groups=0, brokers=3, transactions=1, share_groups=0)
@@ -102,8 +108,10 @@ def size_with(api: str) -> Size:
     return WITH_TRANSACTIONS if "Txn" in api or "Transaction" in api else WITH_GROUPS
 
 
-def run_with(pairs: Sequence[tuple[Fault, MessageKind]], seed: int, choices: Choices, options: RunOptions) -> Outcome:
-    has_disks = any(fault is Fault.STORAGE_ERROR for fault, _ in pairs)
+def run_with(
+    pairs: Sequence[tuple[MessageFault, MessageKind]], seed: int, choices: Choices, options: RunOptions
+) -> Outcome:
+    has_disks = any(fault is MessageFault.STORAGE_ERROR for fault, _ in pairs)
     scenario = adapt(draw_scenario(seed, options, CHECKS), choices, options, has_disks=has_disks)
     simulation = Simulation(scenario, seed)
     injector = FaultInjector(simulation.state, choices, pairs)
@@ -185,25 +193,25 @@ class Arrival(NamedTuple):
 class FaultInjector:
     """Takes messages out of a run, and delivers them with a fault. An injection returns whether it has struck."""
 
-    def __init__(self, run: Run, choices: Choices, pairs: Sequence[tuple[Fault, MessageKind]]) -> None:
+    def __init__(self, run: Run, choices: Choices, pairs: Sequence[tuple[MessageFault, MessageKind]]) -> None:
         self.run = run
         self.scheduler = run.scheduler
         self.choices = choices
         self.waiting = {kind: [fault for fault, target in pairs if target == kind] for kind in FAULTS_OF}
         """The faults that have yet to strike each kind of message."""
-        self.struck = set[tuple[Fault, MessageKind]]()
+        self.struck = set[tuple[MessageFault, MessageKind]]()
         self.to_lose = set[MessageKind]()
         """The kinds of which the next request is lost."""
-        self.injections: Mapping[Fault, Callable[[Arrival], bool]] = {
-            Fault.STORAGE_ERROR: self.fail_disk,
-            Fault.CRASH_BEFORE: self.crash_before,
-            Fault.CRASH_AFTER: self.crash_after,
-            Fault.LOSS: self.lose,
-            Fault.REPETITION: self.repeat,
-            Fault.DELAY: self.delay,
-            Fault.HELD_ACROSS_EPOCHS: self.hold_across_epochs,
-            Fault.ELECTION_AFTER: partial(self.follow_up, ElectLeader(Leader("t"))),
-            Fault.NEW_REPLICA_AFTER: partial(self.follow_up, Reassign(Leader("t"))),
+        self.injections: Mapping[MessageFault, Callable[[Arrival], bool]] = {
+            MessageFault.STORAGE_ERROR: self.fail_disk,
+            MessageFault.CRASH_BEFORE: self.crash_before,
+            MessageFault.CRASH_AFTER: self.crash_after,
+            MessageFault.LOSS: self.lose,
+            MessageFault.REPETITION: self.repeat,
+            MessageFault.DELAY: self.delay,
+            MessageFault.HELD_ACROSS_EPOCHS: self.hold_across_epochs,
+            MessageFault.ELECTION_AFTER: partial(self.follow_up, ElectLeader(Leader("t"))),
+            MessageFault.NEW_REPLICA_AFTER: partial(self.follow_up, Reassign(Leader("t"))),
         }
         self.scheduler.divert = self.divert
 
@@ -217,16 +225,20 @@ class FaultInjector:
         arrival = Arrival(kind, event, node, loss)
         if kind in self.to_lose:
             self.to_lose.remove(kind)
-            self.struck.add((Fault.HELD_ACROSS_EPOCHS, MessageKind(kind.api, is_response=True)))
+            self.struck.add((MessageFault.HELD_ACROSS_EPOCHS, MessageKind(kind.api, is_response=True)))
             return self.lose(arrival)
         if not self.waiting[kind] or not self.choices.happens(f"a fault at {kind}", once_in=ONCE_IN.get(kind.api, 1)):
             return False
         fault = self.choices.pick(self.waiting[kind], "fault")
-        if fault in (Fault.STORAGE_ERROR, Fault.CRASH_BEFORE, Fault.CRASH_AFTER) and not self.can_spare(node):
+        if fault in (
+            MessageFault.STORAGE_ERROR,
+            MessageFault.CRASH_BEFORE,
+            MessageFault.CRASH_AFTER,
+        ) and not self.can_spare(node):
             return False
         if self.injections[fault](arrival):
             self.waiting[kind].remove(fault)
-            if fault is not Fault.HELD_ACROSS_EPOCHS:  # it counts only once the next request is lost, above
+            if fault is not MessageFault.HELD_ACROSS_EPOCHS:  # it counts only once the next request is lost, above
                 self.struck.add((fault, kind))
         return True
 

@@ -14,6 +14,7 @@ from typing import Final
 
 from logproof.checkers.environment.choices import Choices
 from logproof.checkers.reference.cluster.checks import convergence
+from logproof.checkers.reference.cluster.checks.healing import ClusterHealing
 from logproof.checkers.reference.cluster.fuzzers.outcome import Traffic, list_omissions, outcome_of
 from logproof.checkers.reference.replication.rules import NEW_RECORDS_ARE_ACCEPTED
 from logproof.checkers.results.scope import NotExamined
@@ -21,7 +22,6 @@ from logproof.checkers.results.violation import Place, Property, Violation, coun
 from logproof.checkers.search.subject import Outcome
 from logproof.checkers.simulator import workload
 from logproof.checkers.simulator.bugs import Profile, bugs_of
-from logproof.checkers.simulator.healing import ClusterHealing
 from logproof.checkers.simulator.network.links import both_ways
 from logproof.checkers.simulator.options import RunOptions
 from logproof.checkers.simulator.plan import Plan

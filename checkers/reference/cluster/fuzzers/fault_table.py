@@ -15,7 +15,7 @@ from logproof.model.events import CLIENT, Event
 from logproof.model.quorum import events as quorum_events
 
 
-class Fault(Enum):
+class MessageFault(Enum):
     """What happens to a message, or to the node that gets it."""
 
     STORAGE_ERROR = "a storage error at"
@@ -76,35 +76,35 @@ KINDS: Final = (
 )
 
 
-def reason_to_exclude(fault: Fault, kind: MessageKind) -> str | None:
+def reason_to_exclude(fault: MessageFault, kind: MessageKind) -> str | None:
     """Why a fault is not aimed at a kind of message. None if it is."""
     is_between_nodes = kind in BETWEEN_NODES.values()
     goes_to_client = kind.is_response and not is_between_nodes and kind.api not in SENT_BY_BROKERS
     is_written = kind.api in (WRITING_RESPONSES if kind.is_response else WRITING_REQUESTS)
     is_of_operator = kind.api in OPERATOR_APIS and not kind.is_response
-    is_crash = fault in (Fault.CRASH_BEFORE, Fault.CRASH_AFTER)
-    is_follow_up = fault in (Fault.ELECTION_AFTER, Fault.NEW_REPLICA_AFTER)
+    is_crash = fault in (MessageFault.CRASH_BEFORE, MessageFault.CRASH_AFTER)
+    is_follow_up = fault in (MessageFault.ELECTION_AFTER, MessageFault.NEW_REPLICA_AFTER)
     reasons = {
         "no simulated application sends it": kind.api == "DeleteGroup",
         "a client keeps nothing across a crash, so for the brokers this is a lost response": (
             is_crash and goes_to_client
         ),
-        "in these runs, its receiver writes to no disk for it": fault is Fault.STORAGE_ERROR and not is_written,
+        "in these runs, its receiver writes to no disk for it": fault is MessageFault.STORAGE_ERROR and not is_written,
         "a client drops a second copy, and repeats a request after a loss": (
-            fault is Fault.REPETITION and not is_between_nodes
+            fault is MessageFault.REPETITION and not is_between_nodes
         ),
         "it is no response to a request of the model": (
-            fault is Fault.HELD_ACROSS_EPOCHS and (not kind.is_response or MessageKind(kind.api) not in KINDS)
+            fault is MessageFault.HELD_ACROSS_EPOCHS and (not kind.is_response or MessageKind(kind.api) not in KINDS)
         ),
         "it is no request of an operator": is_follow_up and not is_of_operator,
     }
     return next((reason for reason, applies in reasons.items() if applies), None)
 
 
-FAULTS_OF: Final = {kind: [fault for fault in Fault if reason_to_exclude(fault, kind) is None] for kind in KINDS}
+FAULTS_OF: Final = {kind: [fault for fault in MessageFault if reason_to_exclude(fault, kind) is None] for kind in KINDS}
 
 
-def goal_of(fault: Fault, kind: MessageKind) -> str:
+def goal_of(fault: MessageFault, kind: MessageKind) -> str:
     return f"{fault.value} {kind}"
 
 

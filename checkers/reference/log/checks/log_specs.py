@@ -53,7 +53,7 @@ class LogSpecs(Check):
 
     def __init__(self, run: Run) -> None:
         super().__init__(run)
-        self.journals = run.log_journals
+        self.journals: dict[int, LogStates] = {}
         run.log_tracker.on_commit.append(self.note_commit)
 
     def create_partition(self, partition: Partition) -> None:
@@ -98,3 +98,9 @@ class LogSpecs(Check):
     def read_log_start(self, replica: Replica) -> None:
         if journal := self.journals.get(replica.partition):
             journal.read_log_start(replica)
+
+
+def journal_of_log(run: Run, partition: int) -> LogStates | None:
+    """The journal of a partition's log, if `LogSpecs` keeps one. The spec `end_to_end` gets its records from it."""
+    specs = run.find_check(LogSpecs)
+    return None if specs is None else specs.journals.get(partition)

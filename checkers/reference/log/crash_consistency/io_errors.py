@@ -45,7 +45,7 @@ ATOMIC_SECTORS = Medium(sector_bytes=512, tears_max=0)
 """Each sector survives completely or not at all."""
 
 
-class Fault(Enum):
+class DiskFault(Enum):
     """The way in which the disk fails."""
 
     ERROR = "one operation fails"
@@ -58,7 +58,7 @@ class ErrorBounds:
     """The programs that are run, and the way in which the disk fails."""
 
     length_max: int
-    fault: Fault
+    fault: DiskFault
     operations: tuple[Operation, ...] = tuple(Operation)
     prepared: Program = ()
     """The steps before each program, in which the disk does not fail. They don't count for the length."""
@@ -138,11 +138,11 @@ class _Search:
         """Run the last step of a program on a disk that fails."""
         disk, writer = self._before(program)
         disk.choices = choices_from_seed(seed)
-        if self._bounds.fault is Fault.FULL:
+        if self._bounds.fault is DiskFault.FULL:
             fill_at(disk, failing_operation)
         else:
             disk.error_at = failing_operation
-            disk.failed_flush_drops = self._bounds.fault is Fault.DROPPED
+            disk.failed_flush_drops = self._bounds.fault is DiskFault.DROPPED
         try:
             run(writer, program[-1])
         except DiskError:

@@ -8,8 +8,10 @@ from dataclasses import replace
 from functools import partial
 
 from logproof.checkers.oracle.spec_checker import SpecChecker
+from logproof.checkers.reference.cluster.checks.specs import GroupSpecs
 from logproof.checkers.reference.end_to_end import assumptions as end_to_end
 from logproof.checkers.reference.end_to_end.journal import EndToEndStates, note_queries
+from logproof.checkers.reference.log.checks.log_specs import journal_of_log
 from logproof.checkers.reference.offsets.checks.coordinator_steps import CoordinatorSteps
 from logproof.checkers.reference.offsets.mapping.assumptions import note_broken_assumptions
 from logproof.checkers.reference.offsets.mapping.group_journals import GroupJournals, MemberPositions
@@ -70,7 +72,8 @@ class OffsetSpecs(Check):
         journal = OffsetStates(self.run.events, self.settings_of(group_id), first_offset, self.run.now)
         journal.is_ended = self.is_ended
         journal.is_excused = self.is_ended
-        if follower := self.run.group_followers.get(group_id):
+        group_specs = self.run.find_check(GroupSpecs)
+        if group_specs is not None and (follower := group_specs.groups.get(group_id)):
             follower.include(partition, journal)
         place = replace(self.run.log_tracker.places.get(partition, NOWHERE), group=group_id)
         checker = SpecChecker("offset", journal, place=place)
@@ -83,7 +86,7 @@ class OffsetSpecs(Check):
 
     def follow_end_to_end(self, group: GroupJournals, partition: int, of_offset: SpecChecker) -> None:
         """Let `specs.end_to_end` follow a partition, if the group has members and the spec of the log follows it."""
-        log = self.run.log_journals.get(partition)
+        log = journal_of_log(self.run, partition)
         if log is None or not group.clients:
             return
         assert isinstance(of_offset.states, OffsetStates)

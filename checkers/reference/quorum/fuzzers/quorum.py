@@ -113,7 +113,7 @@ class Term:
 
 
 @dataclass(frozen=True, slots=True)
-class Step:
+class TriedEvent:
     """An event that was tried. `old`, `fetches` and `parked` are from before it."""
 
     event: QuorumEvent
@@ -149,7 +149,7 @@ class Step:
         return [message.node for message in self.sent if isinstance(message, events.TakeResponse)]
 
 
-def check_role(step: Step, usual: RoleAndEpoch) -> None:
+def check_role(step: TriedEvent, usual: RoleAndEpoch) -> None:
     """The role and the epoch of a node must be legal. `usual` is what `next_role` has predicted."""
     node = step.node
     found = node.role, node.epoch
@@ -202,7 +202,7 @@ class QuorumDriver:
             self.check_log(step)
             self.check_under_way(node)
 
-    def perform(self, event: QuorumEvent) -> Step:
+    def perform(self, event: QuorumEvent) -> TriedEvent:
         """Try an event, and check the role that it leads to."""
         quorum = self.quorum
         now = self.network.now
@@ -223,7 +223,7 @@ class QuorumDriver:
         sent = self.send_messages()
         if is_possible is not None:
             NODES_DO_WHAT_THEY_CAN.require_equal("the event is possible", has_happened, is_possible)
-        step = Step(event, now, old, node, fetches, parked, is_defeat, has_happened, sent)
+        step = TriedEvent(event, now, old, node, fetches, parked, is_defeat, has_happened, sent)
         check_role(step, usual_role)
         return step
 
@@ -263,7 +263,7 @@ class QuorumDriver:
 
     # -- timers
 
-    def check_timer(self, step: Step, usual: range) -> None:
+    def check_timer(self, step: TriedEvent, usual: range) -> None:
         """A running timer is not put off, and a new one is finite. A leader and its followers get their full time."""
         node = step.node
         note_convention(f"whether the timer of {node.number} is in {usual}", node.timer in usual, usual=True)
@@ -281,12 +281,12 @@ class QuorumDriver:
         problem = f"the time of {node.number} ends at {node.timer}, not from {earliest_ms} to {latest_ms}"
         TIMERS_FOLLOW_THE_RULES.require(earliest_ms <= node.timer <= latest_ms, problem)
 
-    def election_timer(self, step: Step) -> range:
+    def election_timer(self, step: TriedEvent) -> range:
         timeout_ms = self.settings.election_timeout_ms
         is_limited = must_stand(step.node) or step.node.role is Role.RESIGNED
         return range(step.now + timeout_ms, step.now + 2 * timeout_ms) if is_limited else exactly(NEVER)
 
-    def first_timer(self, step: Step) -> range:
+    def first_timer(self, step: TriedEvent) -> range:
         """When a new role may end. A new epoch alone gives a node no more time."""
         old = step.old
         node = step.node
@@ -301,7 +301,7 @@ class QuorumDriver:
             return exactly(old.timer)
         return self.election_timer(step)
 
-    def next_timer(self, step: Step) -> range:
+    def next_timer(self, step: TriedEvent) -> range:
         """When the role may end, if the step has not renewed it."""
         event = step.event
         old = step.old
@@ -319,7 +319,7 @@ class QuorumDriver:
             return exactly(step.now + delay_ms)
         return exactly(NEVER if step.is_timeout else old.timer)
 
-    def count_fetches(self, step: Step) -> bool:
+    def count_fetches(self, step: TriedEvent) -> bool:
         """Note the fetches that a leader has looked at. Returns whether its time starts over."""
         leader = step.node
         term = self.terms[leader.number]
@@ -341,7 +341,7 @@ class QuorumDriver:
 
     # -- messages
 
-    def check_notices(self, step: Step) -> None:
+    def check_notices(self, step: TriedEvent) -> None:
         node = step.node
         notice_ms = step.old.notice_ms
         expected = Counter(self.responses(step))
@@ -363,14 +363,14 @@ class QuorumDriver:
         missing = needed.difference(map(without_rank, sent))
         NOTICES_ARE_SENT.require_equal(f"the notices that {node.number} leaves out", sorted(map(str, missing)), [])
 
-    def may_wait(self, step: Step, notice: Event) -> bool:
+    def may_wait(self, step: TriedEvent, notice: Event) -> bool:
         """Whether a notice only reminds a voter that has fetched within the fetch timeout."""
         if not (isinstance(step.event, events.Poll) and isinstance(notice, events.LearnLeader)):
             return False
         fetched_ms = self.terms[step.node.number].fetched_ms.get(notice.node)
         return fetched_ms is not None and fetched_ms > step.now - self.settings.fetch_timeout_ms
 
-    def regular_notices(self, step: Step) -> Iterator[Event]:
+    def regular_notices(self, step: TriedEvent) -> Iterator[Event]:
         """A leader reminds silent voters, and a node without a leader asks for one."""
         number = step.node.number
         fetched_ms = self.terms[number].fetched_ms
@@ -381,7 +381,7 @@ class QuorumDriver:
             elif voter not in fetched_ms or fetched_ms[voter] <= silent_since_ms:
                 yield events.LearnLeader(voter, step.old.epoch)
 
-    def last_notices(self, step: Step) -> Iterator[Event]:
+    def last_notices(self, step: TriedEvent) -> Iterator[Event]:
         """A leader that ends refuses the fetches that it holds. If it resigns, it names its successors."""
         node = step.node
         if node.role is Role.RESIGNED and not step.was(*RESTART_EVENTS):
@@ -394,7 +394,7 @@ class QuorumDriver:
             waiting.add(step.event.node)
         yield from map(events.RefuseFetch, waiting.difference(step.served_followers))
 
-    def responses(self, step: Step) -> Iterator[Event]:
+    def responses(self, step: TriedEvent) -> Iterator[Event]:
         """A response reports the epoch and the leader to a node that may not know them."""
         event = step.event
         node = step.node
@@ -409,7 +409,7 @@ class QuorumDriver:
             if self.quorum.ballots[event.candidate].request.epoch < node.epoch or node.leader is not None:
                 yield news_of(node, event.candidate)
 
-    def check_vote(self, step: Step, candidate: int) -> None:
+    def check_vote(self, step: TriedEvent, candidate: int) -> None:
         old = step.old
         node = step.node
         ballot = self.quorum.ballots[candidate]
@@ -422,7 +422,7 @@ class QuorumDriver:
         if request.epoch == node.epoch and is_complete and must_grant and not node.is_impostor:
             FREE_VOTERS_VOTE.require(ballot.votes[node.number], f"{node.number} refuses {candidate}: {request}")
 
-    def note_contacts(self, step: Step) -> None:
+    def note_contacts(self, step: TriedEvent) -> None:
         number = step.node.number
         if step.has_new_role or step.is_timeout:
             self.in_contact_with_leader.discard(number)
@@ -496,7 +496,7 @@ class QuorumDriver:
 
     # -- logs
 
-    def check_high_watermark(self, step: Step) -> None:
+    def check_high_watermark(self, step: TriedEvent) -> None:
         node = step.node
         problem = f"{node.number} has high watermark {node.high_watermark}"
         if step.old.leads and node.leads:
@@ -523,7 +523,7 @@ class QuorumDriver:
             f"the entries that {node.number} has applied", node.applied, node.high_watermark
         )
 
-    def check_log(self, step: Step) -> None:
+    def check_log(self, step: TriedEvent) -> None:
         old = step.old
         node = step.node
         log = node.log

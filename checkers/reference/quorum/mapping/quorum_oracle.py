@@ -6,13 +6,10 @@ from copy import copy
 from functools import cache, lru_cache
 from typing import Final
 
+from logproof.checkers.environment.capacities import FETCH_SIZE, NODES
 from logproof.checkers.oracle.oracle import Oracle
 from logproof.specs.quorum import elections, protocol
 
-NODES: Final = 5
-"""How many nodes a quorum may have."""
-FETCH_SIZE: Final = 8
-"""How many entries a fetch response may have."""
 ENTRIES: Final = 600
 """How many entries a log may have at first."""
 EPOCHS: Final = 600

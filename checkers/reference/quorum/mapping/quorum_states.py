@@ -15,9 +15,10 @@ from collections.abc import Callable, Iterable, Mapping, Sized
 from functools import cache
 from typing import Any, Final
 
+from logproof.checkers.environment.capacities import FETCH_SIZE, NODES
 from logproof.checkers.oracle.oracle import Array, Oracle
 from logproof.checkers.oracle.spec_checker import Journal
-from logproof.checkers.reference.quorum.mapping.quorum_oracle import CAPACITY_MAX, FETCH_SIZE, NODES, oracle_of_all
+from logproof.checkers.reference.quorum.mapping.quorum_oracle import CAPACITY_MAX, oracle_of_all
 from logproof.model.events import CONTROLLER
 from logproof.model.quorum.messages import DivergingResponse, Entry, Fetch, FetchResponse, Snapshot
 from logproof.model.quorum.node import Node, Role

@@ -53,7 +53,7 @@ class Snapshot(NamedTuple):
     members: tuple[Member, ...] = ()
 
 
-class Step(NamedTuple):
+class ClassicStep(NamedTuple):
     """An action with the members that are its arguments, what the request says, and who gets a response."""
 
     action: str
@@ -94,7 +94,7 @@ def snapshot_of(group: Generations) -> Snapshot:
 class Translation:
     """The states of the spec for one step. Raises TooLarge."""
 
-    def __init__(self, before: Snapshot, step: Step, after: Snapshot) -> None:
+    def __init__(self, before: Snapshot, step: ClassicStep, after: Snapshot) -> None:
         members = *before.members, *after.members
         self.ids = Ids((*(member.number for member in members), *step.arguments, before.leader, after.leader))
         self.instances = Ids((*(member.instance for member in members), step.instance))
@@ -123,7 +123,7 @@ class Translation:
                 s.consumers[index].state = state.JOINING if member.awaits_join else state.SYNCING
         return s
 
-    def send(self, s: Any, step: Step) -> None:
+    def send(self, s: Any, step: ClassicStep) -> None:
         """Let the consumer of a step be one that has sent its request. A member keeps its instance id."""
         if step.action == "coordinator_complete_join":
             return
@@ -153,7 +153,7 @@ class Translation:
             s.responses[index].assignment = s.group.assignment[index] if kind == state.ASSIGNED else 0
 
 
-def check_step(before: Snapshot, step: Step, after: Snapshot) -> None:
+def check_step(before: Snapshot, step: ClassicStep, after: Snapshot) -> None:
     """Check that the spec's step leads from `before` to `after`. Raises Refused or TooLarge."""
     states = Translation(before, step, after)
     expected = states.state_of(before)
@@ -176,7 +176,7 @@ def check_step(before: Snapshot, step: Step, after: Snapshot) -> None:
     SPEC.compare(states.instance, reached, expected)
 
 
-def allow_rebalance(states: Translation, s: Any, step: Step) -> None:
+def allow_rebalance(states: Translation, s: Any, step: ClassicStep) -> None:
     """Any JoinGroup of a member may begin a rebalance, as in the spec's `coordinator_handle_late_join`."""
     is_needless = states.instance.rebind(joining.is_answered_at_once)(s, states.ids[step.arguments[0]])
     note_convention("whether a JoinGroup that changes nothing begins a rebalance", is_needless, usual=False)
@@ -188,7 +188,7 @@ def is_same_for_spec(reported: Snapshot, group: Snapshot, *, may_rebalance: bool
     """Whether a group is as after its last step. A repeated JoinGroup changes claims without a step."""
     if reported == group:
         return True
-    states = Translation(reported, Step(action="", arguments=()), group)
+    states = Translation(reported, ClassicStep(action="", arguments=()), group)
     expected = states.state_of(reported)
     if may_rebalance and reported.members:
         states.instance.rebind(coordinator.prepare_rebalance)(expected)

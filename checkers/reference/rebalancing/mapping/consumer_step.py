@@ -51,7 +51,7 @@ class Snapshot(NamedTuple):
     members: tuple[Member, ...] = ()
 
 
-class Step(NamedTuple):
+class ConsumerStep(NamedTuple):
     """An action with the members that are its arguments, what their heartbeat says, and the kind of its response."""
 
     action: str
@@ -86,7 +86,7 @@ def snapshot_of(group: ConsumerGroup) -> Snapshot:
 class Translation:
     """The states of the spec for one step. Raises TooLarge."""
 
-    def __init__(self, before: Snapshot, step: Step, after: Snapshot, spec: SmallSpec = SPEC) -> None:
+    def __init__(self, before: Snapshot, step: ConsumerStep, after: Snapshot, spec: SmallSpec = SPEC) -> None:
         members = (*before.members, *after.members)
         used = step.owned
         for member in members:
@@ -121,7 +121,7 @@ class Translation:
                 s.target[self.partitions[partition]] = self.ids[member.number]
         return s
 
-    def send(self, s: Any, step: Step) -> None:
+    def send(self, s: Any, step: ConsumerStep) -> None:
         """Let a heartbeat be on its way."""
         index = self.ids[step.arguments[0]]
         heartbeat = s.heartbeats[index]
@@ -132,7 +132,7 @@ class Translation:
         if step.epoch == JOINS:  # a consumer that comes back keeps its member id; the spec would give it another one
             s.away &= ~(1 << index)
 
-    def arguments_of(self, step: Step) -> tuple[int, ...]:
+    def arguments_of(self, step: ConsumerStep) -> tuple[int, ...]:
         """The arguments of a step as the spec has them."""
         members = tuple(self.ids[argument] for argument in step.arguments)
         if (move := step.move) is None:
@@ -150,7 +150,7 @@ class Translation:
                 take_step(self.instance, s, ASSIGN, self.partitions[partition], self.ids[member.number])
 
 
-def check_step(before: Snapshot, step: Step, after: Snapshot) -> None:
+def check_step(before: Snapshot, step: ConsumerStep, after: Snapshot) -> None:
     """Check that the spec's step leads from `before` to `after`. Raises Refused or TooLarge."""
     states = Translation(before, step, after)
     expected = states.state_of(before)
@@ -177,7 +177,7 @@ def check_step(before: Snapshot, step: Step, after: Snapshot) -> None:
     SPEC.compare(states.instance, reached, expected)
 
 
-def check_needs_capacity(group: Snapshot, step: Step) -> None:
+def check_needs_capacity(group: Snapshot, step: ConsumerStep) -> None:
     """Check that the spec lets a full group refuse a consumer. Raises Refused or TooLarge."""
     states = Translation(group, step, group)
     s = states.state_of(group)

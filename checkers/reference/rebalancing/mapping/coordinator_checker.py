@@ -122,7 +122,7 @@ class CoordinatorChecker(GroupObserver):
             self.wrong.append(str(refusal))
         self._on_step(action, refusal)
 
-    def _step(self, group: Group, step: classic_step.Step | consumer_step.Step) -> None:
+    def _step(self, group: Group, step: classic_step.ClassicStep | consumer_step.ConsumerStep) -> None:
         last = self._last
         after = snapshot_of(group)
         self._last = Observation(group, after)
@@ -147,10 +147,10 @@ class CoordinatorChecker(GroupObserver):
 
     # -- KIP-848
 
-    def _heartbeat(self, action: str, *members: int) -> consumer_step.Step:
+    def _heartbeat(self, action: str, *members: int) -> consumer_step.ConsumerStep:
         request = self._request
         assert isinstance(request, ConsumerGroupHeartbeatRequest)
-        return consumer_step.Step(action, members, request.instance_id, request.member_epoch, request.owned)
+        return consumer_step.ConsumerStep(action, members, request.instance_id, request.member_epoch, request.owned)
 
     def add_member(self, group: ConsumerGroup, member: int) -> None:
         """A member has joined."""
@@ -158,11 +158,11 @@ class CoordinatorChecker(GroupObserver):
 
     def assign(self, group: ConsumerGroup) -> None:
         """The assignor has run."""
-        self._step(group, consumer_step.Step(consumer_step.ASSIGN))
+        self._step(group, consumer_step.ConsumerStep(consumer_step.ASSIGN))
 
     def fence(self, group: ConsumerGroup, member: int) -> None:
         """A member is gone."""
-        self._step(group, consumer_step.Step("coordinator_fence", (member,)))
+        self._step(group, consumer_step.ConsumerStep("coordinator_fence", (member,)))
 
     def handle_heartbeat(self, group: ConsumerGroup, member: int, error: Error) -> None:
         """A heartbeat got a response. The refusal of a changed instance id is not checked, as the spec has none.
@@ -186,7 +186,7 @@ class CoordinatorChecker(GroupObserver):
     def release_member(self, group: ConsumerGroup, member: int) -> None:
         """A static member has left for a while. It may say so again."""
         if self._last != (group, snapshot_of(group)):
-            self._step(group, consumer_step.Step("coordinator_release_member", (member,)))
+            self._step(group, consumer_step.ConsumerStep("coordinator_release_member", (member,)))
 
     def return_member(self, group: ConsumerGroup, old: int, new: int) -> None:
         """A static member is back."""
@@ -194,12 +194,12 @@ class CoordinatorChecker(GroupObserver):
 
     # -- the classic protocol
 
-    def _join(self, group: Generations, action: str, *members: int, has_response: bool) -> classic_step.Step:
+    def _join(self, group: Generations, action: str, *members: int, has_response: bool) -> classic_step.ClassicStep:
         request = self._request
         assert isinstance(request, JoinGroupRequest)
         claims = classic_step.claims_of(group, request.owned, request.generation)
         responded_to = members[:1] if has_response else ()
-        return classic_step.Step(
+        return classic_step.ClassicStep(
             action, members, responded_to, request.instance_id, claims=claims, has_unknown_id=self._has_unknown_id
         )
 
@@ -221,17 +221,19 @@ class CoordinatorChecker(GroupObserver):
         """The next generation has begun."""
         self._step(
             group,
-            classic_step.Step("coordinator_complete_join", (group.leader,), tuple(member for member, _ in requests)),
+            classic_step.ClassicStep(
+                "coordinator_complete_join", (group.leader,), tuple(member for member, _ in requests)
+            ),
         )
 
     def handle_sync(self, group: Generations, member: int, requests: MemberRequests) -> None:
         """A member has asked for its assignment."""
         request = self._request
         assert isinstance(request, SyncGroupRequest)
-        step = classic_step.Step("coordinator_handle_sync", (member,), tuple(member for member, _ in requests))
+        step = classic_step.ClassicStep("coordinator_handle_sync", (member,), tuple(member for member, _ in requests))
         given = tuple((request.assignments or {}).items())
         self._step(group, step._replace(generation=request.generation, assignments=given))
 
     def expel(self, group: Generations, member: int) -> None:
         """A member is gone."""
-        self._step(group, classic_step.Step("coordinator_expel", (member,)))
+        self._step(group, classic_step.ClassicStep("coordinator_expel", (member,)))

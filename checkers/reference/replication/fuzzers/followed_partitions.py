@@ -9,11 +9,11 @@ from collections.abc import Callable
 from dataclasses import replace
 from typing import Final
 
+from logproof.checkers.environment.capacities import FETCH_SIZE
 from logproof.checkers.environment.scale import Scale
 from logproof.checkers.oracle.spec_checker import SpecChecker
 from logproof.checkers.reference.aging import age_cluster
 from logproof.checkers.reference.harness import follow_specs
-from logproof.checkers.reference.quorum.mapping.quorum_oracle import FETCH_SIZE
 from logproof.checkers.reference.replication.mapping.cluster_states import PartitionStates
 from logproof.checkers.results.violation import Place
 from logproof.model.cluster.cluster import Cluster

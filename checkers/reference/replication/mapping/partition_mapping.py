@@ -30,10 +30,8 @@ from bisect import bisect_right
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Final, NamedTuple
 
+from logproof.checkers.environment.capacities import RECORDS
 from logproof.checkers.oracle.oracle import Array, Oracle
-from logproof.checkers.reference.replication.mapping.partition_spec import (
-    RECORDS,
-)
 from logproof.checkers.reference.replication.mapping.whole_log import WholeLog
 from logproof.model.cluster.messages import (
     FetchRequest,

@@ -2,15 +2,13 @@
 
 from __future__ import annotations
 
+from logproof.checkers.environment.capacities import RECORDS
 from logproof.checkers.oracle.oracle import Array, Oracle
 from logproof.checkers.reference.replication.mapping.partition_mapping import (
     ECHOED_FIELDS,
     ENTRY_COLUMNS,
     PartitionMapping,
     Ranks,
-)
-from logproof.checkers.reference.replication.mapping.partition_spec import (
-    RECORDS,
 )
 from logproof.model.cluster.messages import (
     AnyFetchResponse,

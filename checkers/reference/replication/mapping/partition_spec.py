@@ -5,14 +5,13 @@ from __future__ import annotations
 from functools import lru_cache
 from typing import Final
 
+from logproof.checkers.environment.capacities import RECORDS
 from logproof.checkers.oracle.oracle import Oracle
 from logproof.model.cluster.settings import Settings
 from logproof.specs.language.schema import MAX_VALUES
 from logproof.specs.replication.whole_replication import spec as whole_protocol
 from logproof.specs.replication.whole_replication import state
 
-RECORDS: Final = 512
-"""The initial capacity of the spec, in batches and in changes of a partition."""
 CAPACITY_MAX: Final = 4096
 """The capacity of the spec that takes over when `RECORDS` is used up, unless a spec can't have that much."""
 FAULTS: Final = 1 << 14

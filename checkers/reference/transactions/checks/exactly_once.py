@@ -12,6 +12,7 @@ from dataclasses import replace
 from logproof.checkers.oracle.spec_checker import SpecChecker
 from logproof.checkers.reference.end_to_end.assumptions import note_broken_assumptions
 from logproof.checkers.reference.end_to_end.journal import note_queries
+from logproof.checkers.reference.log.checks.log_specs import journal_of_log
 from logproof.checkers.reference.offsets.checks.coordinator_steps import offset_of
 from logproof.checkers.reference.offsets.mapping.group_journals import GroupJournals, MemberPositions, offsets_of
 from logproof.checkers.reference.offsets.mapping.offset_states import OffsetStates
@@ -142,7 +143,7 @@ class ExactlyOnceSpecs(Check):
     def begin_journal(self, partition: int) -> OffsetStates:
         tracker = self.run.log_tracker
         offsets = OffsetStates(self.run.events, self.settings, tracker.first_offsets[partition], self.run.now)
-        if log := self.run.log_journals.get(partition):
+        if log := journal_of_log(self.run, partition):
             journal = ExactlyOnceStates(self.run.events, log, offsets)
             journal.is_ended = self.is_ended or partition in tracker.deleted
             self.journals[partition] = journal

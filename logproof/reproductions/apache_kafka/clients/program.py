@@ -9,7 +9,7 @@ from logproof.checkers.results.verdict import UserError
 from logproof.reproductions.apache_kafka.stage import Stage
 from logproof.reproductions.rounds import NoVerdict
 from logproof.systems.brokers.kafka_cluster import HEAP, run_tool
-from logproof.systems.brokers.kafka_install import installed_jars, java
+from logproof.systems.kafka_install import installed_jars, java
 
 
 def run_program(stage: Stage, file_name: str, *arguments: str) -> list[str]:

@@ -12,7 +12,7 @@ from typing import Final, NamedTuple
 from logproof.reproductions.apache_kafka.stage import Stage
 from logproof.reproductions.rounds import NoVerdict, wait_until
 from logproof.systems.brokers.kafka_cluster import HEAP
-from logproof.systems.brokers.kafka_install import installed_jars, java
+from logproof.systems.kafka_install import installed_jars, java
 
 PROGRAM: Final = Path(__file__).with_name("ScriptedConsumer.java")
 WAIT_SECONDS: Final = 90.0

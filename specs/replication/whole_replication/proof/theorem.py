@@ -29,6 +29,7 @@ from logproof.specs.replication.whole_replication import (
     reassignment,
 )
 from logproof.specs.replication.whole_replication import spec as whole_protocol
+from logproof.specs.replication.whole_replication.conditional_properties import while_clean
 from logproof.specs.replication.whole_replication.follower import follower_take_response
 from logproof.specs.replication.whole_replication.proof import (
     acknowledged_records,
@@ -204,16 +205,6 @@ def offsets_are_within_logs(s: State) -> bool:
 
 
 # ---------------------------------------------------------------------------------------------------------- the theorem
-
-
-def while_clean(invariant: Callable[[State], bool]) -> Callable[[State], bool]:
-    """An invariant that need hold only until the first unclean election."""
-
-    @wraps(invariant)
-    def holds_while_clean(s: State) -> bool:
-        return not are_elections_clean(s) or invariant(s)
-
-    return holds_while_clean
 
 
 def for_clean_steps(step_property: Callable[[State, State], bool]) -> Callable[[State, State], bool]:

@@ -18,7 +18,7 @@ from functools import partial
 from typing import Final, NamedTuple
 
 from logproof.checkers.environment.choices import Choices
-from logproof.checkers.reference.cluster.fuzzers.fault_table import Fault
+from logproof.checkers.reference.cluster.fuzzers.fault_table import MessageFault
 from logproof.systems.apache_kafka.classes.brokers.cluster import (
     ALL_RECORDS,
     BROKERS,
@@ -29,7 +29,7 @@ from logproof.systems.apache_kafka.classes.brokers.cluster import (
 from logproof.systems.apache_kafka.classes.brokers.producers import TIMED_OUT, Program, Request
 from logproof.systems.apache_kafka.classes.brokers.state import Message
 
-FAULTS: Final = None, *(fault for fault in Fault if fault is not Fault.STORAGE_ERROR)
+FAULTS: Final = None, *(fault for fault in MessageFault if fault is not MessageFault.STORAGE_ERROR)
 REPLICATION_KINDS: Final = "Fetch", "FetchResponse", "Produce", "Metadata", "AlterPartition"
 TRANSACTION_KINDS: Final = "WriteTxnMarkers", "EndTxn", "Produce", "AddPartitionsToTxn", "InitProducerId", "Metadata"
 AIMS: Final = 4
@@ -64,7 +64,7 @@ BOUNDARY_TARGETS: Final = (
 class Aim(NamedTuple):
     """A fault, and the message that it strikes."""
 
-    fault: Fault | BoundaryFault
+    fault: MessageFault | BoundaryFault
     kind: str
     occurrence: int
     detail: int
@@ -246,19 +246,19 @@ class AimedRun:
 
     def strike(self, aim: Aim, transit: Transit) -> None:
         delay = DELAY_ROUNDS[aim.detail % len(DELAY_ROUNDS)]
-        if aim.fault is Fault.LOSS:
+        if aim.fault is MessageFault.LOSS:
             transit.lose()
-        elif aim.fault is Fault.REPETITION:
+        elif aim.fault is MessageFault.REPETITION:
             transit.give_up()
             self.later(delay, transit.deliver)
-        elif aim.fault is Fault.DELAY:
+        elif aim.fault is MessageFault.DELAY:
             self.later(1, partial(self.check_isr, transit.topic))
             self.later(delay, transit.deliver)
-        elif aim.fault is Fault.HELD_ACROSS_EPOCHS:
+        elif aim.fault is MessageFault.HELD_ACROSS_EPOCHS:
             self.elect_next(transit.topic, aim.detail)
             self.later(delay - 1, partial(self.elect_next, transit.topic, aim.detail + 1))
             self.later(delay, transit.deliver)
-        elif aim.fault is Fault.CRASH_BEFORE:
+        elif aim.fault is MessageFault.CRASH_BEFORE:
             self.take_down(transit.receiver, aim.detail)
             transit.deliver()
         elif aim.fault is BoundaryFault.OUTAGE:
@@ -272,9 +272,9 @@ class AimedRun:
             self.strike_after(aim, transit)
 
     def strike_after(self, aim: Aim, transit: Transit) -> None:
-        if aim.fault is Fault.CRASH_AFTER:
+        if aim.fault is MessageFault.CRASH_AFTER:
             self.take_down(transit.receiver, aim.detail)
-        elif aim.fault is Fault.ELECTION_AFTER:
+        elif aim.fault is MessageFault.ELECTION_AFTER:
             self.elect_next(transit.topic, aim.detail)
         else:
             self.cluster.add_anew(transit.topic, aim.detail % len(BROKERS))

@@ -14,7 +14,7 @@ from typing import Final
 
 from logproof.checkers.oracle.single_step import NO_LIMIT, Refused, SmallSpec
 from logproof.checkers.reference.rebalancing.mapping import classic_step
-from logproof.checkers.reference.rebalancing.mapping.classic_step import Snapshot, Step, Translation
+from logproof.checkers.reference.rebalancing.mapping.classic_step import ClassicStep, Snapshot, Translation
 from logproof.checkers.results.excuses import excuses
 from logproof.specs.rebalancing.classic_group_offsets import coordinator, joining, protocol, state
 from logproof.systems.apache_kafka.classes.assumptions import STATIC_MEMBERS_SYNC_FIRST
@@ -76,7 +76,7 @@ class Explanation:
         self.change = change
         self.numbers = numbers
         request = change.request
-        self.step = Step("coordinator_handle_join", (numbers.maybe(change.member),))
+        self.step = ClassicStep("coordinator_handle_join", (numbers.maybe(change.member),))
         if change.member is not None and change.api == "JoinGroup":
             claims = numbers[Terms.of(request).protocols], 0
             self.step = self.step._replace(instance=numbers.maybe(request.get("groupInstanceId")), claims=claims)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from logproof.checkers.history.check_history import CheckOptions, check_history
-from logproof.checkers.history.faults import Fault, announced_faults, faults_of
+from logproof.checkers.history.faults import FaultPeriod, announced_faults, faults_of
 from logproof.checkers.history.findings.losses import Losses, LossGroup
 from logproof.reports.history_clock import clock_of
 from logproof.reports.history_verdict.json_form import losses_in
@@ -35,7 +35,7 @@ def losses(*history: Event) -> Losses | None:
 def test_messages_that_are_gone_are_counted_by_partition_and_fault() -> None:
     found = losses(*REPLACED)
     assert found is not None
-    cut = Fault("cut node 1 off", 2, 7)
+    cut = FaultPeriod("cut node 1 off", 2, 7)
     assert (found.acknowledged, found.gone, found.never_polled) == (6, 2, 1)
     assert found.groups == (LossGroup("x", cut, 1, 4, 4), LossGroup("y", cut, 1, 6, 6))
     assert headline(found) == "2 of 6 acknowledged messages are gone, and 1 more was never polled"
@@ -106,11 +106,15 @@ def test_only_acknowledged_messages_count() -> None:
 def test_the_faults_of_jepsen_are_found() -> None:
     actions = ["kill", "kill", "start_partition", "start_partition", "start", "start", "stop_partition", "pause"]
     history = history_from(*events(*(("nemesis", "info", action, None) for action in actions)))
-    assert faults_of(history) == (Fault("kill", 0, 4), Fault("start partition", 2, 6), Fault("pause", 7))
+    assert faults_of(history) == (
+        FaultPeriod("kill", 0, 4),
+        FaultPeriod("start partition", 2, 6),
+        FaultPeriod("pause", 7),
+    )
     simple = history_from(
         *events(*(("nemesis", "info", action, None) for action in ("start", "start", "stop", "stop")))
     )
-    assert faults_of(simple) == (Fault("start", 0, 2),)
+    assert faults_of(simple) == (FaultPeriod("start", 0, 2),)
 
 
 def test_planned_faults_are_known_from_the_workload() -> None:

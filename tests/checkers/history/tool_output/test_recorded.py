@@ -12,7 +12,7 @@ from logproof import check_history
 from logproof.checkers.history.reading.detect import detect_format
 from logproof.checkers.results.verdict import UserError
 from logproof.systems.brokers.kafka_cluster import KafkaCluster
-from logproof.systems.brokers.kafka_install import VERSION, installed_jars
+from logproof.systems.kafka_install import VERSION, installed_jars
 from tests.checkers.history.tool_output.record_with_tools import RECORDED, SETTINGS, record_lost_leader
 from tests.command_line import logproof
 

@@ -9,10 +9,10 @@ from logproof.checkers.prove.included import read_table
 from logproof.checkers.prove.translation.system import System
 from logproof.checkers.verify.model_checking import expected_violations
 from logproof.specs.catalogue import find_spec
-from logproof.specs.catalogue.followed import MAIN_SPECS, ONLY_GUARDS
 from logproof.specs.catalogue.hypotheses import BASES_END_TO_END, BASES_EXACTLY_ONCE
 from logproof.specs.end_to_end import spec as end_to_end
 from logproof.specs.end_to_end.without_assumptions import DROPPED_BY
+from logproof.specs.followed import MAIN_SPECS, ONLY_GUARDS
 from logproof.specs.language.generated import define
 from logproof.specs.language.instance import FIXED, at
 from logproof.specs.language.joint_steps import join, steps_of

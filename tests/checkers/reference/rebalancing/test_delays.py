@@ -4,7 +4,7 @@ import pytest
 
 from logproof.checkers.oracle.single_step import Refused
 from logproof.checkers.reference.rebalancing.mapping.consumer_states import ACCEPT_HEARTBEAT, Move
-from logproof.checkers.reference.rebalancing.mapping.consumer_step import Member, Snapshot, Step, check_step
+from logproof.checkers.reference.rebalancing.mapping.consumer_step import ConsumerStep, Member, Snapshot, check_step
 from logproof.checkers.reference.rebalancing.mapping.coordinator_checker import CoordinatorChecker
 from logproof.checkers.reference.rebalancing.mapping.delayed_members import DelayedMembers
 from logproof.checkers.simulator.bugs import bugs_of
@@ -29,7 +29,7 @@ def check_heartbeat(before, after):
     move = Move(
         after.assigned, after.pending_revocation, after.epoch == GROUP_EPOCH, after.previous_epoch == after.epoch
     )
-    step = Step(ACCEPT_HEARTBEAT, (0,), None, before.epoch, before.assigned, ASSIGNED, move)
+    step = ConsumerStep(ACCEPT_HEARTBEAT, (0,), None, before.epoch, before.assigned, ASSIGNED, move)
     check_step(Snapshot(GROUP_EPOCH, members=(before, OTHER)), step, Snapshot(GROUP_EPOCH, members=(after, OTHER)))
 
 

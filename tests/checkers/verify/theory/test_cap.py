@@ -6,7 +6,7 @@ import pytest
 import z3
 
 from logproof.checkers.prove.proofs.theory.cap import INITIAL, ONE, OTHER, PROOFS, UNKNOWN, protocol_exists
-from logproof.checkers.simulator.scenarios.experiments.cut_off import (
+from logproof.checkers.simulator.experiments.cut_off import (
     CONFIGURATIONS,
     PARTITIONS,
     Outcomes,

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from logproof.checkers.simulator.scenarios.experiments.failing_brokers import InstantCluster, observe
+from logproof.checkers.simulator.experiments.failing_brokers import InstantCluster, observe
 from logproof.checkers.verify.theory.durability import FAILURES, last_replica_standing
 from logproof.model.cluster.switches import Switches
 from logproof.model.theory.durability import Scheme

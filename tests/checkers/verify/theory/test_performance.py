@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from logproof.checkers.simulator.scenarios.experiments.timing import (
+from logproof.checkers.simulator.experiments.timing import (
     measure_latencies,
     measure_producer,
     producer_settings,

@@ -23,8 +23,8 @@ from logproof.checkers.environment.choices import choices_from_seed
 from logproof.reports.gallery import FOLDER
 from logproof.systems.apache_kafka.classes import jvm
 from logproof.systems.apache_kafka.classes.build import find_build
-from logproof.systems.apache_kafka.classes.parts import ON_WHOLE_SERVERS, list_parts
-from logproof.systems.brokers.kafka_install import java
+from logproof.systems.apache_kafka.parts import ON_WHOLE_SERVERS, list_parts
+from logproof.systems.kafka_install import java
 from tests.systems.apache_kafka.classes.agent import ControlAgent, fetch_jar, java_agent, new_violations
 
 JACOCO_VERSION = "0.8.12"

@@ -12,8 +12,8 @@ from logproof.reports.gallery import FOLDER
 from logproof.systems.apache_kafka.classes.adapter import ADAPTER, read_replacements
 from logproof.systems.apache_kafka.classes.build import find_build
 from logproof.systems.apache_kafka.classes.jvm import SOURCES, DriverError
-from logproof.systems.apache_kafka.classes.parts import list_parts
 from logproof.systems.apache_kafka.group_coordinator.kafka_coordinator import PROGRAM
+from logproof.systems.apache_kafka.parts import list_parts
 
 BROKER = "core/build/libs/kafka_2.13-4.4.0.jar"
 MODULE = "metadata/build/libs/kafka-metadata-4.4.0.jar"

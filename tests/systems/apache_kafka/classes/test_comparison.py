@@ -13,11 +13,11 @@ from logproof.reports.evidence.kafka_comparison import KafkaDifferences
 from logproof.reports.gallery import FOLDER
 from logproof.systems.apache_kafka.classes.adapter import ADAPTER
 from logproof.systems.apache_kafka.classes.build import KafkaBuild
-from logproof.systems.apache_kafka.classes.comparison.observations import RandomIds, find_differences
-from logproof.systems.apache_kafka.classes.comparison.search import Comparer, Comparison, Example
-from logproof.systems.apache_kafka.classes.expected import read_expected
-from logproof.systems.apache_kafka.classes.parts import list_parts
-from logproof.systems.apache_kafka.classes.recorder import Recorder, Step
+from logproof.systems.apache_kafka.classes.recorder import DriverEvent, Recorder
+from logproof.systems.apache_kafka.comparison.observations import RandomIds, find_differences
+from logproof.systems.apache_kafka.comparison.search import Comparer, Comparison, Example
+from logproof.systems.apache_kafka.expected import read_expected
+from logproof.systems.apache_kafka.parts import list_parts
 from tests.command_line import logproof
 
 FIRST = ["PartitionRecord", {"partitionId": 0, "isr": [0, 1]}]
@@ -100,7 +100,9 @@ def test_a_difference_fails_unless_it_is_expected(tmp_path, expected, has_differ
     comparison = Comparison(list_parts(FOLDER)["controller"], runs=1, compared_events=1)
     if has_difference:
         (difference,) = find_differences(text_of(FIRST), text_of())
-        comparison.examples[difference.kind] = Example((), [Step(b'{"call":"Begin"}', text_of(FIRST))], difference)
+        comparison.examples[difference.kind] = Example(
+            (), [DriverEvent(b'{"call":"Begin"}', text_of(FIRST))], difference
+        )
         comparison.counts[difference.kind] = 1
     build = KafkaBuild("4.4.0", "4.4.0", ())
     entries = read_expected(tmp_path / "expected", ())
@@ -122,14 +124,14 @@ def compare(old, new, accepted=()):
         return lambda _, event: text_of(*build(json.loads(event)["seed"], next(draws)))
 
     def record(sources, steps):
-        return [Step(step.event, play_by(old)(sources, step.event)) for step in steps]
+        return [DriverEvent(step.event, play_by(old)(sources, step.event)) for step in steps]
 
     comparer = object.__new__(Comparer)
     comparison = Comparison(list_parts(FOLDER)["controller"], accepted, runs=1)
     comparer.comparison = comparison
     comparer.new = SimpleNamespace(play=play_by(new))
     comparer.old = SimpleNamespace(record=record)
-    steps = record((), [Step(b'{"call":"Beat","seed":%d}' % number, b"") for number in range(10)])
+    steps = record((), [DriverEvent(b'{"call":"Beat","seed":%d}' % number, b"") for number in range(10)])
     comparison.counts.update(comparer.compare_episode(SimpleNamespace(sources=(), steps=steps)))
     comparison.conclude()
     build = KafkaBuild("4.4.0", "4.4.0", ())

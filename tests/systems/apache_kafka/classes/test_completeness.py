@@ -12,9 +12,9 @@ import pytest
 from logproof.checkers.environment.choices import choices_from_seed
 from logproof.reports.gallery import FOLDER
 from logproof.systems.apache_kafka.classes.fixed_fields import FIXED_FIELDS
-from logproof.systems.apache_kafka.classes.parts import list_parts
 from logproof.systems.apache_kafka.classes.recorder import Recorder
 from logproof.systems.apache_kafka.classes.schemas import schema_of
+from logproof.systems.apache_kafka.parts import list_parts
 
 pytestmark = pytest.mark.real
 TABLE = tomllib.loads(Path(__file__).with_name("unused_operations.toml").read_text(encoding="utf-8"))

@@ -21,7 +21,7 @@ from logproof.checkers.simulator.bugs import KNOWN_RUNS
 from logproof.systems.apache_kafka.classes.controller import KafkaController
 from logproof.systems.apache_kafka.classes.controller_requests import run as run_of_requests
 from logproof.systems.apache_kafka.classes.controller_requests.rules import check_metadata
-from logproof.systems.apache_kafka.classes.parts import start_controller
+from logproof.systems.apache_kafka.parts import start_controller
 from tests.systems.apache_kafka.classes.agent import new_violations
 from tests.systems.apache_kafka.classes.controllers_in_lock_step import LockStep, comparable
 from tests.systems.apache_kafka.classes.traces import read_trace, write_trace

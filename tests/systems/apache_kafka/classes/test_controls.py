@@ -24,10 +24,10 @@ from logproof.systems.apache_kafka.classes.brokers import (
     takeover,
 )
 from logproof.systems.apache_kafka.classes.controller_requests import rules
-from logproof.systems.apache_kafka.classes.parts import list_parts
 from logproof.systems.apache_kafka.classes.reference_differences import collect_differences
 from logproof.systems.apache_kafka.group_coordinator import mirrored_group, stored_offsets, subject, subscriptions
 from logproof.systems.apache_kafka.group_coordinator.classic import deadlines, responses
+from logproof.systems.apache_kafka.parts import list_parts
 from tests.systems.apache_kafka.classes.agent import new_violations
 
 TABLE = tomllib.loads(Path(__file__).with_name("controls.toml").read_text(encoding="utf-8"))

@@ -3,8 +3,8 @@
 import pytest
 
 from logproof.checkers.environment.choices import choices_from_seed
-from logproof.systems.apache_kafka.classes.groups import run_patterns
 from logproof.systems.apache_kafka.group_coordinator.kafka_coordinator import KafkaCoordinator
+from logproof.systems.apache_kafka.group_coordinator.part import run_patterns
 
 pytestmark = pytest.mark.real
 PACKAGE = "org.apache.kafka.coordinator.group"

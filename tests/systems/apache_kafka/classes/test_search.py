@@ -5,12 +5,12 @@ import pytest
 from logproof.checkers.search.subject import Outcome
 from logproof.model.protocol import Error
 from logproof.reports.gallery import FOLDER
-from logproof.systems.apache_kafka.classes import parts
-from logproof.systems.apache_kafka.classes.search import Search
+from logproof.systems.apache_kafka import parts
 from logproof.systems.apache_kafka.group_coordinator import subject
 from logproof.systems.apache_kafka.group_coordinator.checked_coordinator import Cases
-from logproof.systems.apache_kafka.group_coordinator.search import CoordinatorViolation, Plan, finding_of
+from logproof.systems.apache_kafka.group_coordinator.search import CoordinatorViolation, GroupPlan, finding_of
 from logproof.systems.apache_kafka.group_coordinator.sessions import Sessions
+from logproof.systems.apache_kafka.search import Search
 
 
 def test_each_fault_of_a_run_is_counted_once():
@@ -40,14 +40,14 @@ def test_each_fault_of_a_run_is_counted_once():
     ],
 )
 def test_only_the_epoch_of_a_group_has_a_property_of_its_own(difference, broken):
-    problem = CoordinatorViolation(f"KIP-848 is violated: {difference}", Plan((), (), ()))
+    problem = CoordinatorViolation(f"KIP-848 is violated: {difference}", GroupPlan((), (), ()))
     assert subject.property_of(problem) == broken
 
 
 @pytest.mark.parametrize(("modern", "finding"), [((True, False), "leftover-timer"), ((False, False), None)])
 def test_a_late_timer_is_known_only_in_a_group_that_can_have_been_upgraded(modern, finding):
     reason = "Group g should be in one of [PreparingRebalance] states before moving to Empty state."
-    assert CoordinatorViolation(reason, Plan((False, False), modern, steps=())).finding == finding
+    assert CoordinatorViolation(reason, GroupPlan((False, False), modern, steps=())).finding == finding
 
 
 def test_a_run_of_groups_counts_only_what_it_has_examined():

@@ -6,13 +6,13 @@ import pytest
 
 from logproof.checkers.environment.choices import choices_from_seed, first_alternatives
 from logproof.checkers.results.violation import Property, count_examined
-from logproof.systems.apache_kafka.classes.parts import CLIENTS
 from logproof.systems.apache_kafka.clients import consumers, producers, recovery
 from logproof.systems.apache_kafka.clients.exceptions import check_exceptions
 from logproof.systems.apache_kafka.clients.known_faults import fault_behind_exception
 from logproof.systems.apache_kafka.clients.part import judge
 from logproof.systems.apache_kafka.clients.plan import FAMILIES, draw_plan
 from logproof.systems.apache_kafka.clients.record import Event, Record, first_symptoms
+from logproof.systems.apache_kafka.parts import CLIENTS
 
 LOG = {0: "x", 1: "y", 4: "z"}
 """The offsets between have a marker and an aborted record."""

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from logproof.systems.apache_kafka.group_coordinator.compaction import Compaction, compact, compactions
 from logproof.systems.apache_kafka.group_coordinator.consumers import STEPS
-from logproof.systems.apache_kafka.group_coordinator.search import CoordinatorViolation, Plan
+from logproof.systems.apache_kafka.group_coordinator.search import CoordinatorViolation, GroupPlan
 
 LOG = [[(b"a", b"1"), (b"b", b"1")], [(b"a", None)], [(b"c", b"1"), (b"a", b"2")], [(b"b", None)]]
 """Four batches. Keys are letters."""
@@ -30,7 +30,7 @@ def test_there_is_a_compaction_for_each_stretch() -> None:
 
 def test_a_problem_is_told_in_steps() -> None:
     steps = (("heartbeat", 1), ("upgrade", 0), ("leave", 0), ("wait", 50_000), ("fail over", 0))
-    plan = Plan((True, False, False), (False, True, True), steps)
+    plan = GroupPlan((True, False, False), (False, True, True), steps)
     problem = CoordinatorViolation("Group g-7 is not a consumer group", plan, Compaction(1, 3, removes_tombstones=True))
     assert problem.kind == "Group N is not a consumer group (tombstones removed)"
     assert problem.finding == "missed-upgrade"
@@ -46,5 +46,5 @@ def test_a_problem_is_told_in_steps() -> None:
 
 
 def test_each_step_is_told_in_other_words() -> None:
-    reported = list(Plan((False,) * 3, (False,) * 3, tuple(STEPS)).describe())
+    reported = list(GroupPlan((False,) * 3, (False,) * 3, tuple(STEPS)).describe())
     assert len(set(reported)) == len(STEPS)

@@ -12,12 +12,18 @@ from logproof.checkers.environment.choices import choices_from_seed
 from logproof.checkers.search.shrinking import shrink_case
 from logproof.systems.apache_kafka.group_coordinator.checked_coordinator import CheckedCoordinator
 from logproof.systems.apache_kafka.group_coordinator.compaction import Compaction, compactions, load, problem
-from logproof.systems.apache_kafka.group_coordinator.consumers import GROUP, OUTDATED_COMMITS, PARTITIONS, TOPIC, Step
+from logproof.systems.apache_kafka.group_coordinator.consumers import (
+    GROUP,
+    OUTDATED_COMMITS,
+    PARTITIONS,
+    TOPIC,
+    ConsumerAction,
+)
 from logproof.systems.apache_kafka.group_coordinator.kafka_coordinator import CoordinatorCrash, KafkaCoordinator, Reply
 from logproof.systems.apache_kafka.group_coordinator.logged_group import UNFENCED_COMMIT
 from logproof.systems.apache_kafka.group_coordinator.problem_case import ProblemCase
 from logproof.systems.apache_kafka.group_coordinator.search import (
-    Plan,
+    GroupPlan,
     finding_of,
     perform,
     problems_of_run,
@@ -25,24 +31,24 @@ from logproof.systems.apache_kafka.group_coordinator.search import (
 )
 from logproof.systems.apache_kafka.group_coordinator.sessions import EARLY_CLASSIC_REMOVAL, EARLY_MODERN_REMOVAL
 from logproof.systems.apache_kafka.group_coordinator.stored_log import load_folder
-from logproof.systems.brokers.kafka_install import installed_jars, java
+from logproof.systems.kafka_install import installed_jars, java
 
 SEEDS = 20
 REAL_LOG = Path(__file__).parents[3] / "model/group/coordinator/__consumer_offsets-0"
 """A partition of a real broker, which `test_real_group_log` describes."""
 DYNAMIC, MODERN = (False, False, False), (True, True, True)
 SMALLEST = {
-    "early-upgrade": Plan((True, False, False), (False, True, True), (("heartbeat", 0), ("heartbeat", 1))),
-    "missed-upgrade": Plan(DYNAMIC, MODERN, (("heartbeat", 0), ("leave", 0), ("delete the group", 0))),
-    "unloadable-offsets": Plan(
+    "early-upgrade": GroupPlan((True, False, False), (False, True, True), (("heartbeat", 0), ("heartbeat", 1))),
+    "missed-upgrade": GroupPlan(DYNAMIC, MODERN, (("heartbeat", 0), ("leave", 0), ("delete the group", 0))),
+    "unloadable-offsets": GroupPlan(
         DYNAMIC, MODERN, (("heartbeat", 0), ("leave", 0), ("delete the group", 0), ("heartbeat", 1))
     ),
-    "overlooked-rebalance": Plan(
+    "overlooked-rebalance": GroupPlan(
         (True, True, False),
         DYNAMIC,
         (("heartbeat", 0), ("upgrade", 0), ("heartbeat", 1), ("heartbeat", 0), ("wait", 50_000)),
     ),
-    "rewound-offsets": Plan(
+    "rewound-offsets": GroupPlan(
         (True, False, False),
         (False, False, True),
         (
@@ -50,7 +56,7 @@ SMALLEST = {
             *(("repeat", 2), ("commit", 2)),
         ),
     ),
-    "leftover-timer": Plan(
+    "leftover-timer": GroupPlan(
         DYNAMIC,
         (True, True, False),
         (
@@ -58,7 +64,7 @@ SMALLEST = {
             *(("wait", 50_000), ("unsubscribe", 2), ("heartbeat", 2), ("wait", 5_000), ("wait", 5_000)),
         ),
     ),
-    "G13": Plan((True, False, False), MODERN, (("miss an answer", 0), ("heartbeat", 0))),
+    "G13": GroupPlan((True, False, False), MODERN, (("miss an answer", 0), ("heartbeat", 0))),
 }
 """The fewest steps that lead to each finding, and to a known bug."""
 pytestmark = pytest.mark.real
@@ -74,7 +80,7 @@ def coordinator() -> Iterator[CheckedCoordinator]:
 
 def test_a_new_coordinator_knows_what_the_old_one_wrote(coordinator: CheckedCoordinator) -> None:
     steps = (("heartbeat", 0), ("heartbeat", 1), ("heartbeat", 0), ("commit", 0), ("heartbeat", 1))
-    consumers = perform(coordinator, Plan((False, True, False), (True, True, True), steps))
+    consumers = perform(coordinator, GroupPlan((False, True, False), (True, True, True), steps))
     before = coordinator.state(GROUP)
     loaded = coordinator.load([record for batch in consumers.log for record in batch], GROUP)
     assert (loaded.failed_at, loaded.state) == (None, before)
@@ -83,7 +89,7 @@ def test_a_new_coordinator_knows_what_the_old_one_wrote(coordinator: CheckedCoor
 
 
 def test_a_coordinator_that_misses_a_commit_has_another_state(coordinator: CheckedCoordinator) -> None:
-    log = perform(coordinator, Plan(DYNAMIC, MODERN, (("heartbeat", 0), ("commit", 0)))).log
+    log = perform(coordinator, GroupPlan(DYNAMIC, MODERN, (("heartbeat", 0), ("commit", 0)))).log
     whole, nothing = load(coordinator, log, GROUP), Compaction(0, 0, removes_tombstones=False)
     assert problem(coordinator, log, nothing, whole, GROUP) is None
     assert problem(coordinator, log[:-1], nothing, whole, GROUP) == "another state: offsets"
@@ -92,7 +98,7 @@ def test_a_coordinator_that_misses_a_commit_has_another_state(coordinator: Check
 def test_the_same_steps_give_the_same_log(coordinator: CheckedCoordinator) -> None:
     """Also the member ids, which the coordinator chooses for classic members."""
     steps = (("heartbeat", 0), ("heartbeat", 0), ("wait", 5_000), ("heartbeat", 0), ("heartbeat", 1))
-    plan = Plan((False, False, False), (False, True, True), steps)
+    plan = GroupPlan((False, False, False), (False, True, True), steps)
     with CheckedCoordinator({TOPIC: PARTITIONS}) as another:
         assert perform(coordinator, plan).log == perform(another, plan).log
 
@@ -115,7 +121,7 @@ def test_records_of_unknown_types_are_ignored(coordinator: CheckedCoordinator) -
     assert (loaded.failed_at, loaded.state["epoch"]) == (None, 3)
 
 
-def findings_of(coordinator: CheckedCoordinator, plan: Plan) -> set[str | None]:
+def findings_of(coordinator: CheckedCoordinator, plan: GroupPlan) -> set[str | None]:
     """The findings that a run shows, whatever is compacted."""
     consumers = perform(coordinator, plan)
     reasons = (*(f"{crash} in {crash.place}" for crash in consumers.crashes), *coordinator.problems)
@@ -145,7 +151,7 @@ def test_a_group_that_returns_to_the_classic_protocol_needs_no_removed_tombstone
 ) -> None:
     """`missed-upgrade` happens without a day of downtime."""
     upgrade = (("heartbeat", 2), ("heartbeat", 2), ("upgrade", 2), ("wait", 200_000), ("heartbeat", 0))
-    plan = Plan(DYNAMIC, (True, True, False), (*upgrade, ("upgrade", 2), ("wait", 200_000), ("heartbeat", 2)))
+    plan = GroupPlan(DYNAMIC, (True, True, False), (*upgrade, ("upgrade", 2), ("wait", 200_000), ("heartbeat", 2)))
     log = perform(coordinator, plan).log
     whole = load(coordinator, log, GROUP)
     reason = problem(coordinator, log, Compaction(2, 5, removes_tombstones=False), whole, GROUP)
@@ -216,7 +222,7 @@ STEPS_TO_A_LATE_COMMIT = (
 def test_injected_faults_are_found(
     coordinator: CheckedCoordinator,
     monkeypatch: pytest.MonkeyPatch,
-    steps: tuple[Step, ...],
+    steps: tuple[ConsumerAction, ...],
     faults: Mapping[str, Tamper],
     problems: list[str],
 ) -> None:
@@ -228,13 +234,13 @@ def test_injected_faults_are_found(
         return request(self, api, version, {**data, **changes}, *sender)
 
     monkeypatch.setattr(KafkaCoordinator, "request", tampered)
-    perform(coordinator, Plan(DYNAMIC, MODERN, steps))
+    perform(coordinator, GroupPlan(DYNAMIC, MODERN, steps))
     assert coordinator.problems[:1] == problems
 
 
 def test_a_late_commit_is_accepted_for_a_partition_that_its_member_still_has(coordinator):
     """KIP-1251. Without the topic's id in the request, every commit with an older epoch would be refused."""
-    consumers = perform(coordinator, Plan(DYNAMIC, MODERN, STEPS_TO_A_FENCED_EPOCH[:5]))
+    consumers = perform(coordinator, GroupPlan(DYNAMIC, MODERN, STEPS_TO_A_FENCED_EPOCH[:5]))
     owner = consumers.consumers[0]
     batches = len(consumers.log)
     owner.epoch -= 1
@@ -263,12 +269,12 @@ def test_a_leftover_timer_removes_members_that_send_heartbeats(coordinator, rest
     """The static consumer 0 restarts during a rebalance and again later, with the other protocol or with the same."""
     rebalance_begins = (*heartbeats_of(0, 1) * 4, ("heartbeat", 2), ("heartbeat", 2))
     restarts = ((restart, 0), *heartbeats_of(0, 1, 2) * 5, (restart, 0), *heartbeats_of(0, 1, 2) * 9)
-    perform(coordinator, Plan((True, False, False), (False, False, False), (*rebalance_begins, *restarts)))
+    perform(coordinator, GroupPlan((True, False, False), (False, False, False), (*rebalance_begins, *restarts)))
     assert {finding_of(problem) for problem in coordinator.problems if EARLY_CLASSIC_REMOVAL in problem} == findings
 
 
 def test_a_coordinator_with_a_fast_clock_removes_members_too_early(coordinator, monkeypatch):
     wait = KafkaCoordinator.wait
     monkeypatch.setattr(KafkaCoordinator, "wait", lambda self, ms: wait(self, 10 * ms))
-    perform(coordinator, Plan(DYNAMIC, MODERN, heartbeats_of(0) * 2))
+    perform(coordinator, GroupPlan(DYNAMIC, MODERN, heartbeats_of(0) * 2))
     assert coordinator.problems == [EARLY_MODERN_REMOVAL]

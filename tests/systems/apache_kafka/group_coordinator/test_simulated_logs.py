@@ -13,7 +13,7 @@ from logproof.systems.apache_kafka.group_coordinator.compaction import Compactio
 from logproof.systems.apache_kafka.group_coordinator.consumers import GROUP, TOPIC
 from logproof.systems.apache_kafka.group_coordinator.kafka_coordinator import KafkaCoordinator
 from logproof.systems.apache_kafka.group_coordinator.search import finding_of
-from logproof.systems.brokers.kafka_install import installed_jars, java
+from logproof.systems.kafka_install import installed_jars, java
 from tests.systems.apache_kafka.group_coordinator.simulated_logs import differences, simulated_logs
 
 SEEDS, EVENTS, COMPACTIONS = 30, 1000, 12

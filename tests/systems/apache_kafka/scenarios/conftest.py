@@ -5,7 +5,7 @@ import pytest
 from logproof.checkers.results.verdict import UserError
 from logproof.checkers.simulator.scripted.surroundings import DEFAULT_KAFKA, setting
 from logproof.systems.apache_kafka.classes.build import find_build
-from logproof.systems.brokers.kafka_install import java
+from logproof.systems.kafka_install import java
 
 
 @pytest.fixture

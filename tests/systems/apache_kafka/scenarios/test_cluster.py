@@ -31,7 +31,7 @@ from logproof.simulator import (
 from logproof.systems.apache_kafka.classes.build import find_build
 from logproof.systems.apache_kafka.scenarios.limits import NotOnKafka
 from logproof.systems.apache_kafka.scenarios.stage import Stage
-from logproof.systems.brokers.kafka_install import java
+from logproof.systems.kafka_install import java
 from tests.checkers.simulator import test_scripted
 from tests.systems.apache_kafka.classes.agent import fetch_jar
 

@@ -11,8 +11,7 @@ from logproof.checkers.simulator.scripted.surroundings import DEFAULT_KAFKA, set
 from logproof.reports.evidence.kafka_classes import KafkaVerdicts, scenarios_as_json
 from logproof.simulator import start_cluster
 from logproof.systems.apache_kafka.classes.build import KafkaBuild
-from logproof.systems.apache_kafka.classes.parts import SCENARIOS
-from logproof.systems.apache_kafka.classes.search import Search
+from logproof.systems.apache_kafka.parts import SCENARIOS
 from logproof.systems.apache_kafka.scenarios import clauses, scenes
 from logproof.systems.apache_kafka.scenarios.actions import threads_of
 from logproof.systems.apache_kafka.scenarios.fault_points import (
@@ -26,6 +25,7 @@ from logproof.systems.apache_kafka.scenarios.layout import Layout
 from logproof.systems.apache_kafka.scenarios.limits import NotOnKafka
 from logproof.systems.apache_kafka.scenarios.stage import stage_for
 from logproof.systems.apache_kafka.scenarios.story import tell_run
+from logproof.systems.apache_kafka.search import Search
 from logproof.systems.apache_kafka.servers.recovery import Recovery
 from tests.command_line import logproof_json
 

@@ -10,12 +10,12 @@ from queue import Empty, Queue
 from threading import Thread
 
 from logproof.checkers.host.clock import now
-from logproof.systems.apache_kafka.jvm.world import Notice
 from logproof.systems.apache_kafka.servers.judge import judge
 from logproof.systems.apache_kafka.servers.runner import class_path_of, play_script
 from logproof.systems.apache_kafka.servers.settings import BROKER_PORT, CONTROLLER_PORT
 from logproof.systems.brokers.kafka_cluster import HEAP
-from logproof.systems.brokers.kafka_install import java
+from logproof.systems.jvm.world import Notice
+from logproof.systems.kafka_install import java
 
 SIGNALS = {"terminate": signal.SIGTERM, "pause": signal.SIGSTOP, "resume": signal.SIGCONT}
 

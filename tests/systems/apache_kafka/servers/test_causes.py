@@ -5,7 +5,6 @@ import pytest
 from logproof.model.log.records.batch import Batch, Producer, encode
 from logproof.model.log.records.control import ControlType, EndTransaction, encode_control
 from logproof.model.log.records.record import Record
-from logproof.systems.apache_kafka.jvm.world import EPOCH_MS
 from logproof.systems.apache_kafka.scenarios.layout import ScenarioProgram
 from logproof.systems.apache_kafka.servers.markers import Marker, markers_in
 from logproof.systems.apache_kafka.servers.record import Stored
@@ -13,6 +12,7 @@ from logproof.systems.apache_kafka.servers.recovery import STABLE, WRITE
 from logproof.systems.apache_kafka.servers.script import Program
 from logproof.systems.apache_kafka.servers.story import tell
 from logproof.systems.apache_kafka.servers.transaction_faults import aborted_last_offsets
+from logproof.systems.jvm.world import EPOCH_MS
 from tests.systems.apache_kafka.clients.test_checks import wrong_and_right
 from tests.systems.apache_kafka.servers.test_judge import COMMITTED, LOST, PROGRAMS, SKIPPED, causes, record_of
 

@@ -20,7 +20,7 @@ from logproof.systems.apache_kafka.servers import cluster, recovery
 from logproof.systems.apache_kafka.servers.known_faults import explain
 from logproof.systems.apache_kafka.servers.part import play_and_judge
 from logproof.systems.apache_kafka.servers.runner import Servers
-from logproof.systems.apache_kafka.servers.script import Script, Step
+from logproof.systems.apache_kafka.servers.script import Script, ServerStep
 from tests.systems.apache_kafka.servers.real_world import play_with_real_processes
 
 pytestmark = pytest.mark.real
@@ -32,11 +32,11 @@ KAFKA_DEFAULTS = {
 SLOW_START_MS = 180_000
 """Five JVMs can take over a minute to start on a busy machine."""
 TORN = "the transaction of p0.2 lacks p0.1"
-on_states = partial(Step, subject="__transaction_state-0")
-SECOND = Step("sleep", ms=1000)
+on_states = partial(ServerStep, subject="__transaction_state-0")
+SECOND = ServerStep("sleep", ms=1000)
 """Longer than a leader keeps the last fetch of a follower waiting."""
-COMMIT_AND_DIE = Step("tell", "p0", "commit"), SECOND, Step("kill", "p0")
-RESTART_PRODUCER = Step("heal", "p0"), Step("await output", "p0", "ready", ms=2 * WAIT_MS)
+COMMIT_AND_DIE = ServerStep("tell", "p0", "commit"), SECOND, ServerStep("kill", "p0")
+RESTART_PRODUCER = ServerStep("heal", "p0"), ServerStep("await output", "p0", "ready", ms=2 * WAIT_MS)
 
 
 def await_isr(*brokers):
@@ -52,7 +52,7 @@ def with_open_transaction(steps, partitions, producer=TRANSACTIONAL):
     before = [on_states("reassign", brokers=(1, 2, 3)), await_isr(1, 2, 3), SECOND, SECOND]
     before += on_states("elect"), await_coordinator(1), SECOND
     before += *begin_transaction(), *end_transaction(commits=False)  # only an EndTxn finds the new coordinator
-    before += *begin_transaction(), Step("tell", "p0", "send a-1"), await_output("p0", "acknowledged")
+    before += *begin_transaction(), ServerStep("tell", "p0", "send a-1"), await_output("p0", "acknowledged")
     return Script(
         brokers=4,
         settings=KAFKA_DEFAULTS,
@@ -64,27 +64,45 @@ def with_open_transaction(steps, partitions, producer=TRANSACTIONAL):
 
 def reassignment(*, lags):
     """The move begins early and waits for n4, since the operator might send its request to the paused n2."""
-    steps = [Step("pause", "n4"), Step("sleep", ms=18_000), on_states("reassign", brokers=(1, 2, 4))]
-    steps.append(Step("await operator", ms=WAIT_MS))
+    steps = [ServerStep("pause", "n4"), ServerStep("sleep", ms=18_000), on_states("reassign", brokers=(1, 2, 4))]
+    steps.append(ServerStep("await operator", ms=WAIT_MS))
     if lags:
-        steps.append(Step("pause", "n2"))
-    steps += SECOND, *COMMIT_AND_DIE, Step("heal", "n4"), await_isr(1, 2, 4), SECOND, SECOND
-    steps += Step("kill", "n1"), Step("heal", "n2"), await_coordinator(2), Step("heal", "n1"), *RESTART_PRODUCER
+        steps.append(ServerStep("pause", "n2"))
+    steps += SECOND, *COMMIT_AND_DIE, ServerStep("heal", "n4"), await_isr(1, 2, 4), SECOND, SECOND
+    steps += (
+        ServerStep("kill", "n1"),
+        ServerStep("heal", "n2"),
+        await_coordinator(2),
+        ServerStep("heal", "n1"),
+        *RESTART_PRODUCER,
+    )
     return with_open_transaction(steps, ((1, 2), (3, 2)))
 
 
 def two_fail_overs(*, lags):
-    steps = [Step("cut", "n3", peer="n1"), Step("cut", "n3", peer="n2")] if lags else []
-    steps += SECOND, *COMMIT_AND_DIE, Step("kill", "n1"), await_coordinator(2), SECOND
-    steps += Step("kill", "n2"), Step("heal", "n3"), await_coordinator(3), Step("heal", "n1"), Step("heal", "n2")
+    steps = [ServerStep("cut", "n3", peer="n1"), ServerStep("cut", "n3", peer="n2")] if lags else []
+    steps += SECOND, *COMMIT_AND_DIE, ServerStep("kill", "n1"), await_coordinator(2), SECOND
+    steps += (
+        ServerStep("kill", "n2"),
+        ServerStep("heal", "n3"),
+        await_coordinator(3),
+        ServerStep("heal", "n1"),
+        ServerStep("heal", "n2"),
+    )
     return with_open_transaction([*steps, *RESTART_PRODUCER], ((2, 3), (4, 3)))
 
 
 def abort_at_the_timeout(*, lags):
     """The producer stays, and commits after the coordinator has decided to abort."""
-    steps = [Step("cut", "n2", peer="n1")] if lags else []
-    steps += Step("sleep", ms=18_000), on_states("reassign", brokers=(1, 2, 4)), SECOND, SECOND, SECOND
-    steps += Step("kill", "n1"), Step("heal", "n2"), await_coordinator(2), Step("tell", "p0", "commit"), SECOND
+    steps = [ServerStep("cut", "n2", peer="n1")] if lags else []
+    steps += ServerStep("sleep", ms=18_000), on_states("reassign", brokers=(1, 2, 4)), SECOND, SECOND, SECOND
+    steps += (
+        ServerStep("kill", "n1"),
+        ServerStep("heal", "n2"),
+        await_coordinator(2),
+        ServerStep("tell", "p0", "commit"),
+        SECOND,
+    )
     producer = replace(TRANSACTIONAL, settings={"transaction.timeout.ms": 10_000})
     return with_open_transaction(steps, ((3, 4), (4, 3)), producer)
 

@@ -23,7 +23,7 @@ from logproof.systems.apache_kafka.servers.known_faults import explain
 from logproof.systems.apache_kafka.servers.part import SavedScript, ScriptCase, play_and_judge
 from logproof.systems.apache_kafka.servers.plan import draw_script
 from logproof.systems.apache_kafka.servers.runner import Servers
-from logproof.systems.apache_kafka.servers.script import Program, Script, Step
+from logproof.systems.apache_kafka.servers.script import Program, Script, ServerStep
 from logproof.systems.apache_kafka.servers.steps import Player
 from tests.command_line import logproof_json
 from tests.systems.apache_kafka.servers.real_world import play_with_real_processes
@@ -66,8 +66,8 @@ def test_a_finding_is_seen_but_not_in_its_control_or_with_its_remedy(servers, tm
 
 
 def test_acks_1_loses_records_and_its_shrunk_script_replays(servers, tmp_path):
-    cause = Step("isolate", "leader of a-0", ms=6000)
-    steps = Step("elect"), cause, Step("pause", "n2", ms=300)
+    cause = ServerStep("isolate", "leader of a-0", ms=6000)
+    steps = ServerStep("elect"), cause, ServerStep("pause", "n2", ms=300)
     assert violated(servers, busy_script(Program("p0", "producer"), steps=steps)) == {}
     script = busy_script(Program("p0", "producer", ACKS_1), steps=steps)
     record = play_and_judge(servers, script)
@@ -81,7 +81,14 @@ def test_acks_1_loses_records_and_its_shrunk_script_replays(servers, tmp_path):
 
 @pytest.mark.parametrize(("is_allowed", "symptoms"), [("true", {LOST: None}), ("false", {})])
 def test_an_unclean_election_loses_a_record(servers, is_allowed, symptoms):
-    steps = Step("stop", "n2"), await_isr(1), *write(), Step("kill", "n1"), Step("heal", "n2"), Step("sleep", ms=8000)
+    steps = (
+        ServerStep("stop", "n2"),
+        await_isr(1),
+        *write(),
+        ServerStep("kill", "n1"),
+        ServerStep("heal", "n2"),
+        ServerStep("sleep", ms=8000),
+    )
     script = replace(script_with(steps, PRODUCER, replicas=(1, 2)), min_isr=1)
     assert violated(servers, replace(script, settings={"unclean.leader.election.enable": is_allowed})) == symptoms
 
@@ -90,15 +97,15 @@ def test_an_unclean_election_loses_a_record(servers, is_allowed, symptoms):
 def test_an_unclean_election_loses_a_committed_offset(servers, is_allowed, symptoms):
     offsets = "__consumer_offsets-0"
     steps = (
-        Step("reassign", subject=offsets, brokers=(2, 3)),
-        Step("await isr", subject=offsets, brokers=(2, 3), ms=10_000),
-        Step("isolate", "n3"),
-        Step("await isr", subject=offsets, brokers=(2,), ms=10_000),
-        Step("sleep", ms=8000),
-        Step("kill", "p1"),
-        Step("kill", "n2"),
-        Step("heal", "n3"),
-        Step("sleep", ms=8000),
+        ServerStep("reassign", subject=offsets, brokers=(2, 3)),
+        ServerStep("await isr", subject=offsets, brokers=(2, 3), ms=10_000),
+        ServerStep("isolate", "n3"),
+        ServerStep("await isr", subject=offsets, brokers=(2,), ms=10_000),
+        ServerStep("sleep", ms=8000),
+        ServerStep("kill", "p1"),
+        ServerStep("kill", "n2"),
+        ServerStep("heal", "n3"),
+        ServerStep("sleep", ms=8000),
     )
     member = Program("p1", "classic", {"session.timeout.ms": 4000, "heartbeat.interval.ms": 500})
     script = busy_script(Program("p0", "producer"), member, replicas=(1,))
@@ -111,7 +118,7 @@ def test_an_unclean_election_loses_a_committed_offset(servers, is_allowed, sympt
     [("cut power", {}, True), ("cut power", {"log.flush.interval.messages": 1}, False), ("kill", {}, False)],
 )
 def test_only_a_loss_of_power_takes_what_is_not_flushed(servers, action, settings, is_lost):
-    script = script_with([*write(), Step(action, "n1")], PRODUCER, replicas=(1,))
+    script = script_with([*write(), ServerStep(action, "n1")], PRODUCER, replicas=(1,))
     record = servers.play(replace(script, brokers=1, settings=settings))
     assert len(record.stored["a-0"]) == (0 if is_lost else 1)
 
@@ -130,13 +137,13 @@ def test_the_script_of_the_guide_loses_a_record(servers):
     ],
 )
 def test_a_command_that_the_api_forbids_is_not_blamed_on_kafka(servers, family, commands, missed):
-    steps = [*(Step("tell", "p0", command) for command in commands), MOMENT]
+    steps = [*(ServerStep("tell", "p0", command) for command in commands), MOMENT]
     record = play_and_judge(servers, script_with(steps, Program("p0", family), replicas=(1,)))
     assert ([event.words[0] for event in record.events if event.kind == "missed:"], record.symptoms) == (missed, [])
 
 
 def test_a_broker_with_a_failing_disk_gives_way(servers):
-    record = play_and_judge(servers, script_with([Step("fail disk", "n1"), *write(), await_leader(2)], PRODUCER))
+    record = play_and_judge(servers, script_with([ServerStep("fail disk", "n1"), *write(), await_leader(2)], PRODUCER))
     assert any(record.log_lines("Input/output error"))
     assert (record.symptoms, [event for event in record.events if event.kind == "missed:"]) == ([], [])
 
@@ -144,9 +151,12 @@ def test_a_broker_with_a_failing_disk_gives_way(servers):
 @pytest.mark.parametrize(
     ("steps", "names"),
     [
-        ((Step("kill", "n1"), await_leader()), {"servers_come_back", "partitions_get_leaders"}),
-        ((Step("reassign", subject="a-0", brokers=(1, 2)), Step("isolate", "n2", peer="n1")), {"replicas_get_in_sync"}),
-        ((Step("isolate", "operator", peer="n1"),), {"logs_can_be_read"}),
+        ((ServerStep("kill", "n1"), await_leader()), {"servers_come_back", "partitions_get_leaders"}),
+        (
+            (ServerStep("reassign", subject="a-0", brokers=(1, 2)), ServerStep("isolate", "n2", peer="n1")),
+            {"replicas_get_in_sync"},
+        ),
+        ((ServerStep("isolate", "operator", peer="n1"),), {"logs_can_be_read"}),
     ],
 )
 def test_a_fault_that_stays_is_no_recovery(servers, monkeypatch, steps, names):
@@ -163,7 +173,7 @@ def test_a_server_that_cannot_start_again_is_tried_ever_more_slowly(servers, mon
         check(self)
 
     monkeypatch.setattr(recovery.Recovery, "check", damage_the_folder_first)
-    record = play_and_judge(servers, script_with([Step("kill", "n2")], PRODUCER, replicas=(1,)))
+    record = play_and_judge(servers, script_with([ServerStep("kill", "n2")], PRODUCER, replicas=(1,)))
     assert {symptom.violation.property for symptom in record.symptoms} == {"no_server_exits", "servers_come_back"}
     assert sum((event.process, event.kind) == ("n2", "exit") for event in record.events) in (5, 6)
 
@@ -178,7 +188,7 @@ def test_clients_that_achieve_nothing_do_not_pass(servers, monkeypatch):
 
 def test_a_transaction_without_its_marker_hangs(servers, monkeypatch):
     monkeypatch.setattr(recovery, "PATIENCE_MS", 10_000)
-    steps = [*simulated.begin_transaction(), Step("stop", "n1"), await_leader(), MOMENT]
+    steps = [*simulated.begin_transaction(), ServerStep("stop", "n1"), await_leader(), MOMENT]
     steps += *simulated.end_transaction(commits=True), MOMENT
     script = script_with(steps, simulated.TRANSACTIONAL, replicas=(1,))
     assert violated(servers, script) == {"no_transaction_hangs": "skipped-marker"}
@@ -186,9 +196,9 @@ def test_a_transaction_without_its_marker_hangs(servers, monkeypatch):
 
 @pytest.mark.parametrize("processes", ["simulated", "real_processes"])
 def test_a_removed_replica_in_the_elr_leaves_a_partition_without_a_leader(servers, tmp_path, processes):
-    steps = [*write(), Step("stop", "n4"), Step("sleep", ms=3000), *simulated.operate("reassign", 1, 3, 4)]
-    steps += await_isr(1, 2, 3), Step("stop", "n2"), await_isr(1, 3), *simulated.operate("cancel reassignment")
-    script = script_with([*steps, await_isr(1), Step("kill", "n1"), await_leader()], PRODUCER, replicas=(1, 2))
+    steps = [*write(), ServerStep("stop", "n4"), ServerStep("sleep", ms=3000), *simulated.operate("reassign", 1, 3, 4)]
+    steps += await_isr(1, 2, 3), ServerStep("stop", "n2"), await_isr(1, 3), *simulated.operate("cancel reassignment")
+    script = script_with([*steps, await_isr(1), ServerStep("kill", "n1"), await_leader()], PRODUCER, replicas=(1, 2))
     if processes == "simulated":
         record = servers.play(script)
     else:
@@ -210,8 +220,21 @@ def test_a_replica_that_lacks_a_record_differs(servers, monkeypatch):
 
 
 def test_deleted_records_that_return_after_a_kill_are_no_difference_of_replicas(servers):
-    steps = [Step("stop", "n2"), await_isr(1), Step("sleep", ms=4000), Step("delete records", subject="a-0"), MOMENT]
-    steps += Step("heal", "n2"), await_isr(1, 2), Step("stop", "n2"), await_isr(1), Step("kill", "n1"), await_leader()
+    steps = [
+        ServerStep("stop", "n2"),
+        await_isr(1),
+        ServerStep("sleep", ms=4000),
+        ServerStep("delete records", subject="a-0"),
+        MOMENT,
+    ]
+    steps += (
+        ServerStep("heal", "n2"),
+        await_isr(1, 2),
+        ServerStep("stop", "n2"),
+        await_isr(1),
+        ServerStep("kill", "n1"),
+        await_leader(),
+    )
     script = busy_script(Program("p0", "producer"), Program("p1", "reader"), steps=tuple(steps), replicas=(1, 2))
     record = play_and_judge(servers, replace(script, min_isr=1))
     assert record.log_starts["a-0"] == 0 < min(read_replica(servers.world.folder / "n2" / "a-0"))
@@ -219,15 +242,17 @@ def test_deleted_records_that_return_after_a_kill_are_no_difference_of_replicas(
 
 
 def test_compaction_really_removes_records(servers):
-    script = busy_script(Program("p0", "updates"), steps=(Step("sleep", ms=10_000),), replicas=(1,), is_compacted=True)
+    script = busy_script(
+        Program("p0", "updates"), steps=(ServerStep("sleep", ms=10_000),), replicas=(1,), is_compacted=True
+    )
     record = play_and_judge(servers, replace(script, settings={"log.roll.ms": 2000}))
     assert sum(map(len, record.stored.values())) < sum(event.kind == "updated" for event in record.events)
     assert record.symptoms == []
 
 
 def test_a_replica_of_a_deleted_topic_is_replaced_when_its_broker_returns(servers):
-    recreate = Step("recreate topic", brokers=(1, 2, 3)), Step("await operator", ms=20_000)
-    record = play_and_judge(servers, script_with([*recreate, Step("stop", "n3"), MOMENT, *recreate], PRODUCER))
+    recreate = ServerStep("recreate topic", brokers=(1, 2, 3)), ServerStep("await operator", ms=20_000)
+    record = play_and_judge(servers, script_with([*recreate, ServerStep("stop", "n3"), MOMENT, *recreate], PRODUCER))
     assert "c-0 is deleted" in map(str, record.changes)
     assert (len(read_replica(servers.world.folder / "n3" / "c-0")), record.symptoms) == (1, [])
 
@@ -243,10 +268,10 @@ def test_compressed_runs_hold_and_repeat(servers, codec):
 
 @pytest.mark.parametrize(("action", "findings"), [("reassign", {"lost-verification"}), ("move leaders", set())])
 def test_a_verification_is_lost_with_its_replica_but_not_with_the_leadership(servers, action, findings):
-    steps = [Step("hold response", "n1", "AddPartitionsToTxn"), Step("tell", "p0", "begin"), simulated.SEND]
-    steps += Step("await hold", ms=5000), *simulated.operate(action, 2), await_leader(2), MOMENT
+    steps = [ServerStep("hold response", "n1", "AddPartitionsToTxn"), ServerStep("tell", "p0", "begin"), simulated.SEND]
+    steps += ServerStep("await hold", ms=5000), *simulated.operate(action, 2), await_leader(2), MOMENT
     steps += *simulated.operate(action, 1), await_leader(1), MOMENT
-    steps += Step("release", "n1", "AddPartitionsToTxn"), MOMENT, Step("tell", "p0", "abort")
+    steps += ServerStep("release", "n1", "AddPartitionsToTxn"), MOMENT, ServerStep("tell", "p0", "abort")
     script = replace(script_with(steps, simulated.TRANSACTIONAL, replicas=(1, 2)), min_isr=1)
     assert set(violated(servers, script).values()) == findings
 
@@ -289,7 +314,7 @@ def test_a_class_loader_for_each_process_gives_the_same_run(servers, kafka_build
 
 def test_real_processes_also_show_an_aborted_record_after_a_skipped_marker(kafka_build, tmp_path):
     script = simulated.skipped_marker("bug")
-    steps = tuple(Step("sleep", ms=3000) if step == MOMENT else step for step in script.steps)
+    steps = tuple(ServerStep("sleep", ms=3000) if step == MOMENT else step for step in script.steps)
     record = play_with_real_processes(kafka_build, replace(script, brokers=3, steps=steps), tmp_path)
     assert [entry.value for entry in record.stored["a-0"]] == ["p0.2", "p0.3"]
     names = {symptom.violation.property for symptom in record.symptoms}

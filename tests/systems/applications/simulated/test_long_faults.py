@@ -8,7 +8,7 @@ import pytest
 
 from logproof.systems.applications import records
 from logproof.systems.applications.application import Application
-from logproof.systems.applications.faults import ADD_PARTITION, LOCAL_WRITE, Fault, Point, Script
+from logproof.systems.applications.faults import ADD_PARTITION, LOCAL_WRITE, Point, RequestFault, Script
 from logproof.systems.applications.scenario_file import FORMER_NAMES, decode_scenario, encode_scenario
 from logproof.systems.applications.search import SearchOptions
 from logproof.systems.applications.simulated.search import simulate_application
@@ -72,7 +72,7 @@ INBOX = """
                     database.execute("insert into orders values (?)", [message.value.decode()])
             await commit(message)
 """
-KILL = Fault("kill at write", FETCH, until=Point(LOCAL_WRITE, 2))
+KILL = RequestFault("kill at write", FETCH, until=Point(LOCAL_WRITE, 2))
 
 
 def orders(directory):
@@ -84,10 +84,10 @@ def orders(directory):
 @pytest.mark.parametrize(
     ("body", "fault", "kind"),
     [
-        (GIVES_UP, Fault("refuse always", WRITE, "INVALID_RECORD", seconds=32), "lost"),
-        (WAITS, Fault("refuse", WRITE, "INVALID_RECORD"), None),
-        (QUEUES.replace("PUT", "queue.full() or queue.put_nowait(message)"), Fault("backlog", FETCH), "lost"),
-        (QUEUES.replace("PUT", "await queue.put(message)"), Fault("backlog", FETCH), None),
+        (GIVES_UP, RequestFault("refuse always", WRITE, "INVALID_RECORD", seconds=32), "lost"),
+        (WAITS, RequestFault("refuse", WRITE, "INVALID_RECORD"), None),
+        (QUEUES.replace("PUT", "queue.full() or queue.put_nowait(message)"), RequestFault("backlog", FETCH), "lost"),
+        (QUEUES.replace("PUT", "await queue.put(message)"), RequestFault("backlog", FETCH), None),
         (INBOX.replace("LEVEL", "None"), KILL, "lost"),
         (INBOX.replace("LEVEL", "'DEFERRED'"), KILL, None),
     ],
@@ -105,7 +105,7 @@ def test_a_worker_gets_its_verdict(tmp_path, monkeypatch, body, fault, kind):
 
 @pytest.mark.parametrize(("former", "action"), FORMER_NAMES.items())
 def test_a_scenario_of_version_5_and_the_former_name_of_a_fault_are_read(tmp_path, former, action):
-    script = Script(((KILL, Fault(action, WRITE, until=Point("Produce", 9) if former == "hold" else None)),))
+    script = Script(((KILL, RequestFault(action, WRITE, until=Point("Produce", 9) if former == "hold" else None)),))
     data = encode_scenario(task_of(), script)
     assert b'"version": 5' in data
     assert decode_scenario(data, tmp_path)[1] == script

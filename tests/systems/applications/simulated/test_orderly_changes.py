@@ -7,7 +7,7 @@ import pytest
 
 from logproof.systems.applications.application import ONCE_UNLESS_FAILURE, Application
 from logproof.systems.applications.baseline import FIXED_PORT
-from logproof.systems.applications.faults import ADD_PARTITION, Fault, Point, Script
+from logproof.systems.applications.faults import ADD_PARTITION, Point, RequestFault, Script
 from logproof.systems.applications.scenario_file import decode_scenario, encode_scenario
 from logproof.systems.applications.search import NO_ORDERLY_CHANGE, Search, SearchOptions
 from logproof.systems.applications.simulated.schedules import TWO_INSTANCES
@@ -71,7 +71,7 @@ def outcome_of(search):
     ],
 )
 def test_only_a_failure_excuses_a_repeat(tmp_path, promise, action, finishes, outcome):
-    script = Script(((Fault(action, WRITE),),))
+    script = Script(((RequestFault(action, WRITE),),))
     assert outcome_of(simulate(tmp_path, task_of(promise), script, finishes=finishes)) == outcome
 
 

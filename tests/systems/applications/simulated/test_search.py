@@ -10,7 +10,7 @@ import pytest
 
 from logproof.cli.main import main
 from logproof.systems.applications.application import Application, Task
-from logproof.systems.applications.faults import SPLIT_INPUT, Fault, Point, Script
+from logproof.systems.applications.faults import SPLIT_INPUT, Point, RequestFault, Script
 from logproof.systems.applications.records import with_input
 from logproof.systems.applications.search import SearchOptions, search_application
 from logproof.systems.applications.simulated.saved_run import load_run
@@ -119,7 +119,7 @@ def test_a_right_worker_passes_some_seeds(name):
     [("file.flush()", "holds"), ("asyncio.get_running_loop().call_later(1, file.flush)", "violated")],
 )
 def test_a_kill_closes_no_file_and_leaves_no_global(tmp_path, line, verdict):
-    assert simulate_writer(tmp_path, line, Fault("kill after", Point("OffsetCommit", 1))).verdict == verdict
+    assert simulate_writer(tmp_path, line, RequestFault("kill after", Point("OffsetCommit", 1))).verdict == verdict
 
 
 @pytest.mark.parametrize(
@@ -131,13 +131,15 @@ def test_a_kill_closes_no_file_and_leaves_no_global(tmp_path, line, verdict):
     ],
 )
 def test_what_a_seed_does_not_control_gives_no_verdict(tmp_path, line, reason):
-    found = simulate_writer(tmp_path, line, Fault("lose response", Point("OffsetCommit", 1)))
+    found = simulate_writer(tmp_path, line, RequestFault("lose response", Point("OffsetCommit", 1)))
     assert found.verdict == "unknown"
     assert reason in found.doubt
 
 
 def test_a_fault_that_never_happens_is_no_pass(tmp_path):
-    assert simulate_writer(tmp_path, "file.flush()", Fault("kill after", Point("Produce", 1))).verdict == "unknown"
+    assert (
+        simulate_writer(tmp_path, "file.flush()", RequestFault("kill after", Point("Produce", 1))).verdict == "unknown"
+    )
 
 
 @pytest.mark.parametrize(
@@ -155,7 +157,7 @@ def test_wrong_options_are_refused(capsys, arguments, message):
 
 
 def test_a_deadlock_shows_where_it_waits(tmp_path):
-    found = simulate_writer(tmp_path, "await asyncio.Event().wait()", Fault("kill after", Point("Fetch", 1)))
+    found = simulate_writer(tmp_path, "await asyncio.Event().wait()", RequestFault("kill after", Point("Fetch", 1)))
     assert found.verdict == "unknown"
     assert found.doubt.endswith("writer.py:14: await asyncio.Event().wait()")
 
@@ -168,14 +170,14 @@ def test_two_jobs_find_the_same_run_as_one():
 
 @pytest.mark.parametrize("action", SPLIT_INPUT)
 def test_no_input_is_due_while_all_brokers_are_down(action):
-    splitting = [Fault(action, Point("Fetch", 1))]
-    assert not go_together(splitting, [Fault("restart cluster", Point("Produce", 1))])
-    assert go_together(splitting, [Fault("restart broker", Point("Produce", 1))])
+    splitting = [RequestFault(action, Point("Fetch", 1))]
+    assert not go_together(splitting, [RequestFault("restart cluster", Point("Produce", 1))])
+    assert go_together(splitting, [RequestFault("restart broker", Point("Produce", 1))])
 
 
 def test_a_saved_run_with_binary_payloads_can_be_read(tmp_path):
     task = with_input(Task(("in",), ("out",), ("at-least-once",)), [("", b"\x00\x01"), ("", b"\x00\x02")])
-    options = SearchOptions(script=Script(((Fault("kill after", Point("OffsetCommit", 1)),),)))
+    options = SearchOptions(script=Script(((RequestFault("kill after", Point("OffsetCommit", 1)),),)))
     search = simulate_application(Application(command_of("slow_copier.py commits-first")), task, options, seeds=1)
     (tmp_path / "run.json").write_text(search.findings[0].saved_run, encoding="utf-8")
     assert load_run(tmp_path / "run.json")[0].messages == task.messages

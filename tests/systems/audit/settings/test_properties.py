@@ -7,7 +7,7 @@ import pytest
 from logproof.checkers.environment.choices import choices_from_seed
 from logproof.checkers.results.verdict import UserError
 from logproof.systems.audit.settings.properties import parse_properties, read_text
-from logproof.systems.brokers.kafka_install import java
+from logproof.systems.kafka_install import java
 
 LOAD = """
 import java.nio.file.*; import java.util.*;

@@ -7,11 +7,11 @@ from itertools import combinations, product
 import pytest
 
 from logproof.checkers.environment.choices import choices_from_seed
-from logproof.checkers.reference.cluster.checks.clients import acknowledged
+from logproof.checkers.simulator.audits.failures import SCRIPTS, FailureRun, outcome_of
+from logproof.checkers.simulator.audits.setups import Producer, Setup
 from logproof.checkers.simulator.faults.network import cut_links
+from logproof.checkers.simulator.history.clients import acknowledged
 from logproof.checkers.simulator.network.scheduler import DELIVERY_OUTCOMES, LOST
-from logproof.checkers.simulator.scenarios.failures import SCRIPTS, FailureRun, outcome_of
-from logproof.checkers.simulator.scenarios.setups import Producer, Setup
 from logproof.model.cluster.events import Elect, Fence, ShutDown
 from logproof.model.events import CLIENT, CONTROLLER
 from logproof.simulator import Isolate, Pause

@@ -16,9 +16,9 @@ from pathlib import Path
 from threading import Event
 
 from logproof.systems.brokers.kafka_cluster import KafkaCluster
-from logproof.systems.brokers.kafka_install import VERSION, installed_jars, java
 from logproof.systems.kafka_client.library import library
 from logproof.systems.kafka_client.requests import create_topic
+from logproof.systems.kafka_install import VERSION, installed_jars, java
 
 HERE = Path(__file__).parent
 SETTINGS = {

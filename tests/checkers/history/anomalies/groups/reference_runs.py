@@ -7,10 +7,10 @@ from logproof import check_history
 from logproof.checkers.simulator.bugs import PROFILES, bugs_of
 from logproof.checkers.simulator.options import RunOptions
 from logproof.checkers.simulator.profiles import draw_scenario
+from logproof.checkers.simulator.recording import RecordedGroup, name_of
 from logproof.checkers.simulator.reproduce import Replay
 from logproof.checkers.simulator.saved.file import known_run
 from logproof.checkers.simulator.scenario import Scenario
-from logproof.checkers.simulator.scenarios.recording import RecordedGroup, name_of
 from logproof.checkers.simulator.simulation import Simulation
 
 DECLARATION = {

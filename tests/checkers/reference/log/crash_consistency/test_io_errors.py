@@ -6,12 +6,12 @@ from functools import cache
 
 import pytest
 
-from logproof.checkers.reference.log.crash_consistency.io_errors import ErrorBounds, Fault, error_points
+from logproof.checkers.reference.log.crash_consistency.io_errors import DiskFault, ErrorBounds, error_points
 from logproof.checkers.reference.log.crash_consistency.operations import Operation, Program
 from logproof.model.log.fail_stop import FailStop
 
 APPEND, ROLL, FLUSH = Operation.APPEND, Operation.ROLL, Operation.FLUSH
-ERROR, FULL, DROPPED = Fault.ERROR, Fault.FULL, Fault.DROPPED
+ERROR, FULL, DROPPED = DiskFault.ERROR, DiskFault.FULL, DiskFault.DROPPED
 Counts = tuple[int, int, int]
 """Of programs, errors and outcomes."""
 
@@ -29,7 +29,7 @@ def counts(bounds: ErrorBounds) -> Counts:
 
 @pytest.mark.parametrize(("fault", "expected"), [(ERROR, (12, 246, 1_682)), (FULL, (12, 174, 710))])
 @pytest.mark.one_by_default("Fault.FULL")
-def test_after_an_error_the_log_has_all_that_was_acknowledged(fault: Fault, expected: Counts) -> None:
+def test_after_an_error_the_log_has_all_that_was_acknowledged(fault: DiskFault, expected: Counts) -> None:
     assert expected == counts(ErrorBounds(1, fault, prepared=(APPEND,)))
 
 
