@@ -1,4 +1,4 @@
-"""A compiled spec as the checker of an implementation: it takes each step that the implementation says it took.
+"""Checks each step of an implementation against a spec, with machine code that is compiled from that spec.
 
 The implementation appends each change to a flat list of integers, the journal: the number of the action, its arguments,
 the number of writes, and then each write. A write is the first column of the state that it changes, the number of
@@ -6,9 +6,9 @@ columns, and their new values. If the number is negative, so many columns become
 loop replays the writes on one state, lets the spec take the step on another one, and compares the two. So the state may
 be large, and an event costs little.
 
-A step is right if the spec allows it in the state before it and it leads to the state after it. The oracle of a main
-spec also evaluates the spec's invariants and step properties after each step that changes a field which they read.
-States are rebuilt only to explain a wrong step.
+A step is right if the spec allows it in the state before it and it leads to the state after it. On request, the oracle
+also evaluates the spec's invariants and step properties after each step that changes a field which they read. States
+are rebuilt only to explain a wrong step.
 
 Source: refinement checking by traces (Lamport; as in smart casual verification of CCF, 2024), but compiled.
 """
@@ -40,7 +40,7 @@ MEMCMP: Final = ctypes.cast(ctypes.CDLL(None).memcmp, ctypes.c_void_p).value
 STEP_WORDS_MIN: Final = 4096
 """The room for the new steps of a check. Most checks need far less."""
 LENGTH_OF_JOURNAL: Final = 1
-"""The word of a call that has the length of its first argument."""
+"""In the prepared arguments of the compiled loop, the index of the number that says how long the journal is."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -73,14 +73,18 @@ class Oracle:
         checks_properties: bool = False,
         run_time_bounds: tuple[str, ...] = (),
     ) -> None:
-        """The bounds may be above what exploring allows: nothing is enumerated.
+        """Compile the spec. The bounds may be far above those of a search, since no states are enumerated.
 
         `variant` selects an injected bug or a historic version of the spec, for an implementation that behaves so.
-        `history` names the fields at the end of the state that an implementation lacks. They are the spec's own.
-        With `checks_properties`, the loops of the properties should end where the state's data ends: they run after
-        many steps, at large bounds.
-        Oracles share their machine code if they differ only in `run_time_bounds`. Such a bound is a setting that
-        guards read, such as min.insync.replicas, and no size of the state.
+
+        `history` names the fields at the end of the state that only the spec keeps, for its properties. An example is
+        the list of all acknowledged records. These fields are not compared with the implementation.
+
+        With `checks_properties`, the properties are evaluated after many steps. They stay fast only if they loop up to
+        the end of the data, such as a log's end offset, and not up to a bound.
+
+        Oracles share their machine code if they differ only in `run_time_bounds`. Such a bound is a setting that guards
+        read, such as min.insync.replicas, and no size of the state.
         """
         self.properties = safety_properties(spec) if checks_properties else ()
         self.conditions = assumed_conditions(spec) if checks_properties else ()
@@ -100,7 +104,7 @@ class Oracle:
         assert all(path[0] in history for path, column in self.column_of.items() if column >= self.compared)
         self.numbers = {action.name: number for number, action in enumerate(self.instance.actions)}
         self.expected = frozenset(self.numbers)
-        """The actions that enough runs of any kind must take."""
+        """The actions that count for coverage: a long search should see each of them at least once."""
         self.initial = self.row_of(self._first_state())
         compiled = OracleCode(self.instance, self.properties, self.conditions, run_time_bounds).compile()
         self.module = compiled.module
@@ -210,7 +214,7 @@ class TraceCheck:
         return int(self.counts.sum())
 
     def steps_by_action(self) -> Counter[str]:
-        """How many right steps there were of each action, also of the expected ones that had none."""
+        """How many right steps there were of each action. An action that counts for coverage is listed even with 0."""
         counts = zip(self.oracle.numbers, self.counts.tolist(), strict=True)
         return Counter({action: count for action, count in counts if count or action in self.oracle.expected})
 
@@ -247,7 +251,12 @@ class TraceCheck:
         return self._call
 
     def _prepare_call(self, waived: Collection[str]) -> Call:
-        """Compiled code takes no keywords. `CHECK_SOURCE` has the parameters."""
+        """Bind the buffers of this check as the arguments of the compiled loop, so that later calls can reuse them.
+
+        The order is that of `CHECK_SOURCE` in `oracle_code`. The loop notes in `changed` which columns a step has
+        changed, and `readers` tells it which properties read each column. `flags` has the injected bugs and the
+        run-time bounds.
+        """
         oracle = self.oracle
         before = self._before
         are_waived = np.array([promise.name in waived for promise in oracle.properties], np.bool_)

@@ -1,6 +1,7 @@
-"""Runs a subject with seeds, adds up what the runs have examined, and derives the verdict from that.
+"""Runs a search with many seeds, adds up what the runs have examined, and derives the verdict from that.
 
-Every command that plays a seed does so here, so one seed has one verdict.
+A *subject* is what is searched, such as the whole cluster or one producer. It turns a seed into a run, and returns an
+`Outcome`. Every command that plays a seed does so here, so one seed has one verdict.
 """
 
 from __future__ import annotations
@@ -22,12 +23,12 @@ from logproof.checkers.search.subject import Account, Outcome, Subject
 from logproof.checkers.search.workers import Workers
 
 LATE_RUNS_MAX: Final = 5
-"""A search for harm ends after so many runs that were only late. One that never converges takes long."""
+"""A search ends after so many runs that have violated only progress, since a run that never converges takes long."""
 
 
 @dataclass(frozen=True, slots=True)
 class FailingRun:
-    """A run with a violation. `seed` has found it, and gives a longer run if it was shrunk since."""
+    """A run with a violation, and the seed that has found it. `record` has its choices, which shrinking reduces."""
 
     seed: int
     record: Record
@@ -56,8 +57,9 @@ class Totals:
     """The largest of any run."""
     counts: Counter[str] = field(default_factory=Counter)
     assuming_runs: Counter[str] = field(default_factory=Counter)
-    """For each assumption, the number of runs to which it could apply."""
+    """For each declared assumption, such as clean elections, the number of runs whose checks depend on it."""
     excused_runs: Counter[str] = field(default_factory=Counter)
+    """For each assumption, the number of runs that have broken it, so that the dependent checks were skipped."""
     account: Account | None = None
     failure: FailingRun | None = None
     spec_runs: Counter[SpecRun] = field(default_factory=Counter)
@@ -83,7 +85,10 @@ class Totals:
             self.account = outcome.account if self.account is None else self.account + outcome.account
 
     def note_failure(self, failure: FailingRun) -> bool:
-        """Keep a violation of safety, or else the first failure. Returns whether the search should end."""
+        """Keep a violation of safety, or else the first failure. Returns whether the search should end.
+
+        A violation of safety, such as a lost record, says more than a run that was only too slow.
+        """
         is_harm = not failure.violation.is_about_progress
         if self.failure is None or is_harm:
             self.failure = failure
@@ -101,7 +106,11 @@ class Totals:
         return counted + Scope(not_examined=(*self.not_examined, *self.excesses()))
 
     def excesses(self) -> Iterator[NotExamined]:
-        """The omissions that a few runs may have, and that too many of these runs have."""
+        """Report each kind of skipped check that too many runs have, which makes the verdict unknown.
+
+        For example, a run may outgrow the capacity of its spec. `scope` lists that omission in any case, but a
+        tolerated omission leaves the verdict as it is. Only the further entry from here changes the verdict.
+        """
         runs = quantity(self.runs, "run")
         for omission, share in self.tolerances.items():
             count = self.not_examined[omission]
@@ -163,7 +172,7 @@ def run_seeds_to_harm(subject: Subject, seeds: Iterable[int]) -> Totals:
 
 
 def share_seeds(subject: Subject, seeds: Sequence[int], workers: Workers) -> Iterator[Outcome]:
-    """The outcomes of all seeds in their order, without stories and cases. `run_seed` gives these for a seed."""
+    """Run the seeds in worker processes, and return their outcomes in order. To explain one, use `run_seed`."""
     return workers.map(partial(plain_outcome, subject), seeds)
 
 

@@ -3,6 +3,8 @@
 It gives up partitions with the next poll, after committing its positions. When that is done, it takes the new ones, and
 tells the coordinator at once.
 
+Each flag in `settings.switches` injects a known bug, and is normally False. A set of partitions is an integer's bits.
+
 Source: AbstractMembershipManager, ConsumerMembershipManager and AbstractHeartbeatRequestManager of Apache Kafka's
 clients; KIP-848.
 """
@@ -48,7 +50,7 @@ class ConsumerProtocolMember(GroupMember):
         self.resolved: PartitionSet = ALL_PARTITIONS if len(settings.topics) == 1 else 0
         """The partitions of the topics whose names it knows. Assignments have only the ids of topics."""
         self.unresolved: PartitionSet = 0
-        """The partitions that it could not take with the others, since it did not know the names of their topics."""
+        """The assigned partitions that were left over when it last took partitions, since their topics had no names."""
         self.has_left = False
         """Whether the consumer has left the group. It joins again with the next poll, unless it is closed."""
         self.revocation_end = 0
@@ -58,6 +60,11 @@ class ConsumerProtocolMember(GroupMember):
     # -- the application
 
     def restart_poll_timer(self) -> None:
+        """Let max.poll.interval.ms begin anew, as each poll does.
+
+        The injected bug imitates Apache Kafka 4.4, whose consumer misses polls that it serves from its buffer. Here it
+        misses every second one, so that the member leaves although its application polls in time.
+        """
         has_backlog = any(position.buffer for position in self.positions.values())
         is_missed = self.settings.switches.poll_leaves_timer_running and has_backlog and self.has_last_poll_counted
         self.has_last_poll_counted = not is_missed
@@ -97,7 +104,7 @@ class ConsumerProtocolMember(GroupMember):
             metadata.is_needed |= not topic_partitions
 
     def join_again(self) -> None:
-        """Be another member after having left."""
+        """After a leave, take a new member id, and ask to join with it."""
         self.spare_ids = self.spare_ids[1:]
         self.member_id = self.spare_ids[0]
         self.generation = JOINS
@@ -112,9 +119,12 @@ class ConsumerProtocolMember(GroupMember):
         super().stop()
 
     def end_revocation(self) -> None:
-        """Give up partitions, unless the consumer should have them again. If that was all, take the new ones."""
+        """Give up the partitions whose commit has ended, except those that the coordinator has assigned again.
+
+        If the consumer then owns nothing else that it must give up, it takes its new partitions.
+        """
         if self.is_closing:
-            # If it was closed while it gave up only some partitions, the next poll commits the positions of all.
+            # It leaves only once all its positions are committed. If this commit had only some, the next poll has all.
             if self.revoking == self.owned:
                 self.lose_partitions()
                 self.leave()

@@ -3,9 +3,9 @@
 `Fetcher.next_requests` returns what the consumer sends. Each broker has at most one request of each kind under way.
 Records wait in their `Position` until the application takes them, and only then more are fetched.
 
-After a change of the leader, the consumer asks the new one where its log has the end of the epoch of the last record
-that was read. If that is before its position, these records are gone, and it goes back to that end (KIP-320). If a
-leader names a closer replica, the consumer reads from there for a while (KIP-392).
+After a change of the leader, the consumer *validates* its position (KIP-320). It sends OffsetForLeaderEpoch with the
+epoch of its last record. If that epoch ends before its position, the log was truncated, and the consumer goes back to
+that end. If a leader names a closer replica, the consumer reads from there for a while (KIP-392).
 
 Source: org.apache.kafka.clients.consumer.internals.SubscriptionState, FetchCollector, AbstractFetch and
 OffsetFetcherUtils; KIP-320, KIP-392, KIP-951.
@@ -67,7 +67,10 @@ OUTDATED_METADATA: Final = frozenset(
 
 @dataclass(frozen=True, slots=True)
 class ConsumerSwitches:
-    """The bugs of a consumer. By default, there are none."""
+    """Known bugs that tests can inject into a consumer. By default, there are none.
+
+    The arguments of `bug` say which of logproof's checkers find each bug; see `model.declarations.bugs`.
+    """
 
     follower_out_of_range_resets: bool = bug(
         kafka_guard="FetchCollector.handleInitializeErrors", finding="follower-reset", violates="nonmonotonic_poll"
@@ -207,7 +210,9 @@ class Position:
         self.uncertain_checks: list[tuple[int, int]] = []
         """For each validation that got an earlier epoch than it asked for: that epoch, and where the consumer went on.
 
-        The leader's log may differ even before this offset, and the consumer doesn't notice. Only checks read the list.
+        For example, the consumer asks for the end of epoch 2, and hears that epoch 1 ends at 20. The logs may differ
+        even before 20, and Kafka's consumer doesn't notice. Only logproof's checkers read this list, to excuse that
+        loss.
         """
 
     @property
@@ -420,7 +425,10 @@ class Fetcher:
         return [Records(position.partition, taken) for position in ready if (taken := position.take(count))]
 
     def next_requests(self, now: int) -> list[tuple[int, ReadRequest]]:
-        """The requests that are due, with their brokers. A leader from before the position can't validate it."""
+        """The requests that are due, with their brokers.
+
+        If the known leader has an older epoch than the last record that was read, the consumer first gets new metadata.
+        """
         queries = dict[tuple[int, type], list[Any]]()
         self.wake_ms = NEVER
         for position in self.positions.values():

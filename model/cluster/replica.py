@@ -3,6 +3,9 @@
 Every method is one event: it changes the replica's own state and returns what the replica sends. No method reads a
 clock or draws a random number; where time matters, `now` is the time in ms by the broker's own clock.
 
+Each flag in `switches` injects a known bug, so that tests can show that the checkers find it. All are normally False,
+and a first reading can skip their branches.
+
 Source: kafka.cluster.Partition, kafka.cluster.Replica, kafka.server.AbstractFetcherThread of Apache Kafka; KIP-101,
 KIP-320, KIP-497, KIP-595, KIP-903.
 """
@@ -79,7 +82,8 @@ class Replica:
         self.follows = False
         """Whether the replica knows another leader. This may be outdated, too."""
         self.skips_lookup = False
-        """Whether the next fetch leaves out the epoch of the last record. Only bugs cause this."""
+        """Whether the next fetch omits its last epoch, so the leader can't look for a divergence. Only bugs set this.
+        """
         self.followers: dict[int, FollowerState] = {}
         self.pending: AlterPartitionRequest | None = None
         """The requested change of the ISR, until the broker reads newer metadata."""
@@ -147,7 +151,9 @@ class Replica:
     def clean(self, now: int, cleaned_elsewhere: int = 0) -> bool:
         """Apply retention and compaction. Returns False if there is nothing to remove.
 
-        `cleaned_elsewhere` is the offset up to which all replicas have compacted their logs.
+        Only committed records are removed, so the files first get the current high watermark. The state of producers is
+        saved before too, since it can't be rebuilt from removed batches. `cleaned_elsewhere` is the offset up to which
+        all replicas have compacted their logs. Tombstones stay beyond it, since another replica may still need them.
         """
         topic = self.state.topic
         log = self.log
@@ -235,7 +241,10 @@ class Replica:
         return max(self.high_watermark, min(reached, self.log.end_offset))
 
     def handle_fetch(self, request: FetchRequest, now: int) -> AnyFetchResponse | ParkedFetch:
-        """Count and serve a fetch of the broker's own leader epoch, or hold it back if there is nothing to send."""
+        """Note how far a follower has come, and respond to its fetch, or hold it back if there is nothing to send.
+
+        The caller has checked the leader epoch. A fetch that is out of range or diverges says nothing about progress.
+        """
         log = self.log
         if request.offset < log.start_offset or (request.offset > log.end_offset and request.last_epoch == NO_EPOCH):
             return OutOfRangeResponse(request, log.start_offset)
@@ -267,11 +276,15 @@ class Replica:
         return self.respond(request)
 
     def may_diverge_before_start(self, request: FetchRequest) -> bool:
-        """Whether a follower may have other records than the committed ones where the leader has removed its own.
+        """Whether the leader has removed all records of a follower's last epoch, and so can't tell if it diverges.
 
-        The leader has no epoch left to compare, so the follower must start over. Otherwise it could keep a batch that
-        was never committed, and as a later leader take a retry of that batch for a duplicate. A member of the ISR is
-        known to have the committed records, and keeps what it knows of their producers.
+        Such a follower must start over with an empty log. Otherwise this could happen:
+          1. Broker 0 appends a batch at offset 4 that is never committed. Broker 1 is elected, and has another batch
+             there.
+          2. Retention moves the start of broker 1's log to 5. Broker 0 fetches from 5, and keeps its own batch.
+          3. Broker 0 leads again. It takes the producer's retry of that batch for a duplicate, so the batch is lost.
+
+        A member of the ISR is known to have the committed records, so it keeps its log and what it knows of producers.
         """
         return self.log.has_removed(request.last_epoch) and request.follower not in self.maximal_isr()
 
@@ -374,7 +387,8 @@ class Replica:
             self.truncate(self.high_watermark)
             return
         if self.log.start_offset == self.log.end_offset <= response.end_offset:
-            # An unclean election has lost what this log has removed. No truncation would take its last epoch away.
+            # Retention has emptied this log, and an unclean leader lacks its last epoch. Truncating an empty log would
+            # keep that epoch, so each further fetch would diverge again. Starting over forgets the epoch.
             self.start_at(self.log.end_offset)
             return
         epoch, end = self.log.end_of_epoch(response.epoch)

@@ -1,4 +1,12 @@
-"""The steps of `end_to_end` in which several parts move. All other actions of the parts happen alone."""
+"""The steps of `end_to_end` that change several of its three parts at once. All other actions happen alone.
+
+The parts are a group with its committed offset, the partition that it reads (`RECORDS`), and __consumer_offsets
+(`OFFSETS_LOG`). `part[action]` is an action of a part. `together(a, b)` makes one atomic step of actions and plain
+functions. They share the parameters of equal name, and the step can't happen if one of them returns False. `together`
+with one action only lets `upholds` name further guarantees that rest on that action.
+
+*Version* n is the group's committed offset after n writes of its coordinator.
+"""
 
 from __future__ import annotations
 
@@ -17,7 +25,7 @@ learn_from_offsets_log = OFFSETS_LOG[log.producer_learn_offset]
 
 
 def joint_steps(group: Include) -> tuple[Action, ...]:
-    """`group` is `group_offsets`, or a spec that includes it."""
+    """Return the joint steps for a group, which is `group_offsets` alone or together with a rebalance protocol."""
     process = group["member_process"]
     return (
         together(RECORDS[log.producer_learn_offset], note_acknowledgement),
@@ -34,14 +42,15 @@ def joint_steps(group: Include) -> tuple[Action, ...]:
         upholds("END-1.once", "END-1.order")(together(process, process_record)),
         upholds("END-1.order")(together(passes_only_optional_records, process, name="member_pass")),
         upholds("END-1.processed")(together(group["member_send_commit"])),
-        # A reset that goes forward is `member_receive` and `member_skip`. It concerns only the records in between.
+        # A reset from offset 3 to 9 is two steps: `member_receive` up to 9, and `member_skip`, which passes the records
+        # 3 to 8 unprocessed. So the properties still hold for all other records.
         upholds("END-1.processed")(together(resets.follow_reset, process, seek_to_position, name="member_skip")),
         resets.member_set_reset_policy,
         resets.leader_move_log_start,
         # An application may seek anywhere, and a reset may go back.
         together(resets.note_reset, group["member_reset_position"], seek_to_position),
         together(group["client_send_commit"]),
-        # Each version of the committed offset is a record in the log of offsets, and is acknowledged as such.
+        # Each new version of the committed offset is appended to __consumer_offsets.
         upholds("END-1.processed", "END-1.once")(together(group["log_store_commit"], note_sender, commit_version)),
         together(group["transaction_commit"], note_outside_commit, commit_version),
         together(group["coordinator_expire_offset"], commit_version),
@@ -75,9 +84,13 @@ def fill_buffer(s: State, member: int, end: int) -> None:
 
 @action(record=log.RECORD)
 def process_record(s: State, member: int, end: int, record: int) -> bool:
-    """That is one record, the last before `end`, which the application gets from the buffer.
+    """The application takes the record at offset `end - 1` from its buffer, and processes it.
 
-    A member that commits first, and whose position has gone back, may still hold records from anywhere.
+    That must be the fetched record, and the next one in the log. There is one exception, in which the member first
+    seeks:
+      1. A member that commits before it processes has polled record 4, and waits for its commit.
+      2. Its position is reset to offset 0.
+      3. The commit is acknowledged, and the application processes record 4, which is not the next one.
     """
     outcome = s.outcomes[end - 1]
     if record != outcome.fetched:
@@ -101,7 +114,7 @@ def passes_only_optional_records(s: State, member: int, end: int) -> bool:
 
 
 def note_sender(s: State, commit: int) -> None:
-    """A commit from outside the group excuses records only once it is stored."""
+    """If a stored commit is not from a member, note that the group may skip the records below its offset."""
     if s.offsets.commits[commit].member == NONE:
         note_outside_commit(s, s.offsets.commits[commit].offset)
 
@@ -116,13 +129,20 @@ def note_outside_commit(s: State, offset: int) -> None:
 
 
 def commit_version(s: State) -> bool:
-    """If there is a new version, the log of offsets commits it."""
+    """Append the new version of the committed offset, if there is one, to __consumer_offsets.
+
+    The value of the record is the offset plus 1, so that a tombstone (NONE) has the value 0.
+    """
     end = s.offsets_log.high_watermark
     is_optional = False
     return s.offsets.end == end or commit_in_offsets_log(s, end, committed_offset(s.offsets) + 1, NONE, is_optional)
 
 
 def learn_version(s: State, commit: int) -> bool:
-    """The coordinator has heard from the log of offsets where the commit is."""
+    """The coordinator may acknowledge a commit only if __consumer_offsets acknowledges its record, as with acks=all.
+
+    Version n is the record at offset n - 1, with the value that `commit_version` has given it. Version 0 means that the
+    commit is not stored. Only an injected bug acknowledges such a commit, and the group's own property finds that.
+    """
     stored = s.offsets.commits[commit]
     return stored.version == 0 or learn_from_offsets_log(s, NONE, stored.version - 1, stored.offset + 1)

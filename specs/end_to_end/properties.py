@@ -1,6 +1,11 @@
-"""The three clauses of END-1. Each condition that excuses a record or a partition names its assumption.
+"""The top theorem, END-1: a group processes each acknowledged record, in order, and at least once or at most once.
 
-The other assumptions are in what the parts can do: `partition_log` has no acks=1, and loses no committed record.
+Members that process and then commit miss no record (END-1.processed). Members that *commit first* process no record
+twice (END-1.once). Each owner processes the records in their order (END-1.order).
+
+Kafka promises that only under assumptions. Each function with `@assumed` is one of them. A flag `without.X` is normally
+False. It drops the assumption, so that a search can show the run that goes wrong. Two more assumptions are built into
+the spec of the log: producers use acks=all, and elections are clean.
 """
 
 from __future__ import annotations
@@ -19,21 +24,34 @@ from logproof.specs.offsets.group_offsets.state import MEMBERS, WATCHED_OFFSET
 
 @assumed(assumptions.RECORD_STAYS)
 def must_be_read(s: State, offset: int) -> bool:
+    """Whether consumers must get the record. They need not if compaction may remove it before they read it."""
     return not s.records.entries[offset].is_optional or without.COMPACTION_REMOVES_RECORD
 
 
 @assumed(assumptions.NO_RESET_CONCERNS_THE_RECORD)
 def no_reset_has_passed(s: State, offset: int) -> bool:
+    """Whether no seek and no justified reset has gone past the record.
+
+    1. The group is at offset 3, and retention removes the records before 9.
+    2. Its member is out of range, and goes on at 9. Nobody processes the records 3 to 8.
+    """
     return not s.outcomes[offset].is_reset_over
 
 
 @assumed(assumptions.ONLY_MEMBERS_COMMIT)
 def no_other_client_has_passed(s: State, offset: int) -> bool:
+    """Whether no client outside the group has committed a later offset, as `--reset-offsets --to-latest` does."""
     return not s.outcomes[offset].is_committed_over or without.COMMIT_FROM_OUTSIDE
 
 
 @assumed(assumptions.CURRENT_COORDINATOR_ANSWERS)
 def no_outdated_answer_has_passed(s: State, offset: int) -> bool:
+    """Whether no member has skipped the record because of an outdated OffsetFetch response.
+
+    1. The coordinator is replaced, and does not know it. The group's first commit goes to the new coordinator.
+    2. The next owner asks the old coordinator, and hears that the group has no offset.
+    3. With auto.offset.reset=latest, it goes on at the end of the log.
+    """
     return not s.outcomes[offset].is_passed_by_outdated_answer or without.REPLACED_COORDINATOR_ANSWERS
 
 
@@ -59,7 +77,10 @@ def acknowledged_records_are_processed(s: State) -> bool:
 
 
 def committed_records_are_processed(s: State) -> bool:
-    """END-1.processed: so is each committed record, also if the acknowledgement has not reached its producer."""
+    """END-1.processed: if members commit last, each record of the log below the group's offset is processed.
+
+    That includes a record whose acknowledgement has not reached its producer.
+    """
     return s.offsets.commits_first or all(
         s.outcomes[offset].processed == s.records.entries[offset].record
         for offset in range(offsets.committed_offset(s.offsets))
@@ -69,7 +90,7 @@ def committed_records_are_processed(s: State) -> bool:
 
 @assumed(assumptions.NO_RESET_CONCERNS_THE_RECORD)
 def is_step_without_reset(before: State, after: State) -> bool:
-    """Of a step that moves a position: only a reset counts as a fault."""
+    """Whether a step that moves a position is no reset. Of these steps, only a reset increments `faults`."""
     return after.offsets.faults == before.offsets.faults
 
 
@@ -100,22 +121,34 @@ def goes_on_in_order(before: State, after: State, member: int) -> bool:
 
 @assumed(assumptions.ONLY_MEMBERS_COMMIT)
 def offset_is_the_members_own(s: State) -> bool:
+    """Whether no other client has committed, and the offset was not removed.
+
+    1. A member commits offset 5, and processes record 4.
+    2. The offset expires, or an operator resets it. The next owner begins at 0, and processes record 4 again.
+    """
     return not (s.offsets.commits_first and s.offsets.is_overwritten) or without.OFFSET_IS_REMOVED
 
 
 @assumed(assumptions.NO_RESET_CONCERNS_THE_RECORD)
 def no_position_has_gone_back(s: State) -> bool:
-    """A reset that goes forward is `member_skip`, which repeats nothing."""
+    """Whether no seek or reset has moved a position back. A reset that goes forward does not set `is_reset`."""
     return not (s.offsets.commits_first and s.offsets.is_reset) or without.RESET_GOES_BACK
 
 
 @assumed(assumptions.CURRENT_COORDINATOR_ANSWERS)
 def members_begin_at_current_answers(s: State) -> bool:
+    """Whether no member has begun at an old offset that a replaced coordinator has returned."""
     return not (s.offsets.commits_first and s.offsets.is_answer_outdated) or without.REPLACED_COORDINATOR_ANSWERS
 
 
 @assumed(assumptions.COMMITS_KEEP_THEIR_ORDER)
 def commits_are_in_order(s: State) -> bool:
+    """Whether no commit of a member has overtaken an earlier one.
+
+    1. A member commits offset 3, and gives up waiting for the response.
+    2. It commits offset 5, and processes record 4.
+    3. The first commit arrives now. The next owner begins at offset 3, and processes record 4 again.
+    """
     return not (s.offsets.commits_first and s.offsets.is_reordered) or without.COMMIT_IS_OVERTAKEN
 
 
@@ -139,9 +172,10 @@ def records_are_processed_at_most_once(s: State) -> bool:
 
 
 def any_record_is_processed_at_most_once(s: State) -> bool:
-    """END-1.once: the same for the record at `watched_offset`.
+    """END-1.once: the one record at `WATCHED_OFFSET` is not processed twice.
 
-    The proof is for each value of that bound, on which no guard depends. So it is a proof for all records.
+    The proof uses this form, since the invariant of `group_offsets` speaks of that record alone. Z3 proves it for each
+    value of that constant, on which no action's guard depends. So it is a proof for all records.
     """
     return not is_at_most_once(s) or all(
         outcome.times_processed <= 1 for offset, outcome in enumerate(s.outcomes) if offset == WATCHED_OFFSET

@@ -1,4 +1,9 @@
-"""The parts of `end_to_end`, and its state."""
+"""The state of `end_to_end`, the spec that shows that a group processes each acknowledged record.
+
+It is composed of three other specs: `group_offsets` for the members and their committed offset, and `partition_log`
+twice, for the partition that they read and for __consumer_offsets. `Include` takes a spec without the listed actions
+and properties. The state adds what has become of each record, which only the properties read.
+"""
 
 from __future__ import annotations
 
@@ -21,7 +26,7 @@ OF_PRODUCERS = (
     log.any_two_records_are_in_order,
     log.only_committed_records_are_acknowledged,
 )
-"""The order in which a producer has sent its records is no part of the theorem."""
+"""These are left out, since the claim is about the order of the log, and not the order in which records were sent."""
 OF_CONSUMERS = log.consumer_seek, log.consumer_receive, log.consumer_has_skipped_a_replaced_record
 RECORDS = Include(
     log.SPEC,
@@ -49,8 +54,10 @@ OFFSETS_LOG = Include(
         log.polls_skip_nothing,
     ),
 )
-"""The partition of `__consumer_offsets`, whose only producer is the coordinator. Record n + 1 commits the offset n, and
-record 0 is a tombstone."""
+"""The partition of `__consumer_offsets`, whose only producer is the coordinator.
+
+The value of a record there is the committed offset plus 1, so that the value 0 can stand for a tombstone.
+"""
 
 # The answer to the OffsetFetch of a member.
 CURRENT: Final = 0
@@ -61,14 +68,20 @@ WRONG: Final = 2
 
 
 class Reader(Record):
-    """What decides whether a member's position may be reset."""
+    """What decides whether a member's position may be reset.
+
+    A reset that a member makes for a good reason may skip records. One that a bug has caused must count as a loss.
+    """
 
     resets_to_latest = Bool()
     """auto.offset.reset is latest, and not earliest."""
     has_no_offset = Bool()
     """The member has been told that the group has no committed offset."""
     answer = Int(CURRENT, WRONG, names=("CURRENT", "OUTDATED", "WRONG"))
-    """The member can't know this. It only decides what a reset excuses."""
+    """How good the member's last OffsetFetch response was. The member can't know this.
+
+    If it was WRONG, and the member resets to the latest offset because of that, the skipped records count as lost.
+    """
 
 
 class Outcome(Record):
@@ -81,7 +94,7 @@ class Outcome(Record):
     times_processed = Int(0, 2)
     """2 stands for any larger number."""
     is_reset_over = Bool()
-    """A seek has gone past the record, or a reset that had a cause."""
+    """A seek or a justified reset has gone past the record, for example after retention has removed it."""
     is_committed_over = Bool()
     """A client that is no member has committed a later offset, and that commit is stored."""
     is_passed_by_outdated_answer = Bool()
@@ -89,8 +102,8 @@ class Outcome(Record):
     fetched = Maybe(log.RECORD)
     """The record that the last fetch of this offset has returned.
 
-    It waits in the buffer of each member that has received the offset and has not processed it. One copy stands for
-    all buffers, since they differ only after an unclean election.
+    It waits in the buffer of each member that has received the offset and has not processed it. One copy stands for all
+    buffers. They could differ only after an unclean election, and this spec assumes that there is none.
     """
 
 

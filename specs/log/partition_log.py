@@ -5,8 +5,12 @@ acks=all, a producer hears of the offset only when its record is committed there
 from its position on, in their order, and misses only those that compaction may remove or that it may not see. A replica
 removes only committed records from the start of its log.
 
-This spec has no protocol, so its theorems repeat its guards. How a record comes to be committed is up to replication,
-whose main spec follows the same runs, and refines this one (`specs.replication.whole_replication.with_clients`).
+This spec is a contract, and has no brokers or messages. Each action simply refuses what the contract forbids, so its
+properties are easy to prove. The hard part is to show that replication keeps this contract, which
+`specs.replication.whole_replication.with_clients` does.
+
+An action returns False if it can't happen in the state. `@upholds` names the guarantees that rest on it, such as REP-1.
+A flag that `ablation` declares injects a known bug, and is normally False.
 
 Source: the Apache Kafka documentation, Guarantees, Replication and Log Compaction; KIP-98, KIP-107.
 Left out: unclean elections; which records a transaction hides (see `specs.transactions.read_committed`); when a
@@ -124,7 +128,10 @@ def log_commit(s: State, offset: int, record: int, key: int, is_optional: bool) 
 
 
 def is_in_order(s: State, producer: int, offset: int, record: int) -> bool:
-    """Whether a record is after the acknowledged records that its producer has sent earlier, and before the others."""
+    """Whether a record at this offset keeps the order in which its producer has sent its acknowledged records.
+
+    Records that were sent earlier must have lower offsets, and records that were sent later must have higher offsets.
+    """
     return all(
         (other < offset) == (s.entries[other].record < record)
         for other in range(s.high_watermark)
@@ -203,7 +210,10 @@ def replica_lose_log(s: State, replica: int) -> bool:
 
 
 def committed_records_are_final(before: State, after: State) -> bool:
-    """LOG-1.final: a committed record keeps its offset."""
+    """LOG-1.final: a committed record keeps its offset.
+
+    Otherwise two consumers that read the same offset at different times could get different records.
+    """
     return after.high_watermark >= before.high_watermark and all(
         after.entries[offset].record == before.entries[offset].record for offset in range(before.high_watermark)
     )
@@ -289,7 +299,10 @@ def log_starts_never_go_back(before: State, after: State) -> bool:
 
 
 def only_replaced_records_become_optional(before: State, after: State) -> bool:
-    """OFF-4.skip: a committed record that consumers must get stays so, until a later record has its key."""
+    """OFF-4.skip: a committed record that consumers must get stays so, until a later record has its key.
+
+    Otherwise `polls_skip_nothing` would mean little, since any skipped record could be declared optional afterwards.
+    """
     return all(
         before.entries[offset].key != NONE
         and after.high_watermark > before.high_watermark

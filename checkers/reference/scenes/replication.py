@@ -1,4 +1,12 @@
-"""The scenes of logs and their replication. Broker 0 leads first, and min.insync.replicas is 2."""
+"""The scenes of replication: short scripts that each bring the reference cluster into one rare situation.
+
+`verify` plays each scene as it is, and then again with a fault at each message of the APIs that its `Scene` names, such
+as a loss or a crash. A `without_faults` block only prepares the situation: the search adds no fault there, although the
+block may cause its own. A scene needs no assertion, since the specs and rules check each step, and the cluster must
+converge when the `with` ends.
+
+Broker 0 leads first. Leaders wait for min.insync.replicas, which is 2 for `ORDERS` and 1 for `PAIR`.
+"""
 
 from __future__ import annotations
 
@@ -95,7 +103,14 @@ def change_of_a_topic() -> None:
 
 
 def overtaking_response() -> None:
-    """A leader knows a change of the ISR from the response. It reads it in the log while it asks for the next one."""
+    """A leader learns of one ISR change from the response, and reads it in the metadata log while it asks for the next.
+
+    1. The ISR shrinks to leader 0. Both followers then catch up.
+    2. The leader adds one follower, and learns of that from the response. Its metadata is held back.
+    3. The leader asks to add the other follower, which is then cut off. That request is held back.
+    4. The metadata arrives. If the leader now forgot its request, it would commit a record without that follower.
+    5. The request arrives, and the follower joins the ISR. It must have each committed record.
+    """
     with start_brokers(ORDERS, producers=2, consumers=0, broker_settings={"takes_isr_from_response": True}) as cluster:
         with cluster.without_faults():
             cluster.apply(Isolate(1, from_=0))
@@ -191,7 +206,15 @@ def reassignment() -> None:
 
 
 def late_end_of_reassignment(*, is_quick: bool = False) -> None:
-    """An election makes a reassignment due. The unclean restart of an eligible leader replica completes it."""
+    """A reassignment is completed by the unclean restart of a broker in the ELR, and not by an AlterPartition request.
+
+      1. The partition is to move from the brokers 0 and 1 to 2 and 3. Broker 3 is cut off, so the move does not end.
+      2. Broker 2 joins the ISR. The brokers 1 and 2 drop out, which leaves broker 2 in the ELR.
+      3. The target is changed to the brokers 0, 1 and 2. Leader 0 crashes, and broker 2 is elected from the ELR.
+      4. Broker 0 registers again and leaves the ELR. With that change, the controller also completes the reassignment.
+
+    Random runs hardly ever get there. With `is_quick`, broker 0 restarts before it is fenced.
+    """
     topic = replace(PAIR, min_insync_replicas=2)
     with start_brokers(topic, brokers=4, consumers=0, broker_settings={"restarts_before_fencing": is_quick}) as cluster:
         with cluster.without_faults():

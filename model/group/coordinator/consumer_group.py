@@ -3,6 +3,8 @@
 A heartbeat does all of this at once: it lets a new member join, lets the assignor run if the group has changed, and
 gives the member its next assignment (see `reconciliation`). All that the coordinator knows is in its log.
 
+Each flag in `settings.switches` injects a known bug, and is normally False. A set of partitions is an integer's bits.
+
 Source: GroupMetadataManager.consumerGroupHeartbeat, ConsumerGroup and TargetAssignmentBuilder of Apache Kafka; KIP-848,
 KIP-1251.
 Left out: responses without an assignment; the interval between two runs of the assignor.
@@ -131,7 +133,7 @@ class ConsumerGroup:
         self.outbox.responses.append((request_id, response))
 
     def delays_assignor(self, number: int, member: Member) -> bool:
-        """With the bug, a member first gives up the topics that it has dropped. It keeps its epoch meanwhile."""
+        """Only with an injected bug: a member gives up the topics that it has dropped, and keeps its epoch."""
         if not self.settings.switches.epoch_kept_on_unsubscribe:
             return False
         dropped = (member.assigned | member.pending_revocation) & ~all_of(
@@ -231,6 +233,7 @@ class ConsumerGroup:
                     held_by_others |= other.pending_revocation
         had_no_epoch = member.epoch <= 0
         if next_assignment(member, self.target.get(number, 0), self.target_epoch, owned, held_by_others):
+            # A restarted static member gets its partitions anew, so that late commits of its last process are refused.
             if had_no_epoch and member.epoch > 0 and not self.settings.switches.inherited_partitions_lack_epoch:
                 member.since = dict.fromkeys(member.since, member.epoch)  # another process may have had them
             self.write_assignment(number, member)
@@ -315,7 +318,8 @@ class ConsumerGroup:
     def commit_error(self, request: OffsetCommitRequest, now: int) -> Error | None:  # noqa: ARG002 - as in `ClassicGroup`
         """Why a commit is refused.
 
-        At its epoch, a member may commit any partition. At an older one, only those that it has had since (KIP-1251).
+        With its current epoch, a member may commit any partition. With an older epoch, it may commit only the
+        partitions that it has had ever since that epoch (KIP-1251).
         """
         epoch = request.generation
         if epoch < 0 and self.is_empty:
@@ -368,7 +372,12 @@ class ConsumerGroup:
             self.replay_member(record)
 
     def replay_member(self, record: Record) -> None:
-        """Apply a record on a member."""
+        """Apply a record with a member's metadata or its assignment, or a tombstone that removes the member.
+
+        Compaction may have removed the record by which a member gave up a partition, so two members may seem to own it
+        for a while. That is harmless here. `owners` exists only for an injected bug: Apache Kafka 4.4 then fails to
+        load.
+        """
         (kind, number), value = record
         member = self.members.setdefault(number, Member(instance=None))
         self.owners.release(member)

@@ -1,9 +1,13 @@
-"""The steps that transactions add to `end_to_end`, and the guards that they add to its steps.
+"""The steps that transactions add to `end_to_end`, for members that consume, transform and produce exactly once.
 
-The transaction coordinator is not in this spec. Its work is a hypothesis, which is the guards of this module that
-name TXN-3 or TXN-5: a transaction has one outcome, each of its markers has that outcome, and the transactions of one
-producer don't overlap. `logproof prove transactions` proves that for version 2 of the protocol. No machine checks that
-these guards say the same as that theorem.
+A member writes its outputs and the offset of its inputs in one transaction. The offset is *staged* while it is in
+__consumer_offsets without a marker. Transaction n is commit n of the included spec. `together(a, b)` makes one atomic
+step, which can't happen if either function returns False. A flag of `ablations` injects a bug, and is normally False.
+
+The transaction coordinator is not in this spec. The spec assumes three things of it: a transaction has one outcome,
+each of its markers has that outcome (both TXN-3), and the transactions of one producer don't overlap (TXN-5). `logproof
+prove transactions` proves them for version 2 of the protocol. No machine checks that the guards here say the same as
+that theorem.
 """
 
 from __future__ import annotations
@@ -19,7 +23,14 @@ from logproof.specs.offsets.group_offsets.state import COMMIT, MAX_COMMITS, MAX_
 
 
 def joint_steps(part: Include, *, fences: bool) -> tuple[Action, ...]:
-    """`part` is a spec of `specs.end_to_end`. Without a protocol, it needs `fences` to let commits come in turn."""
+    """Return the steps that add transactions to `part`, a spec of `specs.end_to_end`.
+
+    If `part` has no rebalance protocol, nothing fences a former owner, and `fences` adds the guard `is_in_turn` for
+    that.
+
+    The included spec applies an offset as soon as it is stored. So an abort marker has to write the earlier offset
+    again, which is what the included action `transaction_commit` can do.
+    """
     before_staging = (is_in_turn, follows_last_marker) if fences else (follows_last_marker,)
     return (
         upholds("TXN-4.once", "TXN-4.all")(together(has_stable_offset, part["coordinator_answer_fetch"])),
@@ -51,9 +62,10 @@ def has_stable_offset(s: State, member: int, version: int, offset: int) -> bool:
 
 
 def begin_transaction(s: State, member: int, offset: int) -> bool:
-    """A transaction has the outputs of all that its member has processed since the last one, and the offset after that.
+    """A member sends its offset in a transaction, which has an output for each input since its previous transaction.
 
-    The outputs may be written earlier, since nobody sees them before the transaction commits.
+    The offset must be exactly where those inputs end. A real producer may write the outputs earlier, but nobody sees
+    them before the transaction commits.
     """
     position = s.offsets.positions[member]
     if state.has_open_transaction(s, member) or s.offsets.sent >= MAX_COMMITS:
@@ -79,9 +91,10 @@ def finds_committed_offset(s: State, member: int, offset: int) -> bool:
 
 
 def is_in_turn(s: State, commit: int) -> bool:
-    """The coordinator stages no offset of a member if another member has staged one since that member has begun.
+    """A member's offset is refused if another member has staged one since this member got its position.
 
-    Here that is a guard. With a protocol of groups, it follows from the generation or the epoch in the request.
+    Otherwise a former owner would commit outputs for inputs that the new owner processes too. With a rebalance
+    protocol, the generation or the epoch in the request has this effect.
     """
     request = s.offsets.commits[commit]
     is_overtaken = coordinator.has_other_committer(s.offsets, request.member, request.fetched_version)
@@ -149,7 +162,11 @@ def transaction_end(s: State, commit: int, commits: bool) -> bool:
 @upholds("TXN-4.once", "TXN-4.all")
 @action(commit=COMMIT, offset=OFFSET, commits=Bool())
 def log_store_output_marker(s: State, commit: int, offset: int, commits: bool) -> bool:
-    """The output of an input gets a marker with the outcome of its transaction (TXN-3). That changes nothing here."""
+    """The output of an input gets a marker with the outcome of its transaction (TXN-3).
+
+    The spec has counted the outputs in `transaction_end`, so the state stays as it is. The step exists so that each
+    marker that the reference implementation writes is checked against the outcome.
+    """
     transaction = s.transactions[commit]
     is_own_input = transaction.start <= offset < min(s.offsets.commits[commit].offset, MAX_OFFSET)
     return is_own_input and transaction.outcome == (state.COMMITTED if commits else state.ABORTED)

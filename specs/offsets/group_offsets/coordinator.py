@@ -1,4 +1,12 @@
-"""The coordinators of `group_offsets`: they store commits, acknowledge them, answer fetches, and fail over.
+"""The group coordinator in `group_offsets`: it stores commits, acknowledges them, answers OffsetFetch, and fails over.
+
+The spec has one partition of one group. A commit is *written* when the coordinator appends it to __consumer_offsets,
+and *stored* when the high watermark of that log passes it. *Version* n is the committed offset after the first n stored
+writes.
+
+An action returns False if it can't happen in the state. `@upholds` names the guarantees that rest on it, such as REP-1.
+A flag that `ablation` declares injects a known bug, and is normally False. `count_fault` limits how many rare events a
+search tries.
 
 Source: OffsetMetadataManager and CoordinatorRuntime of Apache Kafka.
 """
@@ -25,7 +33,11 @@ from logproof.specs.offsets.group_offsets.state import (
 @upholds("OFF-1.last")
 @action(offset=Maybe(OFFSET), metadata=METADATA)
 def client_send_commit(s: State, offset: int, metadata: int) -> bool:
-    """A client that is no member commits any offset, as kafka-consumer-groups.sh does."""
+    """A client that is no member commits any offset, as kafka-consumer-groups.sh does.
+
+    The group may then skip or repeat records on purpose. Two flags tell the properties so: `is_overwritten`, and
+    `is_passed_over` if the offset is beyond the one record whose processing the spec counts (`WATCHED_OFFSET`).
+    """
     o = s.offsets
     if o.sent >= MAX_COMMITS or not state.count_fault(o):
         return False
@@ -41,7 +53,10 @@ def client_send_commit(s: State, offset: int, metadata: int) -> bool:
 @upholds("OFF-1.last")
 @action(offset=Maybe(OFFSET), metadata=METADATA)
 def transaction_commit(s: State, offset: int, metadata: int) -> bool:
-    """The marker of a transaction commits the offset that the transaction has staged."""
+    """The commit marker of a transaction arrives, and the offset of its TxnOffsetCommit becomes the committed offset.
+
+    For the members of this spec, that is a commit from outside the group, as in `client_send_commit`.
+    """
     o = s.offsets
     if o.end >= MAX_WRITES or not state.count_fault(o):
         return False
@@ -104,7 +119,7 @@ def undoes_later_commit(o: Offsets, commit: int) -> bool:
 @upholds("OFF-1.kept")
 @action(commit=COMMIT)
 def coordinator_acknowledge(s: State, commit: int) -> bool:
-    """A coordinator acknowledges a commit that is stored. From then on, it answers with no earlier version."""
+    """A coordinator acknowledges a stored commit. From then on, its OffsetFetch responses include that commit."""
     o = s.offsets
     request = o.commits[commit]
     if request.stage != state.STORED and not (request.stage == state.WRITTEN and ablations.ANSWERED_BEFORE_COMMIT):
@@ -121,9 +136,13 @@ def coordinator_acknowledge(s: State, commit: int) -> bool:
 @upholds("OFF-1.last", "OFF-1.kept")
 @action(member=Maybe(MEMBER), version=VERSION, offset=Maybe(OFFSET), metadata=METADATA)
 def coordinator_answer_fetch(s: State, member: int, version: int, offset: int, metadata: int) -> bool:
-    """The coordinator tells a member that has no position yet, or any other client, what a version of its log says.
+    """The coordinator responds to an OffsetFetch of a member without a position, or of another client (`member` NONE).
 
-    A new coordinator does not know which writes the earlier ones have acknowledged, so it waits for all of them.
+    The response has the offset of a stored version. That version need not be the newest, but it includes each commit
+    that the coordinator has acknowledged or returned before. After a fail-over, it includes all stored commits:
+      1. The old coordinator stores and acknowledges offset 8, and fails.
+      2. The new coordinator has that commit in its log, but its high watermark is still before it.
+      3. If it responded now with the earlier offset 5, the next owner would process the records 5 to 7 again.
     """
     o = s.offsets
     if version < o.inherited and not ablations.OFFSETS_OF_LAGGING_HIGH_WATERMARK:
@@ -138,7 +157,7 @@ def coordinator_answer_fetch(s: State, member: int, version: int, offset: int, m
 
 
 def send_answer(o: Offsets, member: int, version: int) -> bool:
-    """Send a version of the log to a member that waits for its position."""
+    """Put the offset of a version into the response to a member. Returns False unless the member waits for one."""
     position = o.positions[member]
     if position.stage not in (state.OWNER, state.FETCHED):
         return False
@@ -167,6 +186,7 @@ def coordinator_load_offsets(s: State) -> bool:
 
 
 def load_offsets(o: Offsets) -> None:
+    """Let the new coordinator inherit all stored commits. The commits that were only written are lost."""
     o.inherited = o.end
     o.known = 0
     for commit in range(MAX_COMMITS):

@@ -1,7 +1,14 @@
 """The members of `group_offsets`: they take the partition, begin at its committed offset, process and commit.
 
-Who may take the partition is up to the protocol of the group. Which records a position yields is said in
-`specs.log.partition_log`, and when a position is reset in `specs.offsets.consumer`.
+Members either process records and then commit (at least once), or *commit first* (at most once). A member that commits
+first holds the polled records back until their commit is acknowledged.
+
+The protocol of the group decides who may take the partition. `specs.log.partition_log` says which records a poll
+returns, and `specs.offsets.consumer` says when a position is reset.
+
+An action returns False if it can't happen in the state. `@upholds` names the guarantees that rest on it, such as REP-1.
+A flag that `ablation` declares injects a known bug, and is normally False. `count_fault` limits how many rare events a
+search tries. The spec counts how often one record is processed, the one at `WATCHED_OFFSET`.
 
 Source: KafkaConsumer, ConsumerCoordinator and CommitRequestManager of Apache Kafka.
 """
@@ -63,7 +70,11 @@ def member_begin(s: State, member: int, offset: int, metadata: int) -> bool:
 @upholds("OFF-2.all")
 @action(member=MEMBER, version=VERSION, offset=Maybe(OFFSET), metadata=METADATA)
 def member_begin_at_outdated_answer(s: State, member: int, version: int, offset: int, metadata: int) -> bool:
-    """A member begins at the answer of a replaced coordinator, or at one from before it took the partition."""
+    """A member begins at an outdated OffsetFetch response, which Apache Kafka allows.
+
+    The response is from a replaced coordinator, or from before the member took the partition. The member may then
+    repeat records, so the at-most-once property excuses the run (`is_answer_outdated`).
+    """
     o = s.offsets
     position = o.positions[member]
     if position.stage not in (state.OWNER, state.FETCHED) or not state.says(o, version, offset, metadata):
@@ -104,10 +115,12 @@ def member_process(s: State, member: int, end: int) -> bool:
 
 
 def process_after_reset(o: Offsets, end: int) -> bool:
-    """After a reset, the records that a member has held back for their commit may lie anywhere around its position.
+    """A member that commits first processes any record, since its position was reset while it held records back.
 
-    For example, it has received the records 3 and 4, and retention moves its position to 9. The acknowledgement of
-    offset 5 then releases both. OFF-2.once assumes that no position is reset.
+    This run needs that freedom, and so the at-most-once property assumes that no position is reset:
+      1. The member polls the records 3 and 4, commits offset 5, and holds them back.
+      2. Retention removes the records before 9, and the member's position is reset to 9.
+      3. The commit is acknowledged, and the application processes 3 and 4, which are before its position.
     """
     if end == WATCHED_OFFSET + 1:
         o.times_processed = min(o.times_processed + 1, 2)
@@ -168,7 +181,8 @@ def awaits_commit(position: Position) -> bool:
 def member_give_up_commit(s: State, member: int, offset: int) -> bool:
     """A member's commit is refused, or gets no response in time. It may be stored all the same.
 
-    That matters only for the last commit, and counts as a fault then.
+    If that is the commit for which the member waits, it stops waiting. The failure of an earlier commit changes
+    nothing. A search without faults (`MAX_FAULTS` is 0) has neither case.
     """
     position = s.offsets.positions[member]
     if offset != position.sent or not awaits_commit(position):
@@ -214,7 +228,10 @@ def drop_position(o: Offsets, member: int) -> None:
 
 
 def outdate_commits(o: Offsets, member: int) -> None:
-    """The commits for whose acknowledgement a member still waits say nothing about its next position."""
+    """Mark the member's unacknowledged commits as belonging to a position that it has given up.
+
+    Otherwise a late acknowledgement would let a member that commits first process records from its next position.
+    """
     for commit in range(MAX_COMMITS):
         if o.commits[commit].member == member and o.commits[commit].stage != state.ACKNOWLEDGED:
             o.commits[commit].is_current = False

@@ -1,7 +1,14 @@
-"""What must hold in `group_offsets`, and what must be possible.
+"""What must hold for the committed offset of one partition, and which states must be reachable.
 
-The properties of OFF-2 speak of one record, at `watched_offset`. The proof is for each value of that bound.
-Each condition that excuses a property is a function of its own, which names the assumption or the proofs behind it.
+An invariant takes one state, and a step property takes the states before and after any action. Each docstring begins
+with the id of the guarantee that the property states; docs/reference/guarantees.md lists them.
+
+*Version* n is the committed offset after the first n replicated writes of the coordinator. An *answer* is a response to
+OffsetFetch. At-least-once and at-most-once (OFF-2) are stated for one record, the one at `WATCHED_OFFSET`. Z3 proves
+them for each value of that constant, and so for all records.
+
+Kafka promises these two only under conditions. Each condition is a function, which is marked as `assumed`, or as
+`proved_by` other specs. Its docstring has the run that goes wrong without it.
 """
 
 from __future__ import annotations
@@ -15,32 +22,58 @@ from logproof.specs.offsets.group_offsets.state import MEMBERS, WATCHED_OFFSET, 
 
 @assumed(assumptions.ONLY_MEMBERS_COMMIT)
 def only_members_have_committed(s: State) -> bool:
+    """Whether no other client has committed, and the offset was not removed.
+
+    1. A member commits offset 5, and processes record 4.
+    2. An operator resets the offset to 0, so the next owner processes record 4 again.
+    """
     return not s.offsets.is_overwritten
 
 
 @assumed(assumptions.NO_POSITION_RESET)
 def no_position_was_reset(s: State) -> bool:
+    """Whether no member's position was reset.
+
+    1. A member commits offset 5, and processes record 4.
+    2. Its position is out of range, and auto.offset.reset=earliest takes it back to record 4 or before.
+    """
     return not s.offsets.is_reset
 
 
 @assumed(assumptions.ONLY_MEMBERS_COMMIT, assumptions.NO_POSITION_RESET)
 def nobody_has_passed_over_the_record(s: State) -> bool:
+    """Whether no reset and no commit of another client has jumped over the watched record, as `latest` would."""
     return not s.offsets.is_passed_over
 
 
 @assumed(assumptions.CURRENT_COORDINATOR_ANSWERS)
 def members_have_begun_at_current_answers(s: State) -> bool:
+    """Whether no member has begun at an outdated answer.
+
+    1. The coordinator is replaced, and does not know it. It has offset 2.
+    2. A member commits offset 5 at the new coordinator, and processes record 4.
+    3. The next owner asks the old coordinator, begins at offset 2, and processes record 4 again.
+    """
     return not s.offsets.is_answer_outdated
 
 
 @assumed(assumptions.CURRENT_COORDINATOR_ANSWERS)
 def is_answer_current(before: State, after: State) -> bool:
-    """Of a step in which a member begins: only a beginning at an outdated answer counts as a fault."""
+    """Whether a member that begins to read in this step does so at a current answer.
+
+    The action for an outdated answer increments `faults`, and the usual action does not.
+    """
     return after.offsets.faults == before.offsets.faults
 
 
 @assumed(assumptions.COMMITS_KEEP_THEIR_ORDER)
 def commits_have_kept_their_order(s: State) -> bool:
+    """Whether no commit of a member has overtaken an earlier one.
+
+    1. A member commits offset 3, and gives up waiting for the response.
+    2. It commits offset 5, and processes record 4.
+    3. The first commit arrives now. The next owner begins at offset 3, and processes record 4 again.
+    """
     return not s.offsets.is_reordered
 
 
@@ -78,7 +111,10 @@ def answers_have_acknowledged_commits(s: State) -> bool:
 
 
 def answers_never_go_back(before: State, after: State) -> bool:
-    """OFF-1.last: an answer has no earlier version than the answer before it, also after a fail-over."""
+    """OFF-1.last: an answer has no earlier version than the answer before it, also after a fail-over.
+
+    Otherwise a member could begin before records that an earlier owner was told are committed.
+    """
     return after.offsets.answered == NONE or after.offsets.answered >= before.offsets.answered
 
 
@@ -122,8 +158,9 @@ def no_record_is_processed_twice(s: State) -> bool:
 def next_owner_goes_on(before: State, after: State) -> bool:
     """OFF-2.next: the next owner begins just where the last one has stopped: it neither repeats nor skips a record.
 
-    Another write ends the handover. An answer that lacks the last write was given before that write was acknowledged
-    (`answers_have_acknowledged_commits`), so its member is not the next owner after an orderly handover.
+    A handover is orderly if the last owner has waited for its last commit. `stop` is then its position, until any
+    further commit or tombstone is stored. Only a member whose answer has the newest version counts as the next owner. A
+    member with an older answer has asked before the handover was complete.
 
     Harm: After an orderly handover, the next owner repeats or skips records.
     """
@@ -151,7 +188,7 @@ def offsets_expire_when_due(before: State, after: State) -> bool:
 
 
 def deleted_topics_have_no_offsets(s: State) -> bool:
-    """OFF-5: once the coordinator has looked at the offsets after the deletion of a topic, the topic has none.
+    """OFF-5: a deleted topic has no committed offset, once the coordinator has cleaned up after the deletion.
 
     Harm: A new topic of the same name would begin at an old offset, and skip records.
     """

@@ -1,5 +1,11 @@
 """The state of `group_offsets`: one partition of one group, with its log of offsets and its members' positions.
 
+The coordinator's log has each commit and each tombstone for the partition. A *version* is a point in that log: version
+n is the committed offset after the first n writes. Versions only grow, while offsets may go back.
+
+To keep the state small, the spec counts how often a single record is processed, the one at `watched_offset`. The flags
+at the end of `Offsets` note events after which Kafka does not promise at-least-once or at-most-once.
+
 Source: OffsetMetadataManager and CoordinatorRuntime of Apache Kafka; SubscriptionState of its consumer.
 """
 
@@ -76,7 +82,7 @@ class Commit(Record):
     fetched_version = VERSION
     """The version that its member had fetched when it took the partition."""
     is_current = Bool()
-    """The member has kept its position since it sent the commit, until now or until the acknowledgement."""
+    """The member has neither lost the partition nor reset its position, between sending and the acknowledgement."""
 
 
 class Position(Record):
@@ -111,7 +117,7 @@ class Offsets(Record):
     end = VERSION
     """The newest version, at the high watermark of the coordinator's log. It never decreases."""
     known = VERSION
-    """The version that the current coordinator has shown to be committed."""
+    """The newest version that the current coordinator has acknowledged, or has returned for an OffsetFetch."""
     inherited = VERSION
     """The version that the earlier coordinators have left.
 
@@ -156,13 +162,13 @@ class Offsets(Record):
 
 
 class State(Record):
-    """The specs of groups have the same field beside their own."""
+    """The state has a single field, so that the specs of both group protocols can inherit it, and add their own."""
 
     offsets = Nested(Offsets)
 
 
 def count_fault(o: Offsets) -> bool:
-    """Count a fail-over or another fault, if the bounds allow one more."""
+    """Count a fail-over or another rare event. Returns False if a search has used up its bound `max_faults`."""
     if o.faults >= MAX_FAULTS:
         return False
     o.faults = o.faults + 1

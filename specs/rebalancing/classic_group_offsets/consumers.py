@@ -1,10 +1,15 @@
-"""The consumers of `classic_group`: they join, take their assignments, and leave or crash.
+"""The consumers of a group with the classic protocol: they join, take their assignments, and leave or crash.
 
-A request is on its way as long as its consumer waits for the response. It may arrive late, again and again, or never.
+A request is on its way as long as its consumer waits for the response. It may arrive late, again and again, or never. A
+*disturbance* is an event that forces a needless rebalance, such as a crash. Their number is bounded, since a group can
+settle only after the last one.
+
+An action returns False if it can't happen in the state. `@upholds` names the guarantees that rest on it, such as REP-1.
+A flag that `ablation` declares injects a known bug, and is normally False.
 
 Source: AbstractCoordinator.joinGroupIfNeeded, its response handlers, and ConsumerCoordinator.onJoinPrepare and
 onJoinComplete of Apache Kafka; KIP-62, KIP-429.
-Left out: heartbeats as messages. What they tell a consumer, it may hear at any time.
+Left out: heartbeats as messages. A consumer may learn at any time what a heartbeat response would tell it.
 """
 
 from __future__ import annotations

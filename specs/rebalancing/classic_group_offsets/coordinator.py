@@ -1,4 +1,10 @@
-"""The coordinator of `classic_group`: it waits for all members, starts generations, and survives its fail-over.
+"""The coordinator of a group with the classic protocol: it takes the assignment, expels members, and fails over.
+
+JoinGroup is in the module `joining`. A request is no message here: it is in flight while its consumer is in the state
+JOINING or SYNCING. A *disturbance* is an event that forces another rebalance. A search tries only a few of them.
+
+An action returns False if it can't happen in the state. `@upholds` names the guarantees that rest on it, such as REP-1.
+A flag that `ablation` declares injects a known bug, and is normally False.
 
 Source: GroupMetadataManager.classicGroupJoin, classicGroupSync, prepareRebalance and completeClassicGroupJoin of Apache
 Kafka.
@@ -24,7 +30,7 @@ from logproof.specs.rebalancing.classic_group_offsets.state import (
 
 
 def prepare_rebalance(s: State) -> None:
-    """Ask all members to join again. Those that wait for their assignment are told to, too."""
+    """Begin a rebalance, and drop the waiting SyncGroups. Their consumers notice the new state, and join again."""
     s.state = state.PREPARING_REBALANCE
     s.awaiting_sync = 0
     s.listed_members = 0
@@ -58,7 +64,7 @@ def remove_member(group: GroupMetadata, member: int) -> None:
 
 
 def drop_late_request(s: State, member: int) -> None:
-    """Clear a member's late JoinGroup, which has arrived or is lost."""
+    """Clear a JoinGroup that was still in flight when its consumer sent it again. It has now arrived, or is lost."""
     s.late_requests[member].is_sent = False
     s.late_requests[member].generation = 0
     s.late_requests[member].claims = 0
@@ -87,9 +93,11 @@ def is_withheld(s: State, partition: int, member: int) -> bool:
 @upholds("GRP-1.owner")
 @action(partition=PARTITION, member=Maybe(MEMBER))
 def leader_assign(s: State, partition: int, member: int) -> bool:
-    """The leader's SyncGroup arrives, and gives a partition to a member.
+    """The leader's assignor gives one partition to a member.
 
-    If the group rebalances cooperatively, nobody gets a partition that another member has to give up first.
+    The assignment in the leader's SyncGroup is built by one such step for each partition. `coordinator_handle_sync`
+    then handles that request. In a cooperative group, the leader gives a partition to nobody (NONE) while its owner has
+    to give it up. Otherwise two members would consume it at once. That takes another rebalance, so it is a disturbance.
     """
     leader = s.group.leader
     if not contains(s.unassigned, partition):
@@ -111,7 +119,7 @@ def leader_assign(s: State, partition: int, member: int) -> bool:
 @upholds("GRP-1")
 @action(partitions=OWNED)
 def leader_omit(s: State, partitions: int) -> bool:
-    """The leader gives some partitions to nobody."""
+    """The leader leaves out some partitions, such as those to which nobody subscribes. No rebalance follows."""
     if partitions & ~s.unassigned != 0:
         return False
     s.unassigned = s.unassigned & ~partitions
@@ -144,9 +152,11 @@ def coordinator_handle_sync(s: State, member: int) -> bool:
 
 
 def is_overdue(s: State, member: int) -> bool:
-    """Whether a member sends heartbeats, but has not joined in time, or has not asked for its assignment.
+    """Whether a member whose application hangs must be removed, although its heartbeats go on.
 
-    One that has had to give up partitions must join again. Only it knows that, and leaves after max.poll.interval.ms.
+    The rebalance timeout removes it if it fails to join, or to ask for its assignment. The last case is a cooperative
+    member that has to give up partitions and join again. Its own client leaves the group after max.poll.interval.ms,
+    which the spec treats as an expulsion too. Without these removals, the group would never settle.
     """
     c = s.consumers[member]
     if c.state != state.STALLED or (s.state != state.PREPARING_REBALANCE and ablations.NO_SYNC_TIMEOUT):

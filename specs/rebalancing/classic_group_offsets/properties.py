@@ -1,4 +1,9 @@
-"""What must hold in `classic_group`, and what must be possible."""
+"""What must hold in a group with the classic protocol, and which states must be reachable.
+
+An invariant takes one state, and a step property takes the states before and after any action. Each docstring begins
+with the id of the guarantee that the property states; docs/reference/guarantees.md lists them. A *consumer* is a
+process, and a *member* is the coordinator's entry for it.
+"""
 
 from __future__ import annotations
 
@@ -15,6 +20,11 @@ def is_owner(s: State, member: int, partition: int) -> bool:
 def one_owner(s: State) -> bool:
     """GRP-1.owner: no two members of a generation consume the same partition.
 
+    A consumer outside the current generation is excepted, since nothing can stop it at once:
+      1. Consumer A owns a partition, and pauses for longer than its session timeout.
+      2. The coordinator expels A, and the next generation gives the partition to B.
+      3. A wakes up, and consumes until its next heartbeat. Its commits are refused.
+
     Harm: Two members of one group consume the same partition at once, so they process its records twice.
     """
     return all(
@@ -27,7 +37,7 @@ def one_owner(s: State) -> bool:
 
 
 def partitions_go_to_members(s: State) -> bool:
-    """GRP-5: nobody else is assigned a partition, which no member would consume then.
+    """GRP-5: only members of the group are assigned partitions.
 
     Harm: A partition is assigned to a member id that is gone, so nobody consumes it.
     """
@@ -35,7 +45,9 @@ def partitions_go_to_members(s: State) -> bool:
 
 
 def members_are_consumers(s: State) -> bool:
-    """GRP-5: as long as nobody has left, every member is a consumer that knows its member id.
+    """GRP-5: in a run without crashes, leaves or other disturbances, each member has a running consumer.
+
+    A retried first JoinGroup would break this, if each attempt added a member (KIP-394).
 
     Harm: The group has a member that no consumer stands for, so its partitions would not be read.
     """

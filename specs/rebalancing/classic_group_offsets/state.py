@@ -1,4 +1,7 @@
-"""The state of `classic_group`: the group in the coordinator's memory and in its log, and the consumers.
+"""The state of a group with the classic protocol: the coordinator's memory and its log, and the consumers.
+
+A *consumer* is a process, and a *member* is the coordinator's entry for it. Either may exist without the other. A
+*disturbance* is an event that forces another rebalance, such as a crash. A search tries only a few of them.
 
 Source: ClassicGroup, ClassicGroupMember and GroupMetadataValue of Apache Kafka's group coordinator; AbstractCoordinator
 and ConsumerCoordinator of its clients.
@@ -19,6 +22,7 @@ MAX_DISTURBANCES = bound(
 )
 INSTANCES = bound("instances", 1, low=0, high=60, doc="instance ids of static members (KIP-345)")
 NEW_LEADERS = bound("new_leaders", 1, low=0, high=1, doc="1: a group may get a new leader though its leader has joined")
+"""Kafka keeps a leader that has joined again. Safety does not depend on that, so the spec allows any member."""
 
 MEMBER = Id("member", MEMBERS)
 PARTITION = Id("partition", PARTITIONS)
@@ -101,7 +105,7 @@ class Response(Record):
 
 
 class State(Record):
-    """A group, its log, and the consumers. Only the coordinator's memory has what comes before `log`."""
+    """A group, its log, and the consumers. The fields from `state` to `group` are in the coordinator's memory."""
 
     is_cooperative = Bool()
     """Members keep their partitions while they join again (KIP-429)."""
@@ -113,9 +117,9 @@ class State(Record):
     awaiting_sync = SetOf(MEMBER)
     """The members whose SyncGroup the coordinator completes when it has the leader's."""
     listed_members = SetOf(MEMBER)
-    """The members that the leader was told, until it has assigned the partitions to them."""
+    """The members that the leader's JoinGroup response has listed, until the leader has assigned the partitions."""
     unassigned = SetOf(PARTITION)
-    """The partitions of the leader's SyncGroup that the coordinator has not read yet."""
+    """The partitions on which the leader has yet to decide. One step assigns one partition, which keeps steps small."""
     last_generation = GENERATION
     """The last generation that has begun. Its number goes to the log at once, so that no other one gets it."""
     group = Nested(GroupMetadata)

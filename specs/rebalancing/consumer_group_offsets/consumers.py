@@ -1,4 +1,7 @@
-"""The consumers of `consumer_group`: they send heartbeats, and give up and take partitions in their own time.
+"""The consumers of a group of KIP-848: they send heartbeats, and give up and take partitions in their own time.
+
+An action returns False if it can't happen in the state. `@upholds` names the guarantees that rest on it, such as REP-1.
+A flag that `ablation` declares injects a known bug, and is normally False.
 
 Source: AbstractHeartbeatRequestManager and AbstractMembershipManager of Apache Kafka's clients; KIP-848.
 Left out: how long callbacks take. A consumer may wait for any time before it gives up a partition, and before it takes
@@ -57,7 +60,7 @@ def consumer_send_heartbeat(s: State, member: int) -> bool:
 @upholds("GRP-1.owner")
 @action(member=MEMBER)
 def consumer_handle_response(s: State, member: int) -> bool:
-    """A consumer hears of its epoch and its partitions. If it has none, it abandons all of them, and joins again."""
+    """A consumer hears of its epoch and its partitions. If it is fenced or refused, it drops all, and joins again."""
     c = s.consumers[member]
     response = s.responses[member]
     if response.kind == state.NOTHING:

@@ -1,8 +1,11 @@
-"""The coordinator of `consumer_group`: it assigns partitions, and moves members towards their assignments.
+"""The coordinator of a group of KIP-848: it assigns partitions, and moves each member towards its target assignment.
 
-KIP-848 does not say at which heartbeat a member gets or loses a partition. So `coordinator_accept_heartbeat` allows any
-safe step towards the target, and also none. `coordinator_handle_heartbeat` takes the longest of these steps, as Apache
-Kafka does, or refuses the heartbeat. A group settles if its coordinator takes the longest step again and again.
+KIP-848 does not say at which heartbeat a member gets or loses a partition, so two actions handle a heartbeat.
+`coordinator_handle_heartbeat` does what Apache Kafka does: it moves the member as far as is safe, or refuses the
+heartbeat. `coordinator_accept_heartbeat` allows each smaller move too, so that other coordinators fit the spec.
+
+An action returns False if it can't happen in the state. `@upholds` names the guarantees that rest on it, such as REP-1.
+A flag that `ablation` declares injects a known bug, and is normally False.
 
 Source: GroupMetadataManager.consumerGroupHeartbeat, CurrentAssignmentBuilder, TargetAssignmentBuilder and ConsumerGroup
 of Apache Kafka; KIP-848, KIP-1251.
@@ -94,7 +97,7 @@ def coordinator_notice_topics(s: State, partitions: int) -> bool:
 @upholds("GRP-1")
 @action(partitions=OWNED)
 def coordinator_omit(s: State, partitions: int) -> bool:
-    """The assignor gives some partitions to nobody."""
+    """The assignor leaves some partitions out, such as those of topics to which nobody subscribes."""
     if partitions & ~s.unassigned != 0:
         return False
     s.unassigned = s.unassigned & ~partitions
@@ -139,10 +142,7 @@ def forget_member(s: State, member: int) -> None:
 @upholds("GRP-1.owner", "GRP-1.fenced", "GRP-2.moved", kind="GRP-2.moved")
 @action(member=MEMBER)
 def coordinator_handle_heartbeat(s: State, member: int) -> bool:
-    """A heartbeat arrives, once the assignor is done. The member gets all that it can, or hears that it is refused.
-
-    If the consumer has sent another one since, it does not wait for the response.
-    """
+    """A heartbeat arrives, once the assignor is done. The member gets all that it can, or hears that it is refused."""
     request = s.heartbeats[member]
     if not request.is_sent:
         return False
@@ -169,8 +169,9 @@ def coordinator_accept_heartbeat(  # noqa: PLR0913, PLR0917 - the parameters of 
 ) -> bool:
     """A heartbeat arrives, and the member gets any assignment between its present one and its target.
 
-    The member has yet to give up `revoking`. If it `advances`, it is in the group's epoch afterwards. Any change ends
-    the time in which heartbeats may name the previous epoch. Without a change, `ends_previous_epoch` decides that.
+    Afterwards the member has `assigned`, and has yet to give up `revoking`. If it `advances`, it is in the group's
+    epoch. After any change, its epoch so far becomes `previous_epoch`, so a heartbeat with an even older one is fenced.
+    If nothing changes, the coordinator may do the same (`ends_previous_epoch`).
     """
     m = s.members[member]
     if not DELAYS or not is_accepted(s, member):
@@ -205,7 +206,11 @@ def is_accepted(s: State, member: int) -> bool:
 
 
 def may_revoke(s: State, member: int, assigned: int, revoking: int) -> bool:
-    """Whether `revoking` has only partitions that a member loses, and all of these that its heartbeat names."""
+    """Whether the coordinator may wait for just the partitions in `revoking`, if it leaves the member `assigned`.
+
+    It may wait only for partitions that the member loses. It must wait for each of these that the heartbeat still
+    reports as owned, or another member would get a partition that is being consumed.
+    """
     m = s.members[member]
     lost = (m.assigned | m.pending_revocation) & ~assigned
     if not is_subset(revoking, lost):
@@ -248,7 +253,7 @@ def respond(s: State, member: int, epoch_before: int, assigned_before: int) -> N
 
 
 def keep_after_all(s: State, member: int) -> None:
-    """Let a member keep the partitions that it should give up and that the target gives back to it."""
+    """Only for an injected bug: a member keeps the partitions that the target gives back, without their epochs."""
     m = s.members[member]
     returned = wanted_of(s, member, m.pending_revocation)
     m.pending_revocation = m.pending_revocation & ~returned
@@ -340,9 +345,10 @@ def move(s: State, member: int, assigned: int, revoking: int, advances: bool) ->
 
 
 def note_epoch(s: State, member: int, partition: int, is_new: bool) -> None:
-    """Note since when a member has a partition, or that it does not have it.
+    """Note in which epoch a member has got a partition, or 0 if it does not have it. Older commits are refused.
 
-    A static member has the partitions that it takes over since its first epoch. Before that, they had another owner.
+    A static member that restarts inherits its partitions. They count as assigned in its first epoch, so that a late
+    commit of the earlier process is refused.
     """
     m = s.members[member]
     if is_new:
@@ -366,7 +372,10 @@ def delay_commits(s: State, partition: int) -> None:
 
 
 def accepts_commit(epoch: int, member_epoch: int, is_assigned: bool, assignment_epoch: int) -> bool:
-    """The rule of ConsumerGroup.validateOffsetCommit for one partition. The checks of single requests call it, too."""
+    """Whether a commit that names `epoch` is accepted for one partition (KIP-1251).
+
+    An older epoch than the member's is fine if the member has had the partition ever since that epoch.
+    """
     if epoch > member_epoch:
         return False
     if ablations.COMMIT_CHECKED_BY_EPOCH_ALONE and epoch == member_epoch:
@@ -385,7 +394,11 @@ def may_commit(s: State, member: int, epoch: int, partition: int) -> bool:
 @upholds("OFF-1")
 @action(member=MEMBER)
 def coordinator_handle_commit(s: State, member: int) -> bool:
-    """A commit arrives, which the coordinator accepts if `may_commit`, or it is lost."""
+    """A commit arrives or is lost, so it is no longer in flight.
+
+    This part of the spec has no offsets, so nothing else changes. The property `late_commits_are_refused` applies
+    `may_commit` to each commit while it is in flight.
+    """
     if s.commits[member].partition == NONE:
         return False
     s.commits[member].partition = NONE

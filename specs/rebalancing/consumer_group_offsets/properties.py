@@ -1,4 +1,9 @@
-"""What must hold in `consumer_group`, and what must be possible."""
+"""What must hold in a group of KIP-848, and which states must be reachable.
+
+An invariant takes one state, and a step property takes the states before and after any action. Each docstring begins
+with the id of the guarantee that the property states; docs/reference/guarantees.md lists them. A *consumer* is a
+process, and a *member* is the coordinator's entry for it. The *target* is the assignor's result.
+"""
 
 from __future__ import annotations
 
@@ -14,6 +19,11 @@ def is_owner(s: State, member: int, partition: int) -> bool:
 
 def one_owner(s: State) -> bool:
     """GRP-1.owner: no two members of the group consume the same partition.
+
+    A fenced consumer is excepted, since nothing can stop it at once:
+      1. Consumer A owns a partition, and pauses for longer than its session timeout.
+      2. The coordinator removes A, and gives the partition to B.
+      3. A wakes up, and consumes until its next heartbeat. `one_committer` says that it can't commit.
 
     Harm: Two members of one group consume the same partition at once, so they process its records twice.
     """
@@ -67,7 +77,12 @@ def owner_may_commit(s: State) -> bool:
 
 
 def late_commits_are_refused(s: State) -> bool:
-    """OFF-1.fenced: a commit that was sent before the partition was given to somebody changes nothing.
+    """OFF-1.fenced: a commit is refused if its partition has been assigned anew since it was sent.
+
+    That includes a partition that has come back to the same member:
+      1. A commits offset 5, and the request is delayed.
+      2. The partition moves to B, which commits offset 9. Then it moves back to A.
+      3. A's old commit arrives. Accepting it would move the offset back to 5.
 
     Harm: A late commit of a former owner can overwrite the offset of the partition's new owner.
     """
@@ -81,7 +96,10 @@ def late_commits_are_refused(s: State) -> bool:
 
 
 def only_what_moves_is_revoked(before: State, after: State) -> bool:
-    """GRP-2.moved: a member loses no partition that the target still gives it."""
+    """GRP-2.moved: a member loses no partition that the target still gives it.
+
+    Otherwise a rebalance would stop partitions that don't move, which is what KIP-848 is to prevent.
+    """
     return all(
         after.target[p] != m or contains(after.members[m].assigned, p)
         for m in range(MEMBERS)
@@ -106,7 +124,8 @@ def consumers_keep_what_is_theirs(before: State, after: State) -> bool:
 def fenced_heartbeats_change_nothing(before: State, after: State) -> bool:
     """GRP-1.fenced: the heartbeat of a fenced or refused consumer changes neither the group nor what any member has.
 
-    That holds whatever the response says, and such a consumer gets no assignment.
+    The property covers each heartbeat that gets an error. It also covers each heartbeat with an outdated epoch, so that
+    a coordinator which wrongly accepts such a heartbeat violates it too.
 
     Harm: A heartbeat was refused, and has changed the group all the same.
     """
@@ -148,16 +167,21 @@ def is_same_group(before: State, after: State) -> bool:
 
 
 def has_same_epoch(before: State, after: State, member: int) -> bool:
-    """With renumbered=1, any step may give an old epoch another number. A real change is to the group's epoch, or 0."""
+    """Whether a step leaves a member's epoch as it is.
+
+    To have fewer states, a search may close the gaps between old epochs (`RENUMBERED`), so that 3 and 7 become 1 and 2.
+    Such a lower number is no change. A real change sets the epoch to that of the group, or to 0.
+    """
     old = before.members[member].epoch
     new = after.members[member].epoch
     return old == new or (state.RENUMBERED == 1 and 0 < new < old < before.epoch)
 
 
 def members_wait_only_for_others(before: State, after: State) -> bool:
-    """GRP-5: a member that has given up what it should can get its partitions, but for those that others still have.
+    """GRP-5: a member with nothing left to revoke gets each partition of its target that no other member has.
 
-    With delays=0, it gets them at once. Otherwise they are available, and `group_settles` shows that it gets them.
+    Kafka's coordinator hands these partitions over in the response. The bound `DELAYS` allows a coordinator that does
+    so at a later heartbeat. Then they need only be available, and the liveness property `group_settles` does the rest.
 
     Harm: A member does not get a partition, although no other member has that partition.
     """
@@ -262,7 +286,7 @@ def second_process_is_refused(s: State) -> bool:
 
 
 def topic_is_unknown(s: State) -> bool:
-    """A consumer has some of its partitions, and does not know the topics of the others yet. This takes two."""
+    """A consumer has taken some of its partitions, and can't resolve the topic ids of the others yet."""
     return PARTITIONS == 1 or any(s.consumers[m].unnamed != 0 for m in range(MEMBERS))
 
 

@@ -1,4 +1,7 @@
-"""The state of `consumer_group`: the group as its coordinator knows it, the consumers, and their messages.
+"""The state of a group with the protocol of KIP-848: what its coordinator knows, the consumers, and their messages.
+
+A *consumer* is a process, and a *member* is the coordinator's entry for it. A `bound` limits a search, or switches a
+feature on.
 
 Source: ConsumerGroup and ConsumerGroupMember of Apache Kafka's group coordinator; AbstractMembershipManager of its
 clients.
@@ -15,7 +18,8 @@ MEMBERS = bound("members", 2, low=1, high=60, doc="member ids")
 PARTITIONS = bound("partitions", 1, low=1, high=60, doc="partitions that all of them subscribe to")
 MAX_EPOCH = bound("max_epoch", 8, low=1, high=100_000, doc="the last epoch of the group")
 RENUMBERED = bound("renumbered", 0, low=0, high=1, doc="1: epochs are known by their order alone")
-BALANCED = bound("balanced", 0, low=0, high=1, doc="1: the assignor gives all members as many partitions, or one more")
+"""The epochs 3 and 7 of a member then become 1 and 2. Only their order matters, so a search has fewer states."""
+BALANCED = bound("balanced", 0, low=0, high=1, doc="1: the members' numbers of partitions differ by at most one")
 MAX_DISTURBANCES = bound(
     "max_disturbances", 1, low=0, high=1_000_000, doc="changed subscriptions, and members that leave or are fenced"
 )
@@ -92,7 +96,7 @@ class Commit(Record):
     partition = Maybe(PARTITION)
     epoch = EPOCH
     is_late = Bool()
-    """The partition was given to somebody since."""
+    """The coordinator has assigned the partition anew since the commit was sent, to this member or to another."""
 
 
 class State(Record):
@@ -122,7 +126,11 @@ class State(Record):
 
 @upholds("GRP-1")
 def initial(s: State) -> None:
-    """There is no group, and no consumer."""
+    """There is no group, and no consumer.
+
+    Renumbered epochs need enough numbers: one member may have a different epoch for each partition and for its
+    messages, and the group's epoch is above them all.
+    """
     assert not RENUMBERED or MAX_EPOCH >= PARTITIONS + 4, "with renumbered=1, max_epoch must be partitions + 4 or more"
     s.epoch = 0
 

@@ -3,6 +3,9 @@
 The controller is a single process; the KRaft quorum is left out. Every change of the partition is one record of the
 metadata log and takes the next partition epoch. A change of the leader also takes the next leader epoch.
 
+An action returns False if it can't happen in the state. `@upholds` names the guarantees that rest on it, such as REP-1.
+A flag that `ablation` declares injects a known bug, and is normally False.
+
 Source: KIP-966, KIP-903, KIP-841, KIP-497, KIP-106; ReplicationControlManager, PartitionChangeBuilder and
 ClusterControlManager in org.apache.kafka.controller of Apache Kafka.
 Left out: the last known ELR and unclean recovery (without a candidate the partition has no leader), controlled
@@ -139,7 +142,8 @@ def controller_unfence(s: State, replica: int) -> bool:
     """A broker's heartbeats arrive again, from the same session or from a new one.
 
     The broker must catch up before it joins the ISR. But if there is no leader and this broker can be elected, it
-    becomes leader immediately. A new session has no heartbeats until the broker has got its broker epoch.
+    becomes leader immediately. While the response to a registration is in flight (stage ACCEPTED), the broker does not
+    know its new broker epoch, so it can't send heartbeats.
     """
     if not contains(s.controller.fenced, replica) or s.registrations[replica].stage == state.ACCEPTED:
         return False
@@ -160,7 +164,10 @@ def controller_elect_uncleanly(s: State, leader: int) -> bool:
     """The controller elects a replica that may lack acknowledged records, because no better one is alive.
 
     The periodic task of the controller does so, or an operator with kafka-leader-election.sh. The acknowledged records
-    that the new leader lacks are lost. It lacks them all if it has yet to read of its removal, and to delete its log.
+    that the new leader lacks are lost, so they are taken out of `acknowledged`. In one case, all records count as lost:
+      1. A reassignment removes the replica from a broker, and another one adds it again.
+      2. That broker is elected before it has read either change. It still has its old log.
+      3. It reads of the removal, and deletes that log.
     """
     fenced = s.controller.fenced
     leader_epoch = state.current(s).leader_epoch + 1

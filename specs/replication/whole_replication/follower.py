@@ -1,7 +1,10 @@
 """What a follower does: it fetches, and appends or truncates as the response says.
 
+An action returns False if it can't happen in the state. `@upholds` names the guarantees that rest on it, such as REP-1.
+A flag that `ablation` declares injects a known bug, and is normally False.
+
 Source: KIP-595, KIP-320, KIP-279, KIP-903; kafka.server.AbstractFetcherThread of Apache Kafka.
-Left out: the fetches that meet a gap of retention or compaction (see `gaps`).
+Left out: fetches of offsets from which retention or compaction has removed records (see the module `gaps`).
 """
 
 from __future__ import annotations
@@ -53,7 +56,13 @@ def is_answer_now(s: State, follower: int) -> bool:
 
 
 def adopted_high_watermark(fetch: state.Fetch, log: state.Replica) -> int:
-    """The leader's high watermark, or the nearest offset of the follower's log. That of a new leader may be low."""
+    """The leader's high watermark, clamped to the start and the end of the follower's log.
+
+    The high watermark of a follower may therefore go back when the leader changes:
+      1. Leader A raises its high watermark to 6, tells follower C, and dies before it has told follower B.
+      2. B is elected. It has all records, but its high watermark is still 5.
+      3. C fetches from B and adopts 5. Both reach 6 again once B's followers have fetched.
+    """
     return max(min(fetch.end_offset, log.log_end_offset), log.log_start_offset)
 
 

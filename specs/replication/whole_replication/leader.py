@@ -3,9 +3,12 @@
 A broker reads the metadata log late, so a former leader may go on as a zombie. Producers use acks=all: a record is
 acknowledged once the high watermark of its leader passes it.
 
+An action returns False if it can't happen in the state. `@upholds` names the guarantees that rest on it, such as REP-1.
+A flag that `ablation` declares injects a known bug, and is normally False.
+
 Source: KIP-966, KIP-903, KIP-595, KIP-497, KIP-320; kafka.cluster.Partition and kafka.server.ReplicaManager of Apache
 Kafka; Vanlightly's published spec of KIP-966 in TLA+.
-Left out: the fetches that meet a gap of retention or compaction (see `gaps`).
+Left out: fetches of offsets from which retention or compaction has removed records (see the module `gaps`).
 """
 
 from __future__ import annotations
@@ -18,14 +21,14 @@ from logproof.specs.replication.whole_replication.state import LOG_SIZE, MAX_REC
 
 OUTDATED_LEADER_COUNTS = ablation(
     "outdated_leader_counts",
-    "Records count as acknowledged if a leader does so that an unclean election has deposed: they may be lost.",
+    "The acknowledgements of a leader that an unclean election has deposed count too, although they may be lost.",
     Expect("leader_completeness", 8, {}),
 )
 ONE_LEADER = {"max_leader_epoch": 0, "max_lossy_restarts": 0, "max_reassignments": 0, "max_fences": 0}
 KNOWN_METADATA_ENDS_REQUEST = ablation(
     "known_metadata_ends_request",
-    "Apache Kafka 3.9 to 4.4, Partition.makeLeader: a leader that reads a record which it knows from a response "
-    "forgets its next request for another ISR, although that request is still valid.",
+    "Apache Kafka 3.9 to 4.4, Partition.makeLeader: a leader reads an ISR change in the metadata log that it knows "
+    "from a response. It then forgets the AlterPartition request that it has sent since, which is still valid.",
     Expect("leader_completeness", 13, ONE_LEADER | {"isr_responses": 1, "max_partition_epoch": 3}),
 )
 
@@ -68,7 +71,10 @@ def leader_advance_high_watermark(s: State, leader: int) -> bool:
     watermark does not advance while the ISR is below min.insync.replicas: in that time the controller may elect members
     of the ELR, which the leader does not know.
 
-    A leader that an unclean election has deposed may go on for a while. What it acknowledges then does not count.
+    The acknowledgements of a leader that an unclean election has deposed don't count:
+      1. Leader 0 is the only member of the ISR, and loses its connection to the controller.
+      2. The controller fences broker 0, and elects broker 1 uncleanly.
+      3. Broker 0 has not heard of that, and acknowledges a record that broker 1 will never get.
     """
     replica = s.replicas[leader]
     offset = replica.high_watermark
@@ -173,7 +179,11 @@ def leader_take_isr_change(s: State, leader: int) -> bool:
 @upholds("REP-3")
 @action(leader=REPLICA)
 def leader_read_known_metadata(s: State, leader: int) -> bool:
-    """A leader reads the record that it knows from a response. The record has nothing new, so the leader skips it."""
+    """A leader reads an ISR change in the metadata log that it knows from a response, and skips that change.
+
+    The leader must keep the request that it has sent since. Otherwise it would commit records without a follower that
+    the controller is about to add to the ISR.
+    """
     if not state.is_running(s, leader) or not s.replicas[leader].is_ahead_of_metadata:
         return False
     s.replicas[leader].is_ahead_of_metadata = False

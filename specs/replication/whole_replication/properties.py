@@ -1,5 +1,11 @@
 """The properties of `whole_replication`, the states that must be reachable, and the mapping to `log.log_order`.
 
+An invariant takes one state, and a step property takes the states before and after any action. Each docstring begins
+with the id of the guarantee that the property states; docs/reference/guarantees.md lists them.
+
+An unclean election loses records by design. After one, the main spec no longer demands some of these properties;
+`conditional_properties` says which. A *lossy restart* is one after a crash that may have lost records.
+
 Source: KIP-966; Vanlightly's prose on the correctness of Kafka replication (leader candidate completeness, replication
 quorum superset, unclean exclusion); Gustafson's published specs for the log properties.
 Left out: liveness, such as an ISR that grows again, or a record that is acknowledged in the end.
@@ -49,7 +55,11 @@ def has_kept_enough_replicas(s: State) -> bool:
 
 
 def no_acknowledged_record_lost(s: State) -> bool:
-    """REP-6.loss: fewer lossy restarts than min.insync.replicas since the ISR had that size lose no record.
+    """REP-6.loss: some replica has each acknowledged record, unless min.insync.replicas eligible replicas have crashed.
+
+    Only the lossy restarts since the ISR last had that many members count. With a minimum of 2, this run is excused:
+      1. The ISR is {0, 1}, and a record is acknowledged.
+      2. Broker 0 loses its disk. Broker 1 loses its disk too, before any replica has caught up.
 
     Harm: A record was acknowledged, and now no replica has it any more.
     """
@@ -61,7 +71,10 @@ def no_acknowledged_record_lost(s: State) -> bool:
 
 
 def exposed_records_are_acknowledged(s: State) -> bool:
-    """REP-2.safe: every record below a leader's high watermark is acknowledged, so all leaders show the same."""
+    """REP-2.safe: every record below a leader's high watermark is acknowledged, so all leaders show the same.
+
+    That includes zombie leaders. Otherwise a consumer of a zombie could read a record that the true leader lacks.
+    """
     return all(
         state.holds(s.replicas[leader], offset, s.acknowledged[offset])
         for leader in range(REPLICAS)
@@ -86,7 +99,10 @@ def isr_has_what_leaders_expose(s: State) -> bool:
 
 
 def logs_agree_below_high_watermark(s: State) -> bool:
-    """LOG-3.agree: two replicas agree on every record that is below both of their high watermarks."""
+    """LOG-3.agree: two replicas agree on every record that is below both of their high watermarks.
+
+    Otherwise a consumer would get another record at the same offset when it reads from another replica.
+    """
     return all(
         same_entry(s.replicas[a], s.replicas[b], offset)
         for a in range(REPLICAS)
@@ -168,7 +184,10 @@ def replication_quorum_covers_election_quorum(s: State) -> bool:
 
 
 def isr_and_elr_are_valid(s: State) -> bool:
-    """REP-6: ISR and ELR have no common member, and the ELR is empty while the ISR has min.insync.replicas members."""
+    """REP-6: ISR and ELR have no common member, and the ELR is empty while the ISR has min.insync.replicas members.
+
+    With a large enough ISR, the leader commits records that members of the ELR lack. Electing one would lose them.
+    """
     return state.current(s).isr & s.controller.elr == 0 and (
         s.controller.elr == 0 or count(state.current(s).isr) < MIN_INSYNC_REPLICAS
     )
@@ -183,7 +202,10 @@ def isr_is_unfenced(s: State) -> bool:
 
 
 def leader_is_in_isr(s: State) -> bool:
-    """REP-1: the controller's leader, if there is one, is in its ISR."""
+    """REP-1: the controller's leader, if there is one, is in its ISR.
+
+    `leader_completeness` speaks of the ISR. So without this property, the leader itself could lack a record.
+    """
     return state.current(s).leader == NONE or contains(state.current(s).isr, state.current(s).leader)
 
 
@@ -216,7 +238,11 @@ def high_watermark_never_regresses(before: State, after: State) -> bool:
 
 
 def small_isrs_commit_nothing(before: State, after: State) -> bool:
-    """REP-6.commit: a leader whose ISR is too small commits nothing, and appends only records with acks=1."""
+    """REP-6.commit: a leader whose ISR is too small commits nothing, and appends only records with acks=1.
+
+    Otherwise a record would be committed with fewer than min.insync.replicas copies. A record of the spec does not say
+    which acks it has, so appends are checked only if all producers use acks=all (the bound `acks_1` is 0).
+    """
     return all(
         after.replicas[r].high_watermark <= log.high_watermark
         and (state.ACKS_1 == 1 or after.replicas[r].log_end_offset <= log.log_end_offset)
@@ -258,7 +284,10 @@ def outdated_isr_changes_are_refused(before: State, after: State) -> bool:
 
 
 def acknowledged_records_are_final(before: State, after: State) -> bool:
-    """LOG-1.final: the acknowledged record at an offset never changes."""
+    """LOG-1.final: the acknowledged record at an offset never changes.
+
+    Otherwise two producers could be told the same offset, and one of their records would be lost.
+    """
     return all(
         before.acknowledged[offset] == NONE or after.acknowledged[offset] == before.acknowledged[offset]
         for offset in range(LOG_SIZE)

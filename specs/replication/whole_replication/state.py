@@ -1,9 +1,12 @@
-"""The state of `whole_replication`: the metadata log, the brokers, their messages, and functions that read them.
+"""The state of `whole_replication`: one partition with its brokers, the controller, and the messages between them.
 
-A broker's view of the partition is the record of the controller's metadata log that it has read last. Each replica has
-at most one fetch and one AlterPartition request in flight, like the fetcher threads and the AlterPartition manager of
-Apache Kafka. An older fetch that a newer one overtakes would be refused by its fetch session (KIP-227), so it counts as
-lost.
+The controller appends each change of the partition to its metadata log. A broker's view of the partition is the record
+of that log that it has read last, so brokers may disagree on the leader. Each replica has at most one fetch and one
+AlterPartition request in flight, like the fetcher threads and the AlterPartition manager of Apache Kafka. An older
+fetch that a newer one overtakes would be refused by its fetch session (KIP-227), so it counts as lost.
+
+A `bound` limits a search, or switches a feature on. A *gap* is the part of a log from which retention or compaction has
+removed records. All actions on gaps are in the module `gaps`, and a first reading can skip them.
 
 Source: KIP-966 (eligible leader replicas), KIP-903 (broker epochs in fetches), KIP-497 (AlterPartition), KIP-595
 (diverging epochs in fetch responses); kafka.cluster.Partition, kafka.cluster.Replica and
@@ -42,6 +45,7 @@ REPLICA_CHANGES = bound("replica_changes", 1, low=0, high=1, doc="0 if all broke
 ISR_RESPONSES = bound("isr_responses", 0, low=0, high=1, doc="1 if a leader may take its new ISR from the response")
 SLOW_RESTARTS = bound("slow_restarts", 0, low=0, high=1, doc="1 if a broker may restart long before it is registered")
 RARE_CHOICES = bound("rare_choices", 0, low=0, high=1, doc="1 if nodes also make safe choices without a reason")
+"""For example, the controller may then refuse a valid AlterPartition request."""
 
 REPLICA = Id("replica", REPLICAS)
 EPOCH = Int(0, MAX_LEADER_EPOCH)
@@ -65,7 +69,7 @@ OUT_OF_RANGE: Final = 5
 DIVERGING_IN_GAP: Final = 6
 """As DIVERGING, from a leader that no longer knows exactly where the logs diverge. Its log ends at `end_offset`."""
 RESPONSE_WITH_GAP: Final = 7
-"""As RESPONSE, from a part of the log that compaction has thinned out. Only `gaps` has these three stages."""
+"""As RESPONSE, from a part of the log that compaction has thinned out. The last three stages occur only with gaps."""
 STAGES: Final = (
     "NOTHING", "REQUEST", "RESPONSE", "DIVERGING", "PARKED", "OUT_OF_RANGE", "DIVERGING_IN_GAP", "RESPONSE_WITH_GAP",
 )  # fmt: skip
@@ -97,8 +101,9 @@ class Replica(Record):
 
     The controller writes `broker_epoch` when it registers the broker. All other fields are the broker's own.
     `epoch_start_offset` is the log end offset at which a leader's epoch began; 0 for other replicas.
-    The replica has no record below `log_start_offset`, and may lack any below `intact_offset`. `entries` keeps them all
-    the same, so that the properties can speak of them. Only the actions of `gaps` raise these two offsets.
+
+    Retention has removed the records below `log_start_offset`, and compaction may have removed any record below
+    `intact_offset`. `entries` keeps the removed records all the same, so that the properties can speak of them.
     """
 
     entries = Array(Entry, LOG_SIZE)
@@ -147,7 +152,7 @@ class AlterPartition(Record):
     leader_epoch = EPOCH
     broker_epoch = BROKER_EPOCH
     is_forgotten = Bool()
-    """Whether the leader no longer knows that it has sent the request. Only Apache Kafka's rule sets this."""
+    """Whether the leader no longer knows of the request. Only the bug `known_metadata_ends_request` sets this."""
 
 
 class Registration(Record):
@@ -160,8 +165,9 @@ class Registration(Record):
 class Partition(Record):
     """A record of the metadata log: the state of the partition from one partition epoch on.
 
-    The ELR is left out, because brokers don't use it. The replicas are all brokers but those in `unassigned`, from
-    which a reassignment has removed the partition. A broker that has never had it is simply outside the ISR.
+    The ELR is left out, because brokers don't use it. `unassigned` has the brokers from which a reassignment has
+    removed the partition. The spec treats each other broker as a replica. A broker that has never had the partition is
+    like a replica with an empty log outside the ISR.
     """
 
     leader = Maybe(REPLICA)
@@ -184,17 +190,29 @@ class Controller(Record):
 
 
 class Prefix(Record):
-    """The beginning of a leader's log, with the records that the leader has removed."""
+    """A copy of the start of a leader's log, with its removed records. It goes with a fetch response about a gap.
+
+    No real response has this copy. For example, a real leader says only "start over at offset 7". The spec then gives
+    the follower the entries 0 to 6 from the copy, marked as removed, so that the properties can still compare the two
+    logs.
+    """
 
     entries = Array(Entry, LOG_SIZE)
     log_end_offset = OFFSET
     intact_offset = OFFSET
     allows_any_cut = Bool()
-    """Whether the leader has seen that the follower lacks a committed record, and does not count on that follower."""
+    """Whether the follower may truncate its log at any offset when it gets the response.
+
+    That is safe if the follower lacks a committed record, and the leader has counted none of its fetches. Such a
+    follower can't be elected cleanly, so no record depends on it.
+    """
 
 
 class State(Record):
-    """The partition. `nodes` says who may use which field."""
+    """The whole system. The module `nodes` declares which node may read and write each field.
+
+    The fields from `acknowledged` on are history variables: no node has them. Only properties and bounds read them.
+    """
 
     replicas = Array(Replica, REPLICA)
     fetches = Array(Fetch, REPLICA)
@@ -212,7 +230,7 @@ class State(Record):
     unclean_epoch = Maybe(EPOCH)
     """The leader epoch of the last unclean election."""
     prefixes = Array(Prefix, REPLICA)
-    """For each follower with a response of `gaps`, the part of the leader's log that the response stands for."""
+    """For each follower, the copy that goes with its pending fetch response, if that response is about a gap."""
     has_had_too_few_replicas = Bool()
     """Whether the creation or a reassignment has left fewer eligible replicas than min.insync.replicas.
 

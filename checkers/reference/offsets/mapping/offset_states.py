@@ -1,7 +1,10 @@
-"""What happens to one committed offset, and to the members that read its partition, as a journal of the main spec.
+"""Translates what the reference implementation does with one committed offset into steps of the spec `group_offsets`.
 
-This module only translates. Whatever needs a decision belongs in the spec. Where a step needs a version of the log, the
-journal proposes the earliest one that fits, and the spec checks it.
+The simulator's observers call these methods, and each call appends steps to a *journal*. The compiled spec later takes
+these steps, and reports the first one that it does not allow. This module only translates, and judges nothing.
+
+In the spec, *version* n is the committed offset after n stored writes. A real response names no version, so the journal
+proposes the earliest one that fits, and the spec checks it.
 """
 
 from __future__ import annotations
@@ -22,7 +25,7 @@ from logproof.specs.offsets.group_offsets import protocol, state
 
 NUMBER_MAX: Final = (1 << 30) - 1
 PAST_MS: Final = 1 << 28
-"""How long before the beginning of a journal the time of the spec begins."""
+"""The spec's clock begins so long before the journal, since it has no negative times and a commit may be older."""
 FEW_COMMITS: Final = {"max_commits": 96, "max_writes": 96}
 MANY_COMMITS: Final = {"max_commits": MAX_VALUES // len(state.Commit.fields), "max_writes": 2560}
 """As many commits as fit into an array of the spec's state."""
@@ -91,11 +94,13 @@ class OffsetStates(GrowingJournal):
         self.initial = self.initial.copy()
         self.initial[self.oracle.column_of["offsets", "commits_first"]] = settings.commits_before_processing
         self.retention_ms = settings.offsets_retention_ms - 1
-        """The greatest age that an offset must reach. In Kafka, it may go when it is as old as the retention."""
+        """One less than the setting: Kafka may expire an offset of just that age, and the spec only an older one."""
         self.unit_ms = unit_ms
         self.commits_first = settings.commits_before_processing
         self.may_use_earlier_answers = not settings.ignores_earlier_answers
+        """Whether a member may begin at a response from before it took the partition, as in older saved runs."""
         self.has_marks = settings.offset_fetch_waits_for_mark
+        """Whether the coordinator replicates a record before each response, so that a replaced one never responds."""
         self.first_offset = first_offset
         self.first_ms = now_ms - PAST_MS * unit_ms
         self.metadata_numbers = {ABSENT: 0}
@@ -122,7 +127,10 @@ class OffsetStates(GrowingJournal):
                 listener(action, arguments)
 
     def in_spec(self, value: Offset) -> tuple[int, int]:
-        """The arguments `offset` and `metadata`. The second tells all values apart, also beyond the bounds."""
+        """The arguments `offset` and `metadata` for the spec.
+
+        Each different value gets its own number as `metadata`. So two values differ even if their offsets are clamped.
+        """
         offset = NONE if value.offset < 0 else self.shifted(value.offset)
         return offset, self.metadata_numbers.setdefault(value, len(self.metadata_numbers))
 
@@ -192,7 +200,7 @@ class OffsetStates(GrowingJournal):
             self.write("group_change_members", membership)
 
     def remove(self, now_ms: int, action: str, *arguments: int) -> None:
-        """A tombstone is committed. It may be for an offset that is only staged, or is gone already."""
+        """A tombstone is committed. The offset may be gone already, or may be that of an open transaction."""
         self.add_version(ABSENT, now_ms)
         self.write(action, *arguments)
 
@@ -240,7 +248,11 @@ class OffsetStates(GrowingJournal):
         self.write("member_take", self.member_of(client))
 
     def begin(self, client: int, offset: int, leader_epoch: int) -> None:
-        """A member has got a position, at an offset or at `NO_OFFSET`. Only some settings allow an old answer."""
+        """A member has got a position, at an offset or at `NO_OFFSET`.
+
+        If its OffsetFetch response was outdated, and the settings allow that, the step says so, and the spec no longer
+        demands at-most-once. If the settings rule that out, the usual step is written, and the spec refuses it.
+        """
         answer = self.answers.pop(client, Answer(version=0, metadata="", is_fresh=True))
         value = self.in_spec(Offset(offset, leader_epoch, answer.metadata))
         start = self.shifted(offset)
@@ -252,7 +264,7 @@ class OffsetStates(GrowingJournal):
             self.write("member_begin_at_outdated_answer", self.member_of(client), answer.version, *value)
 
     def note_position(self, client: int, offset: int) -> None:
-        """A response may have moved a position. That counts from the next poll on, unless the member has stopped."""
+        """A response may have reset a member's position. The next `poll` writes that step into the journal."""
         reader = self.readers.get(client)
         if reader is None:
             return
