@@ -12,6 +12,7 @@ from logproof.checkers.results.quantity import quantity
 from logproof.checkers.verify.check import CheckOutcome, Evidence, Excused, GuaranteeCheck
 from logproof.checkers.verify.results.clause_specs import specs_of
 from logproof.checkers.verify.results.coverage import SUPPORTING, Coverage, status_of, verdict_of
+from logproof.checkers.verify.results.gone_names import is_about_gone_name
 from logproof.checkers.verify.results.runner import Result
 from logproof.checkers.verify.results.scene_bounds import describe_scenes
 from logproof.reports.evidence.causes import cause_of
@@ -89,7 +90,7 @@ def describe_failures(results: Sequence[Result], width: int) -> Iterator[str]:
             cause = result.outcome.breaks or problem
             causes.setdefault(CONSEQUENCE if is_consequence else cause, []).append(result)
     for same_cause in causes.values():
-        same_cause.sort(key=lambda result: not result.outcome.story)
+        same_cause.sort(key=lambda result: (not result.outcome.story, is_stopped(result)))
     for first, *others in sorted(causes.values(), key=lambda same_cause: order_of(same_cause[0].outcome)):
         yield ""
         if first.outcome.story:
@@ -101,6 +102,11 @@ def describe_failures(results: Sequence[Result], width: int) -> Iterator[str]:
             more = f" and {len(others) - NAMED_MAX} more" if len(others) > NAMED_MAX else ""
             yield from indented(f"likewise: {names}{more}", indent=4, width=width)
         yield f"    to reproduce: {first.check.command}"  # on one line, so that it can be copied
+
+
+def is_stopped(result: Result) -> bool:
+    """Whether a check was not run, since another one has used a name that is gone."""
+    return is_about_gone_name(result.outcome.problem) and not result.seconds
 
 
 def order_of(outcome: CheckOutcome) -> tuple[bool, bool, int]:

@@ -12,6 +12,7 @@ from logproof.checkers.verify.results.kept_results import KeptResults, UsedCode
 from logproof.checkers.verify.results.runner import FollowUp, Resources, Result, groups_of, run_checks, task_of
 from logproof.cli.verify import report_at_interrupt
 from logproof.reports.evidence.causes import place_of
+from logproof.reports.evidence.text import describe_failures
 from tests.checkers.verify.results import processes
 from tests.checkers.verify.results.processes import append_line, check, die, fail, hold, sleep_for_ever
 
@@ -124,6 +125,7 @@ def test_a_name_that_the_model_lacks_stops_all_checks_with_one_message(run, name
     (problem,) = {result.outcome.problem for result in results}
     assert [result.outcome.verdict for result in results] == ["unknown"] * 4
     assert f"ClientMetadata has no `{name}`" in problem
+    assert "".join(describe_failures(results[::-1], 120)).startswith("uses it has no verdict")
     file, line = place_of(results[0])
     assert name in file.read_text().splitlines()[line - 1]
 
