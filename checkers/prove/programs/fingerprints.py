@@ -1,24 +1,26 @@
 """Fingerprints of the code that a proof trusts, so that an edit of this code voids the proof.
 
 A fingerprint covers a function, the constants that it reads, and all code that it can call. Comments, docstrings,
-annotations of parameters, and layout are not part of it. A value that is not understood is refused, since it could
-hide code or state.
+annotations of parameters, layout, and the names of functions are not part of it. A value that is not understood is
+refused, since it could hide code or state.
 """
 
 from __future__ import annotations
 
 import ast
+import builtins
 import dataclasses
 import dis
 import hashlib
 import inspect
+import re
 import sys
 import textwrap
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterable, Iterator
 from enum import Enum
 from functools import cache, cached_property, partial
 from types import CodeType, FunctionType, ModuleType
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from logproof.checkers.compiler.bytecode import codes_in
 from logproof.checkers.compiler.code_text import text_of_code
@@ -34,6 +36,8 @@ REFLECTIVE_NAMES: Final = frozenset(
     | {"attrgetter", "methodcaller", "__getattribute__", "__globals__", "__subclasses__"}
 )
 """With these, code can reach other code without naming it."""
+BUILT_IN: Final = builtins, int, str, bytes, list, tuple, dict, set, range
+STRING_OR_WORD: Final = re.compile(r"""'(?:\\.|[^'\\\n])*'|"(?:\\.|[^"\\\n])*"|\w+""")
 
 
 def fingerprint(root: object, classes: Collection[type] = (), without: Collection[object] = ()) -> str:
@@ -46,6 +50,17 @@ def fingerprint(root: object, classes: Collection[type] = (), without: Collectio
     return hashlib.sha256("\n".join(texts).encode()).hexdigest()[:DIGITS]
 
 
+class Source(NamedTuple):
+    """The text of a function or a class."""
+
+    text: str
+
+    def in_order(self, names: Iterable[str]) -> list[str]:
+        """Some names as they first appear. The order in the bytecode depends on the version of Python."""
+        places = {word: place for place, word in enumerate(dict.fromkeys(re.findall(r"\w+", self.text)))}
+        return sorted(names, key=lambda name: (places.get(name, -1), name))
+
+
 class Reachable:
     """Collects what the behaviour of some code depends on."""
 
@@ -53,7 +68,11 @@ class Reachable:
         self._without = without
         self._owners: list[type | ModuleType] = list(classes)
         """The classes and modules whose members count if some of the code names them."""
-        self._names = set[str]()
+        self._names: dict[str, None] = {}
+        self._functions: dict[str, None] = {}
+        """The names of the functions, in the order in which they were met."""
+        self._taken = {name for value in BUILT_IN for name in dir(value)}
+        """The names that mean something in the standard library, so that the code may depend on them."""
         self._texts: list[str] = []
         self._numbers: dict[int, int] = {}
         """The order in which the functions and classes were met, by their ids."""
@@ -69,19 +88,29 @@ class Reachable:
                 if self._reader is not None:
                     require_constant(self._reader, name, getattr(self._owners[number], name))
                 self._add(f"{self._owners[number].__name__}.{name}", value)
-        return self._texts
+        return self._with_numbered_functions()
+
+    def _with_numbered_functions(self) -> list[str]:
+        """The texts with a number for the name of each function, unless that name also has another meaning."""
+        fields = {name for owner in self._owners for name in getattr(owner, "__annotations__", ())}
+        names = (name for name in self._functions if not (name in self._taken or name in fields or is_special(name)))
+        numbers = {name: f"#{number}" for number, name in enumerate(names)}
+        return [STRING_OR_WORD.sub(lambda word: numbers.get(word[0], word[0]), text) for text in self._texts]
 
     def _named_members(self) -> Iterator[tuple[int, str]]:
         for number, owner in enumerate(self._owners):
-            names = (name for name in sorted(self._names) if name in vars(owner) and not is_special(name))
+            names = (name for name in self._names if name in vars(owner) and not is_special(name))
             yield from ((number, name) for name in names if not is_field(vars(owner)[name]))
 
     def _add(self, name: str, value: object) -> None:
         if any(value is excluded for excluded in self._without):
             self._texts.append(name)
+        elif type(value) is Source:
+            self._texts.append(value.text)
         elif type(value) in PLAIN_TYPES:
             self._texts.append(f"{name} = {value!r}")
         elif is_standard_code(value):
+            self._taken.update((name, *dir(value)))
             self._texts.append(f"{name} = {getattr(value, '__name__', value)}")
         elif id(value) in self._numbers:
             self._texts.append(f"{name} = number {self._numbers[id(value)]}")
@@ -123,11 +152,14 @@ class Reachable:
     def _parts_of_function(self, function: FunctionType) -> Iterator[tuple[str, object]]:
         code = function.__code__
         self._reader = self._reader or function
+        source = Source("")
         if not is_standard(function.__globals__["__name__"]):  # else it is the wrapper of a decorator
-            self._names.update(names_in(code))
-            yield "source", essential_source(code)
+            source = Source(essential_source(code))
+            self._names |= dict.fromkeys(source.in_order(names_in(code)))
+            self._functions[code.co_name] = None
+            yield "source", source
         yield "defaults", (function.__defaults__, tuple((function.__kwdefaults__ or {}).items()))
-        for name in sorted({path[0] for path in names_read(code)}):
+        for name in source.in_order({path[0] for path in names_read(code)}):
             value = outer_value(function, name)
             if value is MISSING:
                 raise Unsupported(f"`{name}` has no value yet in {function.__name__}")
@@ -149,9 +181,11 @@ def names_in(code: CodeType) -> set[str]:
 
 def parts_of_class(kind: type) -> Iterator[tuple[str, object]]:
     """Its definition, and the code that runs without being named, even if that was set after the definition."""
-    yield "source", essential_source(kind)
+    source = Source(essential_source(kind))
+    yield "source", source
     yield "bases", (*kind.__bases__, type(kind))
-    for name, member in sorted(vars(kind).items()):
+    for name in source.in_order(vars(kind)):
+        member = vars(kind)[name]
         is_special_code = is_special(name) and is_written_code(member)
         if is_special_code or (inspect.isdatadescriptor(member) and not is_field(member)):
             yield name, member

@@ -150,35 +150,35 @@ class Trusted(NamedTuple):
 
 
 TRUSTED_RECORDS: Final = (
-    Trusted(Group, "keeps its fields as they are given", "567712ee3b0a"),
-    Trusted(Member, "keeps its fields as they are given", "47e3244b3209"),
-    Trusted(Topic, "keeps its fields as they are given", "475c017961e3"),
-    Trusted(TopicPartition, "keeps its two fields, and is compared and hashed by both", "5a875a611082"),
+    Trusted(Group, "keeps its fields as they are given", "3ca951abaeed"),
+    Trusted(Member, "keeps its fields as they are given", "333b1b808f36"),
+    Trusted(Topic, "keeps its fields as they are given", "e4bb75adf9f1"),
+    Trusted(TopicPartition, "keeps its two fields, and is compared and hashed by both", "0f426acb10f2"),
 )
 TRUSTED_CALLER: Final = Trusted(
-    by_sets.assign, "only renames the members and partitions of a group and of its result", "7b005f974d52", "by_sets."
+    by_sets.assign, "only renames the members and partitions of a group and of its result", "641f2edb5ee7", "by_sets."
 )
 """The groups of the reference reach each assignor through this function."""
 TRUSTED_ROUND: Final = Trusted(
-    RackRound, "returns, and says that racks don't matter if no member has one", "3b63e10b618e"
+    RackRound, "returns, and says that racks don't matter if no member has one", "f7edf4942b3e"
 )
-TRUSTED_NUMBERS: Final = Trusted(RackRound.numbers_of, "returns a new set of numbers", "eff22f7e18cc")
-TRUSTED_RACKS: Final = Trusted(Racks.of, "returns dicts of the declared types", "bf3c887c9257")
+TRUSTED_NUMBERS: Final = Trusted(RackRound.numbers_of, "returns a new set of numbers", "203191942fdf")
+TRUSTED_RACKS: Final = Trusted(Racks.of, "returns dicts of the declared types", "977c0b33ffd5")
 TRUSTED_COMPARISON: Final = Trusted(
     subscriptions_equal,
     "returns True for equal subscriptions, and False for different ones if none is empty",
-    "5a14f1406684",
+    "8a6fe2543353",
 )
 TRUSTED_BY_STICKY: Final = (
     TRUSTED_COMPARISON,
-    Trusted(hash_order, "returns its keys in some order", "f982b31044ac"),
-    Trusted(string_hash, "returns a number for each id", "22d183dbc38e"),
+    Trusted(hash_order, "returns its keys in some order", "d25b59065255"),
+    Trusted(string_hash, "returns a number for each id", "ace6c4896ef2"),
 )
 TRUSTED_BY_UNIFORM: Final = (
     Trusted(
         ASSIGNORS["server-uniform"],
         "returns the result of `assign_same_subscriptions` for equal subscriptions",
-        "1f068b6fd658",
+        "cceddba78ce7",
     ),
 )
 

@@ -66,3 +66,33 @@ def test_an_edit_behind_any_call_changes_the_fingerprint(text, tmp_path, monkeyp
 def test_what_is_not_understood_is_refused(text, tmp_path, monkeypatch):
     with pytest.raises(Unsupported):
         fingerprint_of(text, tmp_path / "trusted.py", monkeypatch)
+
+
+CALLS = """
+class C:
+    def {method}(self, values):
+        return {first}() - {second}(values.{other}(1))
+def {one}(*_):
+    return 1
+def {two}(*_):
+    return inner()
+def root():
+    return C().{method}([1])"""
+NAMES = {"method": "total", "one": "a", "two": "b", "first": "a", "second": "b", "other": "count"}
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "is_same"),
+    [
+        ({}, {"method": "amount", "one": "z", "first": "z"}, True),
+        ({}, {"first": "b", "second": "a"}, False),
+        ({}, {"one": "b", "two": "a"}, False),
+        ({"method": "count"}, {"method": "index", "other": "index"}, False),
+    ],
+)
+def test_only_a_rename_that_keeps_the_meaning_keeps_the_fingerprint(before, after, is_same, tmp_path, monkeypatch):
+    old, new = (
+        fingerprint_of(CALLS.format(**NAMES | names), tmp_path / f"version_{index}.py", monkeypatch)
+        for index, names in enumerate((before, after))
+    )
+    assert (old == new) == is_same
