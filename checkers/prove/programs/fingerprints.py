@@ -44,7 +44,7 @@ def fingerprint(root: object, classes: Collection[type] = (), without: Collectio
     """The fingerprint of a function or a class. Raises Unsupported for a value that is not understood.
 
     A class counts with its fields, its special methods, and the members that some of the code names. `classes` are
-    those of the arguments. What is in `without` counts only with its name.
+    those of the arguments. What is in `without` counts only with its place there.
     """
     texts = Reachable(classes, without).texts_from(root)
     return hashlib.sha256("\n".join(texts).encode()).hexdigest()[:DIGITS]
@@ -103,8 +103,10 @@ class Reachable:
             yield from ((number, name) for name in names if not is_field(vars(owner)[name]))
 
     def _add(self, name: str, value: object) -> None:
-        if any(value is excluded for excluded in self._without):
-            self._texts.append(name)
+        if places := [place for place, excluded in enumerate(self._without) if value is excluded]:
+            self._texts.append(f"{name} = left out {places}")
+            if isinstance(value, FunctionType):
+                self._functions[value.__name__] = None
         elif type(value) is Source:
             self._texts.append(value.text)
         elif type(value) in PLAIN_TYPES:

@@ -156,7 +156,7 @@ TRUSTED_RECORDS: Final = (
     Trusted(TopicPartition, "keeps its two fields, and is compared and hashed by both", "0f426acb10f2"),
 )
 TRUSTED_CALLER: Final = Trusted(
-    by_sets.assign, "only renames the members and partitions of a group and of its result", "641f2edb5ee7", "by_sets."
+    by_sets.assign, "only renames the members and partitions of a group and of its result", "de4f96609205", "by_sets."
 )
 """The groups of the reference reach each assignor through this function."""
 TRUSTED_ROUND: Final = Trusted(
@@ -178,7 +178,7 @@ TRUSTED_BY_UNIFORM: Final = (
     Trusted(
         ASSIGNORS["server-uniform"],
         "returns the result of `assign_same_subscriptions` for equal subscriptions",
-        "cceddba78ce7",
+        "1d2a6dc87444",
     ),
 )
 
