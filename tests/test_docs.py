@@ -56,8 +56,9 @@ def test_drawings_are_what_the_commands_above_them_print(page: Path, request: py
     assert drawn == text
 
 
-def test_the_picture_of_the_readme_is_its_counterexample(tmp_path: Path) -> None:
-    drawn = tmp_path / "lost-record.svg"
+def test_the_picture_of_the_readme_is_its_counterexample(tmp_path: Path, request: pytest.FixtureRequest) -> None:
+    folder = DOCS / "images" if request.config.getoption("--rewrite-scenarios") else tmp_path
+    drawn = folder / "lost-record.svg"
     assert logproof("replay", "replication-kip_279-strong_isr", "--svg", drawn)[0] == 1
     assert drawn.read_bytes() == (DOCS / "images" / drawn.name).read_bytes()
 

@@ -16,19 +16,18 @@ import pytest
 
 from logproof.checkers.reference import bugs
 from logproof.cli.catalogue import COMMANDS
-from logproof.reports import gallery
-from logproof.specs import catalogue
 from tests.command_line import logproof
 from tests.manual import texts_with_commands
 from tests.test_installed import KINDS
 from tests.tree import ROOT
+from tools import regenerate
 
 PROGRAMS = (
     "mkdocs build",
     "pip ",
     "pytest",
     "python -m tests.mutation",
-    "python tools/write_gallery.py",
+    "python tools/regenerate.py",
     "python tools/refresh_known_runs.py",
 )
 """Each has a test below."""
@@ -140,19 +139,10 @@ def test_the_commands_of_the_mutation_score_find_injected_bugs(monkeypatch):
         assert started.pop().mutants or "--unreached" in words
 
 
-@pytest.mark.parametrize(
-    "names",
-    [
-        ["group_size"],
-        pytest.param(catalogue.NAMES, marks=pytest.mark.deep, id="all"),
-    ],
-)
-def test_the_gallery_is_written(names, tmp_path, monkeypatch):
-    wanted = {path.name for name in names for path in gallery.FOLDER.glob(f"{name}-*.json")}
-    assert arguments_of("python tools/write_gallery.py") == [[]]
-    monkeypatch.setattr(gallery, "FOLDER", tmp_path)
-    assert runpy.run_path(str(ROOT / "tools" / "write_gallery.py"))["main"](names) == 0
-    assert {path.name for path in tmp_path.iterdir()} == wanted != set()
+def test_regenerate_takes_the_shown_arguments():
+    """tests/test_regenerate.py lets it write files."""
+    for words in arguments_of("python tools/regenerate.py"):
+        assert set(regenerate.parse(words).kinds) <= set(regenerate.KINDS)
 
 
 def test_the_saved_run_of_a_bug_is_refreshed(tmp_path, monkeypatch):

@@ -12,7 +12,7 @@ pytest_plugins = ["pytester"]
 
 BUDGETS = {"plain": 190, "ci": 1800}
 """In recorded seconds, without the checks of `verify`. Their budgets are in `tests/checkers/verify/test_budgets.py`."""
-ADVICE = "run `pytest --record-times FILE` for their files, on an idle machine"
+ADVICE = "run `python tools/regenerate.py times` on an idle machine"
 
 
 @pytest.fixture

@@ -73,6 +73,7 @@ def pytest_addoption(parser):
     add = parser.getgroup("tiers", "the tiers of the tests").addoption
     add("--tier", choices=("ci",), help="run the tests that .ci/run has besides those of plain pytest")
     add("--record-times", action="store_true", help="also run the slow tests, and write the times to tests/times.json")
+    add("--without-times", action="store_true", help="name the test functions that have no recorded time")
 
 
 def pytest_configure(config):
@@ -142,6 +143,9 @@ def select_tier(config, items):
 
 @pytest.hookimpl(wrapper=True, tryfirst=True)
 def pytest_terminal_summary(terminalreporter, config):
+    if config.option.without_times:
+        for function in without_record(config.stash[TIERS]):
+            terminalreporter.write_line(f"no recorded time: {function}")
     yield
     if is_plain(config) and not config.option.collectonly:
         terminalreporter.line(REST)

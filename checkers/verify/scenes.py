@@ -24,7 +24,7 @@ PAIRS_OF_A_JOIN: Final = 400
 SOME_TRIPLES: Final = 60
 OUTDATED_COVER: Final = (
     "The messages of some scenes have changed, so these got all their single faults, which takes longer. "
-    "Run: python tools/write_scene_cover.py"
+    "Run: python tools/regenerate.py cover"
 )
 
 

@@ -7,6 +7,7 @@ import re
 import tomllib
 from argparse import ArgumentParser, Namespace
 from importlib.metadata import PackageNotFoundError, distribution
+from importlib.util import find_spec
 from pathlib import Path
 from shlex import join, quote
 from string import Template
@@ -134,7 +135,14 @@ def next_steps(arguments: Namespace, test_packages: str) -> str:
             'refutes two beliefs about acks=1, by one delay and by one fault. With ACKS = "all" in test_scenarios.py'
         )
     command = f"pytest {quote(arguments.folder.as_posix())}"
+    missing = [package for package in ("pytest", *test_packages.split()) if not is_installed(package)]
+    if missing:
+        command = f"pip install {' '.join(missing)}\n{command}"
     return f"\n{command}\n\n{finds}, all tests pass. Then put your own code in its place."
+
+
+def is_installed(package: str) -> bool:
+    return find_spec(package.replace("-", "_")) is not None
 
 
 def own_dependencies() -> list[str]:

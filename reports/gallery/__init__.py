@@ -1,6 +1,6 @@
 """The gallery: a shortest counterexample for every variant. The tests replay and check all of them.
 
-`python tools/write_gallery.py` creates it again.
+`python tools/regenerate.py gallery` creates it again.
 """
 
 from __future__ import annotations

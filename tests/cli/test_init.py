@@ -33,6 +33,14 @@ def test_the_example_is_written(project: Path) -> None:
         assert (project / init.FOLDER / name).read_bytes() == (init.EXAMPLE / name).read_bytes()
 
 
+@pytest.mark.parametrize(("missing", "first_line"), [((), "pytest example"), (("pytest",), "pip install pytest")])
+def test_the_next_step_installs_what_is_missing(project, monkeypatch, missing, first_line):
+    monkeypatch.setattr(init, "find_spec", lambda name: None if name in missing else name)
+    _, lines = logproof("init", "--scenarios", "example")
+    assert lines[lines.index("") + 1] == first_line
+    assert (project / "example").is_dir()
+
+
 def test_nothing_is_replaced(project: Path, capsys: pytest.CaptureFixture[str]) -> None:
     workflow = project / init.WORKFLOW
     workflow.parent.mkdir(parents=True)

@@ -34,7 +34,7 @@ def test_four_shards_have_each_check_once_and_equal_costs():
     assert sum(len({check.group for check in part}) for part in parts) == len({check.group for check in checks})
     seconds = [sum(expected_seconds(check.name) for check in part) for part in parts]
     assert max(seconds) < 1.05 * min(seconds)
-    assert len(stored_costs().keys() & {check.name for check in checks}) > 100, "run tools/refresh_costs.py"
+    assert len(stored_costs().keys() & {check.name for check in checks}) > 100, "run tools/regenerate.py costs"
 
 
 def test_a_merge_has_the_verdict_of_one_run_but_not_without_a_shard_or_with_other_code(folder):

@@ -84,6 +84,11 @@ def code_digest(instance: Instance, values: Iterable[object], run_time_bounds: t
     return digest_of(code.describe(tuple(values)))
 
 
+def portable_digest(instance: Instance, values: Iterable[object]) -> str:
+    """A digest of some functions with all that they call and read, which is the same on each machine."""
+    return digest_of(_Code(instance, text_and_names).describe(tuple(values)))
+
+
 def describe_shape(shape: Shape) -> Iterator[str]:
     """The fields of a state, in their order, with their types."""
     if isinstance(shape, Scalar):

@@ -1,7 +1,7 @@
 """The cover: a cheap set of the scenes' faulty runs, which `verify --quick` plays in place of all single faults.
 
 Together with the runs without faults, it takes every branch of the reference that any single fault takes. It also has
-every pair of consecutive actions that a spec follows in any of them. `tools/write_scene_cover.py` chooses it.
+every pair of consecutive actions that a spec follows in any of them. `tools/regenerate.py` chooses it.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """What each check costs. That decides the order of the checks and their shards, and a test adds it up for each budget.
 
 A cost is the time of a check with an empty cache, on a machine that does `fixed_work` in one second. So the costs that
-different machines record fit together. `tools/refresh_costs.py` writes them.
+different machines record fit together. `tools/regenerate.py` writes them.
 """
 
 from __future__ import annotations

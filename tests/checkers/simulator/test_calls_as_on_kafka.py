@@ -233,3 +233,5 @@ def test_only_deleted_inputs_keep_the_history_of_transactions_from_being_judged(
         cluster.delete_records(1, topic)
         cluster.run_for(50)
     assert len(list(cluster.check(Transactions).recorders())) == histories
+    left_out = [omission.what for omission in cluster.result.scope.not_examined]
+    assert left_out.count("the history of transactions") == 1 - histories

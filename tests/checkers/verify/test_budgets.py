@@ -12,7 +12,7 @@ from logproof.cli.verify_selection import select_checks
 
 SECONDS_OF_THE_FIRST_COMMAND = 312
 """For `verify core --quick`. A new check pays for itself: make another one cheaper, or move it to a larger budget."""
-ADVICE = "see `python tools/refresh_costs.py --help`"
+ADVICE = "run `python tools/regenerate.py costs`"
 
 
 @pytest.fixture(scope="module")

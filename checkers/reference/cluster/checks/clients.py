@@ -29,7 +29,11 @@ from dataclasses import replace
 from logproof.checkers.history.formats.json_lines_writer import Event
 from logproof.checkers.history.logs.settings import Settings as HistorySettings
 from logproof.checkers.reference.clients.partitioning_rules import EQUAL_KEYS_SHARE_A_PARTITION
-from logproof.checkers.reference.cluster.checks.anomalies import Context, find_recorded_anomalies
+from logproof.checkers.reference.cluster.checks.anomalies import (
+    Context,
+    find_recorded_anomalies,
+    history_with_deleted_records,
+)
 from logproof.checkers.reference.cluster.history_rules import OF_CLIENTS
 from logproof.checkers.reference.log.rules import LOG_IS_LINEARIZABLE
 from logproof.checkers.reference.offsets.rules import (
@@ -208,6 +212,7 @@ class Writes(Check):
         partition = self.run.cluster.partitions[0]
         log_tracker = self.run.log_tracker
         if partition.id in log_tracker.trimmed:
+            self.run.gaps.append(history_with_deleted_records("the history of single writes"))
             return
         if partition.state.leader is not None and not LOG_IS_LINEARIZABLE.is_excused(
             log_tracker.broken_in(partition.id)

@@ -15,7 +15,7 @@ from dataclasses import dataclass, field
 from typing import Final
 
 from logproof.checkers.history.logs.settings import Settings as HistorySettings
-from logproof.checkers.reference.cluster.checks.anomalies import Context, find_anomalies
+from logproof.checkers.reference.cluster.checks.anomalies import Context, find_anomalies, history_with_deleted_records
 from logproof.checkers.reference.cluster.checks.clients import broken_by_producers
 from logproof.checkers.reference.cluster.checks.convergence import broken_by
 from logproof.checkers.reference.cluster.history_rules import OF_TRANSACTIONS
@@ -409,7 +409,9 @@ class Transactions(Check):
         broken = log_tracker.broken_anywhere() | broken_by_producers(self.run)
         is_excused = are_excused(OF_TRANSACTIONS.with_assumptions(), broken)
         trimmed_topics = {log_tracker.topics[partition].name for partition in log_tracker.trimmed}
-        if not is_excused and not any(topic.removes_records or topic.name in trimmed_topics for topic in topics):
+        if any(topic.name in trimmed_topics for topic in topics):
+            self.run.gaps.append(history_with_deleted_records("the history of transactions"))
+        elif not is_excused and not any(topic.removes_records for topic in topics):
             yield Recorder(transaction_entries(self.run.deployment, log_tracker, inputs))
 
     def finish(self, *, is_drained: bool) -> Iterator[Violation]:

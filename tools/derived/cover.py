@@ -1,8 +1,10 @@
-"""Chooses the faulty runs of the scenes that `logproof verify --quick` plays, and writes them to `cover.json`.
+"""The cover: the faulty runs of the scenes that `logproof verify --quick` plays. A part is a scene.
 
-It plays all single faults and some pairs, which takes about three CPU minutes. A *feature* of a run is a statement or
-a branch of the model, or two consecutive actions of a spec. The run with the most new features for each of its events
-is chosen next, until no run has a new one. No clock is read, so the same code gives the same file.
+To choose it, all scenes get all single faults and some pairs, which takes four CPU minutes.
+
+A *feature* of a run is a statement or a branch of the model, or two consecutive actions of a spec. The run with the
+most new features for each of its events is chosen next, until no run has a new one. No clock is read, so the same code
+gives the same file.
 
 Source: the greedy algorithm for a weighted set cover (Chvátal, 1979).
 """
@@ -11,21 +13,20 @@ from __future__ import annotations
 
 import gc
 import json
-import sys
 from collections.abc import Hashable, Iterator, Sequence
 from functools import cache
 from importlib import import_module
 from itertools import pairwise
-from pathlib import Path
 from typing import Any, NamedTuple
 
 from logproof.checkers.host.worker_processes import process_pool, processors
 from logproof.checkers.reference.cluster.checks.anomalies import checking_each_history_once
 from logproof.checkers.reference.scenes.catalogue import CONTROLS, SCENES
-from logproof.checkers.reference.scenes.cover import COVER
+from logproof.checkers.reference.scenes.cover import COVER, read_cover
 from logproof.checkers.search.fault_sequences import ALL, Faults, Played, enumerate_faults
 from logproof.checkers.simulator.scripted.cluster import ScriptedCluster
-from logproof.checkers.verify.scenes import SINGLES, enumerate_scene
+from logproof.checkers.verify.scenes import SINGLES, enumerate_scene, search_cover
+from tools.derived import DerivedFiles
 
 EVENTS_OF_A_VERDICT = 300
 """What a run costs besides its events."""
@@ -43,7 +44,6 @@ class Run(NamedTuple):
 @cache
 def probes() -> Any:
     """Rewrites the model in this process, so that it counts its statements and branches."""
-    sys.path.insert(0, str(Path(__file__).parents[1]))
     return import_module("tests.mutation.probes").Probes()
 
 
@@ -99,7 +99,14 @@ def choose_cover(runs: Sequence[Run], required: Sequence[Run]) -> list[Run]:
     return list(chosen)
 
 
-def main() -> None:
+def find_outdated() -> list[str]:
+    """The scenes that are new or gone, or whose messages are no longer those for which the cover was chosen."""
+    changed = [name for name in SCENES if search_cover(name).advice]
+    return [*changed, *sorted(read_cover().keys() - SCENES.keys())]
+
+
+def write(_names: Sequence[str]) -> list[str]:
+    """Choose the whole cover anew, since a run of one scene may replace a run of another."""
     with process_pool(processors(), tasks_each=1) as pool:
         runs = [run for of_scene in pool.map(record_runs, SCENES) for run in of_scene]
     controls = {(name, enumerate_scene(name, (ALL,), bug=bug).failing_faults) for name, bug in CONTROLS.items()}
@@ -114,7 +121,8 @@ def main() -> None:
     COVER.write_text(f"{{\n{text}\n}}\n", encoding="utf-8")
     share = sum(run.events for run in cover) / sum(run.events for run in runs)
     print(f"{len(cover)} of {len(runs)} runs, with {share:.0%} of the events")
+    read_cover.cache_clear()
+    return []
 
 
-if __name__ == "__main__":
-    main()
+COVER_OF_SCENES = DerivedFiles(lambda: SCENES, find_outdated, write)
