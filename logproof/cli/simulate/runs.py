@@ -18,6 +18,7 @@ from typing import Final, NamedTuple
 from logproof.checkers.environment.choices import Choices
 from logproof.checkers.host.clock import now
 from logproof.checkers.reference.cluster.fuzzers.applications import run_with_options
+from logproof.checkers.results.model_exceptions import origin_of
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.verdict import UserError
 from logproof.checkers.search.harm import FURTHER_SEEDS, find_harm, shows_harm
@@ -25,7 +26,6 @@ from logproof.checkers.search.seeds import Totals, share_seeds
 from logproof.checkers.search.subject import Outcome, Subject
 from logproof.checkers.search.workers import Workers
 from logproof.checkers.simulator.bugs import PARTS, PROFILES, bug_names, bugs_of
-from logproof.checkers.simulator.exceptions import origin_of
 from logproof.checkers.simulator.options import RunOptions, Size
 from logproof.checkers.simulator.profiles import draw_scenario
 from logproof.checkers.simulator.result import IDLE, Result
