@@ -145,7 +145,7 @@ class ProtocolProof:
         prover = replace(self._prover(theorem, seed), hints=None if deep else Hints(read_table(self.cores_file)))
         every = list(obligations.all())
         outcomes = [prover.check(obligation, stored.get(obligation.key)) for obligation in share.of(every)]
-        weakened = list(weakened_properties(theorem.instance.spec.name)) if share.number == 0 else []
+        weakened = weakened_properties(theorem.instance.spec.name) if share.number == 0 else []
         detail = "\n".join((*(str(outcome) for outcome in outcomes if outcome.hypotheses is None), *weakened))
         verdict = verdict_of(outcomes)
         keys = tuple(obligation.key for obligation in every)

@@ -2,16 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 
 from logproof.checkers.explore.explore import explore
 from logproof.checkers.explore.options import SearchOptions
 from logproof.checkers.explore.property_parts.parts import Part, parts_of
-from logproof.checkers.explore.property_parts.witnesses import Promise, is_violated, safety_properties_of
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.verdict import Violated
+from logproof.specs.language import Record
+from logproof.specs.language.faults import FAULT_ERRORS
 from logproof.specs.language.instance import FIXED, Instance, variants
+
+Promise = Callable[..., bool]
 
 
 def describe_unneeded_parts(instance: Instance, options: SearchOptions) -> Iterator[str]:
@@ -20,7 +23,9 @@ def describe_unneeded_parts(instance: Instance, options: SearchOptions) -> Itera
     bugs = [Instance(spec, instance.bounds, variant) for name, variant in variants(spec).items() if name != FIXED]
     quiet = SearchOptions(max_states=options.max_states, memory_bytes=options.memory_bytes, workers=options.workers)
     needed_count = 0
-    for name, promise in safety_properties_of(spec).items():
+    promises: tuple[Promise, ...] = *spec.invariants, *spec.step_properties
+    for promise in promises:
+        name = promise.__name__
         if options.properties is not None and name not in options.properties:
             continue
         parts = parts_of(promise)
@@ -44,3 +49,10 @@ def without_needed(parts: list[Part], bug: Instance, promise: Promise, options: 
     if not is_complete or not is_violated(bug, promise, states):
         return parts  # the search has ended at a fault
     return [part for part in parts if not part.is_needed_by(bug, promise, states)]
+
+
+def is_violated(instance: Instance, promise: Promise, states: Sequence[Record]) -> bool:
+    try:
+        return not instance.predicate(promise)(*states)
+    except FAULT_ERRORS:
+        return False

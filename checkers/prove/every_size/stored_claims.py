@@ -21,11 +21,14 @@ import zstandard
 from logproof.checkers.prove.symbolic.instance import SymbolicInstance
 from logproof.checkers.prove.symbolic.merging import matching_terms
 from logproof.checkers.prove.symbolic.solver import solver
+from logproof.checkers.prove.symbolic.terms import add
 from logproof.specs.language import Spec
 from logproof.specs.language.instance import FIXED, Instance, variants
 
 RLIMIT: Final = 50_000_000
 NUMBERS: Final = "bit-vectors"
+UNCHECKED_CONDITIONS: Final = 16
+"""An impossible path changes no formula's meaning, and to run it is faster than to ask Z3. A loop must still end."""
 
 
 class StoredClaims(msgspec.Struct, frozen=True):
@@ -42,7 +45,8 @@ class Claims:
     def __init__(self, spec: Spec, bounds: Mapping[str, int]) -> None:
         self.spec = spec
         self.bounds = {bound.name: bounds.get(bound.name, bound.default) for bound in spec.bounds}
-        self.symbolic = SymbolicInstance(Instance(spec, self.bounds, variants(spec)[FIXED]), numbers=NUMBERS)
+        instance = Instance(spec, self.bounds, variants(spec)[FIXED])
+        self.symbolic = SymbolicInstance(instance, numbers=NUMBERS, unchecked_conditions=UNCHECKED_CONDITIONS)
         self.before = self.symbolic.state()
         self.after = self.symbolic.state("'")
         self.fields = [cell.path for cell in self.before.cells]
@@ -77,27 +81,59 @@ class Claims:
         stored = StoredClaims(self.bounds, self.fields, texts)
         file.write_bytes(zstandard.compress(msgspec.json.encode(stored), level=19))
 
-    def differences_from(self, stored: StoredClaims) -> Iterator[str]:
-        """A sentence for each stored claim that no longer follows, and for each claim that is not stored."""
-        yield from (f"{name} is not stored" for name in self.formulas if name not in stored.formulas)
+    def losses_from(self, stored: StoredClaims) -> Iterator[str]:
+        """A sentence for each stored claim that no longer follows."""
         for name, text in stored.formulas.items():
             if name not in self.formulas:
                 yield f"{name} is gone"
                 continue
-            query = solver(RLIMIT, NUMBERS)
-            query.add(*self.before.in_range, *self.after.in_range, self.formulas[name])
-            query.add(z3.Not(z3.And(*z3.parse_smt2_string(text))))
+            newly_allowed = z3.simplify(z3.And(self.formulas[name], z3.Not(from_text(text))))
+            if z3.is_false(newly_allowed):  # as for most unchanged formulas
+                continue
+            query = self._query(newly_allowed)
             answer = query.check()
             if answer == z3.sat:
-                yield f"{name} claims less than it did"
+                yield f"{name} claims less than it did; it no longer excludes {self._example(newly_allowed, query)}"
             elif answer == z3.unknown:
                 yield f"Z3 can't tell whether {name} claims as much as it did"
+
+    def are_same_as(self, stored: StoredClaims) -> bool:
+        """Whether each claim means what is stored, however it is written."""
+        if (self.bounds, set(self.fields), set(self.formulas)) != (
+            stored.bounds,
+            set(stored.fields),
+            set(stored.formulas),
+        ):
+            return False
+        differences = (formula != from_text(stored.formulas[name]) for name, formula in self.formulas.items())
+        return all(self._query(difference).check() == z3.unsat for difference in differences)
+
+    def _query(self, formula: z3.BoolRef) -> z3.Solver:
+        query = solver(RLIMIT, NUMBERS)
+        add(query, (*self.before.in_range, *self.after.in_range, formula))
+        return query
+
+    def _example(self, formula: z3.BoolRef, solved: z3.Solver) -> str:
+        """The few values of a solution that make a formula true, whatever the other fields are."""
+        model = solved.model()
+        values = {}
+        for constant in model.decls():
+            value = model[constant]
+            values[constant() == value] = f"{constant}={value.as_signed_long() if z3.is_bv(value) else value}"
+        query = self._query(z3.Not(formula))
+        query.set("core.minimize", True)  # noqa: FBT003 - Z3's API
+        query.check(*values)
+        return ", ".join(sorted(values[equation] for equation in query.unsat_core())) or "any state"
 
 
 def as_text(formula: z3.BoolRef) -> str:
     query = z3.Solver()
     query.add(formula)
     return str(query.sexpr())
+
+
+def from_text(text: str) -> z3.BoolRef:
+    return z3.And(*z3.parse_smt2_string(text))
 
 
 def read_claims(file: Path) -> StoredClaims:

@@ -17,7 +17,7 @@ from typing import Any, Literal
 import z3
 
 from logproof.checkers.prove.symbolic.forks import decide
-from logproof.checkers.prove.symbolic.terms import identity, ite, number
+from logproof.checkers.prove.symbolic.terms import identity, ite, number, width_of
 from logproof.specs.language import SpecError
 
 Numbers = Literal["integers", "bit-vectors"]
@@ -66,9 +66,9 @@ def with_common_width(left: Term, right: Term) -> tuple[Term, Term]:
     """Extend the narrower of two bit-vectors. Raises SpecError if one term is an integer and the other a bit-vector."""
     if z3.is_bv(left) != z3.is_bv(right):
         raise SpecError(f"{left} and {right} are an integer and a bit-vector; both must be of the same sort")
-    if not z3.is_bv(left) or left.size() == right.size():
+    if not z3.is_bv(left):
         return left, right
-    width = max(left.size(), right.size())
+    width = max(width_of(left), width_of(right))
     return widen(left, width), widen(right, width)
 
 
@@ -77,14 +77,14 @@ def widen(term: Term, width: int) -> Term:
 
     Constants, and choices between them, stay recognizable as such.
     """
-    if not z3.is_bv(term) or term.size() >= width:
+    if not z3.is_bv(term) or width_of(term) >= width:
         return term
     if z3.is_bv_value(term):
         return z3.BitVecVal(term.as_signed_long(), width)
     if z3.is_app_of(term, z3.Z3_OP_ITE) and any(map(z3.is_bv_value, term.children()[1:])):  # a branch is a constant
         condition, then, otherwise = term.children()
         return z3.If(condition, widen(then, width), widen(otherwise, width))
-    return z3.SignExt(width - term.size(), term)
+    return z3.SignExt(width - width_of(term), term)
 
 
 def narrow(term: Term, width: int) -> Term:

@@ -93,14 +93,19 @@ class SymbolicInstance:
     """A spec instance whose functions run on symbolic values."""
 
     def __init__(
-        self, instance: Instance, unbounded: Collection[str] = (), numbers: arithmetic.Numbers = "integers"
+        self,
+        instance: Instance,
+        unbounded: Collection[str] = (),
+        numbers: arithmetic.Numbers = "integers",
+        unchecked_conditions: int = 0,
     ) -> None:
-        """The bounds in `unbounded` may have any value from their lowest up.
+        """The bounds in `unbounded` may have any value from their lowest up. See `Paths` for `unchecked_conditions`.
 
         Raises SpecError for unbounded bounds with bit-vectors, because a bit-vector has a largest value.
         """
         self.instance = instance
         self.numbers = numbers
+        self.unchecked_conditions = unchecked_conditions
         declared = {bound.name: bound for bound in instance.spec.bounds}
         for name in unbounded:
             if name not in declared:
@@ -257,7 +262,7 @@ class SymbolicInstance:
         """A predicate as a term, for one of the values for which it is declared."""
         cells = tuple(cell for state in states for cell in state.cells)
         states_in_range = (term for state in states for term in state.in_range)
-        paths = Paths(cells, (*self.bounds_in_range, *quantifier_free(states_in_range)))
+        paths = Paths(cells, (*self.bounds_in_range, *quantifier_free(states_in_range)), self.unchecked_conditions)
         with arithmetic.using_sort(self.numbers):
             outcomes = self._run(
                 paths, self.rebind(member.source), *(state.record for state in states), *member.binding

@@ -99,6 +99,8 @@ class Paths:
 
     cells: Sequence[Cell]
     assumptions: Iterable[z3.BoolRef] = ()
+    unchecked_conditions: int = 0
+    """A path with at most this many conditions counts as possible, and Z3 is not asked."""
     paths_run: int = 0
     """The number of completed paths."""
     faults: list[Fault] = field(default_factory=list)
@@ -228,7 +230,7 @@ class Paths:
         terms = *self._path_condition, condition
         ids = tuple(map(identity, terms))
         if ids not in self._feasibility:
-            verdict = check(self._solver, terms)
+            verdict = check(self._solver, terms) if len(terms) > self.unchecked_conditions else None
             self._has_given_up |= verdict is None
             self._feasibility[ids] = verdict is not False, terms
         is_possible, _ = self._feasibility[ids]

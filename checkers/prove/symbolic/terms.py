@@ -95,6 +95,12 @@ def simplify(condition: z3.BoolRef) -> z3.BoolRef:
     return wrapper(simple, context)
 
 
+def width_of(term: z3.BitVecRef) -> int:
+    """See `z3.BitVecRef.size`."""
+    context = term.ctx.ref()
+    return int(z3.Z3_get_bv_sort_size(context, z3.Z3_get_sort(context, term.ast)))
+
+
 def add(solver: z3.Solver, conditions: Iterable[z3.BoolRef]) -> None:
     """See `z3.Solver.add`."""
     for condition in conditions:

@@ -1,16 +1,20 @@
 """A property of a main spec may be rewritten or made stronger, but gets no further excuse unnoticed."""
 
+import shutil
 from dataclasses import replace
 
 import pytest
 
-from logproof.checkers.prove.every_size.stored_claims import Claims
-from logproof.checkers.prove.weakening import lost_claims
+from logproof.checkers.explore.property_parts.parts import parts_of
+from logproof.checkers.prove import weakening
+from logproof.checkers.prove.catalogue import find_proofs
+from logproof.checkers.prove.every_size.stored_claims import Claims, StoredClaims, read_claims
+from logproof.checkers.prove.weakening import INCLUDED, claims_file, lost_claims, own_properties
 from logproof.specs.catalogue import find_spec
 from logproof.specs.language import action
 from logproof.specs.log import partition_log
 from logproof.specs.rebalancing.classic_group_offsets import liveness
-from tools.write_witnesses import replace_claims
+from tools import write_claims
 
 
 def with_an_excuse(s):
@@ -25,6 +29,16 @@ def stronger(s):
     return s.high_watermark < 2 and partition_log.consumers_see_the_log(s)
 
 
+def edit_log_spec(edited, monkeypatch):
+    """Put another function in the place of the invariant `consumers_see_the_log`."""
+    original = partition_log.consumers_see_the_log
+    monkeypatch.setattr(edited, "__name__", original.__name__)
+    monkeypatch.setattr(edited, "__doc__", original.__doc__)
+    invariants = (edited if one is original else one for one in partition_log.SPEC.invariants)
+    monkeypatch.setattr(partition_log, "SPEC", replace(partition_log.SPEC, invariants=tuple(invariants)))
+    return partition_log.SPEC
+
+
 def problems_of(spec, kind="properties"):
     return [problem.partition(";")[0] for problem in lost_claims(spec, kind)]
 
@@ -34,10 +48,7 @@ def problems_of(spec, kind="properties"):
     [(with_an_excuse, ["consumers_see_the_log claims less than it did"]), (rewritten, []), (stronger, [])],
 )
 def test_only_a_weaker_invariant_is_a_problem(edited, problems, monkeypatch):
-    monkeypatch.setattr(edited, "__name__", "consumers_see_the_log")
-    spec = partition_log.SPEC
-    invariants = (edited if one is partition_log.consumers_see_the_log else one for one in spec.invariants)
-    assert problems_of(replace(spec, invariants=tuple(invariants))) == problems
+    assert problems_of(edit_log_spec(edited, monkeypatch)) == problems
 
 
 def test_a_new_property_must_be_stored_and_an_old_one_must_stay():
@@ -93,12 +104,121 @@ def test_liveness_gets_neither_an_easier_goal_nor_a_rarer_trigger():
     assert problems == [f"the {part} of {first.name} claims less than it did" for part in ("goal", "trigger")]
 
 
-def test_the_tool_warns_when_it_stores_a_weaker_property(tmp_path, monkeypatch, capsys):
-    monkeypatch.setattr(with_an_excuse, "__name__", "consumers_see_the_log")
-    for invariant in partition_log.consumers_see_the_log, with_an_excuse:
-        claims = Claims(replace(partition_log.SPEC, invariants=(invariant,)), {"log_size": 2})
-        claims.add_properties([invariant])
-        replace_claims(claims, tmp_path / "log")
-    assert (
-        capsys.readouterr().out == "warning: log is replaced, although consumers_see_the_log claims less than it did\n"
-    )
+def without_records(s):
+    return all(0 < reader.position <= s.high_watermark for reader in s.consumers if reader.record != -1)
+
+
+def test_a_property_that_no_longer_compares_records_is_not_proved(monkeypatch):
+    edit_log_spec(without_records, monkeypatch)
+    (proof,) = find_proofs(["partition_log"], deep=False)
+    result = proof.run(deep=False)
+    assert result.verdict == "unknown"
+    assert "consumers_see_the_log claims less than it did" in result.detail
+
+
+def with_a_loop_of_unknown_length(s):
+    rounds = 0
+    for _ in range(s.high_watermark):
+        rounds += 1
+    return rounds == s.high_watermark and partition_log.consumers_see_the_log(s)
+
+
+def test_a_loop_ends_although_short_paths_are_not_checked(monkeypatch):
+    assert problems_of(edit_log_spec(with_a_loop_of_unknown_length, monkeypatch)) == []
+
+
+@pytest.fixture
+def copied_claims(tmp_path, monkeypatch):
+    """Lets the tool write to a copy of the claims of `partition_log`. Returns a function that reads that copy."""
+    for file in weakening.CLAIMS.glob("partition_log.*"):
+        shutil.copy(file, tmp_path)
+    monkeypatch.setattr(weakening, "CLAIMS", tmp_path)
+    return lambda: {file.name: file.read_bytes() for file in tmp_path.iterdir()}
+
+
+def test_the_tool_stores_a_weaker_property_only_on_request(copied_claims, monkeypatch, capsys):
+    before = copied_claims()
+    spec = edit_log_spec(with_an_excuse, monkeypatch)
+    assert write_claims.outdated_specs(["partition_log"]) == ["partition_log"]
+    assert write_claims.main(["partition_log"]) == 1
+    assert copied_claims() == before
+    assert "--allow-weaker" in capsys.readouterr().out
+
+    assert write_claims.main(["partition_log", "--allow-weaker"]) == 0
+    loss = capsys.readouterr().out.splitlines()[0]
+    assert loss.startswith("partition_log: consumers_see_the_log claims less than it did; it no longer excludes ")
+    assert "high_watermark=2" in loss
+    assert problems_of(spec) == write_claims.outdated_specs(["partition_log"]) == []
+
+
+@pytest.mark.parametrize(("edited", "is_outdated"), [(rewritten, False), (stronger, True)])
+def test_the_tool_replaces_a_file_only_if_its_meaning_changes(edited, is_outdated, copied_claims, monkeypatch):
+    before = copied_claims()
+    edit_log_spec(edited, monkeypatch)
+    assert bool(write_claims.outdated_specs(["partition_log"])) == is_outdated
+    assert copied_claims() == before
+    assert write_claims.main(["partition_log"]) == 0
+    assert (copied_claims() != before) == is_outdated
+
+
+@pytest.mark.usefixtures("copied_claims")
+def test_lower_bounds_are_a_loss(monkeypatch, capsys):
+    monkeypatch.setattr(write_claims, "BOUNDS_OF_PROPERTIES", {})
+    assert write_claims.main(["partition_log"]) == 1
+    assert "stored for log_size=3, and would be for log_size=2" in capsys.readouterr().out
+
+
+@pytest.mark.deep
+def test_the_stored_claims_are_up_to_date():
+    assert write_claims.outdated_specs() == []
+
+
+MAY_BE_DROPPED = {
+    # Without it, the index is -1. That is a fault, so the property is false in the same states.
+    "partition_log": {("consumers_see_the_log", "0 < reader.position")},
+    "consumer_group_offsets": {
+        # At these bounds, each follows from the other conditions of its property.
+        ("owner_may_commit", "is_assigned"),
+        ("returning_members_are_admitted", "instance_id != 0"),
+        ("members_wait_only_for_others", "other != m"),
+        # They matter only with renumbered=1, which merges states of a search and is not proved.
+        ("fenced_heartbeats_change_nothing", "0 < new"),
+        ("fenced_heartbeats_change_nothing", "new < old"),
+        ("fenced_heartbeats_change_nothing", "old < before.epoch"),
+    },
+    # Four assumptions repeat it, so that a run whose members commit last is not counted as excused.
+    "end_to_end": {("records_are_processed_at_most_once", "s.offsets.commits_first")},
+}
+"""The conditions without which a property is no weaker at the stored bounds, by their property and their text."""
+
+
+def unnoticed_parts(spec, promise, parts, kind):
+    """The conditions of a property without which its stored formula still follows."""
+    stored = read_claims(claims_file(spec, kind))
+    name = promise.__name__
+    stored_alone = StoredClaims(stored.bounds, stored.fields, {name: stored.formulas[name]})
+    claims = Claims(replace(spec, liveness=()), stored.bounds)
+    claims.add_properties([promise])
+    assert list(claims.losses_from(stored_alone)) == []
+    for part in parts:
+        own_copy = claims.symbolic.rebind(part.function)
+        code = own_copy.__code__
+        own_copy.__code__ = part.code_without
+        claims.add_properties([promise])
+        own_copy.__code__ = code
+        if not any("claims less" in loss for loss in claims.losses_from(stored_alone)):
+            yield part
+
+
+@pytest.mark.deep
+@pytest.mark.parametrize("spec_name", INCLUDED)
+def test_dropping_any_condition_of_any_property_is_noticed(spec_name):
+    spec = find_spec(spec_name)
+    unnoticed = set()
+    for promise in own_properties(spec):
+        parts = parts_of(promise)
+        assert parts
+        for kind in "properties", "plain_properties":
+            parts = list(unnoticed_parts(spec, promise, parts, kind))
+        unnoticed |= {(promise.__name__, part.text) for part in parts}
+    assert unnoticed == MAY_BE_DROPPED.get(spec_name, set())

@@ -1,0 +1,95 @@
+"""Stores the properties and the steps of the main specs as formulas: `python tools/write_claims.py [SPEC ...]`.
+
+Run it after a main spec is changed on purpose. A file is replaced only if the spec means something else than the file
+says. If the spec now claims less, the tool prints what is lost, and stores that only with `--allow-weaker`.
+"""
+
+from __future__ import annotations
+
+import sys
+from argparse import ArgumentParser
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from typing import Final, get_args
+
+from logproof.checkers.prove.every_size.stored_claims import read_claims
+from logproof.checkers.prove.weakening import INCLUDED, ClaimKind, claims_file, claims_of
+from logproof.specs.catalogue import find_spec
+from logproof.specs.language import Spec
+
+KINDS: Final[tuple[ClaimKind, ...]] = get_args(ClaimKind)
+KEPT_BOUNDS: Final = "watched_offset", "first_epoch", "renumbered", "balanced", "commits"
+"""A higher value of these bounds gives the spec other steps, and not more of them."""
+BOUNDS_OF_PROPERTIES: Final[Mapping[str, Mapping[str, int]]] = {
+    "partition_log": {"log_size": 3, "max_records": 3},
+    "whole_replication": {"replicas": 3, "max_partition_epoch": 4},
+    "classic_group_offsets": {"members": 3},
+    "consumer_group_offsets": {"members": 3, "commits": 1},
+}
+"""Where the properties are stored at higher bounds than the steps, since a violation may need a third party."""
+
+
+def bounds_for(spec: Spec, kind: ClaimKind) -> dict[str, int]:
+    """Each switch is on, and each size is at least 2, since no formula can depend on a field with only one value.
+
+    The plain properties have each switch off, and the default sizes.
+    """
+    defaults = {bound.name: bound.default for bound in spec.bounds}
+    free = [bound for bound in spec.bounds if bound.name not in KEPT_BOUNDS]
+    if kind == "plain_properties":
+        return defaults | {bound.name: bound.low for bound in free if bound.high == 1}
+    bounds = defaults | {bound.name: max(bound.default, min(bound.high, 2)) for bound in free}
+    return bounds if kind == "steps" else {**bounds, **BOUNDS_OF_PROPERTIES.get(spec.name, {})}
+
+
+def is_up_to_date(spec: Spec, kind: ClaimKind) -> bool:
+    file = claims_file(spec, kind)
+    return file.exists() and claims_of(spec, kind, bounds_for(spec, kind)).are_same_as(read_claims(file))
+
+
+def outdated_specs(names: Iterable[str] = INCLUDED) -> list[str]:
+    """The specs that claim more or less than is stored. Writes nothing."""
+    return [name for name in names if not all(is_up_to_date(find_spec(name), kind) for kind in KINDS)]
+
+
+def losses_of(spec: Spec, kind: ClaimKind) -> Iterator[str]:
+    """What a new file would no longer claim. The diff of a compressed file does not show it."""
+    file = claims_file(spec, kind)
+    if not file.exists():
+        return
+    stored = read_claims(file)
+    for name, value in bounds_for(spec, kind).items():
+        if value < stored.bounds.get(name, value):
+            yield f"{file.name} is stored for {name}={stored.bounds[name]}, and would be for {name}={value}"
+    yield from claims_of(spec, kind, stored.bounds, stored.fields).losses_from(stored)
+
+
+def write_claims(spec: Spec, *, allows_weaker: bool = False) -> bool:
+    """Replace the files of a spec that are out of date. Returns False, and writes none, if that loses too much."""
+    outdated = [kind for kind in KINDS if not is_up_to_date(spec, kind)]
+    losses = [loss for kind in outdated for loss in losses_of(spec, kind)]
+    for loss in losses:
+        print(f"{spec.name}: {loss}", flush=True)
+    if losses and not allows_weaker:
+        print(f"{spec.name}: nothing is stored; if these losses are intended, add --allow-weaker")
+        return False
+    for kind in outdated:
+        claims_of(spec, kind, bounds_for(spec, kind)).store(claims_file(spec, kind))
+        print(f"wrote {claims_file(spec, kind).name}", flush=True)
+    return True
+
+
+def main(arguments: Sequence[str] = ()) -> int:
+    """Returns 1 if a spec claims less than is stored, and that is not allowed."""
+    parser = ArgumentParser(description=__doc__)
+    parser.add_argument("specs", nargs="*", metavar="SPEC", help="a main spec (default: all)")
+    parser.add_argument("--allow-weaker", action="store_true", help="store the claims even if some are lost")
+    options = parser.parse_args(arguments)
+    for name in options.specs:
+        if name not in INCLUDED:
+            parser.error(f"{name!r} is no main spec; choose from {', '.join(INCLUDED)}")
+    written = [write_claims(find_spec(name), allows_weaker=options.allow_weaker) for name in options.specs or INCLUDED]
+    return 0 if all(written) else 1
+
+
+if __name__ == "__main__":
+    sys.exit(main(sys.argv[1:]))
