@@ -27,6 +27,8 @@ from logproof.specs.language.instance import FIXED, Instance, variants
 
 RLIMIT: Final = 50_000_000
 NUMBERS: Final = "bit-vectors"
+SHOWN_MAX: Final = 16
+"""How many values an example shows. A step has two for each field."""
 UNCHECKED_CONDITIONS: Final = 16
 """An impossible path changes no formula's meaning, and to run it is faster than to ask Z3. A loop must still end."""
 
@@ -114,7 +116,7 @@ class Claims:
         return query
 
     def _example(self, formula: z3.BoolRef, solved: z3.Solver) -> str:
-        """The few values of a solution that make a formula true, whatever the other fields are."""
+        """Those values of a solution that make a formula true, whatever the others are. Parameters come first."""
         model = solved.model()
         values = {}
         for constant in model.decls():
@@ -122,8 +124,12 @@ class Claims:
             values[constant() == value] = f"{constant}={value.as_signed_long() if z3.is_bv(value) else value}"
         query = self._query(z3.Not(formula))
         query.set("core.minimize", True)  # noqa: FBT003 - Z3's API
-        query.check(*values)
-        return ", ".join(sorted(values[equation] for equation in query.unsat_core())) or "any state"
+        needed = query.unsat_core() if query.check(*values) == z3.unsat else values
+        texts = sorted(
+            (values[equation] for equation in needed), key=lambda text: (not text.startswith("param!"), text)
+        )
+        further = f", and {len(texts) - SHOWN_MAX} more values" if len(texts) > SHOWN_MAX else ""
+        return ", ".join(texts[:SHOWN_MAX]) + further or "any state"
 
 
 def as_text(formula: z3.BoolRef) -> str:
