@@ -46,7 +46,7 @@ class Cell(Protocol):
 
 
 @dataclass(frozen=True, slots=True)
-class Fault:
+class CodeError:
     """A fault, such as a failed assertion or an index out of range, and the condition under which it occurs."""
 
     condition: z3.BoolRef
@@ -103,7 +103,7 @@ class Paths:
     """A path with at most this many conditions counts as possible, and Z3 is not asked."""
     paths_run: int = 0
     """The number of completed paths."""
-    faults: list[Fault] = field(default_factory=list)
+    faults: list[CodeError] = field(default_factory=list)
 
     def __post_init__(self) -> None:
         self._solver = z3.Solver()
@@ -303,7 +303,7 @@ class Paths:
             if is_from_engine(error):
                 where = place_of(error) or name_of(function)
                 raise UnsupportedError(f"{where}: can't be run on symbolic values: {error!r}") from error
-            self.faults.append(Fault(and_(*self._path_condition), message_of(error)))
+            self.faults.append(CodeError(and_(*self._path_condition), message_of(error)))
             return
         self.paths_run += 1
         yield self._outcome(condition_count, cell_count, returned)
