@@ -24,7 +24,6 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from collections.abc import Callable, Collection, Hashable, Iterator
-from dataclasses import dataclass
 from hashlib import blake2b
 from typing import Final
 
@@ -34,7 +33,7 @@ from logproof.checkers.simulator.faults.nodes import Kill
 from logproof.checkers.simulator.faults.operations import ElectLeader
 from logproof.checkers.simulator.run import Role
 from logproof.checkers.simulator.scripted.cluster import ScriptedCluster
-from logproof.checkers.simulator.scripted.packets import Packet, packet_of
+from logproof.checkers.simulator.scripted.packets import Arrival, Packet, packet_of
 from logproof.model.events import CLIENT, CONTROLLER, NEVER, Event
 
 LOSE: Final = "lose"
@@ -61,15 +60,6 @@ DOWNTIME_MS: Final = 10
 
 Link = tuple[str, int | None, int, int]
 """An API, a partition, a sender and a receiver."""
-
-
-@dataclass(frozen=True, slots=True)
-class Arrival:
-    """A message that is about to arrive, and the event by which its loss is noticed."""
-
-    packet: Packet
-    event: Event
-    loss: Event | None
 
 
 class FaultPoints:
@@ -118,16 +108,16 @@ class FaultPoints:
         packet = None if self.cluster.state.is_healed else packet_of(self.cluster.state, event)
         if packet is None:
             return False
-        arrival = Arrival(packet, event, loss)
+        arrival = Arrival(self.cluster.state, event, packet.receiver, loss)
         if packet.sender in self._killed:
             if not self.cluster.scheduler.is_running(packet.sender):
-                return self._lose(arrival)
+                return self._lose(packet, arrival)
             self._killed.remove(packet.sender)
         if event in self._released:
             self._released.remove(event)
         elif not self._is_news(packet):
             return False
-        elif self._is_point(packet) and self._visit(arrival):
+        elif self._is_point(packet) and self._visit(packet, arrival):
             return True
         self._note_arrival(packet)
         return False
@@ -146,18 +136,18 @@ class FaultPoints:
     def _add_to_history(self, node: int, text: str) -> None:
         self._histories[node] = blake2b(self._histories[node] + text.encode(), digest_size=12).digest()
 
-    def _visit(self, arrival: Arrival) -> bool:
+    def _visit(self, packet: Packet, arrival: Arrival) -> bool:
         """Begin the faults of this point, or offer them. A fault of its message may precede one of a node."""
-        name = self._name_point(arrival.packet)
+        name = self._name_point(packet)
         is_taken_out = False
-        for fault in self._possible_faults(arrival.packet, name):
+        for fault in self._possible_faults(packet, name):
             if is_taken_out and fault.what in FAULTS_OF_MESSAGES:
                 continue
             if not self.waiting:
-                self._offer(fault, arrival.packet)
+                self._offer(fault, packet)
             elif fault == self.waiting[0]:
                 self.waiting.pop(0)
-                is_taken_out = self._begin(fault, arrival, is_taken_out=is_taken_out)
+                is_taken_out = self._begin(fault, packet, arrival, is_taken_out=is_taken_out)
                 if fault.what not in FAULTS_OF_MESSAGES:
                     break
         return is_taken_out
@@ -223,13 +213,12 @@ class FaultPoints:
 
     # -- faults
 
-    def _begin(self, fault: Fault, arrival: Arrival, *, is_taken_out: bool) -> bool:
+    def _begin(self, fault: Fault, packet: Packet, arrival: Arrival, *, is_taken_out: bool) -> bool:
         """Returns whether the message is out of the network afterwards."""
-        packet = arrival.packet
         if fault.what == LOSE:
-            return self._lose(arrival)
+            return self._lose(packet, arrival)
         if fault.what in (DELAY, REPEAT):
-            self._hold(arrival, fault.what)
+            self._hold(packet, arrival, fault.what)
             return True
         if fault.what in (MOVE, MOVE_UNNOTICED):
             self._move_leader(packet, fault.what)
@@ -241,11 +230,11 @@ class FaultPoints:
         loses: Final = "unflushed" if fault.what == POWER_OFF else "nothing"
         Kill(packet.sender, DOWNTIME_MS, loses).apply(self.cluster.state)
         self._killed.add(packet.sender)
-        return is_taken_out or self._lose(arrival)
+        return is_taken_out or self._lose(packet, arrival)
 
-    def _lose(self, arrival: Arrival) -> bool:
-        self._expect_retry(arrival.packet)
-        self.cluster.scheduler.lose(arrival.loss)
+    def _lose(self, packet: Packet, arrival: Arrival) -> bool:
+        self._expect_retry(packet)
+        arrival.lose()
         return True
 
     def _expect_retry(self, packet: Packet) -> None:
@@ -253,19 +242,18 @@ class FaultPoints:
         self._last_contents.pop(link_of(packet), None)
         self._last_contents.pop((packet.api, packet.partition, packet.receiver, packet.sender), None)
 
-    def _hold(self, arrival: Arrival, what: str) -> None:
-        scheduler = self.cluster.scheduler
-        held = what, repr(arrival.packet)
+    def _hold(self, packet: Packet, arrival: Arrival, what: str) -> None:
+        held = what, repr(packet)
         self._held[held] += 1
-        self._expect_retry(arrival.packet)
+        self._expect_retry(packet)
 
         def release() -> None:
             self._held[held] -= 1
             self._released.append(arrival.event)
-            scheduler.after(0, arrival.event, arrival.packet.receiver, arrival.loss)
+            arrival.deliver_in(0)
 
         if what == REPEAT:
-            scheduler.lose(arrival.loss)
+            arrival.lose()
             self.cluster.state.begin_fault("repeated a request", None, release)
         else:
             self._delay_past_next_epoch(release)

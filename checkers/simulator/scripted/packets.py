@@ -1,7 +1,7 @@
 """Each request and response between two nodes, by Kafka's names, at the moment when it is about to arrive.
 
 An event of the reference only names its message. This module looks the message up, so that `hold` and the faults of
-scenes need to know nothing else of the events.
+scenes need to know nothing else of the events. The scenes and the aimed faults strike a message through its `Arrival`.
 
 Left out: what only tells a node of a broken connection, or of another controller.
 """
@@ -49,6 +49,25 @@ class Packet(NamedTuple):
     is_response: bool = False
     partition: int | None = None
     """The partition that it is about, or the first of several. That of a group's request has the group's offsets."""
+
+
+class Arrival(NamedTuple):
+    """A message that is about to reach a node, and the event by which its loss would be noticed."""
+
+    run: Run
+    event: Event
+    node: int
+    loss: Event | None
+
+    def deliver(self) -> bool:
+        """Returns False if it can't arrive any more."""
+        return self.run.scheduler.perform(self.event, self.node)
+
+    def deliver_in(self, delay_ms: int) -> None:
+        self.run.scheduler.after(delay_ms, self.event, self.node, self.loss)
+
+    def lose(self) -> None:
+        self.run.scheduler.lose(self.loss)
 
 
 def packet_of(run: Run, event: Event) -> Packet | None:

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
-from typing import Final, NamedTuple
+from typing import Final
 
 from logproof.checkers.environment.choices import Choices
 from logproof.checkers.environment.domains import Domains
@@ -39,6 +39,7 @@ from logproof.checkers.simulator.profiles import draw_scenario
 from logproof.checkers.simulator.profiles.systems import draw_quorum
 from logproof.checkers.simulator.run import Role, Run
 from logproof.checkers.simulator.scenario import Scenario
+from logproof.checkers.simulator.scripted.packets import METADATA_RECORDS, Arrival
 from logproof.checkers.simulator.simulation import Simulation
 from logproof.model.client.events import GiveUp, ReceiveResponse
 from logproof.model.cluster import events
@@ -69,7 +70,7 @@ WITH_OPERATOR: Final = Size(topics=2, partitions=1, groups=1, brokers=3, transac
 SIZES_IN_TURN: Final = WITH_TRANSACTIONS, WITH_GROUPS, WITH_SHARE_GROUPS, WITH_OPERATOR
 STRIKES_OF_ONE_PAIR: Final = 3
 ONCE_IN: Final[Mapping[str, int]] = {
-    "Fetch of a follower": 200, "Fetch of a controller": 100, "BrokerHeartbeat": 30, "Fetch of metadata": 20,
+    "Fetch of a follower": 200, "Fetch of a controller": 100, "BrokerHeartbeat": 30, METADATA_RECORDS: 20,
     "Metadata": 60, "Fetch": 60, "Produce": 20, "Heartbeat": 10, "ConsumerGroupHeartbeat": 5, "ShareFetch": 10,
     "FindCoordinator": 5, "OffsetCommit": 5, "OffsetFetch": 5, "Vote": 4, "Envelope": 3, "InitProducerId": 2,
 }  # fmt: skip
@@ -103,9 +104,9 @@ def size_with(api: str) -> Size:
     """The system that sends the requests of an API."""
     if api in (*OPERATOR_APIS, "Envelope", "Vote", "Fetch of a controller", "BrokerHeartbeat"):
         return WITH_OPERATOR
-    if api.startswith("Share"):
+    if "Share" in api:
         return WITH_SHARE_GROUPS
-    return WITH_TRANSACTIONS if "Txn" in api or "Transaction" in api else WITH_GROUPS
+    return WITH_TRANSACTIONS if "Txn" in api or "transaction" in api else WITH_GROUPS
 
 
 def run_with(
@@ -162,8 +163,9 @@ def list_operations(lasting_topic: str, changing_topic: str) -> Iterator[Action]
     yield Resign(ActiveController(), when=Every(1000))
 
 
-def hold_message(run: Run, event: Event, node: int, loss: Event | None, duration_ms: int | range) -> Callable[[], None]:
+def hold_message(arrival: Arrival, duration_ms: int | range) -> Callable[[], None]:
     """Keep a message back. The timeout of a held response does not end. Returns what lets it arrive sooner."""
+    run, event, node, _ = arrival
     scheduler = run.scheduler
     timeouts = {GiveUp(event.client, event.correlation_id)} if isinstance(event, ReceiveResponse) else set()
     interceptors = scheduler.interceptors.setdefault(GiveUp, [])
@@ -173,21 +175,12 @@ def hold_message(run: Run, event: Event, node: int, loss: Event | None, duration
 
     def release() -> None:
         interceptors.remove(may_end)
-        scheduler.after(0, event, node, loss)
+        arrival.deliver_in(0)
         for timeout in timeouts:
             scheduler.after(1, timeout, node)
 
     interceptors.append(may_end)
     return run.begin_fault("held a message", duration_ms, release)
-
-
-class Arrival(NamedTuple):
-    """A message that is about to reach a node."""
-
-    kind: MessageKind
-    event: Event
-    node: int
-    loss: Event | None
 
 
 class FaultInjector:
@@ -222,7 +215,7 @@ class FaultInjector:
         kind = kind_of(self.run, event)
         if kind is None:
             return False
-        arrival = Arrival(kind, event, node, loss)
+        arrival = Arrival(self.run, event, node, loss)
         if kind in self.to_lose:
             self.to_lose.remove(kind)
             self.struck.add((MessageFault.HELD_ACROSS_EPOCHS, MessageKind(kind.api, is_response=True)))
@@ -238,7 +231,9 @@ class FaultInjector:
             return False
         if self.injections[fault](arrival):
             self.waiting[kind].remove(fault)
-            if fault is not MessageFault.HELD_ACROSS_EPOCHS:  # it counts only once the next request is lost, above
+            if fault is MessageFault.HELD_ACROSS_EPOCHS:  # it counts only once the next request is lost, above
+                self.to_lose.add(MessageKind(kind.api))
+            else:
                 self.struck.add((fault, kind))
         return True
 
@@ -252,19 +247,13 @@ class FaultInjector:
         has_copies = all(state.isr - {node} for state in cluster.metadata.partitions.values())
         return has_copies and not any(broker.has_stopped for broker in cluster.brokers)
 
-    def deliver(self, arrival: Arrival) -> bool:
-        return self.scheduler.perform(arrival.event, arrival.node)
-
-    def deliver_in(self, delay_ms: int, arrival: Arrival) -> None:
-        self.scheduler.after(delay_ms, arrival.event, arrival.node, arrival.loss)
-
     # -- faults of the node
 
     def fail_disk(self, arrival: Arrival) -> bool:
         """Let the disk fail while the broker handles a message. It is spared if the broker writes nothing."""
         failing_operation = self.choices.one_of(1, 1, 2, 3)
         self.scheduler.perform(events.FailDisk(arrival.node, failing_operation))
-        self.deliver(arrival)
+        arrival.deliver()
         if self.run.cluster.brokers[arrival.node].has_stopped:
             self.fence_soon(arrival.node)
             return True
@@ -272,12 +261,12 @@ class FaultInjector:
         return False
 
     def crash_before(self, arrival: Arrival) -> bool:
-        self.lose(arrival)
+        arrival.lose()
         return self.crash(arrival.node)
 
     def crash_after(self, arrival: Arrival) -> bool:
         """Deliver a message, and crash its receiver. What the node has sent by then still arrives."""
-        return self.deliver(arrival) and self.crash(arrival.node)
+        return arrival.deliver() and self.crash(arrival.node)
 
     def crash(self, node: int) -> bool:
         if node < CONTROLLER:
@@ -290,30 +279,28 @@ class FaultInjector:
 
     def follow_up(self, fault: Action, arrival: Arrival) -> bool:
         self.scheduler.after(self.choices.one_of(0, 10, 40), lambda: retry(self.run, lambda: fault.apply(self.run)))
-        return self.deliver(arrival)
+        return arrival.deliver()
 
     # -- faults of the message
 
     def lose(self, arrival: Arrival) -> bool:
-        self.scheduler.lose(arrival.loss)
+        arrival.lose()
         return True
 
     def repeat(self, arrival: Arrival) -> bool:
-        self.deliver_in(self.choices.one_of(1, 10, 100), arrival._replace(loss=None))
-        return self.deliver(arrival)
+        arrival._replace(loss=None).deliver_in(self.choices.one_of(1, 10, 100))
+        return arrival.deliver()
 
     def delay(self, arrival: Arrival) -> bool:
-        self.deliver_in(self.choices.pick(DELAY_MS, "delay in ms"), arrival)
+        arrival.deliver_in(self.choices.pick(DELAY_MS, "delay in ms"))
         return True
 
     def hold_across_epochs(self, arrival: Arrival) -> bool:
-        """Hold a response while leaders change, and lose the next request of its kind."""
-        event = arrival.event
-        if not self.change_leaders(event):
-            self.deliver(arrival)
+        """Hold a response while leaders change. `divert` then loses the next request of its kind."""
+        if not self.change_leaders(arrival.event):
+            arrival.deliver()
             return False
-        self.to_lose.add(MessageKind(arrival.kind.api))
-        hold_message(self.run, event, arrival.node, arrival.loss, range(20, 100))
+        hold_message(arrival, range(20, 100))
         return True
 
     def change_leaders(self, event: Event) -> bool:

@@ -1,4 +1,7 @@
-"""The table of faults and messages. Each pair is a goal, unless a stated reason excludes it."""
+"""The table of faults and messages. Each pair is a goal, unless a stated reason excludes it.
+
+Messages have the names of `packets`. A name gets an addition where a rare message would hide among common ones.
+"""
 
 from __future__ import annotations
 
@@ -8,6 +11,13 @@ from typing import Final, NamedTuple
 
 from logproof.checkers.simulator.network.requests import NAMES
 from logproof.checkers.simulator.run import Run
+from logproof.checkers.simulator.scripted.packets import (
+    ALTER_PARTITION,
+    BROKER_HEARTBEAT,
+    ENVELOPE,
+    METADATA_RECORDS,
+    VOTE,
+)
 from logproof.model import protocol
 from logproof.model.client.events import HandleRequest, ReceiveResponse
 from logproof.model.cluster import events
@@ -42,33 +52,36 @@ class MessageKind(NamedTuple):
 BETWEEN_NODES: Final[Mapping[type[Event], MessageKind]] = {
     events.ServeFetch: MessageKind("Fetch of a follower"),
     events.TakeResponse: MessageKind("Fetch of a follower", is_response=True),
-    events.AlterPartition: MessageKind("AlterPartition"),
-    events.Heartbeat: MessageKind("BrokerHeartbeat"),
-    events.ReadMetadata: MessageKind("Fetch of metadata", is_response=True),
-    events.Forward: MessageKind("Envelope"),
-    events.RelayResponse: MessageKind("Envelope", is_response=True),
-    quorum_events.HandleVote: MessageKind("Vote"),
-    quorum_events.TakeVote: MessageKind("Vote", is_response=True),
+    events.AlterPartition: MessageKind(ALTER_PARTITION),
+    events.Heartbeat: MessageKind(BROKER_HEARTBEAT),
+    events.ReadMetadata: MessageKind(METADATA_RECORDS, is_response=True),
+    events.Forward: MessageKind(ENVELOPE),
+    events.RelayResponse: MessageKind(ENVELOPE, is_response=True),
+    quorum_events.HandleVote: MessageKind(VOTE),
+    quorum_events.TakeVote: MessageKind(VOTE, is_response=True),
     quorum_events.HandleFetch: MessageKind("Fetch of a controller"),
     quorum_events.TakeResponse: MessageKind("Fetch of a controller", is_response=True),
 }
 """The messages that are events of their own. A leader learns from the metadata that its AlterPartition was accepted."""
+OF_TRANSACTIONS: Final = (
+    protocol.TransactionalProduceRequest, protocol.InitTransactionsRequest, protocol.FindTransactionCoordinatorRequest,
+)  # fmt: skip
 APIS: Final[Mapping[type, str]] = {
-    kind: kind.__name__.removesuffix("Request")
-    for kind in NAMES
+    kind: f"{api} of a transaction" if kind in OF_TRANSACTIONS else api
+    for kind, api in NAMES.items()
     if kind not in (protocol.AnnotatedRequest, protocol.VersionedRequest)
 }
 VERIFICATION: Final = "AddPartitionsToTxn of a broker"
-SENT_BY_BROKERS: Final = frozenset({VERIFICATION, "WriteTxnMarker", "ShareGroupState"})
+SENT_BY_BROKERS: Final = frozenset({VERIFICATION, "WriteTxnMarkers", "WriteShareGroupState"})
 OPERATOR_APIS: Final = frozenset({
     "CreateTopics", "CreatePartitions", "DeleteTopics", "AlterConfigs", "AlterPartitionReassignments", "DeleteRecords",
     "OffsetDelete",
 })  # fmt: skip
 WRITING_REQUESTS: Final = frozenset({
-    "Produce", "DeleteRecords", "JoinGroup", "SyncGroup", "LeaveGroup", "OffsetCommit",
-    "ConsumerGroupHeartbeat", "InitTransactions", "AddPartitionsToTxn", "AddOffsetsToTxn", "EndTxn", *SENT_BY_BROKERS,
+    "Produce", "DeleteRecords", "JoinGroup", "SyncGroup", "LeaveGroup", "OffsetCommit", "ConsumerGroupHeartbeat",
+    "InitProducerId of a transaction", "AddPartitionsToTxn", "AddOffsetsToTxn", "EndTxn", *SENT_BY_BROKERS,
 })  # fmt: skip
-WRITING_RESPONSES: Final = frozenset({"Fetch of a follower", "Fetch of metadata", VERIFICATION, "WriteTxnMarker"})
+WRITING_RESPONSES: Final = frozenset({"Fetch of a follower", METADATA_RECORDS, VERIFICATION, "WriteTxnMarkers"})
 """A transaction's batches and offsets are written when the response to their verification arrives."""
 KINDS: Final = (
     *BETWEEN_NODES.values(),

@@ -17,12 +17,11 @@ from logproof.checkers.reference.cluster.fuzzers.aimed_faults import (
     WITH_GROUPS,
     WITH_SHARE_GROUPS,
     WITH_TRANSACTIONS,
-    Arrival,
     adapt,
     hold_message,
 )
 from logproof.checkers.reference.cluster.fuzzers.applications import CHECKS, run_to_the_end
-from logproof.checkers.reference.cluster.fuzzers.fault_table import SENT_BY_BROKERS, VERIFICATION, kind_of
+from logproof.checkers.reference.cluster.fuzzers.fault_table import SENT_BY_BROKERS, VERIFICATION, MessageKind, kind_of
 from logproof.checkers.search.subject import Outcome
 from logproof.checkers.simulator.actions import Leader
 from logproof.checkers.simulator.bugs import bugs_of
@@ -30,19 +29,20 @@ from logproof.checkers.simulator.faults.operations import ElectLeader
 from logproof.checkers.simulator.options import RunOptions
 from logproof.checkers.simulator.profiles import draw_scenario
 from logproof.checkers.simulator.run import Run
+from logproof.checkers.simulator.scripted.packets import Arrival
 from logproof.checkers.simulator.simulation import Simulation
 from logproof.model.client.events import HandleRequest, ReceiveResponse
 from logproof.model.events import Event
 from logproof.model.protocol import EndTxnRequest, Request
 
 WITH_VERSION_2: Final = WITH_TRANSACTIONS._replace(transactions=2)
-OF_TRANSACTIONS: Final = VERIFICATION, "AddPartitionsToTxn", "TransactionalProduce", "TxnOffsetCommit", "EndTxn"
+OF_TRANSACTIONS: Final = VERIFICATION, "AddPartitionsToTxn", "Produce of a transaction", "TxnOffsetCommit", "EndTxn"
 TARGETS_IN_TURN: Final = (
-    (WITH_VERSION_2, ("WriteTxnMarker",)),
+    (WITH_VERSION_2, ("WriteTxnMarkers",)),
     (WITH_GROUPS, ("OffsetCommit", "OffsetFetch", "SyncGroup", "Heartbeat", "ConsumerGroupHeartbeat")),
     (WITH_VERSION_2, OF_TRANSACTIONS),
-    (WITH_TRANSACTIONS, ("WriteTxnMarker",)),
-    (WITH_SHARE_GROUPS, ("ShareGroupState",)),
+    (WITH_TRANSACTIONS, ("WriteTxnMarkers",)),
+    (WITH_SHARE_GROUPS, ("WriteShareGroupState",)),
     (WITH_TRANSACTIONS, (VERIFICATION, "TxnOffsetCommit", "EndTxn")),
 )
 """The system of a run by its seed, and the APIs whose messages are held."""
@@ -104,24 +104,24 @@ class MessageHolder:
         request = self.run.deployment.clients[event.client].exchanges[event.correlation_id].request
         if isinstance(request, EndTxnRequest):
             self.last_endings[producer_id_of(request)] = event.correlation_id
-        return kind.api in self.apis and self.hold_or_release(Arrival(kind, event, node, loss), event.client, request)
+        arrival = Arrival(self.run, event, node, loss)
+        return kind.api in self.apis and self.hold_or_release(kind, arrival, event.client, request)
 
-    def hold_or_release(self, arrival: Arrival, sender: int, request: Request) -> bool:
-        kind, event, node, loss = arrival
+    def hold_or_release(self, kind: MessageKind, arrival: Arrival, sender: int, request: Request) -> bool:
         stream = Stream(sender, kind.api, getattr(request, "partition", None), producer_id_of(request))
         epochs = self.last_endings.get(stream.producer_id), *(getattr(request, name, None) for name in EPOCH_FIELDS)
         ending = stream._replace(api="EndTxn")
         if kind.api == "TxnOffsetCommit" and ending in self.held:  # the next transaction is open, and has its records
-            return self.release(ending, loss)
+            return self.release(ending, arrival)
         if stream in self.held:
             has_moved_on = stream != ending and not kind.is_response and epochs != self.held[stream].epochs
-            return has_moved_on and self.release(stream, loss)
+            return has_moved_on and self.release(stream, arrival)
         if not self.wants_to_hold(kind.api, is_response=kind.is_response):
             return False
-        self.seen.add(event)
-        self.held[stream] = HeldMessage(epochs, hold_message(self.run, event, node, loss, HELD_MS_MAX))
+        self.seen.add(arrival.event)
+        self.held[stream] = HeldMessage(epochs, hold_message(arrival, HELD_MS_MAX))
         if kind.is_response:
-            self.elect_again(node)
+            self.elect_again(arrival.node)
         return True
 
     def wants_to_hold(self, api: str, *, is_response: bool) -> bool:
@@ -130,14 +130,14 @@ class MessageHolder:
             return False
         return self.choices.happens("a message is held", once_in=2 if is_response or api == "EndTxn" else 6)
 
-    def release(self, stream: Stream, loss: Event | None) -> bool:
+    def release(self, stream: Stream, next_request: Arrival) -> bool:
         """Let a held message arrive. Returns whether the request that has released it is lost."""
         release = self.held.pop(stream).release
         self.has_released |= release in self.run.lasting
         release()
         if self.choices.happens("the next request arrives, too", once_in=3):
             return False
-        self.run.scheduler.lose(loss)
+        next_request.lose()
         return True
 
     def elect_again(self, broker: int) -> None:
