@@ -19,9 +19,11 @@ from logproof.checkers.simulator.network.links import Links
 from logproof.checkers.simulator.network.scheduler import Scheduler
 from logproof.checkers.simulator.rare_states import RareStates
 from logproof.model.client.events import HandleRequest
+from logproof.model.client.fetcher import ConsumerSettings
 from logproof.model.cluster.cluster import Cluster
 from logproof.model.deployment import Deployment, System
 from logproof.model.events import CLIENT, CONTROLLER
+from logproof.model.group.settings import Settings as GroupSettings
 from logproof.model.protocol import Topic
 from logproof.model.quorum.node import Settings as QuorumSettings
 from logproof.model.quorum.quorum import Quorum
@@ -225,3 +227,8 @@ class Run:
         """Undo a `cut`."""
         self._cuts.remove(links)
         self.scheduler.set_cuts(*self._cuts)
+
+
+def subscribed_topics(consumer: ConsumerSettings, group: GroupSettings) -> tuple[str, ...]:
+    """What a member reads: all topics of its group, unless it has a subscription of its own."""
+    return consumer.subscription or group.topics

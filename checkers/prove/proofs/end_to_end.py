@@ -7,12 +7,14 @@ fields alone.
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from dataclasses import replace
 
 from logproof.checkers.prove.every_size.clause_controls import Control
 from logproof.checkers.prove.every_size.dropped_effects import DroppedEffect
 from logproof.checkers.prove.every_size.obligations import Theorem
 from logproof.checkers.prove.included import ProtocolProof
+from logproof.checkers.prove.proof import Proof
 from logproof.checkers.prove.proofs.classic_group_offsets import classic_theorem
 from logproof.checkers.prove.proofs.consumer_group_offsets import ownership_theorem
 from logproof.checkers.prove.proofs.group_offsets import offsets_theorem
@@ -72,6 +74,15 @@ def theorem_of_consumer_groups(variant: str) -> Theorem:
     return given_the_group(ownership_theorem(FIXED), consumer.SPEC, variant)
 
 
+def with_each_protocol(
+    any_group: ProtocolProof, of_classic: ProtocolProof, of_consumer: ProtocolProof, conditions: tuple[str, ...]
+) -> Iterator[Proof]:
+    """The catalogue's entries for the two proofs that repeat the statement of `any_group` with a protocol."""
+    for proof, group in (of_classic, "a classic group"), (of_consumer, "a group of KIP-848"):
+        statement = f"The statement of `{any_group.name}`, with all steps of {group}."
+        yield replace(proof.as_proof(statement, conditions), is_slow=True)
+
+
 def application_gets_nothing(before: State, s: State, *_: int) -> None:
     s.outcomes = before.outcomes
 
@@ -111,16 +122,10 @@ STATEMENT = (
 CONDITIONS = *ASSUMED_END_TO_END, REPLICATED_END_TO_END
 PROOFS = (
     ANY_GROUP.as_proof(STATEMENT, (*CONDITIONS, IN_TURN_END_TO_END)),
-    *(
-        replace(
-            ProtocolProof(name, theorem, clauses=CLAUSES).as_proof(
-                f"The statement of `end_to_end`, with all steps of {group}.", CONDITIONS
-            ),
-            is_slow=True,
-        )
-        for name, theorem, group in (
-            ("classic_end_to_end", theorem_of_classic_groups, "a classic group"),
-            ("consumer_end_to_end", theorem_of_consumer_groups, "a group of KIP-848"),
-        )
+    *with_each_protocol(
+        ANY_GROUP,
+        ProtocolProof("classic_end_to_end", theorem_of_classic_groups, clauses=CLAUSES),
+        ProtocolProof("consumer_end_to_end", theorem_of_consumer_groups, clauses=CLAUSES),
+        CONDITIONS,
     ),
 )

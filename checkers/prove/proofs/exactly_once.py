@@ -6,8 +6,6 @@ since each of its steps is one step of the part, or leaves all the part's fields
 
 from __future__ import annotations
 
-from dataclasses import replace
-
 from logproof.checkers.prove.every_size.clause_controls import Control
 from logproof.checkers.prove.every_size.dropped_effects import DroppedEffect
 from logproof.checkers.prove.every_size.obligations import Theorem
@@ -80,16 +78,10 @@ PROOFS = (
         "output in a committed transaction, and no input has two.",
         (*ASSUMED_EXACTLY_ONCE, IN_TURN_EXACTLY_ONCE),
     ),
-    *(
-        replace(
-            ProtocolProof(name, theorem, clauses=OF_PROTOCOLS).as_proof(
-                f"The statement of `exactly_once_processing`, with all steps of {group}.", ASSUMED_EXACTLY_ONCE
-            ),
-            is_slow=True,
-        )
-        for name, theorem, group in (
-            ("classic_exactly_once", theorem_of_classic_groups, "a classic group"),
-            ("consumer_exactly_once", theorem_of_consumer_groups, "a group of KIP-848"),
-        )
+    *end_to_end.with_each_protocol(
+        ANY_GROUP,
+        ProtocolProof("classic_exactly_once", theorem_of_classic_groups, clauses=OF_PROTOCOLS),
+        ProtocolProof("consumer_exactly_once", theorem_of_consumer_groups, clauses=OF_PROTOCOLS),
+        ASSUMED_EXACTLY_ONCE,
     ),
 )

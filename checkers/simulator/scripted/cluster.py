@@ -19,7 +19,7 @@ from logproof.checkers.search.story import describe_violation
 from logproof.checkers.simulator.actions import Action, Coordinator, nodes_of
 from logproof.checkers.simulator.check import Checks
 from logproof.checkers.simulator.clusters import cluster_with, require
-from logproof.checkers.simulator.run import Amount
+from logproof.checkers.simulator.run import Amount, subscribed_topics
 from logproof.checkers.simulator.saved.scripted_run import ScriptedRun, save_scripted_run
 from logproof.checkers.simulator.scenario import ALL_CHECKS, Scenario
 from logproof.checkers.simulator.scripted import application_calls, operator
@@ -324,24 +324,23 @@ class ScriptedCluster(Simulation):
 
     def fetch_offsets(self) -> dict[str, int]:
         """Ask the coordinator for the group's committed offsets, as an admin client does, until it answers."""
+        response = operator.ask_until_answered(self, self._ask_for_offsets, self._usual_wait_ms(), RETRY_MS)
         name_of = self.state.log_tracker.name_of
+        return {name_of(one.partition): one.offset for one in response.offsets if one.offset != NO_OFFSET}
+
+    def _ask_for_offsets(self) -> OffsetFetchResponse | None:
+        broker = self.coordinator
+        if broker is None or not self.scheduler.is_running(broker):
+            return None
         request = OffsetFetchRequest(NO_MEMBER, NO_GENERATION, set_of(self.state.log_tracker.keys), group_id=GROUP)
-        wait_ms = self._usual_wait_ms()
-        end_ms = self.now + wait_ms
-        while self.now < end_ms:
-            broker = self.coordinator
-            if broker is not None and self.scheduler.is_running(broker):
-                number = next(self._correlation_ids)
-                self.perform(OutsideRequest.of(broker, number, request))
-                responses = self.check(Witness).responses
-                if RequestId(OUTSIDE, number) not in responses:  # the coordinator waits for a mark
-                    self.run_for(RETRY_MS)
-                response = responses.get(RequestId(OUTSIDE, number))
-                self.deployment.responses.clear()  # whoever asks next takes the first one there for its own
-                if isinstance(response, OffsetFetchResponse) and not response.error:
-                    return {name_of(one.partition): one.offset for one in response.offsets if one.offset != NO_OFFSET}
+        number = next(self._correlation_ids)
+        self.perform(OutsideRequest.of(broker, number, request))
+        responses = self.check(Witness).responses
+        if RequestId(OUTSIDE, number) not in responses:  # the coordinator waits for a mark
             self.run_for(RETRY_MS)
-        raise TimeoutError(f"no coordinator has answered within {wait_ms:,} ms of simulated time")
+        response = responses.get(RequestId(OUTSIDE, number))
+        self.deployment.responses.clear()  # whoever asks next takes the first one there for its own
+        return response if isinstance(response, OffsetFetchResponse) and not response.error else None
 
     def wait_for_rebalance(self) -> None:
         """Let time pass until the members that run are in the group's generation, and have divided all partitions."""
@@ -508,7 +507,7 @@ class ScriptedCluster(Simulation):
             return False
         log_tracker = self.state.log_tracker
         reading = sorted(partition for member in members for partition in member.positions)
-        topics = {name for member in members for name in member.fetcher.settings.subscription or member.settings.topics}
+        topics = {name for member in members for name in subscribed_topics(member.fetcher.settings, member.settings)}
         wanted = (number for number, topic in log_tracker.topics.items() if topic.name in topics)
         return reading == sorted(set(wanted) - log_tracker.deleted)
 

@@ -5,9 +5,9 @@ An admin client takes a broker that it can reach, and asks the coordinator until
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from contextlib import suppress
-from typing import Final
+from typing import Final, TypeVar
 
 from logproof.checkers.simulator.actions import RETRY_MS, Action, Coordinator
 from logproof.checkers.simulator.scripted.application_calls import find_partition
@@ -18,6 +18,7 @@ from logproof.model.client import events
 from logproof.model.client.group_member import OTHER_COORDINATOR
 from logproof.model.protocol import CreatePartitionsRequest, CreateTopicsRequest, DeleteTopicsRequest, Error, RequestId
 
+T = TypeVar("T")
 CHANGES_OF_TOPICS: Final = AlterTopic, CreateTopic, DeleteTopic, GrowTopic
 TOPIC_REQUESTS: Final = CreatePartitionsRequest, CreateTopicsRequest, DeleteTopicsRequest
 ANSWER_MS: Final = 100
@@ -48,14 +49,27 @@ def wait_for_requests(simulation: Simulation) -> None:
             simulation.run_until(lambda: not is_under_way(), ANSWER_MS)
 
 
-def finish_deletion(simulation: Simulation, action: DeleteOffsets, within_ms: int) -> None:
-    """Repeat the request until a coordinator answers. Raises ValueError if it refuses, and TimeoutError."""
+def ask_until_answered(simulation: Simulation, ask: Callable[[], T | None], within_ms: int, pause_ms: int) -> T:
+    """The first answer of a coordinator. `ask` returns None if there is none yet. Raises TimeoutError."""
     end_ms = simulation.now + within_ms
-    while (error := wait_for_response(simulation)) is None or error in OTHER_COORDINATOR:
+    while (answer := ask()) is None:
+        simulation.run_for(pause_ms)
         if simulation.now >= end_ms:
             raise TimeoutError(f"no coordinator has answered within {within_ms:,} ms of simulated time")
-        simulation.run_for(RETRY_MS)
+    return answer
+
+
+def finish_deletion(simulation: Simulation, action: DeleteOffsets, within_ms: int) -> None:
+    """Repeat the request until a coordinator answers. Raises ValueError if it refuses, and TimeoutError."""
+
+    def ask_again() -> Error | None:
         action.apply(simulation.state)
+        return wait_for_coordinator(simulation)
+
+    error = wait_for_coordinator(simulation)
+    if error is None:
+        simulation.run_for(RETRY_MS)
+        error = ask_until_answered(simulation, ask_again, within_ms, RETRY_MS)
     require_success(action, error, simulation.now)
 
 
@@ -66,14 +80,15 @@ def alter_offsets(simulation: Simulation, group_id: str, offsets: Mapping[str, o
     if not valid or len(valid) < len(offsets):
         raise ValueError(f'offsets={offsets!r}: must have whole numbers that are not negative, as in {{"orders-0": 3}}')
     chosen = tuple((find_partition(run, name), offset) for name, offset in valid.items())
-    end_ms = simulation.now + within_ms
-    while simulation.now < end_ms:
-        if (log := Coordinator(group_id).partition(run)) is not None and log.state.leader is not None:
-            simulation.perform(events.AlterOffsets(run.deployment.operator, group_id, chosen, log.state.leader))
-            if (error := wait_for_response(simulation)) is not None and error not in OTHER_COORDINATOR:
-                return error
-        simulation.run_for(RETRY_MS)
-    raise TimeoutError(f"no coordinator has answered within {within_ms:,} ms of simulated time")
+
+    def ask() -> Error | None:
+        log = Coordinator(group_id).partition(run)
+        if log is None or log.state.leader is None:
+            return None
+        simulation.perform(events.AlterOffsets(run.deployment.operator, group_id, chosen, log.state.leader))
+        return wait_for_coordinator(simulation)
+
+    return ask_until_answered(simulation, ask, within_ms, RETRY_MS)
 
 
 def require_success(action: Action, error: Error | int, now: int) -> bool:
@@ -84,11 +99,12 @@ def require_success(action: Action, error: Error | int, now: int) -> bool:
     return True
 
 
-def wait_for_response(simulation: Simulation) -> Error | None:
-    """The error with which a broker answers the operator's last request, or None if it does not in time."""
+def wait_for_coordinator(simulation: Simulation) -> Error | None:
+    """The error with which the coordinator answers the operator's last request, or None if no coordinator does in time."""
     operator = simulation.deployment.clients[simulation.deployment.operator]
     request_id = RequestId(operator.number, operator.last_id)
     responses = simulation.check(Witness).responses
     with suppress(TimeoutError):
         simulation.run_until(lambda: request_id in responses, ANSWER_MS)
-    return responses[request_id].error if request_id in responses else None
+    response = responses.get(request_id)
+    return None if response is None or response.error in OTHER_COORDINATOR else response.error

@@ -6,7 +6,7 @@ import re
 from collections.abc import Collection, Iterator
 from typing import Any, Final, Literal
 
-from logproof.checkers.simulator.run import Role
+from logproof.checkers.simulator.run import Role, subscribed_topics
 from logproof.checkers.simulator.scenario import Scenario
 from logproof.checkers.simulator.scripted.cluster import Setup
 from logproof.checkers.simulator.simulation import Simulation
@@ -178,5 +178,5 @@ class Layout:
             names = (f"{topic}-{index}" for topic in consumer.topics for index in range(len(self.placement[topic])))
             return ScenarioProgram(host_of_node(node), "reader", properties | {"workload.partitions": ",".join(names)})
         properties |= settings.of_member(self.group)
-        properties["workload.topics"] = ",".join(consumer.subscription or self.group.topics)
+        properties["workload.topics"] = ",".join(subscribed_topics(consumer, self.group))
         return ScenarioProgram(host_of_node(node), "consumer" if self.has_kip_848 else "classic", properties)

@@ -36,7 +36,7 @@ from logproof.checkers.reference.replication.rules import (
 from logproof.checkers.results.excuses import Named, broken_if
 from logproof.checkers.results.violation import Place, Violation, are_excused
 from logproof.checkers.simulator.history.log_tracker import COORDINATOR_AND_OUTPUT_TOPICS
-from logproof.checkers.simulator.run import Run
+from logproof.checkers.simulator.run import Run, subscribed_topics
 from logproof.model.client.applications import Consumer
 from logproof.model.client.fetcher import FetchState
 from logproof.model.client.group_member import GroupMember
@@ -211,7 +211,7 @@ def members_of(system: Deployment, group: GroupSettings) -> Iterable[GroupMember
 
 def topics_read_by(system: System, group: GroupSettings) -> tuple[str, ...]:
     """The topics of a group to which some member subscribes, even if that member is down."""
-    subscriptions = [one.subscription or group.topics for one in system.consumers if one.group_id == group.group_id]
+    subscriptions = [subscribed_topics(one, group) for one in system.consumers if one.group_id == group.group_id]
     return tuple(topic for topic in group.topics if not subscriptions or any(topic in one for one in subscriptions))
 
 

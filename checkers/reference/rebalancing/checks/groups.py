@@ -29,7 +29,7 @@ from logproof.checkers.results.violation import NOWHERE, Place, Property, Violat
 from logproof.checkers.simulator.check import Check, combine
 from logproof.checkers.simulator.history.groups import GroupHistory
 from logproof.checkers.simulator.history.recorder import Recorder
-from logproof.checkers.simulator.run import Run
+from logproof.checkers.simulator.run import Run, subscribed_topics
 from logproof.model.client.group_member import GroupMember
 from logproof.model.client.network_client import IDS_PER_MS
 from logproof.model.cluster.observer import GroupObserver
@@ -118,7 +118,7 @@ class GroupRules(GroupObserver):
         for partition in partitions_of(partitions):
             topic = self.run.log_tracker.topics[partition].name
             if MEMBERS_OWN_WHAT_THEY_SUBSCRIBE_TO.fails_if(
-                topic not in (consumer.fetcher.settings.subscription or consumer.settings.topics)
+                topic not in subscribed_topics(consumer.fetcher.settings, consumer.settings)
             ):
                 self.report(
                     MEMBERS_OWN_WHAT_THEY_SUBSCRIBE_TO, f"it has not subscribed to {topic}", consumer.client, partition
