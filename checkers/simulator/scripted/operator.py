@@ -100,7 +100,7 @@ def require_success(action: Action, error: Error | int, now: int) -> bool:
 
 
 def wait_for_coordinator(simulation: Simulation) -> Error | None:
-    """The error with which the coordinator answers the operator's last request, or None if no coordinator does in time."""
+    """The error with which a coordinator answers the operator's last request, or None if none does in time."""
     operator = simulation.deployment.clients[simulation.deployment.operator]
     request_id = RequestId(operator.number, operator.last_id)
     responses = simulation.check(Witness).responses
