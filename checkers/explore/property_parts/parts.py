@@ -15,7 +15,9 @@ from collections.abc import Callable, Iterator, Sequence
 from copy import deepcopy
 from dataclasses import dataclass
 from functools import cache, cached_property
+from inspect import unwrap
 from pathlib import Path
+from textwrap import dedent
 from types import CodeType, FunctionType
 from typing import Any
 
@@ -104,7 +106,7 @@ class SplitComparisons(ast.NodeTransformer):
 
 @cache
 def syntax_of(function: FunctionType) -> ast.FunctionDef:
-    (definition,) = ast.parse(text_of_code(function.__code__)).body
+    (definition,) = ast.parse(dedent(text_of_code(function.__code__))).body
     assert isinstance(definition, ast.FunctionDef)
     SplitComparisons().visit(definition)
     return definition
@@ -118,10 +120,14 @@ def is_plain_function(value: object) -> bool:
 
 
 def parts_of(promise: Callable[..., bool]) -> list[Part]:
-    """The parts of an invariant or a step property, each once. A lambda or a closure has none."""
-    if not (isinstance(promise, FunctionType) and is_plain_function(promise)):
+    """The parts of an invariant or a step property, each once.
+
+    A lambda or a closure has none. But a closure that `wraps` a property has those of the functions that it calls.
+    """
+    if not (isinstance(promise, FunctionType) and is_plain_function(unwrap(promise))):
         return []
-    return list(dict.fromkeys(PartFinder(promise).of_result(is_positive=True)))
+    parts = PartFinder(promise).of_result(is_positive=True)
+    return [part for part in dict.fromkeys(parts) if is_plain_function(part.function)]
 
 
 class PartFinder:
