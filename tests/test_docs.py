@@ -153,3 +153,12 @@ def test_the_example_of_the_history_format_holds(tmp_path):
     (tmp_path / "history.jsonl").write_text(example, encoding="utf-8")
     code, lines = logproof("check", tmp_path / "history.jsonl")
     assert (code, any("billing" in line for line in lines)) == (0, True)
+
+
+def test_the_reading_path_names_files_that_exist():
+    text = (DOCS / "internals/architecture.md").read_text(encoding="utf-8")
+    section = text.partition("## The reading path")[2].partition("\n## ")[0]
+    rows = [re.findall(r"`(.*?)`", row) for row in section.splitlines() if "`" in row]
+    files = [DOCS.parent / folder / name for folder, *names in rows for name in names]
+    assert f"These {len(files)} files" in section
+    assert [file for file in files if not file.is_file()] == []

@@ -16,7 +16,7 @@ from typing import Final
 
 sys.path.insert(0, str(Path(__file__).parents[1]))  # for `tools` and `tests`
 
-from tools.derived import DerivedFiles, by_tests, costs, cover, gallery, hints
+from tools.derived import DerivedFiles, by_tests, claims, costs, cover, gallery, hints
 
 KINDS: Final = "claims", "hints", "gallery", "cover", "pages", "costs", "times"
 """In the order in which they are written. The last two are measured, and need all others."""
@@ -24,6 +24,7 @@ KINDS: Final = "claims", "hints", "gallery", "cover", "pages", "costs", "times"
 
 def derived_files(*, allows_weaker: bool) -> dict[str, DerivedFiles]:
     return {
+        "claims": claims.claims(allows_weaker=allows_weaker),
         "hints": hints.HINTS,
         "gallery": gallery.GALLERY,
         "cover": cover.COVER_OF_SCENES,

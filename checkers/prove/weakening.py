@@ -50,9 +50,9 @@ def lost_claims(spec: Spec, kind: ClaimKind = "properties") -> Iterator[str]:
     claims = claims_of(spec, kind, stored.bounds, stored.fields)
     for name in claims.formulas:
         if name not in stored.formulas:
-            yield f"{name} is not stored; run `python tools/write_claims.py {spec.name}`"
+            yield f"{name} is not stored; run `python tools/regenerate.py claims`"
     for loss in claims.losses_from(stored):
-        yield f"{loss}; if that is intended, run `python tools/write_claims.py --allow-weaker {spec.name}`"
+        yield f"{loss}; if that is intended, run `python tools/regenerate.py claims --allow-weaker`"
 
 
 def weakened_properties(spec_name: str) -> list[str]:

@@ -14,7 +14,8 @@ from logproof.specs.catalogue import find_spec
 from logproof.specs.language import action
 from logproof.specs.log import partition_log
 from logproof.specs.rebalancing.classic_group_offsets import liveness
-from tools import write_claims
+from tools import regenerate
+from tools.derived import claims as derived_claims
 
 
 def with_an_excuse(s):
@@ -139,38 +140,38 @@ def copied_claims(tmp_path, monkeypatch):
 def test_the_tool_stores_a_weaker_property_only_on_request(copied_claims, monkeypatch, capsys):
     before = copied_claims()
     spec = edit_log_spec(with_an_excuse, monkeypatch)
-    assert write_claims.outdated_specs(["partition_log"]) == ["partition_log"]
-    assert write_claims.main(["partition_log"]) == 1
+    assert derived_claims.outdated_specs(["partition_log"]) == ["partition_log"]
+    assert regenerate.main(["claims", "--only", "partition_log"]) == 1
     assert copied_claims() == before
     assert "--allow-weaker" in capsys.readouterr().out
 
-    assert write_claims.main(["partition_log", "--allow-weaker"]) == 0
-    loss = capsys.readouterr().out.splitlines()[0]
+    assert regenerate.main(["claims", "--only", "partition_log", "--allow-weaker"]) == 0
+    loss = capsys.readouterr().out.splitlines()[2]  # after the kind and the part
     assert loss.startswith("partition_log: consumers_see_the_log claims less than it did; it no longer excludes ")
     assert "high_watermark=2" in loss
-    assert problems_of(spec) == write_claims.outdated_specs(["partition_log"]) == []
+    assert problems_of(spec) == derived_claims.outdated_specs(["partition_log"]) == []
 
 
 @pytest.mark.parametrize(("edited", "is_outdated"), [(rewritten, False), (stronger, True)])
 def test_the_tool_replaces_a_file_only_if_its_meaning_changes(edited, is_outdated, copied_claims, monkeypatch):
     before = copied_claims()
     edit_log_spec(edited, monkeypatch)
-    assert bool(write_claims.outdated_specs(["partition_log"])) == is_outdated
+    assert bool(derived_claims.outdated_specs(["partition_log"])) == is_outdated
     assert copied_claims() == before
-    assert write_claims.main(["partition_log"]) == 0
+    assert regenerate.main(["claims", "--only", "partition_log"]) == 0
     assert (copied_claims() != before) == is_outdated
 
 
 @pytest.mark.usefixtures("copied_claims")
 def test_lower_bounds_are_a_loss(monkeypatch, capsys):
-    monkeypatch.setattr(write_claims, "BOUNDS_OF_PROPERTIES", {})
-    assert write_claims.main(["partition_log"]) == 1
+    monkeypatch.setattr(derived_claims, "BOUNDS_OF_PROPERTIES", {})
+    assert regenerate.main(["claims", "--only", "partition_log"]) == 1
     assert "stored for log_size=3, and would be for log_size=2" in capsys.readouterr().out
 
 
 @pytest.mark.deep
 def test_the_stored_claims_are_up_to_date():
-    assert write_claims.outdated_specs() == []
+    assert derived_claims.outdated_specs() == []
 
 
 MAY_BE_DROPPED = {

@@ -1,20 +1,20 @@
-"""Stores the properties and the steps of the main specs as formulas: `python tools/write_claims.py [SPEC ...]`.
+"""The claims: the properties and the steps of each main spec, as formulas. A part is a main spec.
 
-Run it after a main spec is changed on purpose. A file is replaced only if the spec means something else than the file
-says. If the spec now claims less, the tool prints what is lost, and stores that only with `--allow-weaker`.
+A file is replaced only if the spec means something else than the file says. If the spec now claims less, what is lost
+is printed, and stored only with `--allow-weaker`.
 """
 
 from __future__ import annotations
 
-import sys
-from argparse import ArgumentParser
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from functools import partial
 from typing import Final, get_args
 
 from logproof.checkers.prove.every_size.stored_claims import read_claims
 from logproof.checkers.prove.weakening import INCLUDED, ClaimKind, claims_file, claims_of
 from logproof.specs.catalogue import find_spec
 from logproof.specs.language import Spec
+from tools.derived import DerivedFiles
 
 KINDS: Final[tuple[ClaimKind, ...]] = get_args(ClaimKind)
 KEPT_BOUNDS: Final = "watched_offset", "first_epoch", "renumbered", "balanced", "commits"
@@ -70,7 +70,6 @@ def write_claims(spec: Spec, *, allows_weaker: bool = False) -> bool:
     for loss in losses:
         print(f"{spec.name}: {loss}", flush=True)
     if losses and not allows_weaker:
-        print(f"{spec.name}: nothing is stored; if these losses are intended, add --allow-weaker")
         return False
     for kind in outdated:
         claims_of(spec, kind, bounds_for(spec, kind)).store(claims_file(spec, kind))
@@ -78,18 +77,11 @@ def write_claims(spec: Spec, *, allows_weaker: bool = False) -> bool:
     return True
 
 
-def main(arguments: Sequence[str] = ()) -> int:
-    """Returns 1 if a spec claims less than is stored, and that is not allowed."""
-    parser = ArgumentParser(description=__doc__)
-    parser.add_argument("specs", nargs="*", metavar="SPEC", help="a main spec (default: all)")
-    parser.add_argument("--allow-weaker", action="store_true", help="store the claims even if some are lost")
-    options = parser.parse_args(arguments)
-    for name in options.specs:
-        if name not in INCLUDED:
-            parser.error(f"{name!r} is no main spec; choose from {', '.join(INCLUDED)}")
-    written = [write_claims(find_spec(name), allows_weaker=options.allow_weaker) for name in options.specs or INCLUDED]
-    return 0 if all(written) else 1
+def write(names: Sequence[str], *, allows_weaker: bool) -> Iterator[str]:
+    for name in names:
+        if not write_claims(find_spec(name), allows_weaker=allows_weaker):
+            yield f"{name}: nothing is stored; if these losses are intended, add --allow-weaker"
 
 
-if __name__ == "__main__":
-    sys.exit(main(sys.argv[1:]))
+def claims(*, allows_weaker: bool) -> DerivedFiles:
+    return DerivedFiles(lambda: INCLUDED, outdated_specs, partial(write, allows_weaker=allows_weaker))
