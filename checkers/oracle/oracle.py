@@ -1,10 +1,13 @@
 """Checks each step of an implementation against a spec, with machine code that is compiled from that spec.
 
-The implementation appends each change to a flat list of integers, the journal: the number of the action, its arguments,
-the number of writes, and then each write. A write is the first column of the state that it changes, the number of
-columns, and their new values. If the number is negative, so many columns become 0, and no values follow. One compiled
-loop replays the writes on one state, lets the spec take the step on another one, and compares the two. So the state may
-be large, and an event costs little.
+The implementation appends each step to a flat list of integers, the *journal*. A state is a flat list too, with one
+*column* for each field. For example, this is action 3 with the argument 1, which makes two writes:
+
+    3, 1,  2,  40, 2, 7, 8,  90, -5
+
+The first write sets two columns from column 40 on to 7 and 8. The second has a negative length, and so clears five
+columns from column 90 on. One compiled loop replays the writes on one state, lets the spec take the action on another
+one, and compares the two. So the state may be large, and an event costs little.
 
 A step is right if the spec allows it in the state before it and it leads to the state after it. On request, the oracle
 also evaluates the spec's invariants and step properties after each step that changes a field which they read. States
@@ -104,7 +107,7 @@ class Oracle:
         assert all(path[0] in history for path, column in self.column_of.items() if column >= self.compared)
         self.numbers = {action.name: number for number, action in enumerate(self.instance.actions)}
         self.expected = frozenset(self.numbers)
-        """The actions that count for coverage: a long search should see each of them at least once."""
+        """The actions that a long search should see at least once. A caller removes those that its code never takes."""
         self.initial = self.row_of(self._first_state())
         compiled = OracleCode(self.instance, self.properties, self.conditions, run_time_bounds).compile()
         self.module = compiled.module
@@ -113,7 +116,10 @@ class Oracle:
         self.check = self.module.entry("check_steps", "quick")
 
     def try_steps(self, states: Array, results: Array, steps: Array, allowed: Array) -> None:
-        """Note in `allowed` which steps the spec allows in a state. `results` gets the state after the last one."""
+        """Try each step separately from the one state in `states`, and note in `allowed` whether the spec allows it.
+
+        `results` gets the state after the last of them.
+        """
         self.module.entry("try_steps", "quick")(states, results, steps, allowed, self.flags)
 
     def find_false_property(self, before: Array, after: Array, are_waived: Array) -> Property | None:
@@ -143,7 +149,10 @@ class Oracle:
         return [wider.column_of[path] for path in self.column_of]
 
     def row_in(self, wider: Oracle, row: Array, rest: Array) -> Array:
-        """A state as the same spec has it at larger bounds. The new fields are as in `rest`."""
+        """Convert a state for an oracle with larger bounds, which takes over when a run outgrows this one.
+
+        The additional fields get their values from `rest`.
+        """
         widened = rest.copy()
         widened[self.columns_in(wider)] = row
         return widened
@@ -240,7 +249,11 @@ class TraceCheck:
         return WrongStep(position, reason)
 
     def _call_for(self, new_steps: Sequence[int], waived: Collection[str]) -> Call:
-        """The call of the compiled loop for some steps. To convert its arguments takes longer than most calls do."""
+        """Return a call of the compiled loop, with the new steps in its buffer.
+
+        Preparing the arguments takes longer than most calls do. So the last call is reused, unless the oracle or the
+        waived properties have changed, or its buffer is too small.
+        """
         setting = self.oracle, tuple(waived)
         if self._call is None or setting != self._setting_of_call or len(new_steps) > len(self._steps):
             self._steps = np.empty(max(len(new_steps), STEP_WORDS_MIN), np.int64)
@@ -251,11 +264,13 @@ class TraceCheck:
         return self._call
 
     def _prepare_call(self, waived: Collection[str]) -> Call:
-        """Bind the buffers of this check as the arguments of the compiled loop, so that later calls can reuse them.
+        """Bind the buffers of this check as the arguments of the compiled loop, `check_steps` in `oracle_code`.
 
-        The order is that of `CHECK_SOURCE` in `oracle_code`. The loop notes in `changed` which columns a step has
-        changed, and `readers` tells it which properties read each column. `flags` has the injected bugs and the
-        run-time bounds.
+        They come in three groups:
+        - the journal, the position in it, the counts of actions, and the state that the journal's writes give;
+        - the spec's state after and before a step, each seen once as a record and once as columns;
+        - what the properties need: which columns a step has changed, which properties read each column, which are
+        waived, and which assumptions were broken.
         """
         oracle = self.oracle
         before = self._before
@@ -273,7 +288,11 @@ class TraceCheck:
         return allowed
 
     def take(self, action: str, *arguments: int) -> bool:
-        """Let the spec take a step that no journal has. Returns whether it allows the step."""
+        """Let the spec take a step without comparing its result. Returns whether the spec allows the step.
+
+        This is for a caller that has only the spec's state to go on with, such as one that looks for the harm after a
+        wrong step. `reported` is not updated, so don't call `check` afterwards.
+        """
         step = np.array([[self.oracle.numbers[action], *arguments]], np.int64)
         taken = np.zeros(1, np.bool_)
         states = np.empty_like(self.expected.states)

@@ -23,7 +23,7 @@ from logproof.checkers.search.subject import Account, Outcome, Subject
 from logproof.checkers.search.workers import Workers
 
 LATE_RUNS_MAX: Final = 5
-"""A search ends after so many runs that have violated only progress, since a run that never converges takes long."""
+"""A run is *late* if it misses a deadline or never converges. Such runs take long, so a search ends after this many."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -54,7 +54,7 @@ class Totals:
     not_examined: Counter[NotExamined] = field(default_factory=Counter)
     tolerances: dict[NotExamined, float] = field(default_factory=dict)
     sizes: Counter[str] = field(default_factory=Counter)
-    """The largest of any run."""
+    """The largest sizes that any run has had, by name, such as the number of brokers."""
     counts: Counter[str] = field(default_factory=Counter)
     assuming_runs: Counter[str] = field(default_factory=Counter)
     """For each declared assumption, such as clean elections, the number of runs whose checks depend on it."""
@@ -106,10 +106,11 @@ class Totals:
         return counted + Scope(not_examined=(*self.not_examined, *self.excesses()))
 
     def excesses(self) -> Iterator[NotExamined]:
-        """Report each kind of skipped check that too many runs have, which makes the verdict unknown.
+        """Yield an omission that makes the verdict unknown, for each tolerated omission that too many runs have.
 
-        For example, a run may outgrow the capacity of its spec. `scope` lists that omission in any case, but a
-        tolerated omission leaves the verdict as it is. Only the further entry from here changes the verdict.
+        An omission with a `rule` is tolerated, and one without makes the verdict unknown. For example, it is tolerated
+        that a few runs are too long for a spec to follow them to their end. If too many are, this yields the same
+        omission again, without its rule.
         """
         runs = quantity(self.runs, "run")
         for omission, share in self.tolerances.items():
@@ -160,9 +161,9 @@ def run_seeds(subject: Subject, seeds: Iterable[int]) -> Totals:
 
 
 def run_seeds_to_harm(subject: Subject, seeds: Iterable[int]) -> Totals:
-    """Run seeds up to the first violation of safety. Some failures of timing or progress don't end the search.
+    """Run seeds up to the first violation of safety. A few late runs don't end the search.
 
-    A bug that makes one run late often does harm in another, and that is what a report should name.
+    A bug that only delays one run may lose a record in another, and the report should name that loss.
     """
     totals = Totals()
     for failure in failing_runs(subject, seeds, totals):

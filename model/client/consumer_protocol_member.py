@@ -50,7 +50,7 @@ class ConsumerProtocolMember(GroupMember):
         self.resolved: PartitionSet = ALL_PARTITIONS if len(settings.topics) == 1 else 0
         """The partitions of the topics whose names it knows. Assignments have only the ids of topics."""
         self.unresolved: PartitionSet = 0
-        """The assigned partitions that were left over when it last took partitions, since their topics had no names."""
+        """The partitions that `take_partitions` has left out the last time. Only an injected bug reads this."""
         self.has_left = False
         """Whether the consumer has left the group. It joins again with the next poll, unless it is closed."""
         self.revocation_end = 0
@@ -62,8 +62,8 @@ class ConsumerProtocolMember(GroupMember):
     def restart_poll_timer(self) -> None:
         """Let max.poll.interval.ms begin anew, as each poll does.
 
-        The injected bug imitates Apache Kafka 4.4, whose consumer misses polls that it serves from its buffer. Here it
-        misses every second one, so that the member leaves although its application polls in time.
+        The injected bug imitates Apache Kafka 4.4, which may not restart the timer for a poll that it serves from its
+        buffer. Here that hits every second such poll, so the member leaves although its application polls in time.
         """
         has_backlog = any(position.buffer for position in self.positions.values())
         is_missed = self.settings.switches.poll_leaves_timer_running and has_backlog and self.has_last_poll_counted
@@ -72,7 +72,11 @@ class ConsumerProtocolMember(GroupMember):
             super().restart_poll_timer()
 
     def reconcile(self) -> None:
-        """Give up the partitions that go to others, and then take the new ones."""
+        """Give up the partitions that go to others, and then take the new ones. Each poll calls this.
+
+        Partitions to give up are first paused in `revoking`, while their offsets are committed. `end_revocation`
+        follows when that commit ends, or at once if there is nothing to commit or no time left.
+        """
         if self.has_left:
             self.join_again()
         revoked = self.owned if self.is_closing else self.owned & ~self.assignment
@@ -86,7 +90,7 @@ class ConsumerProtocolMember(GroupMember):
             if self.now >= self.revocation_end or not self.commit(revoked):
                 self.end_revocation()
         elif self.revoking and not self.is_awaiting(OffsetCommitRequest):
-            self.end_revocation()  # its commit has failed, and the partitions are assigned to it again
+            self.end_revocation()  # nothing is to be revoked any more: the paused partitions are assigned to it again
         elif not revoked and self.assignment & self.resolved & ~self.owned:
             self.take_partitions()
         elif self.generation == JOINS and self.now >= self.retry_ms:
@@ -124,7 +128,7 @@ class ConsumerProtocolMember(GroupMember):
         If the consumer then owns nothing else that it must give up, it takes its new partitions.
         """
         if self.is_closing:
-            # It leaves only once all its positions are committed. If this commit had only some, the next poll has all.
+            # It leaves only after a commit of all its partitions. Otherwise the next poll sends such a commit.
             if self.revoking == self.owned:
                 self.lose_partitions()
                 self.leave()

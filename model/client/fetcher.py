@@ -372,7 +372,8 @@ class Position:
 def is_hidden(header: BatchHeader, aborted: list[tuple[int, int]]) -> bool:
     """Whether a batch of a transaction is a marker, or is aborted.
 
-    `aborted` has the producer id and the first offset of each aborted transaction. A marker takes its own off the list.
+    `aborted` has the producer id and the first offset of each aborted transaction. An abort marker removes its
+    transaction from that list, so that the producer's later batches are visible.
     """
     own_transactions = [
         (producer_id, first_offset)

@@ -136,7 +136,7 @@ class Replica:
         self.cleaned_offset = 0
 
     def delete_before(self, offset: int) -> None:
-        """Let the log start at an offset up to the high watermark, unless it starts later."""
+        """Move the start of the log forward to an offset, which must not be beyond the high watermark."""
         if offset > self.log.start_offset:
             self.log.keep_producers(self.high_watermark)
             self.log.delete_before(offset)
@@ -151,9 +151,12 @@ class Replica:
     def clean(self, now: int, cleaned_elsewhere: int = 0) -> bool:
         """Apply retention and compaction. Returns False if there is nothing to remove.
 
-        Only committed records are removed, so the files first get the current high watermark. The state of producers is
-        saved before too, since it can't be rebuilt from removed batches. `cleaned_elsewhere` is the offset up to which
-        all replicas have compacted their logs. Tombstones stay beyond it, since another replica may still need them.
+        Only committed records are removed. A log on disk remembers a high watermark of its own for that, which must
+        first be lowered if a follower's has fallen. The state of producers is saved first too, since removed batches
+        can't restore it.
+
+        `cleaned_elsewhere` is the offset up to which all replicas have compacted their logs. Tombstones at higher
+        offsets stay, since another replica may still have the records that they delete.
         """
         topic = self.state.topic
         log = self.log
@@ -289,7 +292,7 @@ class Replica:
         return self.log.has_removed(request.last_epoch) and request.follower not in self.maximal_isr()
 
     def respond(self, request: FetchRequest) -> FetchResponse:
-        """The response to a fetch that the broker has counted: as many batches as fit."""
+        """The response to a fetch whose progress `handle_fetch` has noted: as many batches as fit."""
         if self.switches.high_watermark_goes_back:
             self.high_watermark = min(self.high_watermark, request.offset)
         batches = self.log.serve(request.offset, self.settings.fetch_size)

@@ -2,10 +2,11 @@
 
 The parts are a group with its committed offset, the partition that it reads (`RECORDS`), and __consumer_offsets
 (`OFFSETS_LOG`). `part[action]` is an action of a part. `together(a, b)` makes one atomic step of actions and plain
-functions. They share the parameters of equal name, and the step can't happen if one of them returns False. `together`
-with one action only lets `upholds` name further guarantees that rest on that action.
+functions. They share the parameters of equal name, and the step can't happen if one of them returns False. `upholds`
+labels a step with the guarantees that a report names if an implementation gets that step wrong.
 
-*Version* n is the group's committed offset after n writes of its coordinator.
+*Version* n is the group's committed offset after n writes of its coordinator. The functions of the module `resets` note
+why a position was reset, and so which skipped records are no loss.
 """
 
 from __future__ import annotations
@@ -42,8 +43,8 @@ def joint_steps(group: Include) -> tuple[Action, ...]:
         upholds("END-1.once", "END-1.order")(together(process, process_record)),
         upholds("END-1.order")(together(passes_only_optional_records, process, name="member_pass")),
         upholds("END-1.processed")(together(group["member_send_commit"])),
-        # A reset from offset 3 to 9 is two steps: `member_receive` up to 9, and `member_skip`, which passes the records
-        # 3 to 8 unprocessed. So the properties still hold for all other records.
+        # A reset from offset 3 to 9 is modelled as a poll up to 9, and then `member_skip`, which drops the records 3 to
+        # 8 unprocessed. Only these are excused. With `member_reset_position`, at-most-once would be waived for all.
         upholds("END-1.processed")(together(resets.follow_reset, process, seek_to_position, name="member_skip")),
         resets.member_set_reset_policy,
         resets.leader_move_log_start,
@@ -86,11 +87,11 @@ def fill_buffer(s: State, member: int, end: int) -> None:
 def process_record(s: State, member: int, end: int, record: int) -> bool:
     """The application takes the record at offset `end - 1` from its buffer, and processes it.
 
-    That must be the fetched record, and the next one in the log. There is one exception, in which the member first
-    seeks:
-      1. A member that commits before it processes has polled record 4, and waits for its commit.
+    That must be the fetched record, and the next one in the log. The order is not checked for a member that commits
+    before it processes, once its position was reset. The `seek` below waives it for this run:
+      1. The member has polled record 4, and waits for its commit.
       2. Its position is reset to offset 0.
-      3. The commit is acknowledged, and the application processes record 4, which is not the next one.
+      3. The commit is acknowledged, and the application processes record 4, although record 0 is the next one.
     """
     outcome = s.outcomes[end - 1]
     if record != outcome.fetched:
@@ -142,7 +143,7 @@ def learn_version(s: State, commit: int) -> bool:
     """The coordinator may acknowledge a commit only if __consumer_offsets acknowledges its record, as with acks=all.
 
     Version n is the record at offset n - 1, with the value that `commit_version` has given it. Version 0 means that the
-    commit is not stored. Only an injected bug acknowledges such a commit, and the group's own property finds that.
+    commit is not stored. Only an injected bug acknowledges such a commit, which `acknowledged_commits_are_kept` finds.
     """
     stored = s.offsets.commits[commit]
     return stored.version == 0 or learn_from_offsets_log(s, NONE, stored.version - 1, stored.offset + 1)

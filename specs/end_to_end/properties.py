@@ -30,7 +30,7 @@ def must_be_read(s: State, offset: int) -> bool:
 
 @assumed(assumptions.NO_RESET_CONCERNS_THE_RECORD)
 def no_reset_has_passed(s: State, offset: int) -> bool:
-    """Whether no seek and no justified reset has gone past the record.
+    """Whether no seek and no reset has gone past the record. A reset counts only if the position was really gone.
 
     1. The group is at offset 3, and retention removes the records before 9.
     2. Its member is out of range, and goes on at 9. Nobody processes the records 3 to 8.
@@ -90,7 +90,7 @@ def committed_records_are_processed(s: State) -> bool:
 
 @assumed(assumptions.NO_RESET_CONCERNS_THE_RECORD)
 def is_step_without_reset(before: State, after: State) -> bool:
-    """Whether a step that moves a position is no reset. Of these steps, only a reset increments `faults`."""
+    """Whether a step is no reset. `faults` counts rare events, of which only a reset moves a position back."""
     return after.offsets.faults == before.offsets.faults
 
 
@@ -107,6 +107,11 @@ def records_are_processed_in_order(before: State, after: State) -> bool:
 
 
 def goes_on_in_order(before: State, after: State, member: int) -> bool:
+    """Whether one step moves a member's position as it should.
+
+    The position goes back only by a reset. If it goes from 3 to 6, the member must have processed record 5 in this
+    step, and the records 3 and 4 must be ones that it may skip. So no step passes two records that the member must get.
+    """
     start = before.offsets.positions[member].processed
     end = after.offsets.positions[member].processed
     return (start <= end or not is_step_without_reset(before, after)) and all(
@@ -174,8 +179,8 @@ def records_are_processed_at_most_once(s: State) -> bool:
 def any_record_is_processed_at_most_once(s: State) -> bool:
     """END-1.once: the one record at `WATCHED_OFFSET` is not processed twice.
 
-    The proof uses this form, since the invariant of `group_offsets` speaks of that record alone. Z3 proves it for each
-    value of that constant, on which no action's guard depends. So it is a proof for all records.
+    Z3 proves this form in place of the one above, since it builds on the proof of `group_offsets`, which counts one
+    record. The choice of that record changes no run, and the proof holds for each choice. So it covers all records.
     """
     return not is_at_most_once(s) or all(
         outcome.times_processed <= 1 for offset, outcome in enumerate(s.outcomes) if offset == WATCHED_OFFSET

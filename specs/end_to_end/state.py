@@ -1,8 +1,8 @@
 """The state of `end_to_end`, the spec that shows that a group processes each acknowledged record.
 
 It is composed of three other specs: `group_offsets` for the members and their committed offset, and `partition_log`
-twice, for the partition that they read and for __consumer_offsets. `Include` takes a spec without the listed actions
-and properties. The state adds what has become of each record, which only the properties read.
+twice, for the partition that they read and for __consumer_offsets. `Include` takes a spec `without` some of its actions
+and properties. The state adds what has become of each record, such as whether it was processed.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ OF_REPLICAS = (
     log.log_starts_are_committed,
     log.log_starts_never_go_back,
 )
-"""Of retention, only the start of the leader's log matters here, which is `log_start`."""
+"""These are left out. Of retention, only the start of the leader's log matters here, which is `log_start`."""
 OF_PRODUCERS = (
     log.producers_keep_their_order,
     log.any_two_records_are_in_order,
@@ -28,6 +28,7 @@ OF_PRODUCERS = (
 )
 """These are left out, since the claim is about the order of the log, and not the order in which records were sent."""
 OF_CONSUMERS = log.consumer_seek, log.consumer_receive, log.consumer_has_skipped_a_replaced_record
+"""These never happen alone. The module `joint_steps` ties each to a step of a member."""
 RECORDS = Include(
     log.SPEC,
     under="records",
@@ -35,8 +36,7 @@ RECORDS = Include(
     ids={log.CONSUMER: MEMBER},
     without=(*OF_REPLICAS, *OF_PRODUCERS, *OF_CONSUMERS),
 )
-"""The partition that the group reads. Its consumers are the applications of the members: to get a record is to process
-it."""
+"""The partition that the group reads. When one of its consumers gets a record, a member's application processes it."""
 OFFSETS_LOG = Include(
     log.SPEC,
     under="offsets_log",
@@ -70,7 +70,8 @@ WRONG: Final = 2
 class Reader(Record):
     """What decides whether a member's position may be reset.
 
-    A reset that a member makes for a good reason may skip records. One that a bug has caused must count as a loss.
+    For example, a member that hears of no committed offset, and has auto.offset.reset=latest, may skip to the end of
+    the log. The module `resets` has these rules. Records that a member skips for any other reason count as lost.
     """
 
     resets_to_latest = Bool()
@@ -114,5 +115,5 @@ class State(offsets.State):
     offsets_log: Nested[log.State] = Nested(OFFSETS_LOG.state)
     outcomes = Array(Outcome, MAX_OFFSET)
     log_start = OFFSET
-    """The latest offset at which the log of a leader has started."""
+    """The highest log start offset that any leader has had."""
     readers = Array(Reader, MEMBER)

@@ -1,6 +1,6 @@
 """The main spec of the log: what the producers and the consumers of one partition do and see.
 
-Records are numbered in the order in which they are sent. Each committed record has the next offset, for ever. With
+Records are numbered in the order in which they are sent. A committed record gets the next offset, and keeps it. With
 acks=all, a producer hears of the offset only when its record is committed there. A consumer gets the committed records
 from its position on, in their order, and misses only those that compaction may remove or that it may not see. A replica
 removes only committed records from the start of its log.
@@ -80,7 +80,7 @@ class Entry(Record):
     key = Maybe(KEY)
     """Only the records of a compacted topic have a key here."""
     is_optional = Bool()
-    """Consumers need not get it: a later record has its key, or it is a tombstone or belongs to a transaction."""
+    """Consumers need not get it: a later record has its key, it is a tombstone, or its transaction may abort."""
     producer = Maybe(PRODUCER)
     """The idempotent producer to which it was acknowledged."""
 

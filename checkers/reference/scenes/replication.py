@@ -1,8 +1,10 @@
 """The scenes of replication: short scripts that each bring the reference cluster into one rare situation.
 
-`verify` plays each scene as it is, and then again with a fault at each message of the APIs that its `Scene` names, such
-as a loss or a crash. A `without_faults` block only prepares the situation: the search adds no fault there, although the
-block may cause its own. A scene needs no assertion, since the specs and rules check each step, and the cluster must
+The command `logproof verify` plays each scene as it is. Then it plays it again many times, and injects a fault, such as
+a loss or a crash, at one of its messages. The table `SCENES` at the end says which APIs get these faults.
+
+The steps in a `without_faults` block prepare the situation, often with faults of their own. The search injects no
+further fault there. A scene needs no assertion, since the specs and rules check each step, and the cluster must
 converge when the `with` ends.
 
 Broker 0 leads first. Leaders wait for min.insync.replicas, which is 2 for `ORDERS` and 1 for `PAIR`.
@@ -209,11 +211,11 @@ def late_end_of_reassignment(*, is_quick: bool = False) -> None:
     """A reassignment is completed by the unclean restart of a broker in the ELR, and not by an AlterPartition request.
 
       1. The partition is to move from the brokers 0 and 1 to 2 and 3. Broker 3 is cut off, so the move does not end.
-      2. Broker 2 joins the ISR. The brokers 1 and 2 drop out, which leaves broker 2 in the ELR.
-      3. The target is changed to the brokers 0, 1 and 2. Leader 0 crashes, and broker 2 is elected from the ELR.
+      2. Broker 2 joins the ISR, and broker 1 drops out. Then broker 2 drops out of the now too small ISR, into the ELR.
+      3. The target becomes 0, 1 and 2, which needs broker 2 in the ISR. Leader 0 crashes, and broker 2 is elected.
       4. Broker 0 registers again and leaves the ELR. With that change, the controller also completes the reassignment.
 
-    Random runs hardly ever get there. With `is_quick`, broker 0 restarts before it is fenced.
+    Random runs hardly ever reach this code of the controller. With `is_quick`, broker 0 restarts before it is fenced.
     """
     topic = replace(PAIR, min_insync_replicas=2)
     with start_brokers(topic, brokers=4, consumers=0, broker_settings={"restarts_before_fencing": is_quick}) as cluster:
@@ -236,7 +238,7 @@ def late_end_of_reassignment(*, is_quick: bool = False) -> None:
 
 
 def failed_deletion() -> None:
-    """The leader's disk fails while it deletes records, so it restarts with an earlier start of its log."""
+    """The leader's disk fails while it deletes records. When the run heals, it restarts with an earlier log start."""
     with start_brokers(replace(PAIR, retention_ms=60_000), brokers=2, disks=True, consumers=0) as cluster:
         with cluster.without_faults():
             cluster.send(2)
@@ -319,7 +321,10 @@ def compacted_divergence() -> None:
 
 
 def emptied_follower() -> None:
-    """Retention has emptied the log of a leader, which then follows an unclean leader with a shorter log."""
+    """Retention has emptied the log of a leader, which then follows an unclean leader with a shorter log.
+
+    Retention empties the new leader's log too, so that neither has a record to compare. The follower must still rejoin.
+    """
     topic = replace(PAIR, unclean_leader_election_enable=True, retention_ms=50)
     with start_brokers(topic, brokers=2, consumers=0) as cluster:
         with cluster.without_faults():

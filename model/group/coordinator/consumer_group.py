@@ -40,7 +40,7 @@ from logproof.model.protocol import (
 )
 
 FIRST_EPOCH: Final = 1
-"""The epoch of a group before its first member. The log has no record for it."""
+"""The first member begins the epoch after this one, as in Kafka. Until then, the log has no epoch, and `epoch` is 0."""
 
 
 class ConsumerGroupObserver:
@@ -133,7 +133,10 @@ class ConsumerGroup:
         self.outbox.responses.append((request_id, response))
 
     def delays_assignor(self, number: int, member: Member) -> bool:
-        """Only with an injected bug: a member gives up the topics that it has dropped, and keeps its epoch."""
+        """Whether the assignor is not run although the group has changed, which only an injected bug causes.
+
+        With that bug, a member first gives up the topics that it has dropped, and keeps its epoch meanwhile.
+        """
         if not self.settings.switches.epoch_kept_on_unsubscribe:
             return False
         dropped = (member.assigned | member.pending_revocation) & ~all_of(

@@ -1,8 +1,11 @@
 """The steps that transactions add to `end_to_end`, for members that consume, transform and produce exactly once.
 
 A member writes its outputs and the offset of its inputs in one transaction. The offset is *staged* while it is in
-__consumer_offsets without a marker. Transaction n is commit n of the included spec. `together(a, b)` makes one atomic
-step, which can't happen if either function returns False. A flag of `ablations` injects a bug, and is normally False.
+__consumer_offsets without a marker. The base spec, `end_to_end`, has only plain OffsetCommit requests. Each of them
+stands for a TxnOffsetCommit here, so the parameter `commit` numbers both a request and its transaction.
+
+`together(a, b)` makes one atomic step, which can't happen if either function returns False. A flag of `ablations`
+injects a bug, and is normally False.
 
 The transaction coordinator is not in this spec. The spec assumes three things of it: a transaction has one outcome,
 each of its markers has that outcome (both TXN-3), and the transactions of one producer don't overlap (TXN-5). `logproof
@@ -23,13 +26,14 @@ from logproof.specs.offsets.group_offsets.state import COMMIT, MAX_COMMITS, MAX_
 
 
 def joint_steps(part: Include, *, fences: bool) -> tuple[Action, ...]:
-    """Return the steps that add transactions to `part`, a spec of `specs.end_to_end`.
+    """Return the steps that add transactions to `part`, a base spec.
 
-    If `part` has no rebalance protocol, nothing fences a former owner, and `fences` adds the guard `is_in_turn` for
-    that.
+    `fences` says whether this spec must itself refuse the offsets of a former owner, with `is_in_turn`. It must if
+    `part` has no rebalance protocol, whose generations would do that.
 
-    The included spec applies an offset as soon as it is stored. So an abort marker has to write the earlier offset
-    again, which is what the included action `transaction_commit` can do.
+    The base spec applies an offset as soon as it is stored, and can't take it back. So an abort marker is modelled as a
+    further write, which restores the earlier offset. The base spec's action for a write by no member is named
+    `transaction_commit`, so that action appears in `log_store_abort_marker`.
     """
     before_staging = (is_in_turn, follows_last_marker) if fences else (follows_last_marker,)
     return (
@@ -132,7 +136,7 @@ def log_store_commit_marker(s: State, commit: int) -> bool:
 
 @action(commit=COMMIT)
 def abort_offset(s: State, commit: int, offset: int, metadata: int) -> bool:
-    """The staged offset is dropped, so the log says again what it has said before."""
+    """An abort marker drops the staged offset, and restores that of the last committed transaction."""
     return has_marker_for(s, commit, state.ABORTED) and offsets.says(s.offsets, s.committed_version, offset, metadata)
 
 

@@ -35,8 +35,8 @@ from logproof.specs.offsets.group_offsets.state import (
 def client_send_commit(s: State, offset: int, metadata: int) -> bool:
     """A client that is no member commits any offset, as kafka-consumer-groups.sh does.
 
-    The group may then skip or repeat records on purpose. Two flags tell the properties so: `is_overwritten`, and
-    `is_passed_over` if the offset is beyond the one record whose processing the spec counts (`WATCHED_OFFSET`).
+    The group may then repeat records on purpose, which `is_overwritten` tells the properties. It may also skip records.
+    The spec watches one record, at `WATCHED_OFFSET`, and `is_passed_over` says that the commit is beyond it.
     """
     o = s.offsets
     if o.sent >= MAX_COMMITS or not state.count_fault(o):
@@ -119,7 +119,11 @@ def undoes_later_commit(o: Offsets, commit: int) -> bool:
 @upholds("OFF-1.kept")
 @action(commit=COMMIT)
 def coordinator_acknowledge(s: State, commit: int) -> bool:
-    """A coordinator acknowledges a stored commit. From then on, its OffsetFetch responses include that commit."""
+    """A coordinator acknowledges a stored commit. From then on, its OffsetFetch responses include that commit.
+
+    The member learns of it, unless it has lost or reset its position since (`is_current`). The coordinator's last
+    response (`answered`) may be older than this commit, so the properties no longer compare it.
+    """
     o = s.offsets
     request = o.commits[commit]
     if request.stage != state.STORED and not (request.stage == state.WRITTEN and ablations.ANSWERED_BEFORE_COMMIT):
@@ -157,7 +161,10 @@ def coordinator_answer_fetch(s: State, member: int, version: int, offset: int, m
 
 
 def send_answer(o: Offsets, member: int, version: int) -> bool:
-    """Put the offset of a version into the response to a member. Returns False unless the member waits for one."""
+    """Put the offset of a version into the response to a member. Returns False unless the member waits for one.
+
+    A member in the stage FETCHED has not got the earlier response yet, and may have asked again.
+    """
     position = o.positions[member]
     if position.stage not in (state.OWNER, state.FETCHED):
         return False

@@ -115,7 +115,7 @@ def member_process(s: State, member: int, end: int) -> bool:
 
 
 def process_after_reset(o: Offsets, end: int) -> bool:
-    """A member that commits first processes any record, since its position was reset while it held records back.
+    """After a reset, the spec lets a member that commits first process any record, since it may hold older ones.
 
     This run needs that freedom, and so the at-most-once property assumes that no position is reset:
       1. The member polls the records 3 and 4, commits offset 5, and holds them back.
@@ -182,7 +182,7 @@ def member_give_up_commit(s: State, member: int, offset: int) -> bool:
     """A member's commit is refused, or gets no response in time. It may be stored all the same.
 
     If that is the commit for which the member waits, it stops waiting. The failure of an earlier commit changes
-    nothing. A search without faults (`MAX_FAULTS` is 0) has neither case.
+    nothing. If `MAX_FAULTS` is 0, no commit fails at all.
     """
     position = s.offsets.positions[member]
     if offset != position.sent or not awaits_commit(position):
@@ -204,9 +204,10 @@ def member_drop(s: State, member: int) -> bool:
 @upholds("OFF-2.next")
 @action(member=MEMBER)
 def member_hand_over(s: State, member: int) -> bool:
-    """A member gives up the partition in good order: its last commit covers all that it has received.
+    """A member gives up the partition in good order: its last commit, if it has sent any, covers all it has received.
 
     It waits for that commit. Whether it succeeds is not up to the member. If it fails, the next owner repeats records.
+    Otherwise `stop` notes where the next owner must begin, for the property `next_owner_goes_on`.
     """
     o = s.offsets
     position = o.positions[member]

@@ -1,14 +1,15 @@
 """What must hold for the committed offset of one partition, and which states must be reachable.
 
-An invariant takes one state, and a step property takes the states before and after any action. Each docstring begins
-with the id of the guarantee that the property states; docs/reference/guarantees.md lists them.
+An invariant takes one state, and a step property takes the states before and after any action. A function whose
+docstring begins with the id of a guarantee is a property; docs/reference/guarantees.md lists the ids.
 
 *Version* n is the committed offset after the first n replicated writes of the coordinator. An *answer* is a response to
 OffsetFetch. At-least-once and at-most-once (OFF-2) are stated for one record, the one at `WATCHED_OFFSET`. Z3 proves
 them for each value of that constant, and so for all records.
 
-Kafka promises these two only under conditions. Each condition is a function, which is marked as `assumed`, or as
-`proved_by` other specs. Its docstring has the run that goes wrong without it.
+Kafka promises these two only under conditions, which are the first functions below. Each is marked as `assumed`, or as
+`proved_by` other specs. For at-most-once, a member commits offset 5 *before* it processes record 4. The numbered runs
+show how that record is processed twice all the same if a condition is false.
 """
 
 from __future__ import annotations
@@ -61,7 +62,8 @@ def members_have_begun_at_current_answers(s: State) -> bool:
 def is_answer_current(before: State, after: State) -> bool:
     """Whether a member that begins to read in this step does so at a current answer.
 
-    The action for an outdated answer increments `faults`, and the usual action does not.
+    `faults` counts rare events. There are two actions by which a member begins, and only the one for an outdated answer
+    increments it.
     """
     return after.offsets.faults == before.offsets.faults
 
@@ -81,7 +83,9 @@ def commits_have_kept_their_order(s: State) -> bool:
 def commits_come_in_turn(s: State) -> bool:
     """OFF-1.fenced, OFF-2: between a member's fetch of the offset and its commit, no other member's commit is stored.
 
-    Here any member may commit at any time, so this is a hypothesis. It is an invariant of both specs of groups.
+    Otherwise two members could both begin at offset 4, both commit 5, and both process record 4. This spec has no
+    generations or epochs that would prevent that, so it takes this for granted. The specs of the two rebalance
+    protocols prove it.
     """
     return not s.offsets.is_contested
 
@@ -158,9 +162,9 @@ def no_record_is_processed_twice(s: State) -> bool:
 def next_owner_goes_on(before: State, after: State) -> bool:
     """OFF-2.next: the next owner begins just where the last one has stopped: it neither repeats nor skips a record.
 
-    A handover is orderly if the last owner has waited for its last commit. `stop` is then its position, until any
-    further commit or tombstone is stored. Only a member whose answer has the newest version counts as the next owner. A
-    member with an older answer has asked before the handover was complete.
+    A handover is orderly if the last owner has waited for its last commit. The field `stop` then has that owner's
+    position, and becomes NONE again with the next stored write. Only a member whose answer has the newest version
+    counts as the next owner. A member with an older answer has asked before the handover was complete.
 
     Harm: After an orderly handover, the next owner repeats or skips records.
     """

@@ -93,7 +93,7 @@ class Position(Record):
     """The version of the log that the coordinator has answered with."""
     fetched = Maybe(OFFSET)
     metadata = METADATA
-    """The coordinator's answer, until the member begins to read."""
+    """`fetched` and `metadata` are the coordinator's answer, until the member begins to read."""
     received = OFFSET
     processed = OFFSET
     """How far the application has processed. Both `processed` and `sent` are at most `received`."""
@@ -102,7 +102,7 @@ class Position(Record):
     acknowledged = OFFSET
     """The highest of its commits that are acknowledged. Before any, the offset at which it has begun."""
     is_reset = Bool()
-    """The member commits first, and its position was reset. It may still hold records that it has received before."""
+    """The position was reset, in a group with `commits_first`. The member may still hold records from before that."""
     has_commit_failed = Bool()
     """The member's last commit was refused, or it no longer waits for the response."""
 
@@ -126,7 +126,7 @@ class Offsets(Record):
     coordinator can't tell which commits were acknowledged.
     """
     answered = Maybe(VERSION)
-    """The version of the current coordinator's last answer, if no commit was acknowledged since."""
+    """The version of the coordinator's last answer, if no commit was acknowledged since. Only properties read this."""
     commits = Array(Commit, MAX_COMMITS)
     sent = Int(0, MAX_COMMITS)
     positions = Array(Position, MEMBER)

@@ -1,8 +1,8 @@
 """The consumers of a group with the classic protocol: they join, take their assignments, and leave or crash.
 
-A request is on its way as long as its consumer waits for the response. It may arrive late, again and again, or never. A
-*disturbance* is an event that forces a needless rebalance, such as a crash. Their number is bounded, since a group can
-settle only after the last one.
+The state stores no current request: one is on its way as long as its consumer waits. It may arrive late, again and
+again, or never. A *disturbance* is an event that forces a needless rebalance, such as a crash. Their number is bounded,
+since a group can settle only after the last one.
 
 An action returns False if it can't happen in the state. `@upholds` names the guarantees that rest on it, such as REP-1.
 A flag that `ablation` declares injects a known bug, and is normally False.
@@ -78,7 +78,10 @@ def consumer_join(s: State, member: int) -> bool:
 @upholds("GRP-1")
 @action(member=MEMBER)
 def consumer_repeat_join(s: State, member: int) -> bool:
-    """A consumer has no response to its JoinGroup in time, and sends it again. The first one may still arrive."""
+    """A consumer has no response to its JoinGroup in time, and sends it again. The first one may still arrive.
+
+    A new consumer's first copy has no old generation to do harm with, and a copy that has arrived is not in flight.
+    """
     request = s.late_requests[member]
     if s.consumers[member].state != state.JOINING or request.is_sent or s.disturbances >= MAX_DISTURBANCES:
         return False

@@ -1,7 +1,8 @@
 """The coordinator of a group with the classic protocol: it takes the assignment, expels members, and fails over.
 
-JoinGroup is in the module `joining`. A request is no message here: it is in flight while its consumer is in the state
-JOINING or SYNCING. A *disturbance* is an event that forces another rebalance. A search tries only a few of them.
+JoinGroup is in the module `joining`. The state does not store current requests: a JoinGroup or SyncGroup counts as in
+flight while its consumer is JOINING or SYNCING. A *disturbance* is an event that forces another rebalance. A search
+tries only a few of them.
 
 An action returns False if it can't happen in the state. `@upholds` names the guarantees that rest on it, such as REP-1.
 A flag that `ablation` declares injects a known bug, and is normally False.
@@ -64,7 +65,7 @@ def remove_member(group: GroupMetadata, member: int) -> None:
 
 
 def drop_late_request(s: State, member: int) -> None:
-    """Clear a JoinGroup that was still in flight when its consumer sent it again. It has now arrived, or is lost."""
+    """Clear the first copy of a JoinGroup that its consumer has sent twice. That copy has now arrived, or is lost."""
     s.late_requests[member].is_sent = False
     s.late_requests[member].generation = 0
     s.late_requests[member].claims = 0
@@ -78,7 +79,7 @@ def is_claimed(s: State, partition: int) -> bool:
 def is_withheld(s: State, partition: int, member: int) -> bool:
     """Whether a member can't get a partition yet, because another one has joined with it and has to give it up.
 
-    If two members claim it, the claim of the later generation counts: the other member has missed one (KIP-792).
+    If two members claim it, the one with the later generation wins, since the other has missed a rebalance (KIP-792).
     """
     if not is_claimed(s, partition) or ablations.ASSIGNED_AT_ONCE:
         return False
@@ -154,9 +155,12 @@ def coordinator_handle_sync(s: State, member: int) -> bool:
 def is_overdue(s: State, member: int) -> bool:
     """Whether a member whose application hangs must be removed, although its heartbeats go on.
 
-    The rebalance timeout removes it if it fails to join, or to ask for its assignment. The last case is a cooperative
-    member that has to give up partitions and join again. Its own client leaves the group after max.poll.interval.ms,
-    which the spec treats as an expulsion too. Without these removals, the group would never settle.
+    Otherwise the group would never settle. The three conditions of the result are, in their order:
+      1. A rebalance waits for the member. The rebalance timeout removes it.
+      2. The member has not taken its assignment.
+      3. In a cooperative group, it has to give up partitions and join again, so that others can get them.
+
+    In the last case, its own client leaves after max.poll.interval.ms, which the spec treats as a removal too.
     """
     c = s.consumers[member]
     if c.state != state.STALLED or (s.state != state.PREPARING_REBALANCE and ablations.NO_SYNC_TIMEOUT):
@@ -171,7 +175,7 @@ def is_overdue(s: State, member: int) -> bool:
 def coordinator_expel(s: State, member: int) -> bool:
     """A member leaves, its session times out, or it does not join in time. The others rebalance.
 
-    One that waits for a response stays, unless it has left.
+    No timeout hits a running consumer while the coordinator holds its JoinGroup or SyncGroup.
     """
     is_absent = s.consumers[member].state == state.ABSENT
     is_needed = is_absent or is_overdue(s, member)

@@ -1,7 +1,7 @@
 """What must hold in a group with the classic protocol, and which states must be reachable.
 
-An invariant takes one state, and a step property takes the states before and after any action. Each docstring begins
-with the id of the guarantee that the property states; docs/reference/guarantees.md lists them. A *consumer* is a
+An invariant takes one state, and a step property takes the states before and after any action. A function whose
+docstring begins with the id of a guarantee is a property; docs/reference/guarantees.md lists the ids. A *consumer* is a
 process, and a *member* is the coordinator's entry for it.
 """
 
@@ -99,6 +99,8 @@ def members_are_in_the_log(s: State) -> bool:
 
 def is_settled(s: State) -> bool:
     """GRP-5.owned: every partition has an owner, if there are consumers whose application does not hang.
+
+    This is no invariant, but the goal of a liveness property: it must become true after the last disturbance.
 
     Harm: The group never settles: some partition stays without the consumer that should read it.
     """

@@ -89,7 +89,7 @@ class Consumer(Record):
 
 
 class LateJoin(Record):
-    """A JoinGroup that its consumer has sent again, while the first one was still on its way."""
+    """The first copy of a JoinGroup that its consumer has sent twice. It is still in flight, with its old contents."""
 
     is_sent = Bool()
     generation = GENERATION
@@ -113,7 +113,7 @@ class State(Record):
     awaiting_join = SetOf(MEMBER)
     """The members whose JoinGroup the coordinator completes when all have joined."""
     late_joins = SetOf(MEMBER)
-    """The members of `awaiting_join` that do not wait for the response, since they have sent another JoinGroup."""
+    """The members of `awaiting_join` that are there by a `LateJoin`. Their consumers ignore the response to it."""
     awaiting_sync = SetOf(MEMBER)
     """The members whose SyncGroup the coordinator completes when it has the leader's."""
     listed_members = SetOf(MEMBER)
@@ -121,7 +121,7 @@ class State(Record):
     unassigned = SetOf(PARTITION)
     """The partitions on which the leader has yet to decide. One step assigns one partition, which keeps steps small."""
     last_generation = GENERATION
-    """The last generation that has begun. Its number goes to the log at once, so that no other one gets it."""
+    """The last generation that has begun. It survives a fail-over, so no number is used twice. Kafka may reuse one."""
     group = Nested(GroupMetadata)
     log = Nested(GroupMetadata)
     """The group as it was last persisted, to which a fail-over returns. It equals `group` in EMPTY and STABLE.

@@ -39,10 +39,10 @@ def consumer_start(s: State, member: int, instance_id: int) -> bool:
 @upholds("GRP-1.owner")
 @action(member=MEMBER)
 def consumer_send_heartbeat(s: State, member: int) -> bool:
-    """A consumer sends a heartbeat, maybe because an earlier one got no response in time. It no longer waits for that.
+    """A consumer sends a heartbeat, and ignores any response to its earlier one from now on.
 
-    The heartbeat names the partitions that it has, and those that it was told to take. Otherwise the coordinator could
-    believe that it has given them up, and it would take them afterwards.
+    The heartbeat reports the partitions that the consumer has, and also those that it is still about to take. Otherwise
+    the coordinator could give such a partition to another member, just before this consumer takes it.
     """
     c = s.consumers[member]
     request = s.heartbeats[member]
@@ -92,7 +92,9 @@ def consumer_revoke(s: State, member: int) -> bool:
 def consumer_take(s: State, member: int, partitions: int) -> bool:
     """A consumer starts to consume partitions that it was assigned, once it has given up all others.
 
-    An assignment has the ids of topics. The consumer takes the partitions of those whose names it knows.
+    An assignment has only the ids of topics. With the bound `LATE_NAMES`, the consumer may not know all their names
+    yet. It then takes what it can, and keeps the rest in `unnamed`. The injected bug forgets the first part when it
+    takes the rest.
     """
     c = s.consumers[member]
     missing = c.assigned & ~c.owned

@@ -9,7 +9,7 @@ A flag that `ablation` declares injects a known bug, and is normally False.
 
 Source: GroupMetadataManager.consumerGroupHeartbeat, CurrentAssignmentBuilder, TargetAssignmentBuilder and ConsumerGroup
 of Apache Kafka; KIP-848, KIP-1251.
-Left out: subscriptions and the interval between assignments.
+Left out: which topics a member subscribes to (any change just begins an epoch); the interval between assignments.
 """
 
 from __future__ import annotations
@@ -170,8 +170,11 @@ def coordinator_accept_heartbeat(  # noqa: PLR0913, PLR0917 - the parameters of 
     """A heartbeat arrives, and the member gets any assignment between its present one and its target.
 
     Afterwards the member has `assigned`, and has yet to give up `revoking`. If it `advances`, it is in the group's
-    epoch. After any change, its epoch so far becomes `previous_epoch`, so a heartbeat with an even older one is fenced.
-    If nothing changes, the coordinator may do the same (`ends_previous_epoch`).
+    epoch.
+
+    A member in epoch 5 with the previous epoch 4 may still send 4, since a response may have been lost. After any
+    change, `previous_epoch` is 5, and a heartbeat with 4 is fenced. With `ends_previous_epoch`, that also happens
+    without a change.
     """
     m = s.members[member]
     if not DELAYS or not is_accepted(s, member):
@@ -206,10 +209,10 @@ def is_accepted(s: State, member: int) -> bool:
 
 
 def may_revoke(s: State, member: int, assigned: int, revoking: int) -> bool:
-    """Whether the coordinator may wait for just the partitions in `revoking`, if it leaves the member `assigned`.
+    """Whether `revoking` is a right set of partitions to wait for, if the member's new assignment is `assigned`.
 
-    It may wait only for partitions that the member loses. It must wait for each of these that the heartbeat still
-    reports as owned, or another member would get a partition that is being consumed.
+    The coordinator may wait only for partitions that the member loses. It must wait for each of these that the
+    heartbeat still reports as owned, or another member would get a partition that is being consumed.
     """
     m = s.members[member]
     lost = (m.assigned | m.pending_revocation) & ~assigned
@@ -240,7 +243,11 @@ def move_towards_target(s: State, member: int, owned: int) -> None:
 
 
 def respond(s: State, member: int, epoch_before: int, assigned_before: int) -> None:
-    """Tell a member its epoch and its partitions, also if it had them before."""
+    """Tell a member its epoch and its partitions, also if it had them before.
+
+    Both matter if an earlier response was lost, as the two injected bugs show. With the first, a repeated first
+    heartbeat gets no response. With the second, an unchanged assignment is taken as already told, and is left out.
+    """
     m = s.members[member]
     is_repeated = epoch_before != 0 and s.consumers[member].epoch == 0
     if is_repeated and ablations.SECOND_JOIN_REFUSED:
@@ -253,7 +260,10 @@ def respond(s: State, member: int, epoch_before: int, assigned_before: int) -> N
 
 
 def keep_after_all(s: State, member: int) -> None:
-    """Only for an injected bug: a member keeps the partitions that the target gives back, without their epochs."""
+    """Only for an injected bug: cancel the revocation of partitions that are in the member's target again.
+
+    The bug loses their `assignment_epochs`, so the partitions seem free, and another member may get them too.
+    """
     m = s.members[member]
     returned = wanted_of(s, member, m.pending_revocation)
     m.pending_revocation = m.pending_revocation & ~returned

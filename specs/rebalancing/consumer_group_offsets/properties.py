@@ -1,7 +1,7 @@
 """What must hold in a group of KIP-848, and which states must be reachable.
 
-An invariant takes one state, and a step property takes the states before and after any action. Each docstring begins
-with the id of the guarantee that the property states; docs/reference/guarantees.md lists them. A *consumer* is a
+An invariant takes one state, and a step property takes the states before and after any action. A function whose
+docstring begins with the id of a guarantee is a property; docs/reference/guarantees.md lists the ids. A *consumer* is a
 process, and a *member* is the coordinator's entry for it. The *target* is the assignor's result.
 """
 
@@ -180,8 +180,9 @@ def has_same_epoch(before: State, after: State, member: int) -> bool:
 def members_wait_only_for_others(before: State, after: State) -> bool:
     """GRP-5: a member with nothing left to revoke gets each partition of its target that no other member has.
 
-    Kafka's coordinator hands these partitions over in the response. The bound `DELAYS` allows a coordinator that does
-    so at a later heartbeat. Then they need only be available, and the liveness property `group_settles` does the rest.
+    Kafka's coordinator hands these partitions over in the response. The bound `DELAYS` allows a coordinator that waits
+    for a later heartbeat. Then it is enough that the coordinator could have handed them over; `is_settled` says that it
+    does so in the end.
 
     Harm: A member does not get a partition, although no other member has that partition.
     """
@@ -231,6 +232,8 @@ def static_member_keeps_its_partitions(before: State, after: State) -> bool:
 
 def is_settled(s: State) -> bool:
     """GRP-5.owned: every partition is consumed by the member that should have it, if there are consumers.
+
+    This is no invariant, but the goal of a liveness property: it must become true after the last disturbance.
 
     Harm: The group never settles: some partition stays without the consumer that should read it.
     """
@@ -286,7 +289,10 @@ def second_process_is_refused(s: State) -> bool:
 
 
 def topic_is_unknown(s: State) -> bool:
-    """A consumer has taken some of its partitions, and can't resolve the topic ids of the others yet."""
+    """A consumer has taken some of its partitions, and can't resolve the topic ids of the others yet.
+
+    With a single partition that can't happen, so a search need not reach it.
+    """
     return PARTITIONS == 1 or any(s.consumers[m].unnamed != 0 for m in range(MEMBERS))
 
 

@@ -128,8 +128,7 @@ class State(Record):
 def initial(s: State) -> None:
     """There is no group, and no consumer.
 
-    Renumbered epochs need enough numbers: one member may have a different epoch for each partition and for its
-    messages, and the group's epoch is above them all.
+    With `renumbered`, the assertion makes sure that there are enough numbers for the epochs that are in use at once.
     """
     assert not RENUMBERED or MAX_EPOCH >= PARTITIONS + 4, "with renumbered=1, max_epoch must be partitions + 4 or more"
     s.epoch = 0

@@ -165,7 +165,7 @@ def controller_elect_uncleanly(s: State, leader: int) -> bool:
 
     The periodic task of the controller does so, or an operator with kafka-leader-election.sh. The acknowledged records
     that the new leader lacks are lost, so they are taken out of `acknowledged`. In one case, all records count as lost:
-      1. A reassignment removes the replica from a broker, and another one adds it again.
+      1. A reassignment removes the replica from a broker, and a second reassignment adds it again.
       2. That broker is elected before it has read either change. It still has its old log.
       3. It reads of the removal, and deletes that log.
     """
@@ -202,7 +202,7 @@ def register_cleanly(s: State, replica: int) -> bool:
 
     The controller does so only after it has fenced the last session. The broker stays fenced for now.
     """
-    # Each restart raises a broker epoch by one, so their sum counts all restarts, clean or lossy.
+    # This sum only serves the bound on clean restarts. Each restart, clean or lossy, raises a broker epoch by one.
     sessions = 0
     for r in range(REPLICAS):
         sessions += s.replicas[r].broker_epoch

@@ -104,7 +104,7 @@ def follower_take_response(s: State, follower: int) -> bool:
 def is_other_high_watermark(fetch: state.Fetch, log: state.Replica, log_end_offset: int, high_watermark: int) -> bool:
     """Whether a follower whose log will end at an offset may take a high watermark other than the leader's.
 
-    All records below it must be committed. The follower knows that of the leader's high watermark, and of its own.
+    All records below it must be committed. So it is at most the leader's high watermark, or the follower's own.
     """
     adopted = max(min(fetch.end_offset, log_end_offset), log.log_start_offset)
     highest = max(adopted, min(log.high_watermark, log_end_offset))
@@ -114,7 +114,10 @@ def is_other_high_watermark(fetch: state.Fetch, log: state.Replica, log_end_offs
 @upholds("REP-2", "REP-4", entries="REP-4", log_end_offset="REP-4")
 @action(follower=REPLICA, high_watermark=OFFSET)
 def follower_append_with_other_high_watermark(s: State, follower: int, high_watermark: int) -> bool:
-    """A follower appends the records, but takes less than the leader's high watermark, or keeps its own higher one."""
+    """A follower appends the records, but takes less than the leader's high watermark, or keeps its own higher one.
+
+    Apache Kafka does neither. Both are safe, and the spec allows them so that it accepts other implementations.
+    """
     fetch = s.fetches[follower]
     log = s.replicas[follower]
     if fetch.stage != state.RESPONSE:

@@ -1,7 +1,7 @@
 """What a leader does: it appends, raises its high watermark, asks for another ISR, and serves fetches.
 
-A broker reads the metadata log late, so a former leader may go on as a zombie. Producers use acks=all: a record is
-acknowledged once the high watermark of its leader passes it.
+A broker reads the metadata log late, so a former leader may go on as a zombie. A record counts as acknowledged, as with
+acks=all, once the high watermark of its leader passes it. The properties then demand that it is never lost.
 
 An action returns False if it can't happen in the state. `@upholds` names the guarantees that rest on it, such as REP-1.
 A flag that `ablation` declares injects a known bug, and is normally False.
@@ -71,7 +71,7 @@ def leader_advance_high_watermark(s: State, leader: int) -> bool:
     watermark does not advance while the ISR is below min.insync.replicas: in that time the controller may elect members
     of the ELR, which the leader does not know.
 
-    The acknowledgements of a leader that an unclean election has deposed don't count:
+    If an unclean election has deposed the leader, the record may be lost, and so does not count as acknowledged:
       1. Leader 0 is the only member of the ISR, and loses its connection to the controller.
       2. The controller fences broker 0, and elects broker 1 uncleanly.
       3. Broker 0 has not heard of that, and acknowledges a record that broker 1 will never get.
@@ -118,7 +118,10 @@ def leader_request_isr_shrink(s: State, leader: int, follower: int) -> bool:
 @upholds("REP-3")
 @action(leader=REPLICA, followers=SetOf(REPLICA))
 def leader_request_any_smaller_isr(s: State, leader: int, followers: int) -> bool:
-    """The leader asks to remove several followers at once, as Apache Kafka does, or one that has all records."""
+    """The leader asks to remove several followers at once, as Apache Kafka does.
+
+    With the bound `rare_choices`, it may also remove a single follower that is not behind. That is needless, but safe.
+    """
     is_chosen = count(followers) > 1 or (state.RARE_CHOICES == 1 and followers != 0)
     return is_chosen and request_isr_without(s, leader, followers)
 
@@ -179,7 +182,7 @@ def leader_take_isr_change(s: State, leader: int) -> bool:
 @upholds("REP-3")
 @action(leader=REPLICA)
 def leader_read_known_metadata(s: State, leader: int) -> bool:
-    """A leader reads an ISR change in the metadata log that it knows from a response, and skips that change.
+    """A leader that has taken an ISR change from a response reads the same change in the log, and skips it.
 
     The leader must keep the request that it has sent since. Otherwise it would commit records without a follower that
     the controller is about to add to the ISR.

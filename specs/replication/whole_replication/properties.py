@@ -1,7 +1,7 @@
 """The properties of `whole_replication`, the states that must be reachable, and the mapping to `log.log_order`.
 
-An invariant takes one state, and a step property takes the states before and after any action. Each docstring begins
-with the id of the guarantee that the property states; docs/reference/guarantees.md lists them.
+An invariant takes one state, and a step property takes the states before and after any action. A function whose
+docstring begins with the id of a guarantee is a property; docs/reference/guarantees.md lists the ids.
 
 An unclean election loses records by design. After one, the main spec no longer demands some of these properties;
 `conditional_properties` says which. A *lossy restart* is one after a crash that may have lost records.
@@ -49,7 +49,8 @@ def leader_completeness(s: State) -> bool:
 def has_kept_enough_replicas(s: State) -> bool:
     """Whether fewer than min.insync.replicas eligible replicas have crashed since the ISR last had that many members.
 
-    If a reassignment has left one eligible replica, one crash can lose a record, whatever min.insync.replicas is.
+    It is also false if a reassignment has left fewer eligible replicas than that minimum. With one such replica, a
+    single crash can lose a record.
     """
     return s.recent_lossy_restarts < MIN_INSYNC_REPLICAS and not s.has_had_too_few_replicas
 
@@ -123,7 +124,8 @@ def logs_start_below_high_watermark(s: State) -> bool:
 def log_matching(s: State) -> bool:
     """LOG-3.epoch: if two replicas have records of the same epoch at an offset, their logs are equal up to there.
 
-    It is enough that they have the same record there and just before, since the rule then applies to that offset.
+    The code compares only that offset and the one before. The records there are equal, so they have the same epoch too,
+    and the property applies again one offset lower, down to offset 0.
 
     Harm: Two replicas have different records at the same offset and in the same epoch.
     """
@@ -327,11 +329,14 @@ def isr_change_is_refused(s: State) -> bool:
     return any(s.requests[r].stage == state.REFUSED for r in range(REPLICAS))
 
 
-# ------------------------------------------------------------------------------------------------------ seen from above
+# ----------------------------------------------------------------------------------------------- the refinement mapping
 
 
 def committed_log(s: State, log: log_order.State) -> None:
     """LOG-1.final, LOG-2.total: at each offset, users see the record that was acknowledged there.
+
+    This is a refinement mapping: it fills in `log` from the replicated state. The checker then demands that each step
+    here is a step of the simple spec `log_order`, or changes nothing there.
 
     Harm: Consumers could read a record, and then that record disappears from the log.
     """

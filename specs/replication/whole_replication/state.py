@@ -6,7 +6,7 @@ AlterPartition request in flight, like the fetcher threads and the AlterPartitio
 fetch that a newer one overtakes would be refused by its fetch session (KIP-227), so it counts as lost.
 
 A `bound` limits a search, or switches a feature on. A *gap* is the part of a log from which retention or compaction has
-removed records. All actions on gaps are in the module `gaps`, and a first reading can skip them.
+removed records. Only the module `gaps` uses `Prefix`, `intact_offset` and the last three stages of a fetch.
 
 Source: KIP-966 (eligible leader replicas), KIP-903 (broker epochs in fetches), KIP-497 (AlterPartition), KIP-595
 (diverging epochs in fetch responses); kafka.cluster.Partition, kafka.cluster.Replica and
@@ -45,7 +45,7 @@ REPLICA_CHANGES = bound("replica_changes", 1, low=0, high=1, doc="0 if all broke
 ISR_RESPONSES = bound("isr_responses", 0, low=0, high=1, doc="1 if a leader may take its new ISR from the response")
 SLOW_RESTARTS = bound("slow_restarts", 0, low=0, high=1, doc="1 if a broker may restart long before it is registered")
 RARE_CHOICES = bound("rare_choices", 0, low=0, high=1, doc="1 if nodes also make safe choices without a reason")
-"""For example, the controller may then refuse a valid AlterPartition request."""
+"""For example, the controller may refuse a valid AlterPartition request. So the proof covers other implementations."""
 
 REPLICA = Id("replica", REPLICAS)
 EPOCH = Int(0, MAX_LEADER_EPOCH)
@@ -67,7 +67,10 @@ PARKED: Final = 4
 OUT_OF_RANGE: Final = 5
 """A fetch response that tells the follower to start over at `end_offset`, where the leader's log starts."""
 DIVERGING_IN_GAP: Final = 6
-"""As DIVERGING, from a leader that no longer knows exactly where the logs diverge. Its log ends at `end_offset`."""
+"""As DIVERGING, but the leader has removed the records at which the logs diverge, and can only guess the offset.
+
+The follower may then truncate more than it needs to. The leader's log ends at `end_offset`.
+"""
 RESPONSE_WITH_GAP: Final = 7
 """As RESPONSE, from a part of the log that compaction has thinned out. The last three stages occur only with gaps."""
 STAGES: Final = (
@@ -201,17 +204,18 @@ class Prefix(Record):
     log_end_offset = OFFSET
     intact_offset = OFFSET
     allows_any_cut = Bool()
-    """Whether the follower may truncate its log at any offset when it gets the response.
+    """Whether the follower may truncate more than it needs to, after a DIVERGING_IN_GAP response.
 
-    That is safe if the follower lacks a committed record, and the leader has counted none of its fetches. Such a
-    follower can't be elected cleanly, so no record depends on it.
+    For example, compaction has removed the leader's records of epoch 1, so the leader reports that epoch 0 ends at
+    offset 2, and a follower cuts off correct records of epoch 1. That would be a loss if the follower could be elected.
+    So it is allowed only if the follower lacks a committed record anyway, and the leader has noted no progress for it.
     """
 
 
 class State(Record):
     """The whole system. The module `nodes` declares which node may read and write each field.
 
-    The fields from `acknowledged` on are history variables: no node has them. Only properties and bounds read them.
+    The fields from `acknowledged` on are history variables: no real node has them. They serve properties and bounds.
     """
 
     replicas = Array(Replica, REPLICA)

@@ -25,7 +25,7 @@ from logproof.specs.offsets.group_offsets import protocol, state
 
 NUMBER_MAX: Final = (1 << 30) - 1
 PAST_MS: Final = 1 << 28
-"""The spec's clock begins so long before the journal, since it has no negative times and a commit may be older."""
+"""The spec's clock is at this many ms when a journal begins. It has no negative times, and a commit may be older."""
 FEW_COMMITS: Final = {"max_commits": 96, "max_writes": 96}
 MANY_COMMITS: Final = {"max_commits": MAX_VALUES // len(state.Commit.fields), "max_writes": 2560}
 """As many commits as fit into an array of the spec's state."""
@@ -52,7 +52,7 @@ class Answer(NamedTuple):
     version: int
     metadata: str
     is_fresh: bool
-    """Whether the current coordinator has given it, while the member has owned the partition without a position."""
+    """Whether the response is up to date: the current coordinator has given it after the member took the partition."""
     is_of_former: bool = False
 
 
@@ -98,9 +98,9 @@ class OffsetStates(GrowingJournal):
         self.unit_ms = unit_ms
         self.commits_first = settings.commits_before_processing
         self.may_use_earlier_answers = not settings.ignores_earlier_answers
-        """Whether a member may begin at a response from before it took the partition, as in older saved runs."""
+        """Whether members may use a response from before they took the partition, as those of release 0.10 do."""
         self.has_marks = settings.offset_fetch_waits_for_mark
-        """Whether the coordinator replicates a record before each response, so that a replaced one never responds."""
+        """Whether a replaced coordinator never responds. The reference has a setting for that, which Kafka lacks."""
         self.first_offset = first_offset
         self.first_ms = now_ms - PAST_MS * unit_ms
         self.metadata_numbers = {ABSENT: 0}
@@ -129,7 +129,7 @@ class OffsetStates(GrowingJournal):
     def in_spec(self, value: Offset) -> tuple[int, int]:
         """The arguments `offset` and `metadata` for the spec.
 
-        Each different value gets its own number as `metadata`. So two values differ even if their offsets are clamped.
+        The spec has only small integers, so `metadata` is a serial number for each different offset, epoch and string.
         """
         offset = NONE if value.offset < 0 else self.shifted(value.offset)
         return offset, self.metadata_numbers.setdefault(value, len(self.metadata_numbers))
@@ -200,7 +200,7 @@ class OffsetStates(GrowingJournal):
             self.write("group_change_members", membership)
 
     def remove(self, now_ms: int, action: str, *arguments: int) -> None:
-        """A tombstone is committed. The offset may be gone already, or may be that of an open transaction."""
+        """A tombstone is committed. It makes a new version even if there is no committed offset to remove."""
         self.add_version(ABSENT, now_ms)
         self.write(action, *arguments)
 
@@ -237,7 +237,7 @@ class OffsetStates(GrowingJournal):
         return len(self.versions) == 1
 
     def answer_for_new_topic(self, value: Offset) -> None:
-        """A coordinator answers for the partition that has taken the name of this one."""
+        """The topic was deleted and created again, and a coordinator answers an OffsetFetch for the new topic."""
         offset, _ = self.in_spec(value)
         self.write("coordinator_answer_for_new_topic", offset)
 
@@ -250,8 +250,9 @@ class OffsetStates(GrowingJournal):
     def begin(self, client: int, offset: int, leader_epoch: int) -> None:
         """A member has got a position, at an offset or at `NO_OFFSET`.
 
-        If its OffsetFetch response was outdated, and the settings allow that, the step says so, and the spec no longer
-        demands at-most-once. If the settings rule that out, the usual step is written, and the spec refuses it.
+        If its OffsetFetch response was outdated, and the settings allow that, the step is
+        `member_begin_at_outdated_answer`, after which the spec no longer demands at-most-once. In each other case the
+        step is `member_begin`. The spec refuses that step if the response was outdated, or if there was none.
         """
         answer = self.answers.pop(client, Answer(version=0, metadata="", is_fresh=True))
         value = self.in_spec(Offset(offset, leader_epoch, answer.metadata))
