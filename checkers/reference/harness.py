@@ -7,11 +7,12 @@ from contextlib import ExitStack, nullcontext, suppress
 from dataclasses import dataclass
 from functools import cached_property
 from itertools import count
-from typing import Final, NamedTuple, Protocol, runtime_checkable
+from typing import Final, NamedTuple, Protocol, TypeVar, runtime_checkable
 
 from logproof.checkers.environment.choices import Choices, Record, choices_from_record
 from logproof.checkers.environment.domains import Domains
 from logproof.checkers.environment.scale import Scale
+from logproof.checkers.environment.shapes import Shape
 from logproof.checkers.oracle.spec_checker import SpecChecker
 from logproof.checkers.results.batch_bytes import without_batch_bytes
 from logproof.checkers.results.violation import (
@@ -32,6 +33,7 @@ from logproof.checkers.simulator.story.model_calls import SHOWN_MAX, ModelCalls
 from logproof.checkers.simulator.story.stages import Stage
 from logproof.checkers.simulator.story.text import story_lines
 
+T = TypeVar("T")
 STEPS_TRACED: Final = 2
 
 
@@ -53,6 +55,9 @@ class Harness:
     @cached_property
     def domains(self) -> Domains:
         return Domains(self.choices, self.log_step, may_be_wide=self.may_be_wide)
+
+    def draw(self, shape: Shape[T]) -> T:
+        return shape.draw(self.choices, self.log_step)
 
 
 class Driver(Protocol):

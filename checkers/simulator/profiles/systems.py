@@ -11,6 +11,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Final
 
+from logproof.checkers.environment import shapes
 from logproof.checkers.environment.choices import Choices
 from logproof.checkers.reference.quorum.mapping.quorum_oracle import FETCH_SIZE
 from logproof.checkers.simulator.bugs import NO_BUGS, Profile, SystemSwitches, version_for
@@ -121,7 +122,7 @@ def draw_first_sequence(choices: Choices) -> int:
 
 def draw_topic(choices: Choices, name: str, partitions: int, brokers: int, profile: Profile) -> Topic:
     """A topic that keeps its records, removes old or replaced ones, or may lose some."""
-    topic = topic_of(name, partitions, min(choices.pick((3, 3, 2), "replication factor"), brokers))
+    topic = topic_of(name, partitions, min(shapes.REPLICATION_FACTOR.draw(choices), brokers))
     whole = ["whole"] * (3 if profile == "cluster" else 9)
     kind = choices.pick((*whole, "retention", "compaction", "unclean"), "kind of topic")
     if kind == "retention" or (kind == "compaction" and choices.happens("retention, too", once_in=4)):
@@ -161,7 +162,7 @@ def draw_clients(choices: Choices, cluster: Settings, bugs: SystemSwitches, acks
     consumers = [
         ConsumerSettings(
             "latest" if number > 0 and choices.flag("begins at the end") else "earliest",
-            client_rack=choices.choose(cluster.brokers, "rack") if choices.flag("reads from followers") else None,
+            client_rack=choices.choose(cluster.brokers, "rack") if shapes.HAS_RACK.draw(choices) else None,
             request_timeout_ms=producer.request_timeout_ms,
             retry_backoff_ms=producer.retry_backoff_ms,
             metadata_max_age_ms=producer.metadata_max_age_ms,
@@ -170,9 +171,9 @@ def draw_clients(choices: Choices, cluster: Settings, bugs: SystemSwitches, acks
             isolation_level=usual.draw("isolation_level"),
             switches=bugs.consumer,
         )
-        for number in range(choices.between(1, 2, "consumers"))
+        for number in range(shapes.CONSUMERS.draw(choices))
     ]
-    return System(cluster, (producer,) * choices.between(2, 5, "producers"), tuple(map(without_starvation, consumers)))
+    return System(cluster, (producer,) * shapes.PRODUCERS.draw(choices), tuple(map(without_starvation, consumers)))
 
 
 def without_starvation(consumer: ConsumerSettings) -> ConsumerSettings:
@@ -209,7 +210,7 @@ def draw_group(choices: Choices, group_id: str, topics: tuple[str, ...], bugs: S
     )
 
 
-def add_group(choices: Choices, system: System, bugs: SystemSwitches, members_max: int) -> System:
+def add_group(choices: Choices, system: System, bugs: SystemSwitches, sizes: shapes.RandomShape[int]) -> System:
     """Add another group, which reads all topics. Only large groups may be full.
 
     If the first member always gets a place, the others may read fewer topics.
@@ -217,12 +218,12 @@ def add_group(choices: Choices, system: System, bugs: SystemSwitches, members_ma
     cluster = system.cluster
     name = f"g{len(cluster.groups) + 1}" if cluster.groups else "g"
     group = draw_group(choices, name, tuple(topic.name for topic in cluster.topics), bugs)
-    members = choices.between(2, members_max, "members")
+    members = sizes.draw(choices)
     is_kip_848 = group.protocol is Protocol.CONSUMER
     is_static = choices.flag("static members")
     has_rivals = is_kip_848 and choices.flag("two consumers with the same instance id")
     first_instance = 1 if has_rivals else 0  # consumers 0 and 1 then share the id 1
-    if members_max > 3 and choices.flag("no room for more members"):
+    if max(sizes.values) > 3 and choices.flag("no room for more members"):
         group = replace(group, group_max_size=members if is_kip_848 else max(2, members - 1))
     if choices.happens("an empty group is removed", once_in=12):
         group = replace(group, is_removed_when_empty=True, offsets_retention_ms=choices.between(20, 200, "retention"))
@@ -307,10 +308,12 @@ def add_share_groups(choices: Choices, system: System, count: int, bugs: SystemS
     )
 
 
-def add_groups(choices: Choices, system: System, bugs: SystemSwitches, count: int, members_max: int) -> System:
+def add_groups(
+    choices: Choices, system: System, bugs: SystemSwitches, count: int, sizes: shapes.RandomShape[int]
+) -> System:
     """Add groups. In some runs, their requests arrive after they were given up."""
     for _ in range(count):
-        system = add_group(choices, system, bugs, members_max)
+        system = add_group(choices, system, bugs, sizes)
     defaults = replace(draw_group(choices, "", (), bugs), protocol=Protocol.EAGER, assignor="range")
     system = replace(system, cluster=replace(system.cluster, group_defaults=defaults))
     has_kip_848 = any(group.protocol is Protocol.CONSUMER for group in system.cluster.groups)
@@ -323,7 +326,9 @@ def draw_system(choices: Choices, options: RunOptions) -> System:
     bugs = options.bugs
     size = options.size
     profile = options.profile
-    brokers = size.brokers or choices.pick((3, 3, 3, 2, 4), "brokers")
+    brokers = size.brokers or shapes.BROKERS.draw(choices)
+    if profile == "replication" and size.brokers is None and shapes.HAS_FIVE_BROKERS.draw(choices, str):
+        brokers = 5
     if profile == "groups":
         return draw_group_system(choices, options, brokers)
     has_size = any((size.topics, size.partitions, size.groups, size.transactions, size.share_groups))
@@ -342,14 +347,14 @@ def draw_group_system(choices: Choices, options: RunOptions, brokers: int) -> Sy
     """Groups whose topics are on an extra broker. The other brokers have the log of the groups."""
     size = options.size
     cluster = draw_cluster(choices, options.bugs, brokers)
-    count = size.topics or choices.between(1, 2, "topics")
+    count = size.topics or shapes.TOPICS.draw(choices)
     topics = (
         replace(topic_of(name, size.partitions or max(4 // count, 1), replicas=1), replicas=(brokers,))
         for name in names_of(count)
     )
     log = draw_compacted(choices, replace(topic_of(OFFSETS_TOPIC, 1, brokers), replicas=tuple(range(brokers))))
     system = System(replace(cluster, brokers=brokers + 1, topics=tuple(topics), offsets_topic=log))
-    return add_groups(choices, system, options.bugs, 1 if size.groups is None else size.groups, members_max=5)
+    return add_groups(choices, system, options.bugs, 1 if size.groups is None else size.groups, shapes.MEMBERS)
 
 
 def draw_large_system(choices: Choices, options: RunOptions, brokers: int) -> System:
@@ -369,7 +374,7 @@ def draw_large_system(choices: Choices, options: RunOptions, brokers: int) -> Sy
 
     transactions = count_of(size.transactions, "transactions", most=1)
     shares = count_of(size.share_groups, "share_groups", most=2)
-    count = size.topics or (1 if transactions or shares else choices.between(1, 2, "topics"))
+    count = size.topics or (1 if transactions or shares else shapes.TOPICS.draw(choices))
     partitions = size.partitions or (2 if transactions or shares else max(4 // count, 1))
     cluster = replace(
         draw_cluster(choices, bugs, brokers),
@@ -383,7 +388,7 @@ def draw_large_system(choices: Choices, options: RunOptions, brokers: int) -> Sy
         system = replace(
             system, producers=system.producers[:1], consumers=system.consumers[: choices.choose(2, "readers")]
         )
-    system = add_groups(choices, system, bugs, count_of(size.groups, "groups", most=2), members_max=3)
+    system = add_groups(choices, system, bugs, count_of(size.groups, "groups", most=2), shapes.MEMBERS_AMONG_CLIENTS)
     if transactions:
         system = add_transactions(choices, system, options)
     return add_share_groups(choices, system, shares, bugs) if shares else system

@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import Final
 
+from logproof.checkers.environment import shapes
 from logproof.checkers.oracle.spec_checker import SpecChecker
 from logproof.checkers.reference.harness import Harness, follow_spec
 from logproof.checkers.reference.offsets.mapping.consumer_states import ConsumerStates
@@ -29,8 +30,7 @@ from logproof.model.log.records.control import ControlType, EndTransaction, enco
 from logproof.model.log.records.record import Record
 from logproof.model.protocol import NO_EPOCH, NO_LEADER, NO_OFFSET, Error, Fetched, FoundOffset, Leader
 
-BROKERS: Final = 3
-FOLLOWER: Final = BROKERS
+FOLLOWER: Final = max(shapes.LEADING_BROKERS.values)
 """The preferred read replica: one more broker, which never leads."""
 STEPS: Final = 150
 OFFSETS_MAX: Final = 1 << 20
@@ -58,7 +58,9 @@ class ConsumerDriver:
         self.fetcher = Fetcher(settings, ClientMetadata())
         scale = harness.scale
         self.now = scale.first_ms(approach=200)
-        self.partitions = scale.count("partitions", domains.number(2, "partitions", high=8), above=16)
+        self.brokers = harness.draw(shapes.LEADING_BROKERS)
+        partitions = domains.number(harness.draw(shapes.CLIENT_PARTITIONS), "partitions", high=8)
+        self.partitions = scale.count("partitions", partitions, above=16)
         self.batches_max = scale.count("batches of a fetch", 5, above=128)
         self.batch_records = scale.count("records of a batch", 2, above=16)
         self.producer_ids = scale.producer_ids(scale.count("producers", 3, above=32))
@@ -131,7 +133,7 @@ class ConsumerDriver:
             partition = self.choices.choose(self.partitions, "partition")
         if (position := self.fetcher.positions.get(partition)) is not None:
             epoch = max(position.leader.epoch, self.first_epoch - 1) + self.choices.between(-1, 2, "epochs")
-            leader = Leader(self.choices.choose(BROKERS, "leader"), epoch)
+            leader = Leader(self.choices.choose(self.brokers, "leader"), epoch)
             self.log_step(f"it hears that partition {partition} has {leader}")
             position.update_leader(leader)
         self.poll()

@@ -3,7 +3,8 @@
 The spec `group_offsets` judges each write, response and expiry, and the spec of its group each accepted commit. Rules
 add what these lack: open transactions, the coordinator's memory, and progress.
 
-Its groups have one member at most, and change their protocols. `classic_group` and `consumer_group` test membership.
+Its groups have a few static members with unequal subscriptions, and change their protocols.
+`classic_group` and `consumer_group` test membership.
 """
 
 from __future__ import annotations
@@ -14,6 +15,7 @@ from typing import Final, NamedTuple
 
 from msgspec import structs
 
+from logproof.checkers.environment import shapes
 from logproof.checkers.environment.scale import INT32, INT64
 from logproof.checkers.reference.harness import Harness
 from logproof.checkers.reference.leader_log import LeaderLog
@@ -67,6 +69,7 @@ GROUPS: Final = CONFIGURED_GROUP, "other", "other"
 STEPS: Final = 100
 LEADER_EPOCH: Final = 7
 INSTANCE_ID: Final = 0
+"""That of the first member."""
 CHECK_INTERVAL_MS: Final = 400
 RETENTION_MS: Final = 800
 UNITS_MAX: Final = 1 << 20
@@ -86,6 +89,14 @@ def names_no_consumer(request: protocol.OffsetCommitRequest) -> bool:
     return isinstance(request, protocol.TxnOffsetCommitRequest) and max(request.member_id, request.generation) < 0
 
 
+def first_heartbeat(member_id: int, instance: int | None, topics: shapes.Subscription) -> GroupRequest:
+    return protocol.ConsumerGroupHeartbeatRequest(member_id, instance, protocol.JOINS, owned=0, topics=topics)
+
+
+def first_join(member_id: int, instance: int | None, topics: shapes.Subscription) -> GroupRequest:
+    return protocol.JoinGroupRequest(NO_MEMBER, member_id, instance, NO_GENERATION, owned=0, topics=topics)
+
+
 class GroupOffsetsDriver:
     """Drives one coordinator. Most steps are about the same group as the last one."""
 
@@ -98,9 +109,11 @@ class GroupOffsetsDriver:
         self.group_id = self.choices.pick(GROUPS, "group")
         scale = harness.scale
         self.unit_ms = scale.time_unit_ms(RETENTION_MS)
+        self.members_max = harness.draw(shapes.OFFSET_MEMBERS)
+        timeout_ms = 1000 * self.members_max  # each of several members is heard of less often
         self.defaults = Settings(
-            session_timeout_ms=domains.number(1000, "session timeout", high=UNITS_MAX) * self.unit_ms,
-            max_poll_interval_ms=domains.number(1000, "rebalance timeout", high=UNITS_MAX) * self.unit_ms,
+            session_timeout_ms=domains.number(timeout_ms, "session timeout", high=UNITS_MAX) * self.unit_ms,
+            max_poll_interval_ms=domains.number(timeout_ms, "rebalance timeout", high=UNITS_MAX) * self.unit_ms,
             group_initial_rebalance_delay_ms=0,
             offsets_retention_ms=domains.number(RETENTION_MS, "retention", high=UNITS_MAX) * self.unit_ms,
             offsets_retention_check_interval_ms=domains.number(
@@ -113,7 +126,8 @@ class GroupOffsetsDriver:
         if self.choices.flag("the protocol of KIP-848"):
             self.settings = replace(self.settings, protocol=Protocol.CONSUMER, assignor="server-uniform")
         self.metadata = Metadata(broker_epochs=[0], next_partition=scale.first_partition())
-        partitions = scale.count("partitions", domains.number(1, "partitions", high=8), above=256)
+        usual_partitions = harness.draw(shapes.READ_PARTITIONS)
+        partitions = scale.count("partitions", domains.number(usual_partitions, "partitions", high=8), above=256)
         self.log = LeaderLog(scale.first_offset())
         self.awaited: dict[RequestId, Awaited] = {}
         self.numbers = count(scale.first("committed offset", INT64, approach=30))
@@ -297,12 +311,16 @@ class GroupOffsetsDriver:
         member_id = 0
         generation = 0
         if group is not None and group.members:
-            member_id = min(group.members)
+            member_id = self.choices.pick(sorted(group.members), "member")
             generation = group.members[member_id].epoch if isinstance(group, ConsumerGroup) else group.generation
         elif not self.choices.happens("an unknown member", once_in=6):
             return NO_MEMBER, NO_GENERATION
         one_of = self.choices.one_of
         return one_of(member_id, member_id, NO_MEMBER), one_of(generation, generation, NO_GENERATION)
+
+    def instance_of(self, member_id: int) -> int | None:
+        member = None if self.group is None else self.group.members.get(member_id)
+        return INSTANCE_ID if member is None else member.instance
 
     def choose_partitions(self) -> tuple[int, ...]:
         *read, unread = self.metadata.partitions
@@ -316,6 +334,7 @@ class GroupOffsetsDriver:
 
     def commit(self) -> None:
         member_id, generation = self.choose_member()
+        instance = self.instance_of(member_id)
         partitions = self.choose_partitions()
         offsets = tuple(
             protocol.PartitionOffset(partition, self.choose_offset(), self.leader_epoch) for partition in partitions
@@ -327,7 +346,7 @@ class GroupOffsetsDriver:
             self.send(
                 protocol.TxnOffsetCommitRequest(
                     member_id,
-                    INSTANCE_ID,
+                    instance,
                     generation,
                     offsets,
                     transactional_id="app",
@@ -336,7 +355,7 @@ class GroupOffsetsDriver:
                 )
             )
         else:
-            self.send(protocol.OffsetCommitRequest(member_id, INSTANCE_ID, generation, offsets, metadata=texts))
+            self.send(protocol.OffsetCommitRequest(member_id, instance, generation, offsets, metadata=texts))
 
     def fetch(self) -> None:
         partitions = set_of(self.choose_partitions())
@@ -351,7 +370,7 @@ class GroupOffsetsDriver:
         """A group without members takes either protocol, unless it is configured."""
         group = self.group
         member_id = next(self.numbers)
-        topics = self.choices.one_of(None, None, ("unread",))
+        topics = shapes.FIRST_SUBSCRIPTION.draw(self.choices)
         if group is None or group.is_empty:
             is_new_protocol = self.choices.flag("a member of KIP-848")
             fits = self.group_id != CONFIGURED_GROUP or is_new_protocol == isinstance(group, ConsumerGroup)
@@ -359,24 +378,42 @@ class GroupOffsetsDriver:
             is_new_protocol = not isinstance(group, ConsumerGroup)
             fits = False
         else:
-            self.continue_member(group, min(group.members))
+            self.continue_member(group, self.choices.pick(sorted(group.members), "member"))
             return
         if is_new_protocol:
-            heartbeat = protocol.ConsumerGroupHeartbeatRequest(
-                member_id, INSTANCE_ID, protocol.JOINS, owned=0, topics=topics
-            )
-            self.send(heartbeat, is_valid=fits)
+            self.send(first_heartbeat(member_id, INSTANCE_ID, topics), is_valid=fits)
         else:
-            join = protocol.JoinGroupRequest(NO_MEMBER, member_id, INSTANCE_ID, NO_GENERATION, owned=0, topics=topics)
-            self.send(join)
+            self.send(first_join(member_id, INSTANCE_ID, topics))
             self.check_time()
+        if self.members_max > 1 and self.group is not None and self.group.members:
+            self.fill_group(self.group)
+
+    def fill_group(self, group: Group) -> None:
+        """The missing members join. A classic group then completes its rebalance."""
+        present = {member.instance for member in group.members.values()}
+        first_request = first_heartbeat if isinstance(group, ConsumerGroup) else first_join
+        usual = group.members[min(group.members)].topics
+        last = self.members_max - 1
+        odd_instance = self.choices.pick((last, last, max(last - 1, 1)), "member with other topics")
+        for instance in sorted(set(range(self.members_max)) - present):
+            topics = shapes.FURTHER_SUBSCRIPTION.draw(self.choices) if instance == odd_instance else usual
+            self.send(first_request(next(self.numbers), instance, topics))
+        if isinstance(group, ConsumerGroup):
+            return
+        for number, member in list(group.members.items()):
+            if group.state is State.PREPARING_REBALANCE and member.join is None:
+                join = first_join(number, member.instance, member.topics)
+                self.send(structs.replace(join, member_id=number, generation=group.generation))
+        if group.state is State.COMPLETING_REBALANCE and group.leader is not None:
+            self.continue_member(group, group.leader)
 
     def continue_member(self, group: Group, member_id: int) -> None:
+        instance = self.instance_of(member_id)
         if isinstance(group, ConsumerGroup):
-            leave = protocol.ConsumerGroupHeartbeatRequest(member_id, INSTANCE_ID, protocol.LEAVES, owned=0)
+            leave = protocol.ConsumerGroupHeartbeatRequest(member_id, instance, protocol.LEAVES, owned=0)
             self.send(leave, is_valid=True)
-        elif group.members[member_id].must_sync:
-            self.send(protocol.SyncGroupRequest(member_id, INSTANCE_ID, group.generation, {member_id: 0b1}))
+        elif group.members[member_id].must_sync and member_id == group.leader:
+            self.send(protocol.SyncGroupRequest(member_id, instance, group.generation, {member_id: 0b1}))
         else:
             self.send(protocol.LeaveGroupRequest(member_id), is_valid=True)
 

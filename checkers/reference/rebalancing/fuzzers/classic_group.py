@@ -11,6 +11,7 @@ from typing import Final
 
 from msgspec import structs
 
+from logproof.checkers.environment import shapes
 from logproof.checkers.environment.scale import INT32, INT64
 from logproof.checkers.reference.harness import Harness
 from logproof.checkers.reference.offsets.rules import (
@@ -64,7 +65,8 @@ class ClassicGroupDriver:
         self.partitions = range(self.first_partition, self.first_partition + PARTITIONS)
         self.settings = Settings(
             self.choices.pick((Protocol.EAGER, Protocol.COOPERATIVE), "protocol"),
-            group_max_size=self.crowd + domains.pick((9, 3, 2), "group.max.size", high=64),
+            group_max_size=self.crowd
+            + domains.number(shapes.CLASSIC_MEMBERS.draw(self.choices), "group.max.size", high=64),
             session_timeout_ms=domains.number(20, "session timeout in ms"),
             max_poll_interval_ms=domains.number(12, "rebalance timeout in ms"),
             group_initial_rebalance_delay_ms=domains.pick((0, 4), "initial delay", low=0),
@@ -160,7 +162,7 @@ class ClassicGroupDriver:
             owned=self.domains.bit_set(one_of(0, 0, 1) << self.first_partition, self.partitions, "owned partitions"),
             user_data=protocol.UserData(generation, one_of(0, 1)),
             timeouts_ms=self.vary_timeouts(one_of(None, None, (30, 6), (8, 16))),
-            topics=one_of(None, ("u",)),
+            topics=shapes.CLASSIC_SUBSCRIPTION.draw(self.choices),
             changes_protocol=self.choices.happens("another assignor", once_in=4),
         )
 

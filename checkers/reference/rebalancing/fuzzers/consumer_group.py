@@ -12,6 +12,7 @@ from copy import copy
 from itertools import count
 from typing import Final
 
+from logproof.checkers.environment import shapes
 from logproof.checkers.environment.scale import INT32, INT64
 from logproof.checkers.reference.harness import Harness
 from logproof.checkers.reference.offsets.rules import (
@@ -91,7 +92,8 @@ class ConsumerGroupDriver:
         self.settings = Settings(
             Protocol.CONSUMER,
             self.choices.pick(("server-uniform", "server-range"), "assignor"),
-            group_max_size=self.crowd + domains.pick((4, 2), "group.max.size", high=64),
+            group_max_size=self.crowd
+            + domains.number(shapes.CONSUMER_MEMBERS.draw(self.choices), "group.max.size", high=64),
             session_timeout_ms=domains.number(SESSION_MS, "session timeout in ms"),
             max_poll_interval_ms=domains.number(REBALANCE_MS, "rebalance timeout in ms"),
             switches=bugs_of(harness.bug).group,
@@ -273,13 +275,10 @@ class ConsumerGroupDriver:
 
     # -- steps
 
-    def choose_topics(self) -> tuple[str, ...] | None:
-        return self.choices.pick((None, None, None, ("t", "u"), ("u",)), "subscription")
-
     def start_member(self) -> None:
         instance = self.choices.pick((None, *self.instances), "instance id")
         member_id = next(self.numbers)
-        topics = self.choose_topics()
+        topics = shapes.CONSUMER_SUBSCRIPTION.draw(self.choices)
         timeout_ms = self.domains.number(self.choices.one_of(None, 5), "rebalance timeout in ms")
         self.send(Heartbeat(member_id, instance, JOINS, owned=0, topics=topics, rebalance_timeout_ms=timeout_ms))
 
@@ -328,7 +327,9 @@ class ConsumerGroupDriver:
         owned = self.domains.bit_set(owned, list(partitions_of(held_by(member))), "owned partitions")
         if epoch == JOINS:  # a broker refuses a consumer that joins with partitions
             owned = 0
-        topics = self.choose_topics() if self.choices.happens("another subscription", once_in=12) else member.topics
+        topics = member.topics
+        if self.choices.happens("another subscription", once_in=12):
+            topics = shapes.CONSUMER_SUBSCRIPTION.draw(self.choices)
         rebalance_timeout_ms = self.domains.number(one_of(None, None, None, 7), "rebalance timeout in ms")
         self.send(Heartbeat(member_id, member.instance, epoch, owned, topics, rebalance_timeout_ms))
 
@@ -383,7 +384,7 @@ class ConsumerGroupDriver:
         CONSUMER_TIMEOUTS_ARE_KEPT.require(now < self.next_timeout().latest_ms, "a member stays beyond its timeout")
 
     def change_topics(self) -> None:
-        usual = self.choices.one_of((0,), (0, 1), (2,))
+        usual = shapes.SECOND_TOPIC.draw(self.choices)
         indexes = self.domains.subset(usual, range(8), "partitions of u") or usual  # no topic is without partitions
         self.topics["u"] = tuple(self.partitions.stop + index for index in indexes)
         self.log_step(f"topic u has the partitions {self.topics['u']}")

@@ -12,8 +12,8 @@ from dataclasses import replace
 from itertools import count
 from typing import Final
 
+from logproof.checkers.environment import shapes
 from logproof.checkers.environment.scale import INT32
-from logproof.checkers.environment.shapes import GROWING_TOPIC
 from logproof.checkers.reference.clients.partitioning_rules import EAGER_MEMBERS_TELL_WHAT_THEY_HAD
 from logproof.checkers.reference.harness import Harness
 from logproof.checkers.reference.offsets.mapping.group_journals import MemberPositions
@@ -27,6 +27,7 @@ from logproof.checkers.reference.rebalancing.rules import (
     MEMBERS_READ_WHAT_THEY_WERE_GIVEN,
     MEMBERS_SETTLE,
     STATIC_MEMBERS_STAY_OR_END,
+    TARGETS_ARE_COMPLETE,
 )
 from logproof.checkers.simulator.bugs import bugs_of
 from logproof.checkers.simulator.check import combine
@@ -39,7 +40,7 @@ from logproof.model.client.fetcher import ConsumedRecord, ConsumerSettings, Fetc
 from logproof.model.client.group_member import GroupMember, Identity, MemberObserver
 from logproof.model.client.metadata import ClientMetadata
 from logproof.model.events import CLIENT
-from logproof.model.group.assignors.by_sets import all_of
+from logproof.model.group.assignors.by_sets import all_of, subscribed
 from logproof.model.group.partitions import PartitionSet, partitions_of, set_of
 from logproof.model.group.settings import Protocol, Settings
 from logproof.model.protocol import ConsumerGroupHeartbeatRequest, Error, Request, Response
@@ -180,12 +181,14 @@ class MemberDriver:
             auto_commit_interval_ms=self.domains.pick((9999, 3), "commit interval in ms"),
             commits_old_positions=choices.flag("commits again"),
             enable_auto_commit=not choices.happens("no automatic commits", once_in=8),
-            topics=choices.pick((("t",), ("t", "u")), "topics"),
+            topics=shapes.GROUP_TOPICS.draw(choices),
             switches=bugs_of(harness.bug).group,
         )
         if self.settings.protocol is Protocol.EAGER and choices.flag("the sticky assignor"):
             self.settings = replace(self.settings, assignor="sticky")
-        self.growing_topic = GROWING_TOPIC.draw(choices, self.log_step) if "u" in self.settings.topics else "t"
+        has_two_topics = "u" in self.settings.topics
+        self.growing_topic = harness.draw(shapes.GROWING_TOPIC) if has_two_topics else "t"
+        self.subscription = harness.draw(shapes.OWN_SUBSCRIPTION) if has_two_topics else None
         self.instance = choices.pick((None, 1), "instance id")
         self.refuses_commits = choices.happens("commits fail until it is calm", once_in=3)
         """Then a revocation lasts, and so meets the next rebalance, a close or its timeout."""
@@ -201,7 +204,7 @@ class MemberDriver:
         first_number = next(self.numbers)
         first_id = IDS_PER_PROCESS * first_number
         identity = Identity(CLIENT, range(first_id, first_id + IDS_PER_PROCESS - 1), self.instance)
-        fetcher = Fetcher(ConsumerSettings(), ClientMetadata())
+        fetcher = Fetcher(ConsumerSettings(subscription=self.subscription), ClientMetadata())
         first, second, *rest = range(self.first_partition, self.first_partition + self.partitions)
         has_two_topics = "u" in self.settings.topics
         fetcher.metadata.topics |= (
@@ -227,6 +230,10 @@ class MemberDriver:
     def refusal(self) -> Error | None:
         return self.member.refusal if isinstance(self.member, ClassicMember) else None
 
+    @property
+    def readable(self) -> PartitionSet:
+        return all_of(subscribed(self.member.fetcher.metadata.topics, self.subscription or self.settings.topics))
+
     def stage(self) -> MemberStage:
         return MemberStage(lambda: self.member, lambda: self.now)
 
@@ -234,7 +241,9 @@ class MemberDriver:
         weights = {self.respond: 16, self.poll: 16, self.heartbeat: 8, self.rebalance: 4}
         weights |= {self.hang: 1, self.grow_topic: 1, self.fetch: 6}
         for _ in range(ROUNDS):
-            for _ in range(STEPS - self.choices.choose(STEPS, "steps less")):
+            may_take_over = self.subscription and self.instance is not None and not self.has_joined
+            steps = 0 if may_take_over else STEPS - self.choices.choose(STEPS, "steps less")
+            for _ in range(steps):  # any rebalance would hide that a new leader overlooks a partition
                 self.choices.pick_by_weight(weights, "step")()
             if not self.member.is_closed and self.choices.happens("the application closes it", once_in=3):
                 self.close()
@@ -245,6 +254,10 @@ class MemberDriver:
                 self.start_member()
             else:
                 self.check_settled()
+        if self.rules.assignments is not None and self.choices.flag("a last partition"):
+            self.grow_topic()  # during random steps, some other rebalance mostly follows
+            self.calm_down()
+            self.check_settled()
         self.spec.count_steps()
 
     def calm_down(self) -> None:
@@ -286,6 +299,8 @@ class MemberDriver:
             MEMBERS_SETTLE.require_equal(
                 "what it has assigned", assigned, listed(all_of(member.fetcher.metadata.topics))
             )
+            own = self.rules.assignments.get(member.member_id, 0)
+            TARGETS_ARE_COMPLETE.require(not own & ~self.readable, "it assigns itself a topic that it does not read")
 
     # -- the application
 
@@ -361,6 +376,7 @@ class MemberDriver:
             whole = set_of(range(self.partitions))
             usual = self.choices.pick((0b0, 0b1, 0b11, whole - 0b1, whole), "partitions")
             self.target = self.domains.bit_set(usual, range(self.partitions), "assignment") << self.first_partition
+            self.target &= self.readable
         self.log_step(f"a rebalance begins, which gives it {listed(self.target)}")
         self.is_rebalancing = True
 
@@ -487,15 +503,25 @@ class MemberDriver:
             rules.id_and_generation = member_id, self.generation
             rules.granted = 0
             rules.assignments = None
-        itself = protocol.ClaimingMember(member_id, self.instance, request.generation, owned=0)
+        itself = protocol.ClaimingMember(member_id, self.instance, request.generation, owned=0, topics=request.topics)
         members = (itself, *self.draw_rivals()) if self.choices.flag("it leads") else None
         may_take_over = members is not None and self.instance is not None and not self.has_joined
-        self.has_orphans = may_take_over and not error and self.choices.happens("it takes over", once_in=3)
+        once_in = 1 if self.subscription else 3
+        self.has_orphans = may_take_over and not error and self.choices.happens("it takes over", once_in=once_in)
         self.has_joined |= not error
-        return protocol.JoinGroupResponse(error, member_id, self.generation, members, 0 if self.has_orphans else None)
+        assigned = self.readable if self.subscription else 0  # then only the other topic has no owner
+        return protocol.JoinGroupResponse(
+            error, member_id, self.generation, members, assigned if self.has_orphans else None
+        )
 
     def draw_rivals(self) -> list[protocol.ClaimingMember]:
-        """No other members, or two that remember the same partition from different generations."""
+        """No other members, or two that read different topics, or remember a partition from different generations."""
+        if self.subscription:
+            subscriptions = self.subscription, tuple(set(self.settings.topics) - set(self.subscription))
+            return [
+                protocol.ClaimingMember(number, None, self.generation, 0, topics=topics)
+                for number, topics in enumerate(subscriptions)
+            ]
         if self.settings.assignor != "sticky" or not self.choices.flag("two members remember one partition"):
             return []
         remembered = (protocol.UserData(self.generation - age, 1 << self.first_partition) for age in (1, 2))

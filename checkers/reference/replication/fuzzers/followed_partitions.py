@@ -21,6 +21,7 @@ from logproof.model.cluster.observer import Observer
 from logproof.model.cluster.partition import Partition
 from logproof.model.cluster.settings import Settings
 from logproof.model.cluster.storage import Storage
+from logproof.model.protocol import RequestId, Response
 
 FETCH_SIZES: Final = FETCH_SIZE, 1000
 """Each size takes a spec that must be compiled. A spec also allows the responses of any smaller size."""
@@ -34,6 +35,7 @@ class FollowedPartitions(Observer):
         # A spec whose leaders hold fetches back also allows a response at once.
         self.spec_settings = replace(settings, fetch_size=fetch_size, replica_fetch_wait_max_ms=1)
         self.checkers: list[SpecChecker] = []
+        self.on_response: Callable[[RequestId, Response], None] = lambda _request_id, _response: None
         self.is_running = False
         self.cluster = Cluster(settings, self, storage)
         offset = age_cluster(self.cluster, scale)
@@ -45,6 +47,9 @@ class FollowedPartitions(Observer):
     def create_partition(self, partition: Partition) -> None:
         if self.is_running:
             self.follow(partition, offset=None)
+
+    def send_response(self, _broker: int, request_id: RequestId, response: Response) -> None:
+        self.on_response(request_id, response)
 
     def follow(self, partition: Partition, offset: int | None) -> None:
         states = PartitionStates(partition, self.cluster.metadata, offset=offset, settings=self.spec_settings)

@@ -12,6 +12,7 @@ from functools import lru_cache
 from itertools import pairwise, takewhile
 from typing import Final, NamedTuple
 
+from logproof.checkers.environment import shapes
 from logproof.checkers.reference.aging import draw_first_sequence
 from logproof.checkers.reference.harness import Harness
 from logproof.checkers.reference.log.checks.records.producers import SEQUENCES, Producers
@@ -49,7 +50,6 @@ from logproof.model.log.records.record import Record
 from logproof.model.protocol import Error, FetchPartition, FetchRequest, Topic
 from logproof.specs.catalogue.assumptions import LAST_BATCHES_STAY_LAST
 
-BROKERS: Final = range(3)
 PARTITION: Final = 0
 STEPS: Final = 120
 RECORDS_MAX: Final = 32
@@ -100,10 +100,12 @@ def draw_settings(harness: Harness) -> Settings:
     scale = harness.scale
     domains = harness.domains
     bugs = bugs_of(harness.bug)
+    brokers = harness.draw(shapes.COMPARED_REPLICAS)
     is_compacted = not choices.happens("retention", once_in=3)
     topic = Topic(
+        replication_factor=brokers,
         min_insync_replicas=1,
-        replicas=tuple(BROKERS),
+        replicas=tuple(range(brokers)),
         is_compacted=is_compacted,
         retention_ms=None if is_compacted else domains.pick((20, 150), "retention in ms"),
         delete_retention_ms=domains.pick((0, 0, 30), "life of tombstones in ms", low=0),
@@ -111,7 +113,7 @@ def draw_settings(harness: Harness) -> Settings:
     )
     has_disks = choices.happens("logs on disks", once_in=2 if scale.is_crowded else 4)
     return Settings(
-        len(BROKERS),
+        brokers,
         (topic,),
         disk=DiskSettings(scale.room_for_padding + domains.pick((250, 600), "bytes of a segment", 250, 1 << 20))
         if has_disks
@@ -124,7 +126,7 @@ def draw_settings(harness: Harness) -> Settings:
 
 
 class ReplicasDriver:
-    """Drives three replicas. The controller and the brokers hear of each other at once."""
+    """Drives the replicas. The controller and the brokers hear of each other at once."""
 
     def __init__(self, harness: Harness) -> None:
         self.choices = harness.choices
@@ -141,7 +143,7 @@ class ReplicasDriver:
         """The first producer has no transactions."""
         self.history: list[EncodedBatch] = []
         """The leader's batches as they were appended."""
-        self.received: dict[int, list[EncodedBatch]] = {number: [] for number in BROKERS}
+        self.received: dict[int, list[EncodedBatch]] = {number: [] for number in self.topic.replicas}
         """The leader's batches that each replica has received, even if it has removed them since."""
         self.compacted_to = 0
         """The highest offset up to which any replica has cleaned."""
@@ -202,7 +204,7 @@ class ReplicasDriver:
         """Perform events. After each, the controller handles all ISR changes, and brokers read all metadata."""
         for event in steps:
             self.cluster.perform(event, self.now)
-            for number in BROKERS:
+            for number in self.topic.replicas:
                 if self.partition.requests[number] is not None:
                     self.cluster.alter_partition(PARTITION, number)
                     self.partition.take_refusal(number)
@@ -274,7 +276,8 @@ class ReplicasDriver:
             self.replicate()
 
     def fetch_once(self) -> None:
-        self.fetch(self.choices.pick(self.running_followers, "follower"))
+        if self.running_followers:
+            self.fetch(self.choices.pick(self.running_followers, "follower"))
 
     def replicate(self) -> None:
         for follower in self.running_followers * 3:
@@ -327,7 +330,8 @@ class ReplicasDriver:
         """A leader is fenced with a batch of its own. Its successor writes at that offset, and deletes that."""
         old = self.leader
         self.replicate()
-        if self.topic.is_compacted or self.has_paused_follower or len(self.partition.state.isr) < len(BROKERS):
+        is_whole = len(self.partition.state.isr) == self.settings.brokers
+        if self.topic.is_compacted or self.has_paused_follower or not is_whole:
             return
         self.append_for(self.producer_ids[0])
         self.log_step(f"broker {old.number} is fenced")

@@ -9,6 +9,7 @@ from collections import Counter
 from collections.abc import Callable, Sequence
 from typing import Final
 
+from logproof.checkers.environment import shapes
 from logproof.checkers.environment.scale import INT32, INT64
 from logproof.checkers.oracle.spec_checker import SpecChecker
 from logproof.checkers.reference.aging import draw_first_sequence
@@ -30,7 +31,6 @@ from logproof.model.log.records.record import Record
 from logproof.model.protocol import Error, Leader, Produced
 from logproof.specs.transactions.producer import SEQUENCES
 
-BROKERS: Final = 3
 BUFFER_BYTES: Final = 1 << 20
 STEPS: Final = 150
 DURATION_MS_MAX: Final = 1 << 29
@@ -79,7 +79,8 @@ class ProducerDriver:
         self.log_step = harness.log_step
         self.domains = harness.domains
         scale = harness.scale
-        self.partitions = scale.count("busy partitions", 2, above=16)
+        self.brokers = harness.draw(shapes.LEADING_BROKERS)
+        self.partitions = scale.count("busy partitions", harness.draw(shapes.CLIENT_PARTITIONS), above=16)
         self.burst = scale.count("records of a batch", 0, above=1024)
         """How many records the application now and then sends at once."""
         self.first_offset = scale.first_offset(approach=1000)
@@ -207,7 +208,7 @@ class ProducerDriver:
         leader = self.leaders[sent.partition]
         is_deposed = error is Error.NOT_LEADER_OR_FOLLOWER and sent.number in self.producer.requests
         if is_deposed and self.choices.flag("the response names the next leader"):
-            leader = Leader((leader.broker + 1) % BROKERS, leader.epoch + 1)
+            leader = Leader((leader.broker + 1) % self.brokers, leader.epoch + 1)
             self.leaders[sent.partition] = leader
         self.duties.respond(sent.number, Produced(error or Error.NONE, base_offset, leader), self.now)
         self.poll()
@@ -217,7 +218,7 @@ class ProducerDriver:
         if partition is None:
             partition = self.choices.choose(self.partitions, "partition")
         old = self.leaders[partition]
-        self.leaders[partition] = Leader(self.choices.choose(BROKERS, "leader"), old.epoch + 1)
+        self.leaders[partition] = Leader(self.choices.choose(self.brokers, "leader"), old.epoch + 1)
         self.log_step(f"partition {partition} has {self.leaders[partition]}")
         self.producer.update_leader(partition, self.leaders[partition])
         self.producer.update_leader(partition, old)
@@ -225,7 +226,7 @@ class ProducerDriver:
 
     def cut(self) -> None:
         """A connection breaks."""
-        broker = self.choices.choose(BROKERS, "broker")
+        broker = self.choices.choose(self.brokers, "broker")
         self.log_step(f"the connection to broker {broker} breaks")
         self.duties.disconnect(broker, self.now)
 

@@ -6,7 +6,7 @@ from dataclasses import replace
 from itertools import count, permutations
 from typing import Final
 
-from logproof.checkers.environment.shapes import REPLICAS
+from logproof.checkers.environment import shapes
 from logproof.checkers.reference.harness import Harness
 from logproof.checkers.reference.replication.fuzzers.brokers.agenda import Agenda
 from logproof.checkers.reference.replication.fuzzers.brokers.duties import Duties, check_files
@@ -32,7 +32,6 @@ ROUNDS: Final = 50
 TIMEOUTS_MS: Final = 30, 5, 12
 DURATION_MS_MAX: Final = 500
 """With longer ones, a run would end before its timers."""
-PARTITIONS_MAX: Final = 3
 RECORDS_MAX: Final = 16
 """Such a batch fits into a segment."""
 
@@ -47,17 +46,20 @@ class BrokersDriver:
         domains = harness.domains
         self.domains = domains
         self.scale = harness.scale
-        self.brokers = range(REPLICAS.draw(choices, self.log_step))
+        self.brokers = range(harness.draw(shapes.REPLICAS))
+        partitions = harness.draw(shapes.PARTITIONS_OF_A_LEADER)
         self.topic = Topic(
-            replication_factor=len(self.brokers), unclean_leader_election_enable=choices.flag("unclean elections")
+            partitions=partitions,
+            replication_factor=len(self.brokers),
+            unclean_leader_election_enable=choices.flag("unclean elections"),
+            replicas=tuple(self.brokers) if partitions > 1 else (),
         )
+        self.two_or_all = min(2, len(self.brokers))
         self.settings = Settings(
             brokers=len(self.brokers),
             topics=(self.topic,),
             groups=(GroupSettings(offsets_retention_check_interval_ms=90),) if choices.flag("a group") else (),
-            offsets_topic=Topic(
-                OFFSETS_TOPIC, partitions=1, replication_factor=2, min_insync_replicas=1, is_compacted=True
-            ),
+            offsets_topic=Topic(OFFSETS_TOPIC, 1, self.two_or_all, min_insync_replicas=1, is_compacted=True),
             disk=DiskSettings(segment_bytes=300 + self.scale.room_for_padding)
             if choices.happens("logs on disks", once_in=3)
             else None,
@@ -75,6 +77,7 @@ class BrokersDriver:
             restarts_before_fencing=choices.flag("brokers restart before they are fenced"),
         )
         self.specs = FollowedPartitions(self.settings, storage_of(self.settings.disk), harness.scale)
+        self.specs.on_response = self.check_fetch
         self.cluster = self.specs.cluster
         self.first_ms = harness.scale.first_ms(approach=200)
         self.agenda = Agenda(choices, self.first_ms)
@@ -144,6 +147,12 @@ class BrokersDriver:
         for pending in self.pending.values():
             pending.check(None, self.agenda.now)
 
+    def check_fetch(self, request_id: RequestId, response: protocol.Response) -> None:
+        """Judge a response as it leaves, since the same event may go on to change another of its partitions."""
+        pending = self.pending.get(request_id)
+        if pending is not None and isinstance(response, protocol.FetchResponse) and not pending.broker.has_stopped:
+            pending.check_fetch(response)
+
     def send(self, number: int, request: Request) -> None:
         self.log_step(Arrival(number, request))
         broker = self.cluster.brokers[number]
@@ -170,6 +179,12 @@ class BrokersDriver:
             return partition, self.choices.pick(self.brokers, "broker")
         return partition, leader
 
+    def choose_partitions(self) -> tuple[list[int], int]:
+        """The partitions of a request, and its broker."""
+        first, broker = self.choose_replica()
+        siblings = self.cluster.metadata.topics.get("t", ()) if self.topic.partitions > 1 else ()
+        return [first, *self.choices.subset(sorted({*siblings} - {first}), "further partition")], broker
+
     def choose_offset(self, partition: int, broker: int) -> int:
         """An offset at or beside one of the borders of a replica's log."""
         replica = self.cluster.brokers[broker].replicas.get(partition)
@@ -180,7 +195,7 @@ class BrokersDriver:
         return self.domains.number(usual, "offset", replica.log.start_offset, replica.log.end_offset)
 
     def produce(self) -> None:
-        partition, broker = self.choose_replica()
+        partitions, broker = self.choose_partitions()
         usual_keys = self.choices.pick(((b"a",), (b"b",), (b"a", b"b")), "keys")
         keys = [self.domains.non_null_key(key, length_max=4) for key in usual_keys]
         count = self.domains.number(len(keys), "records of a batch", high=RECORDS_MAX)
@@ -193,20 +208,23 @@ class BrokersDriver:
         )
         acks = self.choices.pick((ACKS_ALL, ACKS_ALL, 1, 0), "acks")
         timeout_ms = self.domains.pick(TIMEOUTS_MS, "timeout")
-        self.send(broker, protocol.ProduceRequest(acks, timeout_ms, ((partition, batch),)))
+        self.send(broker, protocol.ProduceRequest(acks, timeout_ms, tuple((one, batch) for one in partitions)))
 
-    def fetch(self) -> None:
-        partition, broker = self.choose_replica()
+    def choose_position(self, partition: int, broker: int) -> protocol.FetchPartition:
         state = self.cluster.metadata.partitions.get(partition)
         epoch = protocol.NO_EPOCH if state is None else self.choices.one_of(protocol.NO_EPOCH, state.leader_epoch)
-        part = protocol.FetchPartition(partition, self.choose_offset(partition, broker), epoch)
+        return protocol.FetchPartition(partition, self.choose_offset(partition, broker), epoch)
+
+    def fetch(self) -> None:
+        partitions, broker = self.choose_partitions()
+        parts = tuple(self.choose_position(partition, broker) for partition in partitions)
         rack = self.choices.pick((None, None, *self.brokers), "rack")
-        self.send(broker, protocol.FetchRequest((part,), self.domains.pick((0, *TIMEOUTS_MS), "wait", low=0), rack))
+        self.send(broker, protocol.FetchRequest(parts, self.domains.pick((0, *TIMEOUTS_MS), "wait", low=0), rack))
 
     def delete_records(self) -> None:
-        partition, broker = self.choose_replica()
-        part = protocol.DeletePartition(partition, self.choose_offset(partition, broker))
-        self.send(broker, protocol.DeleteRecordsRequest((part,), self.domains.pick(TIMEOUTS_MS, "timeout")))
+        partitions, broker = self.choose_partitions()
+        parts = tuple(protocol.DeletePartition(one, self.choose_offset(one, broker)) for one in partitions)
+        self.send(broker, protocol.DeleteRecordsRequest(parts, self.domains.pick(TIMEOUTS_MS, "timeout")))
 
     def list_offsets(self) -> None:
         partition, broker = self.choose_replica()
@@ -259,14 +277,14 @@ class BrokersDriver:
             cleaned = replace(self.topic, retention_ms=one_of(None, 40), is_compacted=self.choices.flag("compaction"))
             request = protocol.AlterConfigsRequest((replace(cleaned, min_insync_replicas=one_of(1, 2, 3)),))
         else:
-            replication_factor = one_of(2, 2, len(self.brokers), 1)
+            replication_factor = one_of(self.two_or_all, self.two_or_all, len(self.brokers), 1)
             replicas = self.choices.pick(list(permutations(self.brokers, replication_factor)), "replicas")
             request = protocol.AlterPartitionReassignmentsRequest(((partitions[0], replicas),))
         self.send(self.choices.pick(self.brokers, "broker"), request)
 
     def add_partitions(self) -> None:
         """A count that is not above the present one is refused."""
-        partitions = self.choices.between(1, PARTITIONS_MAX, "partitions")
+        partitions = shapes.GROWN_PARTITIONS.draw(self.choices)
         self.send(
             self.choices.pick(self.brokers, "broker"),
             protocol.CreatePartitionsRequest(((self.topic.name, partitions),)),

@@ -62,31 +62,59 @@ def check_fetched(broker: Broker, part: protocol.FetchPartition, result: Fetched
 
 
 @dataclass(slots=True)
-class PendingRequest:
-    """A request for one partition that has no response yet. Create it just before the broker gets the request."""
+class PendingWrite:
+    """One partition of a Produce or a DeleteRecords."""
 
     broker: Broker
-    request: Request
-    sent_ms: int
+    request: protocol.ProduceRequest | protocol.DeleteRecordsRequest
+    index: int
     leader: Replica | None = None
-    """The replica that may carry out a Produce or a DeleteRecords. None if the broker must refuse the request."""
+    """The replica that may carry it out. None if the broker must refuse it."""
     offset: int = 0
     """The offset of the produced batch, or the new start of the log."""
+    was_done: bool = False
+    """Whether it could be confirmed earlier, while the request has waited for another partition."""
 
     def __post_init__(self) -> None:
         request = self.request
         if isinstance(request, protocol.ProduceRequest):
-            partition, batch = request.batches[0]
+            partition, batch = request.batches[self.index]
             if leader := serving_replica(self.broker, partition):
                 self.offset = leader.log.end_offset
                 is_isr_too_small = request.acks == ACKS_ALL and len(leader.state.isr) < leader.state.min_isr
                 self.leader = None if is_isr_too_small or len(batch) > bytes_max(leader) else leader
-        if isinstance(request, protocol.DeleteRecordsRequest):
-            (part,) = request.partitions
-            if leader := serving_replica(self.broker, part.partition):
-                self.offset = leader.high_watermark if part.offset == protocol.LATEST else part.offset
-                is_only_compacted = leader.state.topic.is_compacted and leader.state.topic.retention_ms is None
-                self.leader = None if is_only_compacted or not 0 <= self.offset <= leader.high_watermark else leader
+            return
+        part = request.partitions[self.index]
+        if leader := serving_replica(self.broker, part.partition):
+            self.offset = leader.high_watermark if part.offset == protocol.LATEST else part.offset
+            is_only_compacted = leader.state.topic.is_compacted and leader.state.topic.retention_ms is None
+            self.leader = None if is_only_compacted or not 0 <= self.offset <= leader.high_watermark else leader
+
+    def is_done(self) -> bool:
+        """Whether it may be confirmed now."""
+        leader = self.leader
+        if leader is None or leader.state.leader != leader.number:
+            return False
+        if isinstance(self.request, protocol.ProduceRequest):
+            return self.request.acks != ACKS_ALL or self.offset < leader.high_watermark
+        live = set(leader.state.replicas) - self.broker.metadata.fenced - {leader.number}
+        return all(leader.followers[other].log_start_offset >= self.offset for other in live)
+
+
+@dataclass(slots=True)
+class PendingRequest:
+    """A request that has no response yet. Create it just before the broker gets the request."""
+
+    broker: Broker
+    request: Request
+    sent_ms: int
+    writes: tuple[PendingWrite, ...] = ()
+
+    def __post_init__(self) -> None:
+        request = self.request
+        if isinstance(request, protocol.ProduceRequest | protocol.DeleteRecordsRequest):
+            parts = request.batches if isinstance(request, protocol.ProduceRequest) else request.partitions
+            self.writes = tuple(PendingWrite(self.broker, request, index) for index in range(len(parts)))
 
     @property
     def timeout_ms(self) -> int:
@@ -105,29 +133,31 @@ class PendingRequest:
         RESPONSES_LEAVE_WHEN_DUE.require(
             now - self.sent_ms <= longest_ms(self.timeout_ms), f"a {type(request).__name__} waits beyond its timeout"
         )
-        if isinstance(request, protocol.FetchRequest) and isinstance(response, protocol.FetchResponse):
-            check_fetched(self.broker, request.partitions[0], response.partitions[0])
-        elif isinstance(request, protocol.ProduceRequest | protocol.DeleteRecordsRequest):
+        if self.writes:
             self.check_write(response)
         elif isinstance(request, protocol.GroupRequest) and response is None:
             GROUP_REQUESTS_HAVE_A_COORDINATOR.require(
                 self.broker.groups.contexts, "a request waits for a coordinator that has ended"
             )
 
-    def is_done(self) -> bool:
-        """Whether a Produce or a DeleteRecords may be confirmed now."""
-        leader = self.leader
-        if leader is None or leader.state.leader != leader.number:
-            return False
-        if isinstance(self.request, protocol.ProduceRequest):
-            return self.request.acks != ACKS_ALL or self.offset < leader.high_watermark
-        live = set(leader.state.replicas) - self.broker.metadata.fenced - {leader.number}
-        return all(leader.followers[other].log_start_offset >= self.offset for other in live)
+    def check_fetch(self, response: protocol.FetchResponse) -> None:
+        assert isinstance(self.request, protocol.FetchRequest)
+        parts = self.request.partitions
+        RESPONSES_LEAVE_WHEN_DUE.require_equal("the number of its results", len(response.partitions), len(parts))
+        for part, result in zip(parts, response.partitions, strict=False):
+            check_fetched(self.broker, part, result)
 
     def check_write(self, response: Response | None) -> None:
         is_produce = isinstance(self.request, protocol.ProduceRequest)
         if not isinstance(response, protocol.ProduceResponse | protocol.OffsetsResponse):
-            note_convention("whether a committed write still waits", is_produce and self.is_done(), usual=False)
-        elif not response.partitions[0].error:
-            rule = WRITES_ARE_ACKNOWLEDGED_WHEN_DUE if is_produce else DELETIONS_ARE_CONFIRMED_WHEN_DUE
-            rule.require(self.is_done(), f"a {type(self.request).__name__} is confirmed too early, or wrongly")
+            is_done = all(write.is_done() for write in self.writes)
+            note_convention("whether a committed write still waits", is_produce and is_done, usual=False)
+            for write in self.writes:
+                write.was_done |= len(self.writes) > 1 and write.is_done()
+            return
+        rule = WRITES_ARE_ACKNOWLEDGED_WHEN_DUE if is_produce else DELETIONS_ARE_CONFIRMED_WHEN_DUE
+        RESPONSES_LEAVE_WHEN_DUE.require_equal("the number of its results", len(response.partitions), len(self.writes))
+        for write in self.writes[: len(response.partitions)]:
+            if not response.partitions[write.index].error:
+                problem = f"a {type(self.request).__name__} is confirmed too early, or wrongly"
+                rule.require(write.was_done or write.is_done(), problem)

@@ -14,6 +14,7 @@ from collections.abc import Callable, Iterator, Mapping
 from itertools import permutations
 from typing import Final
 
+from logproof.checkers.environment import shapes
 from logproof.checkers.reference.harness import Harness
 from logproof.checkers.reference.replication.fuzzers.controller import calls
 from logproof.checkers.reference.replication.fuzzers.controller.brokers import Broker
@@ -59,16 +60,25 @@ class ElectionsDriver:
         if controller is None:
             controller = draw_reference(harness)
         self.domains = harness.domains
-        self.broker_count = self.domains.number(BROKERS, "brokers", low=BROKERS, high=BROKERS_MAX)
+        self.further_replicas = harness.draw(shapes.FURTHER_REPLICAS) if self.is_reference else 0
+        self.least_brokers = max(BROKERS, BROKERS + self.further_replicas)
+        self.broker_count = self.domains.number(self.least_brokers, "brokers", self.least_brokers, BROKERS_MAX)
         self.world = World(controller, self.broker_count, harness.log_step)
-        self.partitions = self.choices.between(1, 2, "partitions")
+        self.equal_partitions = shapes.ELECTED_PARTITIONS.draw(self.choices)
+        self.partitions = self.equal_partitions + (harness.draw(shapes.SHIFTED_PARTITIONS) if self.is_reference else 0)
+
+    def create_first_topic(self) -> None:
+        usual = shapes.ELECTED_REPLICAS.draw(self.choices) + self.further_replicas
+        size = self.domains.number(usual, "replication factor", high=self.broker_count)
+        min_isr = self.domains.pick(SIZES, "min.insync.replicas", high=BROKERS_MAX)
+        firsts = (0,) * self.equal_partitions + (1,) * (self.partitions - self.equal_partitions)
+        assignment = (tuple(broker.number for broker in self.brokers_from(first)[:size]) for first in firsts)
+        self.world.create_topic(tuple(assignment), min_isr)
 
     def run(self) -> None:
         choices = self.choices
         world = self.world
-        size = self.domains.pick((3, 2), "replication factor", high=self.broker_count)
-        min_isr = self.domains.pick(SIZES, "min.insync.replicas", high=BROKERS_MAX)
-        world.create_topic((tuple(range(size)),) * self.partitions, min_isr)
+        self.create_first_topic()
         left_out = {event for event, rarity in OPTIONAL.items() if choices.choose(rarity, f"without {event.__name__}")}
         are_leaders_late = choices.happens("leaders read the operator's changes late", once_in=4)
         has_pursued = False
@@ -78,6 +88,7 @@ class ElectionsDriver:
             if event is None or event in left_out:
                 continue
             details, first_broker = divmod(details, BROKERS)
+            first_broker += choices.between(0, self.least_brokers - BROKERS, "later broker")
             first_broker = self.domains.number(first_broker, "first broker", low=0, high=self.broker_count - 1)
             detail, index = divmod(details, self.partitions)
             leader = world.state.partitions[index].leader
@@ -325,7 +336,7 @@ class ElectionsDriver:
             fenced = [number for number in with_disks if number not in state.unfenced]
             usable = (*fenced[:1], *usable)
         self.world.call(calls.DeleteTopic(), "an operator deletes topic t")
-        self.world.create_topic((usable[:3],) * self.partitions, state.min_isr)
+        self.world.create_topic((usable[: self.least_brokers - 1],) * self.partitions, state.min_isr)
         return True
 
     def usable_brokers(self, first: int) -> Iterator[int]:
