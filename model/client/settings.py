@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from typing import Final
 
 from logproof.model.declarations.bugs import bug
-from logproof.model.declarations.settings import between, setting
+from logproof.model.declarations.settings import Limit, between, broken_limits, setting
 from logproof.model.log.records.varint import INT32_MAX
 from logproof.model.protocol import ACKS_ALL
 
@@ -52,27 +52,44 @@ class ProducerSwitches:
 
 
 NO_BUGS: Final = ProducerSwitches()
+ALL_ACKS: Final = Limit(
+    lambda one: ACKS_ALL if one.enable_idempotence else one.acks, "an idempotent producer needs {}, which means all"
+)
+FEW_IN_FLIGHT: Final = Limit(
+    lambda one: (
+        min(one.max_in_flight_requests, IN_FLIGHT_MAX) if one.enable_idempotence else one.max_in_flight_requests
+    ),
+    "at most {} with idempotence",
+)
+SOME_RETRIES: Final = Limit(lambda one: one.retries or int(one.enable_idempotence), "at least {} with idempotence")
+TIME_FOR_A_REQUEST: Final = Limit(
+    lambda one: max(one.delivery_timeout_ms, one.linger_ms + one.request_timeout_ms),
+    "it must be at least {}, which is linger_ms + request_timeout_ms",
+)
 
 
 @dataclass(frozen=True, slots=True)
 class ProducerSettings:
-    """The configuration of a producer.
+    """The configuration of a producer."""
 
-    As in Apache Kafka, an idempotent producer needs acks=all and at most five requests in flight.
-    """
-
-    acks: int = setting(ACKS_ALL, "acks")
+    acks: int = setting(ACKS_ALL, "acks", limit=ALL_ACKS)
     enable_idempotence: bool = setting(True, "enable.idempotence")
     batch_size: int = setting(16384, "batch.size", usual=(1, 1, 1, 1, 100, 300, 300), wide=(1, 1024))
     linger_ms: int = setting(5, "linger.ms", usual=between(0, 10), wide=(0, 250))
     buffer_memory: int = setting(32 << 20, "buffer.memory", usual=(4000, 4000, 1000, 400))
     max_block_ms: int = setting(60_000, "max.block.ms", usual=between(50, 1000), wide=(1, 4000))
     max_in_flight_requests: int = setting(
-        IN_FLIGHT_MAX, "max.in.flight.requests.per.connection", usual=(5, 5, 5, 5, 5, 5, 2, 1), wide=(1, IN_FLIGHT_MAX)
+        IN_FLIGHT_MAX,
+        "max.in.flight.requests.per.connection",
+        usual=(5, 5, 5, 5, 5, 5, 2, 1),
+        wide=(1, IN_FLIGHT_MAX),
+        limit=FEW_IN_FLIGHT,
     )
     request_timeout_ms: int = setting(30_000, "request.timeout.ms", usual=(50, 100, 200, 400), wide=(50, 2000))
-    delivery_timeout_ms: int = setting(120_000, "delivery.timeout.ms")
-    retries: int = setting(INT32_MAX, "retries", usual=(INT32_MAX,) * 6 + (0, 2), wide=(0, INT32_MAX))
+    delivery_timeout_ms: int = setting(120_000, "delivery.timeout.ms", limit=TIME_FOR_A_REQUEST)
+    retries: int = setting(
+        INT32_MAX, "retries", usual=(INT32_MAX,) * 6 + (0, 2), wide=(0, INT32_MAX), limit=SOME_RETRIES
+    )
     retry_backoff_ms: int = setting(100, "retry.backoff.ms", usual=between(1, 20), wide=(1, 250))
     retry_backoff_max_ms: int = setting(1_000, "retry.backoff.max.ms", usual=(100, 100, 20), wide=(1, 1000))
     metadata_max_age_ms: int = setting(300_000, "metadata.max.age.ms", usual=between(50, 1000), wide=(50, 4000))
@@ -88,18 +105,9 @@ class ProducerSettings:
     """Whether the batches for a deleted topic go to a new topic of the same name. False only in such runs."""
 
     def __post_init__(self) -> None:
-        """Refuse what Apache Kafka refuses."""
-        if self.enable_idempotence and self.acks != ACKS_ALL:
-            raise ValueError(f"acks is {self.acks}; an idempotent producer needs {ACKS_ALL}, which means all")
-        if self.enable_idempotence and self.max_in_flight_requests > IN_FLIGHT_MAX:
-            raise ValueError(
-                f"max_in_flight_requests is {self.max_in_flight_requests}; at most {IN_FLIGHT_MAX} with idempotence"
-            )
+        """Refuse what Apache Kafka refuses, but for idempotence without retries, which releases have accepted."""
+        for name, problem in broken_limits(self).items():
+            if name != "retries":
+                raise ValueError(problem)
         if not 0 <= self.first_sequence <= INT32_MAX:
             raise ValueError(f"first_sequence is {self.first_sequence}; it must be from 0 to 2^31 - 1")
-        timeout_min_ms = self.linger_ms + self.request_timeout_ms
-        if self.delivery_timeout_ms < timeout_min_ms:
-            raise ValueError(
-                f"delivery_timeout_ms is {self.delivery_timeout_ms}; it must be at least {timeout_min_ms}, "
-                "which is linger_ms + request_timeout_ms"
-            )

@@ -7,7 +7,7 @@ from typing import Final
 
 from logproof.model.cluster.producer_state import ProducerStateSwitches
 from logproof.model.cluster.switches import NO_BUGS, Switches
-from logproof.model.declarations.settings import Served, between, setting
+from logproof.model.declarations.settings import Limit, Served, between, setting
 from logproof.model.events import NEVER
 from logproof.model.group.settings import Settings as GroupSettings
 from logproof.model.log.records.varint import INT32_MAX
@@ -15,6 +15,12 @@ from logproof.model.protocol import OFFSETS_TOPIC, Topic
 from logproof.model.quorum.node import Settings as QuorumSettings
 from logproof.model.share.settings import ShareSettings
 from logproof.model.transactions.settings import TransactionSettings
+
+WITHIN_THE_LAG: Final = Limit(
+    lambda one: one.replica_fetch_wait_max_ms and min(one.replica_fetch_wait_max_ms, one.replica_lag_time_max_ms),
+    "at most {}, which is replica_lag_time_max_ms",
+)
+"""After a longer wait, the next record can remove a follower from the ISR, again and again without any fault."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,7 +57,7 @@ class Settings:
     replica_lag_time_max_ms: int = setting(200, "replica.lag.time.max.ms", usual=between(20, 200), wide=(20, 4000))
     replica_fetch_backoff_ms: int = setting(10, "replica.fetch.backoff.ms", usual=(10, 10, 30), wide=(5, 250))
     replica_fetch_wait_max_ms: int | None = setting(
-        None, "replica.fetch.wait.max.ms", usual=between(20, 200), wide=(20, 1000)
+        None, "replica.fetch.wait.max.ms", usual=between(20, 200), wide=(20, 1000), limit=WITHIN_THE_LAG
     )
     """How long a leader holds a fetch back when it has no records for it. None: it responds at once."""
     fetch_size: int = 1

@@ -1,4 +1,4 @@
-"""Declares a setting once: its default, its name in Kafka, and the values that random runs give it.
+"""Declares a setting once: its default, its name and its limit in Kafka, and the values that random runs give it.
 
     max_poll_records: int = setting(500, "max.poll.records", usual=between(1, 20), wide=(1, 1000))
 
@@ -8,9 +8,10 @@ cluster read the declaration, so a new setting needs no change in them.
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
-from dataclasses import field, fields
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import field, fields, replace
 from functools import cache
+from types import SimpleNamespace
 from typing import Any, Final, NamedTuple, TypeVar
 
 T = TypeVar("T")
@@ -31,6 +32,15 @@ class Served(NamedTuple):
     """Only if brokers have another name for the setting than clients."""
 
 
+class Limit(NamedTuple):
+    """What Kafka demands of a setting, given the others of its class. It refuses to start otherwise."""
+
+    nearest: Callable[[Any], int | None]
+    """Takes the settings, and returns the allowed value that is nearest to the present one."""
+    rule: str
+    """For a message, with {} in the place of that value."""
+
+
 class Setting(NamedTuple):
     """What `setting` has declared."""
 
@@ -43,18 +53,20 @@ class Setting(NamedTuple):
     wide: tuple[int, int] | None
     """The lowest and the highest number that `wide-clusters` draws. A run must converge with each of them."""
     served: Served | None
+    limit: Limit | None = None
 
 
-def setting(
+def setting(  # noqa: PLR0913 - one for each field of `Setting`
     default: T,
     name: str = "",
     *,
     usual: Sequence[T] = (),
     wide: tuple[int, int] | None = None,
     served: Served | None = None,
+    limit: Limit | None = None,
 ) -> T:
     """Declare a field of a dataclass as a setting. `Setting` explains the arguments."""
-    return field(default=default, metadata={Setting: Setting(default, name, usual, wide, served)})
+    return field(default=default, metadata={Setting: Setting(default, name, usual, wide, served, limit)})
 
 
 def between(low: int, high: int) -> range:
@@ -66,3 +78,22 @@ def between(low: int, high: int) -> range:
 def declared_settings(kind: type) -> Mapping[str, Setting]:
     """The declared settings of a dataclass, by the names of their fields and in their order."""
     return {one.name: one.metadata[Setting] for one in fields(kind) if Setting in one.metadata}
+
+
+def broken_limits(settings: Any) -> dict[str, str]:
+    """A message for each field whose value Kafka refuses."""
+    kind: type = type(settings)
+    return {
+        name: f"{name} is {getattr(settings, name)}; {limit.rule.format(nearest)}"
+        for name, declared in declared_settings(kind).items()
+        if (limit := declared.limit) and (nearest := limit.nearest(settings)) != getattr(settings, name)
+    }
+
+
+def within_limits(settings: T, **changes: Any) -> T:
+    """A copy with some changes, in which each value that Kafka refuses has become the nearest allowed one."""
+    original: Any = settings
+    kind: type = type(settings)
+    wanted = SimpleNamespace(**{one.name: getattr(settings, one.name) for one in fields(original)} | changes)
+    nearest = {name: one.limit.nearest(wanted) for name, one in declared_settings(kind).items() if one.limit}
+    return replace(original, **changes | nearest)  # type: ignore[no-any-return]

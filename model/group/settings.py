@@ -4,10 +4,15 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from enum import Enum
+from typing import Final
 
-from logproof.model.declarations.settings import OFF_OR_ON, Served, between, setting
+from logproof.model.declarations.settings import OFF_OR_ON, Limit, Served, between, setting
 from logproof.model.events import NEVER
 from logproof.model.group.switches import NO_BUGS, Switches
+
+WITHIN_THE_SESSION: Final = Limit(
+    lambda one: min(one.heartbeat_interval_ms, one.session_timeout_ms - 1), "at most {}, so below session_timeout_ms"
+)
 
 
 class Protocol(Enum):
@@ -35,7 +40,9 @@ class Settings:
     session_timeout_ms: int = setting(
         45_000, "session.timeout.ms", served=Served(name="group.consumer.session.timeout.ms")
     )
-    heartbeat_interval_ms: int = setting(3_000, "heartbeat.interval.ms", usual=between(20, 60), wide=(20, 250))
+    heartbeat_interval_ms: int = setting(
+        3_000, "heartbeat.interval.ms", usual=between(20, 60), wide=(20, 250), limit=WITHIN_THE_SESSION
+    )
     max_poll_interval_ms: int = setting(300_000, "max.poll.interval.ms", usual=between(100, 1000), wide=(100, 2000))
     """The longest time between two polls, which is also the rebalance timeout."""
     processing_ms: int = setting(100, usual=between(10, 40), wide=(10, 60))

@@ -8,7 +8,7 @@ on nothing but the seed and the setting's name.
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, fields, is_dataclass, replace
+from dataclasses import dataclass, fields, is_dataclass
 from typing import Any, Final, TypeVar, cast
 
 from logproof.checkers.environment.choices import Choices, choices_from_seed
@@ -16,7 +16,7 @@ from logproof.checkers.environment.domains import Bounds, Domains
 from logproof.model.client.fetcher import ConsumerSettings
 from logproof.model.client.settings import ProducerSettings
 from logproof.model.cluster.settings import DiskSettings, Settings
-from logproof.model.declarations.settings import Setting, declared_settings
+from logproof.model.declarations.settings import Setting, declared_settings, within_limits
 from logproof.model.group.settings import Settings as GroupSettings
 from logproof.model.protocol import Topic
 from logproof.model.quorum.node import Settings as QuorumSettings
@@ -128,7 +128,7 @@ def wide_bounds(kind: type, *names: str) -> Bounds:
 
 
 def with_independent_settings(system: T, seed: int, *, is_wide: bool = False) -> T:
-    """Draw each declared setting that is not `IN_SEQUENCE`, in all parts of a system.
+    """Draw each declared setting that is not `IN_SEQUENCE`, in all parts of a system, and keep Kafka's limits.
 
     All parts of one class get the same value. So a topic that the system names twice stays one topic.
     """
@@ -145,7 +145,7 @@ def with_independent_settings(system: T, seed: int, *, is_wide: bool = False) ->
         if name not in IN_SEQUENCE.get(kind, ()) and (declared.usual or declared.wide):
             own_seed = int.from_bytes(f"{kind.__name__}.{name} {seed}".encode())
             values[name] = draw_value(choices_from_seed(own_seed), declared, values[name], is_wide=is_wide)
-    return replace(system, **values)
+    return within_limits(system, **values)
 
 
 def draw_value(choices: Choices, declared: Setting, present: object, *, is_wide: bool) -> object:

@@ -21,6 +21,7 @@ from logproof.checkers.simulator.profiles.settings import UsualValues
 from logproof.model.client.fetcher import ConsumerSettings
 from logproof.model.client.settings import ProducerSettings
 from logproof.model.cluster.settings import Settings, one_partition
+from logproof.model.declarations.settings import within_limits
 from logproof.model.deployment import System
 from logproof.model.events import NEVER
 from logproof.model.group.assignors.catalogue import assignors_of
@@ -95,7 +96,7 @@ def draw_cluster(choices: Choices, bugs: SystemSwitches, brokers: int, *, has_cl
     is_rarer_kind = choices.happens("the rarer kind of controllers", once_in=4)
     has_quorum = is_rarer_kind if has_clients else not is_rarer_kind
     session_timeout_ms = patience * usual.draw("broker_session_timeout_ms")
-    return Settings(
+    cluster = Settings(
         brokers,
         one_partition(brokers, (brokers + 1) // 2),
         disk=draw_disk(choices) if choices.happens("logs on disks", once_in=3) else None,
@@ -112,6 +113,7 @@ def draw_cluster(choices: Choices, bugs: SystemSwitches, brokers: int, *, has_cl
         switches=bugs.cluster,
         producer_switches=bugs.state,
     )
+    return within_limits(cluster)
 
 
 def draw_first_sequence(choices: Choices) -> int:
@@ -141,7 +143,8 @@ def draw_producer(choices: Choices, bugs: SystemSwitches, acks: int | None = Non
     linger_ms = usual.draw("linger_ms")
     if acks is None:
         acks = choices.pick((ACKS_ALL, 1, 0), "acks") if is_weak else ACKS_ALL
-    return ProducerSettings(
+    return within_limits(
+        ProducerSettings(),
         acks=acks,
         enable_idempotence=not is_weak,
         batch_size=usual.draw("batch_size"),

@@ -13,12 +13,13 @@ from collections import defaultdict
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 from difflib import get_close_matches
+from types import SimpleNamespace
 from typing import Any, Final, NamedTuple
 
 from logproof.checkers.simulator.field_types import describe, fits, hints_of
 from logproof.checkers.simulator.scripted.argument_types import as_argument
 from logproof.model.client.fetcher import ConsumerSettings
-from logproof.model.client.settings import ProducerSettings
+from logproof.model.client.settings import TIME_FOR_A_REQUEST, ProducerSettings
 from logproof.model.cluster.settings import Settings as BrokerSettings
 from logproof.model.deployment import System
 from logproof.model.group.settings import Settings as GroupSettings
@@ -217,5 +218,4 @@ def follow_producer_defaults(values: dict[str, Any], given: Mapping[str, object]
     if "enable_idempotence" not in given and values["acks"] != ACKS_ALL:
         values["enable_idempotence"] = False
     if "delivery_timeout_ms" not in given:
-        least_ms = values["linger_ms"] + values["request_timeout_ms"]
-        values["delivery_timeout_ms"] = max(values["delivery_timeout_ms"], least_ms)
+        values["delivery_timeout_ms"] = TIME_FOR_A_REQUEST.nearest(SimpleNamespace(**values))

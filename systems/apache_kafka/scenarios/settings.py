@@ -14,6 +14,7 @@ from logproof.checkers.simulator.scripted.settings import MS_PER_MINUTE
 from logproof.model.client.fetcher import ConsumerSettings
 from logproof.model.client.settings import ProducerSettings
 from logproof.model.cluster.settings import Settings as ClusterSettings
+from logproof.model.declarations.settings import broken_limits
 from logproof.model.group.settings import Protocol
 from logproof.model.group.settings import Settings as GroupSettings
 from logproof.model.protocol import Topic
@@ -215,7 +216,7 @@ def of_processor(transactions: TransactionSettings) -> Properties:
 
 
 def of_protocol(group: GroupSettings) -> Properties:
-    if group.heartbeat_interval_ms >= group.session_timeout_ms:
+    if "heartbeat_interval_ms" in broken_limits(group):
         raise NotOnKafka("Kafka refuses a heartbeat interval that is not below the session timeout")
     if group.protocol is Protocol.CONSUMER and group.assignor.startswith("server-"):
         return {"group.protocol": "consumer", "group.remote.assignor": group.assignor.removeprefix("server-")}

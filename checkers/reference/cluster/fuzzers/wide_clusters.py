@@ -92,16 +92,10 @@ def widen_transactions(domains: Domains, usual: TransactionSettings) -> Transact
 
 
 def widen_brokers(domains: Domains, usual: Settings) -> Settings:
-    """A leader holds a fetch back for no longer than a follower may lag. Kafka refuses to start otherwise.
-
-    After a longer wait, the next record can remove the follower from the ISR, again and again without any fault.
-    """
     cluster = domains.settings(usual, wide_bounds(Settings))
     longest_ms = cluster.broker_session_timeout_ms // 2
-    wait_ms = cluster.replica_fetch_wait_max_ms
     return replace(
         cluster,
-        replica_fetch_wait_max_ms=wait_ms and min(wait_ms, cluster.replica_lag_time_max_ms),
         broker_heartbeat_interval_ms=domains.number(longest_ms, "broker_heartbeat_interval_ms", 20, longest_ms),
         disk=cluster.disk and domains.settings(cluster.disk, wide_bounds(DiskSettings)),
         takes_isr_from_response=domains.choices.flag("leaders take their ISR from responses"),

@@ -48,6 +48,7 @@ from logproof.checkers.results.time_bounds import GRACE_MS, Timeout, longest_ms
 from logproof.checkers.simulator.bugs import bugs_of
 from logproof.checkers.simulator.story.stages import OffsetsStage
 from logproof.model import protocol
+from logproof.model.declarations.settings import within_limits
 from logproof.model.group.coordinator.consumer_group import ConsumerGroup
 from logproof.model.group.coordinator.coordinator import RETRY_MS, Coordinator, Group
 from logproof.model.group.coordinator.generations import State
@@ -111,7 +112,8 @@ class GroupOffsetsDriver:
         self.unit_ms = scale.time_unit_ms(RETENTION_MS)
         self.members_max = harness.draw(shapes.OFFSET_MEMBERS)
         timeout_ms = 1000 * self.members_max  # each of several members is heard of less often
-        self.defaults = Settings(
+        self.defaults = within_limits(
+            Settings(),
             session_timeout_ms=domains.number(timeout_ms, "session timeout", high=UNITS_MAX) * self.unit_ms,
             max_poll_interval_ms=domains.number(timeout_ms, "rebalance timeout", high=UNITS_MAX) * self.unit_ms,
             group_initial_rebalance_delay_ms=0,

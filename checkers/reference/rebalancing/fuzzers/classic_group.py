@@ -28,6 +28,7 @@ from logproof.checkers.reference.rebalancing.rules import (
 from logproof.checkers.simulator.bugs import bugs_of
 from logproof.checkers.simulator.story.stages import GroupStage
 from logproof.model import protocol
+from logproof.model.declarations.settings import within_limits
 from logproof.model.events import NEVER
 from logproof.model.group.coordinator.classic_group import ClassicGroup
 from logproof.model.group.coordinator.generations import State
@@ -72,6 +73,7 @@ class ClassicGroupDriver:
             group_initial_rebalance_delay_ms=domains.pick((0, 4), "initial delay", low=0),
             switches=bugs_of(harness.bug).group,
         )
+        self.settings = within_limits(self.settings)
         self.spec = FollowedCoordinator(is_crowded=bool(self.crowd))
         self.records: list[Record] = []
         self.replicating: list[tuple[int, Callable[[int], None]]] = []

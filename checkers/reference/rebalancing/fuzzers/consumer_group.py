@@ -45,6 +45,7 @@ from logproof.checkers.results.time_bounds import Timeout
 from logproof.checkers.simulator.bugs import bugs_of
 from logproof.checkers.simulator.story.stages import GroupStage
 from logproof.model import protocol
+from logproof.model.declarations.settings import within_limits
 from logproof.model.events import NEVER
 from logproof.model.group.coordinator.consumer_group import ConsumerGroup
 from logproof.model.group.coordinator.outbox import Outbox
@@ -98,6 +99,7 @@ class ConsumerGroupDriver:
             max_poll_interval_ms=domains.number(REBALANCE_MS, "rebalance timeout in ms"),
             switches=bugs_of(harness.bug).group,
         )
+        self.settings = within_limits(self.settings)
         self.topics: dict[str, tuple[int, ...]] = {"t": tuple(self.partitions)}
         self.spec = FollowedCoordinator(is_crowded=bool(self.crowd))
         self.group = ConsumerGroup(self.settings, Outbox(), self.spec.observer, self.topics)

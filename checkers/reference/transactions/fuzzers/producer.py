@@ -26,6 +26,7 @@ from logproof.checkers.simulator.bugs import bugs_of
 from logproof.model.client.producer import Producer, Sending
 from logproof.model.client.producer_batch import SendOutcome
 from logproof.model.client.settings import IN_FLIGHT_MAX, ProducerSettings
+from logproof.model.declarations.settings import within_limits
 from logproof.model.log.records import batch
 from logproof.model.log.records.record import Record
 from logproof.model.protocol import Error, Leader, Produced
@@ -50,15 +51,15 @@ def draw_settings(harness: Harness, burst: int) -> ProducerSettings:
     linger_ms = domains.pick((0, 5), "linger in ms", low=0, high=DURATION_MS_MAX)
     max_in_flight_requests = domains.pick((5, 5, 2), "requests in flight", high=IN_FLIGHT_MAX)
     request_timeout_ms = domains.number(100, "request timeout in ms", high=DURATION_MS_MAX)
-    timeout_min_ms = linger_ms + request_timeout_ms
     retry_backoff_ms = domains.number(2, "backoff in ms", high=DURATION_MS_MAX)
-    return ProducerSettings(
+    return within_limits(
+        ProducerSettings(),
         batch_size=batch_size,
         linger_ms=linger_ms,
         max_in_flight_requests=max_in_flight_requests,
         request_timeout_ms=request_timeout_ms,
         buffer_memory=BUFFER_BYTES,
-        delivery_timeout_ms=max(domains.pick((150, 1000), "delivery timeout in ms", timeout_min_ms), timeout_min_ms),
+        delivery_timeout_ms=domains.pick((150, 1000), "delivery timeout in ms", low=linger_ms + request_timeout_ms),
         retries=domains.pick((2, 1000), "retries"),
         retry_backoff_ms=retry_backoff_ms,
         retry_backoff_max_ms=max(domains.number(10, "longest backoff in ms", high=DURATION_MS_MAX), retry_backoff_ms),

@@ -22,6 +22,7 @@ from logproof.checkers.simulator.story.stages import Arrival, ClusterStage
 from logproof.model import protocol
 from logproof.model.cluster import events
 from logproof.model.cluster.settings import DiskSettings, Settings
+from logproof.model.declarations.settings import broken_limits, within_limits
 from logproof.model.events import CLIENT, Event
 from logproof.model.group.settings import Settings as GroupSettings
 from logproof.model.log.records.batch import Batch, encode
@@ -76,6 +77,7 @@ class BrokersDriver:
             takes_isr_from_response=choices.flag("leaders take their ISR from responses"),
             restarts_before_fencing=choices.flag("brokers restart before they are fenced"),
         )
+        self.keep_limits()
         self.specs = FollowedPartitions(self.settings, storage_of(self.settings.disk), harness.scale)
         self.specs.on_response = self.check_fetch
         self.cluster = self.specs.cluster
@@ -87,6 +89,13 @@ class BrokersDriver:
         self.sound_disks = set(self.brokers)
         self.correlation_ids = count()
         self.producer_ids = set[int]()
+
+    def keep_limits(self) -> None:
+        """Each seed takes this choice. A run that release 0.10 has saved lacks it, and so keeps its settings."""
+        problems = broken_limits(self.settings)
+        if problems and self.choices.in_turn((1,), "Kafka's limits are kept"):
+            self.log_step(f"a setting changes, since {' and '.join(problems.values())}")
+            self.settings = within_limits(self.settings)
 
     def stage(self) -> ClusterStage:
         return ClusterStage(self.cluster, lambda: self.agenda.now)
