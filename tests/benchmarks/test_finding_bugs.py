@@ -1,25 +1,29 @@
-"""The CPU time that random runs take to find each injectable bug.
+"""The CPU time that random runs take to find each injectable bug, and how often the first command's seeds do.
 
 pytest tests/benchmarks/test_finding_bugs.py --benchmark-only -m "" -s
 """
 
 import secrets
 from collections import Counter
-from itertools import count
+from itertools import count, islice
 from statistics import geometric_mean
 
 import pytest
 
-from logproof.checkers.reference.bugs import fuzzers_for
+from logproof.checkers.environment.scale import is_crowded_seed
+from logproof.checkers.reference.bugs import all_bugs, fuzzers_for
 from logproof.checkers.reference.fuzzers import FUZZERS, is_of_cluster
 from logproof.checkers.search.seeds import run_seeds
 from logproof.checkers.simulator.bugs import PARTS
+from logproof.checkers.verify.core import CORE_FUZZERS
+from logproof.specs.catalogue.guarantees import CORE_GUARANTEES
 from tests.mutation.runner import cpu_seconds
 
 SECONDS_MAX = 10
 """For each bug. Few bugs use it up, so all of them together take some minutes."""
 CLUSTER_RUN_SECONDS = 0.2
 """About what one run of a whole cluster takes. A fuzzer of a component has dozens of runs in that time."""
+HITS_WANTED = 3
 
 
 def find(bug, first_seed):
@@ -56,3 +60,21 @@ def test_seconds_to_find_each_bug(benchmark):
     benchmark.pedantic(find_all, rounds=1)
     print(f"{len(found)} of {len(PARTS)} from seed {first_seed}; geometric mean {geometric_mean(found.values()):.2f} s")
     print("need a written scenario:", ", ".join(bug for bug in PARTS if bug not in found) or "none")
+
+
+def quick_runs(bug):
+    """The fuzzers and seeds of `verify core --quick` that suit a bug. The components take turns, and come first."""
+    names = fuzzers_for(bug) if bug in PARTS else [name for name, fuzzer in FUZZERS.items() if bug in fuzzer.bugs]
+    fuzzers = [FUZZERS[name] for name in names if name in CORE_FUZZERS or not is_of_cluster(FUZZERS[name])]
+    runs = [(fuzzer, seed) for fuzzer in fuzzers for seed in range(fuzzer.seeds.quick) if not is_crowded_seed(seed)]
+    return sorted(runs, key=lambda run: (is_of_cluster(run[0]), run[1]))
+
+
+@pytest.mark.deep
+@pytest.mark.parametrize("bug", [bug.name for bug in all_bugs() if bug.guarantee in CORE_GUARANTEES])
+def test_first_hits_among_the_quick_seeds(bug, benchmark):
+    runs = quick_runs(bug)
+    hits = (f"{fuzzer.name} {seed}" for fuzzer, seed in runs if run_seeds(fuzzer.with_bug(bug), [seed]).failure)
+    first_hits = benchmark.pedantic(lambda: list(islice(hits, HITS_WANTED)), rounds=1)
+    print(f"\n{bug:<45}{len(first_hits)} hits: {', '.join(first_hits)}")
+    assert runs, "no fuzzer of the first command can have this bug"
