@@ -208,7 +208,8 @@ class ConsumerDriver:
             count = self.domains.number(self.batch_records, "records of a batch", high=16)
             key = self.domains.payload(b"k", "key", length_max=300)
             value = self.domains.payload(b"%d" % self.now, "value", length_max=300)
-            records = [Record(offset + number, 0, key, value) for number in range(count)]
+            stride = 2 if self.choices.happens("compaction has left gaps", once_in=4) else 1
+            records = [Record(offset + stride * number, 0, key, value) for number in range(count)]
             is_marker = producer in will_abort and self.choices.flag("a marker")
             if is_marker:
                 outcome = ControlType.ABORT if will_abort.pop(producer) else ControlType.COMMIT
@@ -223,7 +224,7 @@ class ConsumerDriver:
             data += batch.encode(
                 batch.Batch(offset, records, epoch, sender, is_transactional=is_transactional, is_control=is_marker)
             )
-            offset += len(records)
+            offset = records[-1].offset + 1
         return Fetched(Error.NONE, data, high_watermark=offset, log_start_offset=0, aborted_transactions=tuple(aborted))
 
 

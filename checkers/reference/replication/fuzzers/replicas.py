@@ -161,6 +161,9 @@ class ReplicasDriver:
         weights |= {self.pause: 1, self.elect: 1, self.restart: 1}
         if self.scale.is_crowded:
             self.nest_transactions()
+        if not self.topic.is_compacted and self.choices.flag("a divergence that is deleted at first"):
+            self.overwrite_and_delete()  # later on, a follower mostly lags or pauses
+            self.replicate()
         for _ in range(STEPS):
             step = self.choices.pick_by_weight(weights, "step")
             self.now += self.domains.pick((1, 10), "time in ms", low=0)

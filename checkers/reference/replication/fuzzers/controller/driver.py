@@ -64,48 +64,71 @@ class ElectionsDriver:
         self.least_brokers = max(BROKERS, BROKERS + self.further_replicas)
         self.broker_count = self.domains.number(self.least_brokers, "brokers", self.least_brokers, BROKERS_MAX)
         self.world = World(controller, self.broker_count, harness.log_step)
+        self.has_pursued = False
         self.equal_partitions = shapes.ELECTED_PARTITIONS.draw(self.choices)
         self.partitions = self.equal_partitions + (harness.draw(shapes.SHIFTED_PARTITIONS) if self.is_reference else 0)
 
-    def create_first_topic(self) -> None:
+    def create_topic(self, *, needs_all_replicas: bool = False) -> None:
+        """If min.insync.replicas needs all replicas, the first loss already fills the ELR."""
         usual = shapes.ELECTED_REPLICAS.draw(self.choices) + self.further_replicas
         size = self.domains.number(usual, "replication factor", high=self.broker_count)
-        min_isr = self.domains.pick(SIZES, "min.insync.replicas", high=BROKERS_MAX)
+        self.first_size = size
+        min_isr = size if needs_all_replicas else self.domains.pick(SIZES, "min.insync.replicas", high=BROKERS_MAX)
         firsts = (0,) * self.equal_partitions + (1,) * (self.partitions - self.equal_partitions)
         assignment = (tuple(broker.number for broker in self.brokers_from(first)[:size]) for first in firsts)
         self.world.create_topic(tuple(assignment), min_isr)
 
     def run(self) -> None:
         choices = self.choices
-        world = self.world
-        self.create_first_topic()
+        self.create_topic()
         left_out = {event for event, rarity in OPTIONAL.items() if choices.choose(rarity, f"without {event.__name__}")}
         are_leaders_late = choices.happens("leaders read the operator's changes late", once_in=4)
-        has_pursued = False
-        for _ in range(STEPS):
-            event = choices.pick(URN, "event")
-            details = choices.choose(DETAILS, "details")
-            if event is None or event in left_out:
-                continue
-            details, first_broker = divmod(details, BROKERS)
-            first_broker += choices.between(0, self.least_brokers - BROKERS, "later broker")
-            first_broker = self.domains.number(first_broker, "first broker", low=0, high=self.broker_count - 1)
-            detail, index = divmod(details, self.partitions)
-            leader = world.state.partitions[index].leader
-            if are_leaders_late and event in OPERATIONS and leader is not None:
-                world.fall_behind(world.brokers[leader])
-            if any(event(self, broker, index, detail) for broker in self.brokers_from(first_broker)):
-                world.check_leaders()
-                if not has_pursued and (candidate := world.find_incomplete_candidate()):
-                    has_pursued = True
-                    self.leave_only(candidate)
+        if self.is_reference and choices.in_turn((0, 1, 0), "the events follow a plot"):
+            self.follow_plots()
+        else:
+            for _ in range(STEPS):
+                event = choices.pick(URN, "event")
+                self.perform(None if event in left_out else event, are_leaders_late=are_leaders_late)
         if ElectionsDriver.switch_elr not in left_out or (self.is_reference and choices.flag("a last switch")):
             self.disable_elr_in_use()
         if self.is_reference and choices.flag("a last cancellation"):
             self.cancel_half_done_reassignment()
         self.crash_too_few_candidates()
         self.heal()
-        world.refusal.raise_if_any()
+        self.world.refusal.raise_if_any()
+
+    def follow_plots(self) -> None:
+        """The operator acts while the ISR of the last partition dwindles, which random events seldom do."""
+        for number, plot in enumerate(PLOTS):
+            if number:
+                self.heal()
+                self.world.call(calls.DeleteTopic(), "an operator deletes topic t")
+                self.create_topic(needs_all_replicas=True)
+            for urn in (*plot, DELETION, FAILURE):
+                event = self.choices.pick(urn, "event")
+                index = None if event is ElectionsDriver.resize else self.partitions - 1
+                self.perform(event, index, are_leaders_late=event is ElectionsDriver.change_min_isr)
+                self.crash_too_few_candidates()
+
+    def perform(self, event: Event | None, index: int | None = None, *, are_leaders_late: bool) -> None:
+        """Let an event happen at a partition, or else at any."""
+        world = self.world
+        details = self.choices.choose(DETAILS, "details")
+        if event is None:
+            return
+        details, first_broker = divmod(details, BROKERS)
+        first_broker += self.choices.between(0, self.least_brokers - BROKERS, "later broker")
+        first_broker = self.domains.number(first_broker, "first broker", low=0, high=self.broker_count - 1)
+        detail, any_index = divmod(details, self.partitions)
+        index = any_index if index is None else index
+        leader = world.state.partitions[index].leader
+        if are_leaders_late and event in OPERATIONS and leader is not None:
+            world.fall_behind(world.brokers[leader])
+        if any(event(self, broker, index, detail) for broker in self.brokers_from(first_broker)):
+            world.check_leaders()
+            if not self.has_pursued and (candidate := world.find_incomplete_candidate()):
+                self.has_pursued = True
+                self.leave_only(candidate)
 
     def brokers_from(self, first: int) -> list[Broker]:
         """All brokers, beginning with one. An event happens at the first one where it is possible."""
@@ -292,6 +315,16 @@ class ElectionsDriver:
         self.world.reassign(index, target)
         return True
 
+    def resize(self, _broker: Broker, index: int, detail: int) -> bool:
+        """A partition loses its last replica at once. One that has lost some mostly gets one back."""
+        size = len(self.world.state.partitions[index].replicas)
+        grows = size == 1 or (size < self.first_size and detail % 4 != 3)
+        target = tuple(range(size + 1 if grows else size - 1))
+        if any(self.world.brokers[number].has_failed_disk for number in target):
+            return False
+        self.world.reassign(index, target)
+        return True
+
     def cancel(self, _broker: Broker, index: int, _detail: int) -> bool:
         partition = self.world.state.partitions[index]
         if not partition.adding | partition.removing:
@@ -374,6 +407,17 @@ URN: Final = (None, *(event for event, weight in WEIGHTS.items() for _ in range(
 """The events by their weights. None, which is what shrinking leads to, does nothing."""
 OPERATIONS: Final = ElectionsDriver.reassign, ElectionsDriver.cancel, ElectionsDriver.change_min_isr
 """The operator's changes that a leader acts on."""
+WRITE: Final = (None, *(ElectionsDriver.append,) * 7)
+CHANGE: Final = (None, *(ElectionsDriver.resize, ElectionsDriver.resize, ElectionsDriver.change_min_isr) * 3)
+LOSS: Final = (None, *(ElectionsDriver.shrink_isr, ElectionsDriver.stop) * 3)
+DELETION: Final = None, ElectionsDriver.recreate_topic, ElectionsDriver.recreate_topic
+FAILURE: Final = (None, *(ElectionsDriver.crash, ElectionsDriver.fail_disk) * 2)
+PLOTS: Final = (
+    (CHANGE, WRITE, LOSS, WRITE, CHANGE, LOSS),
+    (CHANGE, WRITE, LOSS, CHANGE, LOSS),
+    (WRITE, LOSS, CHANGE, CHANGE),
+)
+"""Each has an urn for each step, and a topic of its own."""
 OPTIONAL: Final[Mapping[Event, int]] = {
     **dict.fromkeys((ElectionsDriver.reassign, ElectionsDriver.change_min_isr, ElectionsDriver.crash), 2),
     **dict.fromkeys((ElectionsDriver.stop, ElectionsDriver.expire_session), 2),
