@@ -6,20 +6,20 @@ listed. So two of five seeds are *wide*: there, each value is drawn from its dom
 The further choices have names of their own, and their first alternative keeps the usual value. So a saved run without
 them stays the same run, and shrinking leads to the usual values.
 
-Left out: these values are fixed, or come from a short list.
+Left out: these values are fixed, or come from a short list, such as those of `shapes.py`.
 
 - the applications of whole clusters: values, which are the numbers of their records; the size of a long key.
-- `brokers`: 2 to 5 brokers; latencies; the intervals of heartbeats and cleanings; retention; the size of a segment.
-- `clients`: all settings; one partition in each topic.
-- `replicas`: 3 replicas; 4 keys; transactions begin at sequence number 0.
-- `elections`: one topic of up to 2 partitions; up to 3 replicas of a topic that is created again.
+- `brokers`: latencies; the intervals of heartbeats and cleanings; retention; the size of a segment.
+- `clients`: all settings; two brokers; two consumers; one partition in each topic.
+- `replicas`: one partition; 4 keys; transactions begin at sequence number 0.
+- `elections`: one topic.
 - `quorum`: latencies; the backoff of a retry.
 - `classic-group`, `consumer-group`: two topics; two instance ids.
-- `group-offsets`: one member; two producers.
+- `group-offsets`: two topics; only static members; two producers.
 - `transaction-coordinator`: the requests have one transactional id.
 - `share-state`: one partition.
-- `producer`: 3 brokers; `buffer.memory`; the list of errors.
-- `consumer`: 3 brokers; the list of errors; epochs and offsets of responses differ by at most 2 from the expected ones.
+- `producer`: `buffer.memory`; the list of errors.
+- `consumer`: the list of errors; epochs and offsets of responses differ by at most 2 from the expected ones.
 - `group-member`: the interval of heartbeats; the backoff.
 - `transactional-producer`: all timeouts; the list of errors.
 - `producer-states`: epochs differ by at most 1 from the current one.

@@ -69,9 +69,13 @@ class ClassicDeadlines:
         is_heard = isinstance(event.request, HeartbeatRequest | SyncGroupRequest) and event.is_of_generation
         sender = event.sender
         begins_generation = event.begins_generation
+        earlier = event.before.members
         for number, member in self.group.members.items():
-            old = event.before.members.get(number)
-            has_waited = old is None or (is_waiting(old) and not is_waiting(member))
+            old = earlier.get(number)
+            if old is not None and old.join is member.join and old.sync is member.sync:
+                has_waited = False  # the usual case in a crowd
+            else:
+                has_waited = old is None or (is_waiting(old) and not is_waiting(member))
             if has_waited or (number == sender and (is_heard or begins_generation)):
                 self.sessions[number] = self.new_session(member, event.now)
                 note_convention("the end of a session", member.session_end, self.sessions[number].usual_ms)

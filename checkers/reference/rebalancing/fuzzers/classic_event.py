@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from copy import copy
 from typing import NamedTuple
 
@@ -14,13 +15,16 @@ GenerationRequest = protocol.SyncGroupRequest | protocol.HeartbeatRequest | prot
 MemberRequest = JoinGroupRequest | LeaveGroupRequest | GenerationRequest
 
 
-def copy_group(group: Generations) -> Generations:
-    """The group as it is now, without the claims, assignments and sessions of its members."""
+def copy_group(group: Generations, earlier: Mapping[int, Member]) -> Generations:
+    """The group as it is now, without claims, assignments and sessions. It shares unchanged members with a copy."""
     other = copy(group)
-    other.members = {
-        number: Member(member.instance, join=member.join, sync=member.sync, timeouts_ms=member.timeouts_ms)
-        for number, member in group.members.items()
-    }
+    other.members = {}
+    for number, member in group.members.items():
+        old = earlier.get(number)
+        is_same = old is not None and old.join is member.join and old.sync is member.sync
+        if old is None or not is_same or old.timeouts_ms != member.timeouts_ms or old.instance != member.instance:
+            old = Member(member.instance, join=member.join, sync=member.sync, timeouts_ms=member.timeouts_ms)
+        other.members[number] = old
     return other
 
 

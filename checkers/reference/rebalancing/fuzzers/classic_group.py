@@ -95,7 +95,7 @@ class ClassicGroupDriver:
             self.group.replay(record)
         self.group.start(self.now)
         self.replicating.clear()
-        self.before = copy_group(self.group)
+        self.before = copy_group(self.group, earlier={})
         self.deadlines = ClassicDeadlines(self.group, self.now)
         self.responses = ClassicResponses(self.group, self.deadlines.promised_ids)
 
@@ -130,7 +130,7 @@ class ClassicGroupDriver:
         if group.outbox.continuation is not None:
             self.replicating.append((group.generation, group.outbox.continuation))
         group.outbox = Outbox()
-        self.before = copy_group(group)
+        self.before = copy_group(group, self.before.members)
 
     def send(self, request: MemberRequest) -> None:
         self.log_step(request)
