@@ -53,7 +53,12 @@ RUN_SPECS = {
 """The modules that compile functions of a spec, which Python has run already, calls of such functions, invariants
 guessed from its fields, another version of the model, or the fixed text of a trap."""
 LOOK_UP_BY_NAME = {"getattr", "setattr", "attrgetter", "methodcaller"}
-CHECK_THEIR_FIELDS = {"model/log/config.py", "model/theory/capacity.py", "model/theory/durability.py"}
+CHECK_THEIR_FIELDS = {
+    "model/declarations/settings.py",
+    "model/log/config.py",
+    "model/theory/capacity.py",
+    "model/theory/durability.py",
+}
 """The modules of the model that go over the numbers in their own settings."""
 
 

@@ -44,8 +44,7 @@ class BrokersDriver:
         choices = harness.choices
         self.choices = choices
         self.log_step = harness.log_step
-        domains = harness.domains
-        self.domains = domains
+        self.domains = harness.domains
         self.scale = harness.scale
         self.brokers = range(harness.draw(shapes.REPLICAS))
         partitions = harness.draw(shapes.PARTITIONS_OF_A_LEADER)
@@ -56,7 +55,23 @@ class BrokersDriver:
             replicas=tuple(self.brokers) if partitions > 1 else (),
         )
         self.two_or_all = min(2, len(self.brokers))
-        self.settings = Settings(
+        self.settings = self.draw_settings(harness.bug)
+        self.specs = FollowedPartitions(self.settings, storage_of(self.settings.disk), harness.scale)
+        self.specs.on_response = self.check_fetch
+        self.cluster = self.specs.cluster
+        self.first_ms = harness.scale.first_ms(approach=200)
+        self.agenda = Agenda(choices, self.first_ms)
+        self.duties = Duties(self.cluster, self.agenda)
+        self.reactions = Reactions(self.cluster)
+        self.pending: dict[RequestId, PendingRequest] = {}
+        self.sound_disks = set(self.brokers)
+        self.correlation_ids = count()
+        self.producer_ids = set[int]()
+
+    def draw_settings(self, bug: str | None) -> Settings:
+        choices = self.choices
+        domains = self.domains
+        settings = Settings(
             brokers=len(self.brokers),
             topics=(self.topic,),
             groups=(GroupSettings(offsets_retention_check_interval_ms=90),) if choices.flag("a group") else (),
@@ -73,29 +88,16 @@ class BrokersDriver:
             log_cleanup_interval_ms=60,
             load_batches=domains.number(2, "batches of a load", high=64),
             repair_ms=25,
-            switches=bugs_of(harness.bug).cluster,
+            switches=bugs_of(bug).cluster,
             takes_isr_from_response=choices.flag("leaders take their ISR from responses"),
             restarts_before_fencing=choices.flag("brokers restart before they are fenced"),
         )
-        self.keep_limits()
-        self.specs = FollowedPartitions(self.settings, storage_of(self.settings.disk), harness.scale)
-        self.specs.on_response = self.check_fetch
-        self.cluster = self.specs.cluster
-        self.first_ms = harness.scale.first_ms(approach=200)
-        self.agenda = Agenda(choices, self.first_ms)
-        self.duties = Duties(self.cluster, self.agenda)
-        self.reactions = Reactions(self.cluster)
-        self.pending: dict[RequestId, PendingRequest] = {}
-        self.sound_disks = set(self.brokers)
-        self.correlation_ids = count()
-        self.producer_ids = set[int]()
-
-    def keep_limits(self) -> None:
-        """Each seed takes this choice. A run that release 0.10 has saved lacks it, and so keeps its settings."""
-        problems = broken_limits(self.settings)
-        if problems and self.choices.in_turn((1,), "Kafka's limits are kept"):
+        problems = broken_limits(settings)
+        # Each seed takes this choice. A run that release 0.10 has saved lacks it, and so keeps its settings.
+        if problems and choices.in_turn((1,), "Kafka's limits are kept"):
             self.log_step(f"a setting changes, since {' and '.join(problems.values())}")
-            self.settings = within_limits(self.settings)
+            return within_limits(settings)
+        return settings
 
     def stage(self) -> ClusterStage:
         return ClusterStage(self.cluster, lambda: self.agenda.now)
