@@ -350,7 +350,7 @@ class MemberDriver:
         rules.has_left = False
         self.heartbeat()
         rules.is_fenced = was_fenced
-        if rules.has_left:
+        if rules.has_left or self.duties.has_fallen_silent:
             rules.fence()
         rules.has_left = False
         self.poll()

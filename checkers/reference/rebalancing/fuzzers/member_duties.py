@@ -53,6 +53,8 @@ class MemberDuties:
         self.confirmed: dict[int, int] = {}
         """The offsets that it knows to be committed."""
         self.used_ids = set[int]()
+        self.has_fallen_silent = False
+        """Whether a static classic member has given up its place in its last heartbeat, and lets its session end."""
 
     def awaits(self, kind: type[Request]) -> bool:
         return kind in map(type, self.member.awaited.values())
@@ -172,8 +174,10 @@ class MemberDuties:
             must_send = is_member and not self.awaits(protocol.HeartbeatRequest)
         is_due = must_send and not member.is_closed
         may_pause = self.awaits(protocol.SyncGroupRequest)  # a coordinator keeps a member that waits for a response
-        is_needed = is_due and not may_pause
         member.heartbeat(now)
+        has_given_up = isinstance(member, ClassicMember) and member.refusal is not None
+        self.has_fallen_silent = is_due and has_hung and has_given_up and member.instance is not None
+        is_needed = is_due and not (may_pause or self.has_fallen_silent)
         does_leave = any(map(is_leave, member.requests))
         MEMBERS_SEND_HEARTBEATS_OR_LEAVE.require(bool(member.requests) or not is_needed, "it sends no heartbeat")
         MEMBERS_SEND_HEARTBEATS_OR_LEAVE.require(has_hung or not does_leave, "it leaves although its application polls")
