@@ -49,6 +49,10 @@ from logproof.checkers.reference.quorum.fuzzers.quorum import QuorumDriver
 from logproof.checkers.reference.rebalancing.fuzzers.classic_group import ClassicGroupDriver
 from logproof.checkers.reference.rebalancing.fuzzers.consumer_group import ConsumerGroupDriver
 from logproof.checkers.reference.rebalancing.fuzzers.group_member import MemberDriver
+from logproof.checkers.reference.rebalancing.fuzzers.reference_groups import (
+    ReferenceClassicGroup,
+    ReferenceConsumerGroup,
+)
 from logproof.checkers.reference.rebalancing.fuzzers.share_state import ShareStateDriver
 from logproof.checkers.reference.replication.fuzzers.brokers.client_driver import ClientsDriver
 from logproof.checkers.reference.replication.fuzzers.brokers.driver import BrokersDriver
@@ -180,11 +184,11 @@ TABLE: Final = (
                  Seeds(200, 200, 200, 4000), StagedElectionsDriver, control="reassignment_keeps_old_lists",
                  examines="REP-1 REP-5 REP-6 REP-7 REP-8 REP-9"),
     of_component("classic-group", "the responses and timers of a classic group",
-                 Seeds(200, 200, 300, 3000), ClassicGroupDriver, control="generation_reused",
-                 examines="GRP-1 GRP-3 GRP-4 GRP-5 OFF-1 OFF-3"),
+                 Seeds(200, 200, 300, 3000), partial(ClassicGroupDriver, ReferenceClassicGroup),
+                 control="generation_reused", examines="GRP-1 GRP-3 GRP-4 GRP-5 OFF-1 OFF-3"),
     of_component("consumer-group", "the responses and timers of a group of KIP-848",
-                 Seeds(200, 200, 200, 1500), ConsumerGroupDriver, control="revocation_forgotten",
-                 examines="GRP-1 GRP-2 GRP-3 GRP-4 GRP-5 OFF-1 OFF-3"),
+                 Seeds(200, 200, 200, 1500), partial(ConsumerGroupDriver, ReferenceConsumerGroup),
+                 control="revocation_forgotten", examines="GRP-1 GRP-2 GRP-3 GRP-4 GRP-5 OFF-1 OFF-3"),
     of_component("group-offsets", "offsets that are staged, deleted and expired",
                  Seeds(100, 100, 150, 1500), GroupOffsetsDriver, control="unstable_offset_fetched",
                  examines="REP-6 GRP-3 GRP-4 GRP-5 OFF-1 OFF-3 OFF-5 TXN-4"),

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
 from dataclasses import replace
 from functools import cache, partial
 from typing import Final
@@ -41,6 +42,22 @@ def observe(run: Callable[[], None], steps: list[object], explain: Callable[[Vio
         return Outcome(None, examined)
     reached = frozenset(filter(None, [finding]))
     return Outcome(violation, examined, reached, size=len(steps), story=partial(number_steps, steps))
+
+
+@contextmanager
+def reporting_as(names: Mapping[Property, Property]) -> Iterator[None]:
+    """Within this block, each of some rules of the reference's fuzzers is counted and violated as another property."""
+    try:
+        with count_examined() as examined:
+            yield
+    except PropertyViolated as error:
+        for rule, other in names.items():
+            if rule.name == error.violation.property:
+                raise PropertyViolated(other.violated(error.violation.found)) from error
+        raise
+    finally:
+        for rule, cases in examined.items():
+            names.get(rule, rule).count(cases)
 
 
 def combine(outcomes: Sequence[Outcome]) -> Outcome:

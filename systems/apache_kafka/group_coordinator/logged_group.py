@@ -78,6 +78,13 @@ def accepted_partitions(response: Data) -> list[tuple[str, int]]:
     return [(topic["name"], result["partitionIndex"]) for topic, result in results if not result["errorCode"]]
 
 
+def error_in(response: Data) -> Error:
+    """The error of a response, or of one of its partitions. INVALID_RECORD stands for any that the model lacks."""
+    results = response, *(result for topic in response.get("topics", ()) for result in topic["partitions"])
+    code = next(filter(None, (result.get("errorCode") for result in results)), Error.NONE)
+    return next((error for error in Error if error == code), Error.INVALID_RECORD)
+
+
 def held_in(group: Snapshot) -> dict[int, tuple[PartitionSet, PartitionSet]]:
     return {member.number: (member.assigned, member.pending_revocation) for member in group.members}
 
@@ -116,6 +123,10 @@ class LoggedGroup:
                 self.group = ConsumerGroup(Settings(), Outbox(), GroupObserver())
             elif translated := self.reader.translate(record):
                 self.group.replay(translated)
+                if record.kind == Kind.MEMBER and isinstance(record.value, dict):  # the reader leaves these fields out
+                    member = self.group.members[self.number(record.key["member_id"])]
+                    member.topics = tuple(sorted(record.value["subscribed_topic_names"]))
+                    member.rebalance_timeout_ms = record.value["rebalance_timeout_ms"]
 
     def follow(self, records: Sequence[StoredRecord], heartbeat: Heartbeat | None = None) -> bool:
         """Take what a heartbeat, a timer or another request has written. Returns whether the spec could judge it."""

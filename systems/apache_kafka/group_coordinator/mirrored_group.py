@@ -21,9 +21,8 @@ from logproof.checkers.reference.rebalancing.rules import (
 from logproof.checkers.results.violation import Property, PropertyViolated
 from logproof.model.group.coordinator.encoding.messages import decode_record
 from logproof.model.group.coordinator.encoding.names import GroupNames, id_text
-from logproof.model.group.coordinator.reconciliation import Member
 from logproof.model.group.partitions import PartitionSet, partitions_of, set_of
-from logproof.model.protocol import JOINS, NO_MEMBER
+from logproof.model.protocol import JOINS, NO_MEMBER, ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse
 from logproof.systems.apache_kafka.classes.exchanges import Exchange
 from logproof.systems.apache_kafka.group_coordinator.consumer_spec import Heartbeat, Rules
 from logproof.systems.apache_kafka.group_coordinator.consumers import GROUP, PRODUCER_ID
@@ -32,12 +31,15 @@ from logproof.systems.apache_kafka.group_coordinator.logged_group import (
     MEMBER_EPOCHS_FENCE_OFFSETS,
     Data,
     LoggedGroup,
+    error_in,
     has_assignment_epochs,
 )
 
 PARTITIONS: Final = tuple((topic, index) for topic in "tuv" for index in range(3))
 """The topic and the index of each partition that there can be, in the order of their numbers."""
 TOPIC_IDS: Final = {topic: id_text(topic_id(topic)) for topic, _ in PARTITIONS}
+MEMBER_IDS: Final = range(128)
+"""The log's group has these members under their own numbers."""
 HEARTBEATS_FOLLOW_THE_SPEC: Final = Property(
     HEARTBEATS_GET_WHAT_IS_FREE.clause, HEARTBEATS_GET_WHAT_IS_FREE.name, "the spec allows what each heartbeat does"
 )
@@ -48,21 +50,9 @@ class GroupSettings(NamedTuple):
     """The settings of a group. A size of 0 stands for no limit."""
 
     assignor: str
-    session_seconds: int
+    session_ms: int
     max_size: int = 0
     has_patterns: bool = False
-
-
-class HeartbeatRequest(NamedTuple):
-    """A heartbeat with all fields, so that its response has the assignment."""
-
-    member: int
-    instance: int | None
-    epoch: int
-    owned: PartitionSet
-    topics: tuple[str, ...]
-    rebalance_seconds: int
-    pattern: str | None = None
 
 
 def indexes_by_topic(partitions: PartitionSet) -> dict[str, list[int]]:
@@ -103,7 +93,7 @@ class MirroredGroup:
         self.deleted_topics = set[str]()
         self.ever_existing = set_of(self.topics["t"])
         topic_names = {topic_id(topic): topic for topic in TOPIC_IDS}
-        names = GroupNames(GROUP, topic_names, list(PARTITIONS), members=[], instances=[])
+        names = GroupNames(GROUP, topic_names, list(PARTITIONS), list(map(member_name, MEMBER_IDS)), ["i0", "i1"])
         rules = Rules(
             settings.max_size,
             has_fixed_topics=False,
@@ -116,19 +106,13 @@ class MirroredGroup:
                 "group.consumer.assignment.interval.ms": 0,
                 "group.consumer.max.size": settings.max_size or (1 << 31) - 1,
                 "group.consumer.min.session.timeout.ms": 1,
-                "group.consumer.session.timeout.ms": 1000 * settings.session_seconds,
+                "group.consumer.session.timeout.ms": settings.session_ms,
             }
         )
 
     @property
     def epoch(self) -> int:
         return self.log.group.epoch
-
-    def member(self, member: int) -> Member | None:
-        return self.log.member(member_name(member))
-
-    def partitions_of(self, topics: Iterable[str]) -> PartitionSet:
-        return set_of(number for topic in topics for number in self.topics.get(topic, ()))
 
     def follow(self, records: Iterable[RawRecord], heartbeat: Heartbeat | None = None) -> None:
         with refusals_violate(HEARTBEATS_FOLLOW_THE_SPEC):
@@ -147,7 +131,7 @@ class MirroredGroup:
             self.deleted_topics.add(name)
         if name not in self.deleted_topics:
             self.topics[name] = numbers[: len(old) + 1]
-        self.ever_existing |= self.partitions_of(self.topics)
+        self.ever_existing |= set_of(chain.from_iterable(self.topics.values()))
         sizes = {topic: len(partitions) for topic, partitions in self.topics.items()}
         self.log_step(f"the topics and their numbers of partitions are {sizes}")
         self.coordinator.change_topics(sizes)
@@ -160,9 +144,9 @@ class MirroredGroup:
         for name in live:
             CONSUMER_GROUPS_ARE_LOADED.require_equal(f"the loaded group's {name}", loaded.get(name), live[name])
 
-    def wait(self, seconds: int) -> None:
-        self.log_step(f"{seconds} s pass")
-        for batch in self.coordinator.wait(1000 * seconds).written:
+    def wait(self, ms: int) -> None:
+        self.log_step(f"{ms / 1000:g} s pass")
+        for batch in self.coordinator.wait(ms).written:
             self.follow(batch)
 
     def ask(self, api: str, version: int, data: Data) -> tuple[dict[str, Any], Sequence[Sequence[RawRecord]]]:
@@ -172,18 +156,20 @@ class MirroredGroup:
         self.log_step(Exchange(api, data, response, self.log.topic_names))
         return response, reply.written
 
-    def send_heartbeat(self, request: HeartbeatRequest, group_id: str = GROUP) -> tuple[int, Heartbeat]:
-        """The error code of the response, and the exchange as the spec has it."""
+    def send_heartbeat(
+        self, request: ConsumerGroupHeartbeatRequest, pattern: str | None = None, group_id: str = GROUP
+    ) -> ConsumerGroupHeartbeatResponse:
+        """The request must have all fields, so that its response has the assignment."""
         owned = indexes_by_topic(request.owned)
         data = {
             "groupId": group_id,
-            "memberId": member_name(request.member),
-            "memberEpoch": request.epoch,
-            "instanceId": instance_name(request.instance),
+            "memberId": member_name(request.member_id),
+            "memberEpoch": request.member_epoch,
+            "instanceId": instance_name(request.instance_id),
             "rackId": None,
-            "rebalanceTimeoutMs": 1000 * request.rebalance_seconds,
+            "rebalanceTimeoutMs": request.rebalance_timeout_ms,
             "subscribedTopicNames": request.topics,
-            "subscribedTopicRegex": request.pattern,
+            "subscribedTopicRegex": pattern,
             "serverAssignor": self.settings.assignor,
             "topicPartitions": [{"topicId": TOPIC_IDS[topic], "partitions": owned[topic]} for topic in owned],
         }
@@ -193,7 +179,7 @@ class MirroredGroup:
             self.follow(chain.from_iterable(written[:1]), heartbeat)
             for batch in written[1:]:  # of a task that the heartbeat has begun
                 self.follow(batch)
-        return response["errorCode"], heartbeat
+        return ConsumerGroupHeartbeatResponse(error_in(response), heartbeat.member_epoch, heartbeat.assignment)
 
     def commit(self, member: int, instance: int | None, epoch: int, partitions: PartitionSet) -> None:
         """Commit offsets. A member also does so through a producer (KIP-447), whose transaction is aborted."""

@@ -16,13 +16,13 @@ from logproof.systems.apache_kafka.classes.outcomes import Run, combine, observe
 from logproof.systems.apache_kafka.group_coordinator.checked_coordinator import (
     CheckedCoordinator,
 )
-from logproof.systems.apache_kafka.group_coordinator.classic.run import ClassicRun
+from logproof.systems.apache_kafka.group_coordinator.classic.kafka_group import run_classic_group
 from logproof.systems.apache_kafka.group_coordinator.consumers import PARTITIONS, TOPIC
 from logproof.systems.apache_kafka.group_coordinator.kafka_coordinator import CoordinatorCrash, KafkaCoordinator
 from logproof.systems.apache_kafka.group_coordinator.patterns import Patterns
 from logproof.systems.apache_kafka.group_coordinator.schema_requests import GroupRequests
 from logproof.systems.apache_kafka.group_coordinator.subject import THROWS_NOTHING, run_consumers
-from logproof.systems.apache_kafka.group_coordinator.subscriptions import KafkaSubscriptions
+from logproof.systems.apache_kafka.group_coordinator.subscriptions import run_consumer_group
 
 CLASSIC_RUNS: Final = 2
 
@@ -30,13 +30,13 @@ CLASSIC_RUNS: Final = 2
 @contextmanager
 def start_groups(build: KafkaBuild) -> Iterator[Run]:
     def run(choices: Choices) -> Outcome:
+        others = (*[run_classic_group] * CLASSIC_RUNS, run_group_requests)
         outcomes = [
             run_consumers(checked, choices),
-            run_with_short_story(partial(run_subscriptions, plain), choices),
+            run_with_short_story(partial(run_driver, run_consumer_group, plain), choices),
             run_with_short_story(partial(run_patterns, plain), choices),
+            *(run_with_short_story(partial(run_driver, other, plain), choices) for other in others),
         ]
-        outcomes += [run_with_short_story(partial(run_classic_group, plain), choices) for _ in range(CLASSIC_RUNS)]
-        outcomes.append(run_with_short_story(partial(run_group_requests, plain), choices))
         return combine(outcomes)
 
     topics = {TOPIC: PARTITIONS}
@@ -44,10 +44,10 @@ def start_groups(build: KafkaBuild) -> Iterator[Run]:
         yield run
 
 
-def run_subscriptions(coordinator: KafkaCoordinator, choices: Choices) -> Outcome:
+def run_driver(run: Callable[[Harness, KafkaCoordinator], None], kafka: KafkaCoordinator, choices: Choices) -> Outcome:
     steps: list[object] = []
-    driver = KafkaSubscriptions(Harness(choices, None, steps.append), coordinator)
-    return observe(partial(run_without_crash, driver.run), steps, lambda _violation: None)
+    harness = Harness(choices, None, steps.append)
+    return observe(partial(run_without_crash, partial(run, harness, kafka)), steps, lambda _violation: None)
 
 
 def run_patterns(coordinator: KafkaCoordinator, choices: Choices) -> Outcome:
@@ -56,16 +56,8 @@ def run_patterns(coordinator: KafkaCoordinator, choices: Choices) -> Outcome:
     return observe(partial(run_without_crash, driver.run), steps, lambda _violation: driver.finding)
 
 
-def run_classic_group(coordinator: KafkaCoordinator, choices: Choices) -> Outcome:
-    steps: list[object] = []
-    driver = ClassicRun(Harness(choices, None, steps.append), coordinator)
-    return observe(partial(run_without_crash, driver.run), steps, lambda _violation: None)
-
-
-def run_group_requests(coordinator: KafkaCoordinator, choices: Choices) -> Outcome:
-    steps: list[object] = []
-    driver = GroupRequests(Harness(choices, None, steps.append), coordinator)
-    return observe(partial(run_without_crash, driver.run), steps, lambda _violation: None)
+def run_group_requests(harness: Harness, coordinator: KafkaCoordinator) -> None:
+    GroupRequests(harness, coordinator).run()
 
 
 def run_without_crash(run: Callable[[], None]) -> None:

@@ -15,13 +15,9 @@ from typing import Final
 
 from logproof.checkers.reference.harness import Harness
 from logproof.model.group.partitions import PartitionSet, partitions_of
-from logproof.model.protocol import JOINS, LEAVES
+from logproof.model.protocol import JOINS, LEAVES, ConsumerGroupHeartbeatRequest
 from logproof.systems.apache_kafka.group_coordinator.kafka_coordinator import KafkaCoordinator
-from logproof.systems.apache_kafka.group_coordinator.mirrored_group import (
-    GroupSettings,
-    HeartbeatRequest,
-    MirroredGroup,
-)
+from logproof.systems.apache_kafka.group_coordinator.mirrored_group import GroupSettings, MirroredGroup
 from logproof.systems.apache_kafka.group_coordinator.subject import KEEPS_MEMBERS, SETTLES
 
 UNMATCHED: Final = "unmatched-pattern"
@@ -32,8 +28,8 @@ VISITOR: Final = 99
 EPISODES: Final = 6
 CHANGES_MAX: Final = 4
 SETTLING_ROUNDS: Final = 5
-REBALANCE_SECONDS: Final = 60
-ROUND_SECONDS: Final = 11
+REBALANCE_MS: Final = 60_000
+ROUND_MS: Final = 11_000
 """Kafka resolves the patterns of a group again only after ten seconds."""
 
 
@@ -60,7 +56,7 @@ class Patterns:
         self.choices = harness.choices
         self.log_step = harness.log_step
         settings = GroupSettings(
-            self.choices.pick(("uniform", "range"), "assignor"), session_seconds=45, has_patterns=True
+            self.choices.pick(("uniform", "range"), "assignor"), session_ms=45_000, has_patterns=True
         )
         self.group = MirroredGroup(coordinator, settings, harness.log_step)
         self.member_ids = count()
@@ -84,11 +80,13 @@ class Patterns:
         self.send_heartbeat(member)
 
     def send_heartbeat(self, member: Subscriber) -> None:
-        sent = member.epoch, member.assigned, member.topics, REBALANCE_SECONDS, member.pattern
-        error, heartbeat = self.group.send_heartbeat(HeartbeatRequest(member.member_id, None, *sent))
-        KEEPS_MEMBERS.require(not error, f"the heartbeat of member m{member.member_id} is refused")
-        member.epoch = heartbeat.member_epoch
-        member.assigned = heartbeat.assignment
+        sent = member.epoch, member.assigned, member.topics, REBALANCE_MS
+        response = self.group.send_heartbeat(
+            ConsumerGroupHeartbeatRequest(member.member_id, None, *sent), member.pattern
+        )
+        KEEPS_MEMBERS.require(not response.error, f"the heartbeat of member m{member.member_id} is refused")
+        member.epoch = response.member_epoch
+        member.assigned = response.assignment
 
     def subscribe(self) -> None:
         member = self.choices.pick(self.members, "member")
@@ -113,9 +111,7 @@ class Patterns:
     def visit(self) -> None:
         self.log_step("a member of another group subscribes to all topics, and leaves")
         for epoch in JOINS, LEAVES:
-            request = HeartbeatRequest(
-                VISITOR, None, epoch, 0, topics=("t", "u", "v"), rebalance_seconds=REBALANCE_SECONDS
-            )
+            request = ConsumerGroupHeartbeatRequest(VISITOR, None, epoch, 0, ("t", "u", "v"), REBALANCE_MS)
             self.group.send_heartbeat(request, group_id="other")
 
     def fail_over(self) -> None:
@@ -131,7 +127,7 @@ class Patterns:
 
     def settle(self) -> None:
         for _ in range(SETTLING_ROUNDS):
-            self.group.wait(ROUND_SECONDS)
+            self.group.wait(ROUND_MS)
             for member in self.members:
                 self.send_heartbeat(member)
         for member in self.members:

@@ -17,10 +17,10 @@ from typing import Final
 
 from logproof.checkers.reference.harness import Harness
 from logproof.model.group.coordinator.encoding.messages import ASSIGNMENT
-from logproof.model.protocol import JOINS, LEAVES, LEAVES_FOR_A_WHILE, NO_GENERATION
+from logproof.model.protocol import JOINS, LEAVES, LEAVES_FOR_A_WHILE, NO_GENERATION, Error
 from logproof.systems.apache_kafka.classes.exchanges import Exchange, Received
 from logproof.systems.apache_kafka.classes.random_requests import Data, Domain, Drawn, Kept, RandomRequests, draw_up_to
-from logproof.systems.apache_kafka.group_coordinator.classic.run import INSTANCES, SESSION_MS_MAX, Process, draw_terms
+from logproof.systems.apache_kafka.group_coordinator.classic.messages import INSTANCES, SESSION_MS_MAX, draw_terms
 from logproof.systems.apache_kafka.group_coordinator.kafka_coordinator import CoordinatorCrash, KafkaCoordinator, Reply
 from logproof.systems.apache_kafka.group_coordinator.mirrored_group import TOPIC_IDS
 from logproof.systems.apache_kafka.group_coordinator.stored_offsets import (
@@ -37,6 +37,32 @@ PRODUCERS: Final = 7, 8
 CHECK_INTERVAL_MS: Final = 120_000
 LAST_VERSION_WITH_NAMES: Final = 9
 METADATA_BYTES_MAX: Final = 4096
+
+
+@dataclass(slots=True, eq=False)
+class Process:
+    """What a classic consumer has been told."""
+
+    instance: str | None
+    terms: Data
+    member: str = ""
+    generation: int = NO_GENERATION
+    next_api: str = "JoinGroup"
+    """Empty while it waits for a response."""
+    led_members: list[str] = field(default_factory=list)
+
+    def receive(self, api: str, response: Data) -> None:
+        error = response.get("errorCode")
+        if api not in {"JoinGroup", "SyncGroup", "Heartbeat"}:
+            return
+        self.next_api = "JoinGroup" if error else "Heartbeat"
+        if error in {Error.UNKNOWN_MEMBER_ID, Error.FENCED_INSTANCE_ID}:
+            self.member = ""
+        elif api == "JoinGroup" and error in {Error.NONE, Error.MEMBER_ID_REQUIRED}:
+            self.member = response["memberId"]
+            self.generation = response["generationId"]
+            self.led_members = [member["memberId"] for member in response["members"]]
+            self.next_api = "JoinGroup" if error else "SyncGroup"
 
 
 @dataclass(slots=True)

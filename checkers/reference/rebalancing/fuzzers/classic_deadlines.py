@@ -9,9 +9,10 @@ from logproof.checkers.reference.rebalancing.fuzzers.classic_event import Event
 from logproof.checkers.reference.rebalancing.rules import CLASSIC_MEMBERS_STAY_OR_GO, CLASSIC_TIMEOUTS_ARE_KEPT
 from logproof.checkers.results.conventions import note_convention
 from logproof.checkers.results.time_bounds import Timeout, longest_ms
+from logproof.checkers.results.violation import Property
 from logproof.model.events import NEVER
 from logproof.model.group.coordinator.generations import Generations, Member, State
-from logproof.model.protocol import Error, HeartbeatRequest, JoinGroupRequest, LeaveGroupRequest, SyncGroupRequest
+from logproof.model.protocol import Error, HeartbeatRequest, JoinGroupRequest, SyncGroupRequest
 
 
 def is_waiting(member: Member) -> bool:
@@ -24,8 +25,16 @@ def rebalance_timeout_ms(group: Generations) -> int:
     return max((rebalance_ms for _, rebalance_ms in timeouts), default=0)
 
 
+def lacks_leader(group: Generations) -> bool:
+    """Whether only static members are left, and none has joined. The rebalance then goes on."""
+    members = group.members.values()
+    return bool(members) and all(member.instance is not None and member.join is None for member in members)
+
+
 class ClassicDeadlines:
     """The bounds of one coordinator's timers, from the requests that it has got."""
+
+    renewing_requests: tuple[type, ...] = HeartbeatRequest, SyncGroupRequest
 
     def __init__(self, group: Generations, now: int) -> None:
         self.group = group
@@ -44,17 +53,23 @@ class ClassicDeadlines:
         return Timeout.begin(now, session_timeout_ms)
 
     def follow(self, event: Event) -> None:
-        for number in event.before.members:
+        for number, member in event.before.members.items():
             if number not in self.group.members:
                 has_cause = event.may_remove(number) or self.is_overdue(number, event)
-                CLASSIC_MEMBERS_STAY_OR_GO.require(has_cause, f"member {number} is removed before its time")
+                self.rule_of_removal(member).require(has_cause, f"member {number} is removed before its time")
                 self.membership_changed_ms = event.now
                 self.owing_sync.discard(number)
                 del self.sessions[number]
         self.follow_sessions(event)
         self.follow_member_ids(event)
         self.follow_phase(event)
-        wake_ms = max(self.group.next_deadline(), event.now + 1)
+        self.check_timers(event.now)
+
+    def rule_of_removal(self, _member: Member) -> Property:
+        return CLASSIC_MEMBERS_STAY_OR_GO
+
+    def check_timers(self, now: int) -> None:
+        wake_ms = max(self.group.next_deadline(), now + 1)
         latest_ms = self.latest_ms()
         CLASSIC_TIMEOUTS_ARE_KEPT.require(wake_ms <= latest_ms, f"a timeout does not end by {latest_ms} ms")
 
@@ -66,7 +81,7 @@ class ClassicDeadlines:
 
     def follow_sessions(self, event: Event) -> None:
         """A heartbeat, a SyncGroup and the end of a wait renew a session. Any other request of the member may."""
-        is_heard = isinstance(event.request, HeartbeatRequest | SyncGroupRequest) and event.is_of_generation
+        is_heard = isinstance(event.request, self.renewing_requests) and event.is_of_generation
         sender = event.sender
         begins_generation = event.begins_generation
         earlier = event.before.members
@@ -84,9 +99,9 @@ class ClassicDeadlines:
 
     def follow_member_ids(self, event: Event) -> None:
         request = event.request
-        if isinstance(request, JoinGroupRequest | LeaveGroupRequest):
+        for number in (request.member_id,) if isinstance(request, JoinGroupRequest) else event.leavers:
             self.membership_changed_ms = event.now
-            promise = self.promised_ids.pop(request.member_id, None)
+            promise = self.promised_ids.pop(number, None)
             self.has_refused_promise |= bool(promise and event.error)
         if isinstance(request, JoinGroupRequest) and event.error is Error.MEMBER_ID_REQUIRED:
             self.promised_ids[request.spare] = self.new_session(request, event.now)
@@ -108,18 +123,21 @@ class ClassicDeadlines:
                 group.settings.group_initial_rebalance_delay_ms if is_first else rebalance_timeout_ms(event.before)
             )
             self.phase = timeout._replace(latest_ms=max(timeout.latest_ms, event.now + longest_ms(other_ms)))
-        elif group.state is State.PREPARING_REBALANCE and self.lacks_leader():
-            self.phase = self.phase.or_else(Timeout.begin(event.now, rebalance_timeout_ms(group)))
+        elif group.state is State.PREPARING_REBALANCE and lacks_leader(group):
+            self.allow_another_phase(group, event.now)
 
-    def lacks_leader(self) -> bool:
-        """Whether only static members are left, and none has joined. The rebalance then goes on."""
-        members = self.group.members.values()
-        return bool(members) and all(member.instance is not None and member.join is None for member in members)
+    def allow_another_phase(self, group: Generations, now: int) -> None:
+        self.phase = self.phase.or_else(Timeout.begin(now, rebalance_timeout_ms(group)))
+
+    def session_ends(self) -> list[int]:
+        """By when each member that does not wait must be heard, or be removed."""
+        members = self.group.members.items()
+        return [self.sessions[number].latest_ms for number, member in members if not is_waiting(member)]
 
     def latest_ms(self) -> int:
         """By when the group must have removed a member, or begun a generation."""
         group = self.group
-        ends = [self.sessions[number].latest_ms for number, member in group.members.items() if not is_waiting(member)]
+        ends = self.session_ends()
         is_preparing = group.state is State.PREPARING_REBALANCE
         have_all_joined = is_preparing and not ends
         if have_all_joined and not self.has_refused_promise:  # only a new member is worth a wait

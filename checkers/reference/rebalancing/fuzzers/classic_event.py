@@ -6,10 +6,9 @@ from collections.abc import Mapping
 from copy import copy
 from typing import NamedTuple
 
-from logproof.checkers.reference.rebalancing.checks.group_service import is_in_generation
 from logproof.model import protocol
 from logproof.model.group.coordinator.generations import Generations, Member, State
-from logproof.model.protocol import NO_MEMBER, Error, JoinGroupRequest, JoinGroupResponse, LeaveGroupRequest
+from logproof.model.protocol import NO_MEMBER, Error, JoinGroupRequest, JoinGroupResponse, LeaveGroupRequest, RequestId
 
 GenerationRequest = protocol.SyncGroupRequest | protocol.HeartbeatRequest | protocol.OffsetCommitRequest
 MemberRequest = JoinGroupRequest | LeaveGroupRequest | GenerationRequest
@@ -50,6 +49,21 @@ class Event(NamedTuple):
     request: MemberRequest | None = None
     error: Error = Error.NONE
     """The error with which the request was refused at once."""
+    request_id: RequestId | None = None
+    further_leavers: tuple[int, ...] = ()
+    """A LeaveGroup of Apache Kafka may name several members."""
+
+    @property
+    def leavers(self) -> tuple[int, ...]:
+        return (self.request.member_id, *self.further_leavers) if isinstance(self.request, LeaveGroupRequest) else ()
+
+    @property
+    def replaced(self) -> int | None:
+        """The static member whose place a later process takes. That one has a higher id."""
+        if not isinstance(self.request, JoinGroupRequest) or self.error:
+            return None
+        holder = holder_of(self.before, self.request.instance_id)
+        return holder if holder is not None and holder < sender_of(self.request) else None
 
     @property
     def sender(self) -> int | None:
@@ -59,9 +73,10 @@ class Event(NamedTuple):
     def is_of_generation(self) -> bool:
         """Whether the request is that of a member in the current generation."""
         request = self.request
-        if not isinstance(request, GenerationRequest):
+        if not isinstance(request, GenerationRequest) or request.generation != self.before.generation:
             return False
-        return is_in_generation(self.before, request.member_id, request.instance_id, request.generation)
+        member = self.before.members.get(request.member_id)
+        return member is not None and request.instance_id in (None, member.instance)
 
     @property
     def begins_generation(self) -> bool:
@@ -71,18 +86,19 @@ class Event(NamedTuple):
     def begins_rebalance(self) -> bool:
         return self.after.state is State.PREPARING_REBALANCE and self.before.state is not State.PREPARING_REBALANCE
 
+    @property
+    def has_rebalanced(self) -> bool:
+        """Whether a rebalance is under way after the event, or has ended with it."""
+        return self.after.state is State.PREPARING_REBALANCE or self.begins_generation
+
     def joined_members(self) -> set[int]:
         """The members that are told their generation."""
         responses = (response for _, response in self.after.outbox.responses if not response.error)
         return {response.member_id for response in responses if isinstance(response, JoinGroupResponse)}
 
     def may_remove(self, member_id: int) -> bool:
-        """Whether the member leaves, finds its group full, or is replaced by a later process, whose id is higher."""
-        request = self.request
-        if isinstance(request, LeaveGroupRequest):
-            return request.member_id == member_id
-        if not isinstance(request, JoinGroupRequest):
-            return False
-        if self.error:
-            return request.member_id == member_id and len(self.before.members) > self.before.settings.group_max_size
-        return holder_of(self.before, request.instance_id) == member_id and member_id < sender_of(request)
+        """Whether the member leaves, finds its group full, or is replaced."""
+        if isinstance(self.request, JoinGroupRequest) and self.error:
+            is_overfull = len(self.before.members) > self.before.settings.group_max_size
+            return self.request.member_id == member_id and is_overfull
+        return member_id in (*self.leavers, self.replaced)

@@ -13,13 +13,19 @@ from functools import reduce
 from operator import or_
 
 from logproof.checkers.reference.rebalancing import rules
-from logproof.checkers.reference.rebalancing.fuzzers.classic_event import Event, MemberRequest, holder_of, sender_of
+from logproof.checkers.reference.rebalancing.fuzzers.classic_event import (
+    Event,
+    GenerationRequest,
+    MemberRequest,
+    holder_of,
+    sender_of,
+)
 from logproof.checkers.reference.rebalancing.fuzzers.valid_requests import ValidRequests
 from logproof.checkers.reference.rebalancing.rules import CLASSIC_RESPONSES_ARE_DUE, RESPONSES_FIT_THE_GROUP
 from logproof.checkers.results.time_bounds import Timeout
 from logproof.model import protocol
 from logproof.model.group.coordinator.generations import Generations, Member, State
-from logproof.model.protocol import NO_MEMBER, Error, JoinGroupRequest, LeaveGroupRequest, RequestId, SyncGroupRequest
+from logproof.model.protocol import NO_GENERATION, NO_MEMBER, Error, JoinGroupRequest, RequestId, SyncGroupRequest
 
 
 def claim_of(source: JoinGroupRequest | Member | protocol.ClaimingMember) -> tuple[object, ...]:
@@ -50,6 +56,8 @@ class ClassicResponses:
 
     def follow(self, event: Event) -> None:
         if event.request is not None:
+            if event.request_id is not None:
+                self.pending[event.request_id] = event.request
             self.check_request(event, event.request)
         for request_id, response in self.group.outbox.responses:
             CLASSIC_RESPONSES_ARE_DUE.require(request_id in self.pending, f"no request waits for {response}")
@@ -63,24 +71,26 @@ class ClassicResponses:
         self.check_waits(event)
 
     def check_waits(self, event: Event) -> None:
-        """A request waits only for the next generation or its assignments. A repeated request may take its place."""
-        held = held_requests(self.group)
-        for request_id in sorted(self.pending.keys() - held):
+        """A request waits only for the next generation or its assignments."""
+        for request_id in sorted(self.pending.keys() - held_requests(self.group)):
             request = self.pending.pop(request_id)
-            is_repeated = type(request) is type(event.request) and sender_of(request) == event.sender
-            is_replaced = is_repeated and request_id in held_requests(event.before)
-            CLASSIC_RESPONSES_ARE_DUE.require(is_replaced, f"member {sender_of(request)} gets no response")
+            is_dropped = self.may_drop(event, request) and request_id in held_requests(event.before)
+            CLASSIC_RESPONSES_ARE_DUE.require(is_dropped, f"member {sender_of(request)} gets no response")
         if self.group.generation == self.committed_generation:
             is_waiting = SyncGroupRequest in map(type, self.pending.values())
             CLASSIC_RESPONSES_ARE_DUE.require(not is_waiting, "a member waits for an assignment that is committed")
+
+    def may_drop(self, event: Event, request: MemberRequest) -> bool:
+        """A repeated request may take the place of one that waits."""
+        return type(request) is type(event.request) and sender_of(request) == event.sender
 
     # -- requests
 
     def check_request(self, event: Event, request: MemberRequest) -> None:
         if isinstance(request, JoinGroupRequest):
             self.check_join(event, request)
-        elif isinstance(request, LeaveGroupRequest):
-            has_left = request.member_id not in self.group.members
+        elif isinstance(request, protocol.LeaveGroupRequest):
+            has_left = self.group.members.keys().isdisjoint(event.leavers)
             rules.CLASSIC_MEMBERS_STAY_OR_GO.require(has_left or event.error, "a member stays although it has left")
             if request.member_id in event.before.members:
                 self.valid_requests.note(request, event.error)
@@ -89,7 +99,7 @@ class ClassicResponses:
         if isinstance(request, SyncGroupRequest) and not event.error and request.assignments is not None:
             self.check_leader(event, request.assignments)
 
-    def check_request_of_generation(self, event: Event, request: MemberRequest) -> None:
+    def check_request_of_generation(self, event: Event, request: GenerationRequest) -> None:
         """A member must hear of a rebalance, and must be able to commit before it joins."""
         state = event.before.state
         is_commit = isinstance(request, protocol.OffsetCommitRequest)
@@ -100,7 +110,8 @@ class ClassicResponses:
             SyncGroupRequest: State.COMPLETING_REBALANCE,
         }
         is_needed = state in (State.STABLE, needed_in.get(type(request)))
-        is_of_tool = request.member_id == NO_MEMBER and state is State.EMPTY
+        is_of_nobody = (request.member_id, request.instance_id, request.generation) == (NO_MEMBER, None, NO_GENERATION)
+        is_of_tool = is_commit and is_of_nobody and state is State.EMPTY
         if is_of_tool or (event.is_of_generation and (is_needed or event.error is not Error.REBALANCE_IN_PROGRESS)):
             self.valid_requests.note(request, event.error)
 
@@ -110,7 +121,8 @@ class ClassicResponses:
             taken = {number: member.assignment for number, member in self.group.members.items()}
             sent = {number: assignments.get(number, 0) for number in taken}
             RESPONSES_FIT_THE_GROUP.require_equal("the assignments after the leader's SyncGroup", taken, sent)
-            CLASSIC_RESPONSES_ARE_DUE.require(self.group.outbox.continuation, "nothing waits for the assignments")
+            is_awaited = self.group.outbox.continuation or self.group.generation == self.committed_generation
+            CLASSIC_RESPONSES_ARE_DUE.require(is_awaited, "nothing waits for the assignments")
 
     def check_join(self, event: Event, request: JoinGroupRequest) -> None:
         before = event.before
@@ -149,7 +161,7 @@ class ClassicResponses:
 
     def check_error(self, request: MemberRequest, error: Error) -> None:
         """After UNKNOWN_MEMBER_ID, a replaced process would join again, and take the place of its successor."""
-        if isinstance(request, LeaveGroupRequest):
+        if isinstance(request, protocol.LeaveGroupRequest):
             return
         holder = holder_of(self.group, request.instance_id)
         if holder is not None and holder > sender_of(request):
@@ -167,6 +179,10 @@ class ClassicResponses:
         listed = {claim.member: (claim.instance, claim_of(claim)) for claim in response.members}
         members = {number: (member.instance, claim_of(member)) for number, member in group.members.items()}
         RESPONSES_FIT_THE_GROUP.require_equal("the members that the leader is told", listed, members)
+        self.check_owners(response)
+
+    def check_owners(self, response: protocol.JoinGroupResponse) -> None:
+        group = self.group
         is_assigned = group.state is State.STABLE or group.is_written
         assigned = reduce(or_, (member.assignment for member in group.members.values())) if is_assigned else None
         RESPONSES_FIT_THE_GROUP.require_equal("the partitions that have an owner", response.assigned, assigned)

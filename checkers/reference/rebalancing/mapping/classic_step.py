@@ -8,7 +8,7 @@ Left out: whether the leader assigns rightly; the log of the group.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Sequence
 from typing import Any, Final, NamedTuple
 
 from logproof.checkers.oracle.single_step import NO_LIMIT, Ids, Refused, SmallSpec
@@ -27,6 +27,8 @@ SPEC: Final = SmallSpec(
      "group.assignment", "group.instance_ids"),
 )  # fmt: skip
 OPAQUE_BITS: Final = 8
+REBALANCE: Final = "prepare_rebalance"
+"""Stands for an action where a rebalance has a cause that the spec lacks, such as a member id that has never joined."""
 Claims = tuple[int, int]
 """What a member of a cooperative group owns, and its generation."""
 NO_CLAIMS: Final[Claims] = (0, 0)
@@ -124,7 +126,10 @@ class Translation:
         return s
 
     def send(self, s: Any, step: ClassicStep) -> None:
-        """Let the consumer of a step be one that has sent its request. A member keeps its instance id."""
+        """Let the consumer of a step be one that has sent its request. A member keeps its instance id.
+
+        A repeated request takes the place of the one that waits.
+        """
         if step.action == "coordinator_complete_join":
             return
         index = self.ids[step.arguments[0]]
@@ -132,6 +137,7 @@ class Translation:
         if step.action == "coordinator_expel":
             consumer.state = state.ABSENT
         elif step.action == "coordinator_handle_sync":
+            s.awaiting_sync &= ~(1 << index)
             consumer.state = state.SYNCING
             consumer.generation = step.generation
             if index == s.group.leader and s.state == state.COMPLETING_REBALANCE:
@@ -139,61 +145,64 @@ class Translation:
                     if number in self.ids.numbers and (s.group.members >> self.ids[number]) & 1:
                         s.group.assignment[self.ids[number]] = self.assignments[assignment]
         else:
+            s.awaiting_join &= ~(1 << index)
             consumer.state = state.JOINING
             consumer.generation = int(step.has_unknown_id)  # in the spec, only a former member has such an id
             consumer.owned = self.claims[step.claims]
             is_known = (s.group.members >> index) & 1
             consumer.instance_id = s.group.instance_ids[index] if is_known else self.instances.or_zero(step.instance)
 
-    def respond(self, s: Any, kind: int, members: Iterable[int]) -> None:
+    def respond(self, s: Any, step: ClassicStep, before: Snapshot) -> None:
         """Record the coordinator's responses to members."""
+        kind = state.ASSIGNED if step.action == "coordinator_handle_sync" else state.JOINED
+        members = step.responded_to
+        if kind == state.ASSIGNED and before.state == state.STABLE:
+            # The assignments count as written, so for the spec, all but the sender have their responses already.
+            members = tuple(member for member in members if member in step.arguments)
         for index in map(self.ids.__getitem__, members):
             s.responses[index].kind = kind
             s.responses[index].generation = s.group.generation
             s.responses[index].assignment = s.group.assignment[index] if kind == state.ASSIGNED else 0
 
 
-def check_step(before: Snapshot, step: ClassicStep, after: Snapshot) -> None:
-    """Check that the spec's step leads from `before` to `after`. Raises Refused or TooLarge."""
-    states = Translation(before, step, after)
+def check_steps(before: Snapshot, steps: Sequence[ClassicStep], after: Snapshot, spec: SmallSpec = SPEC) -> bool:
+    """Check that the spec's steps lead from `before` to `after`. Raises Refused or TooLarge.
+
+    Only the first step may bring a new request. `spec` says which fields are compared. Returns whether a JoinGroup has
+    begun a rebalance although it changes nothing, as it may in the spec's `coordinator_handle_late_join`.
+    """
+    states = Translation(before, steps[0] if steps else ClassicStep(action="", arguments=()), after)
     expected = states.state_of(before)
     reached = states.state_of(after)
-    states.send(expected, step)
-    if step.changes_protocol and before.state == state.STABLE:  # the spec has one assignor, and no vote for another
-        states.instance.rebind(coordinator.prepare_rebalance)(expected)
-    if step.action == "coordinator_handle_join" and not step.responded_to:
-        allow_rebalance(states, expected, step)
-    take_step(states.instance, expected, step.action, *(states.ids[argument] for argument in step.arguments))
-    if step.action != "coordinator_handle_sync":
-        states.respond(reached, state.JOINED, step.responded_to)
-    elif before.state != state.STABLE:
-        states.respond(reached, state.ASSIGNED, step.responded_to)
-    else:  # the assignments count as written, so for the spec, all but the sender have their responses already
-        states.respond(reached, state.ASSIGNED, (member for member in step.responded_to if member in step.arguments))
-    if step.action == "coordinator_replace_member":  # the observer is not notified that the old member is fenced
-        old_member = step.arguments[1]
-        states.instance.rebind(state.drop_response)(expected, states.ids[old_member])
-    SPEC.compare(states.instance, reached, expected)
-
-
-def allow_rebalance(states: Translation, s: Any, step: ClassicStep) -> None:
-    """Any JoinGroup of a member may begin a rebalance, as in the spec's `coordinator_handle_late_join`."""
-    is_needless = states.instance.rebind(joining.is_answered_at_once)(s, states.ids[step.arguments[0]])
-    note_convention("whether a JoinGroup that changes nothing begins a rebalance", is_needless, usual=False)
-    if is_needless:
-        states.instance.rebind(coordinator.prepare_rebalance)(s)
+    rebind = states.instance.rebind
+    is_needless = False
+    for step in steps:
+        if step.action == REBALANCE:
+            rebind(coordinator.prepare_rebalance)(expected)
+            continue
+        arguments = [states.ids[argument] for argument in step.arguments]
+        states.send(expected, step)
+        if step.action == "coordinator_handle_join" and not step.responded_to:
+            is_needless = rebind(joining.is_answered_at_once)(expected, *arguments)
+            note_convention("whether a JoinGroup that changes nothing begins a rebalance", is_needless, usual=False)
+        is_vote = step.changes_protocol and before.state == state.STABLE  # the spec has one assignor, and so no vote
+        if is_vote or (is_needless and step is steps[0]):
+            rebind(coordinator.prepare_rebalance)(expected)
+        take_step(states.instance, expected, step.action, *arguments)
+        states.respond(reached, step, before)
+        if step.action == "coordinator_replace_member":  # the observer is not notified that the old member is fenced
+            rebind(state.drop_response)(expected, arguments[1])
+    spec.compare(states.instance, reached, expected)
+    return is_needless
 
 
 def is_same_for_spec(reported: Snapshot, group: Snapshot, *, may_rebalance: bool) -> bool:
     """Whether a group is as after its last step. A repeated JoinGroup changes claims without a step."""
     if reported == group:
         return True
-    states = Translation(reported, ClassicStep(action="", arguments=()), group)
-    expected = states.state_of(reported)
-    if may_rebalance and reported.members:
-        states.instance.rebind(coordinator.prepare_rebalance)(expected)
+    steps = [ClassicStep(REBALANCE, arguments=())] if may_rebalance and reported.members else []
     try:
-        SPEC.compare(states.instance, states.state_of(group), expected)
+        check_steps(reported, steps, group)
     except Refused:
         return False
     return True

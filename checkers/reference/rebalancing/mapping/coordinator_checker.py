@@ -40,7 +40,7 @@ ACCEPT_COMMIT: Final = "coordinator_accept_commit"
 
 
 @lru_cache(maxsize=1024)
-def refusal_of(check: Callable[..., None], *arguments: Any) -> Refused | None:
+def refusal_of(check: Callable[..., object], *arguments: Any) -> Refused | None:
     """What a checker refuses, if anything. Most steps are heartbeats that repeat. Raises TooLarge."""
     try:
         check(*arguments)
@@ -109,7 +109,7 @@ class CoordinatorChecker(GroupObserver):
         """The coordinator has rolled the group back, so the last snapshot is outdated."""
         self._last = None
 
-    def _check(self, action: str, check: Callable[..., None], *arguments: Any) -> None:
+    def _check(self, action: str, check: Callable[..., object], *arguments: Any) -> None:
         try:
             self._note(action, refusal_of(check, *arguments))
         except TooLarge:
@@ -128,9 +128,11 @@ class CoordinatorChecker(GroupObserver):
         self._last = Observation(group, after)
         is_known = last is not None and last.group is group
         if is_known or self._request is not None:  # an unknown group was created by this request
-            check = consumer_step.check_step if isinstance(group, ConsumerGroup) else classic_step.check_step
             before = last.snapshot if last and is_known else type(after)()
-            self._check(step.action, check, before, step, after)
+            if isinstance(group, ConsumerGroup):
+                self._check(step.action, consumer_step.check_step, before, step, after)
+            else:
+                self._check(step.action, classic_step.check_steps, before, (step,), after)
 
     def accept_commit(self, request_id: RequestId) -> None:
         """Anybody may commit for a group without members, if no generation is named."""

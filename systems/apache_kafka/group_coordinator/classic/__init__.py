@@ -1,5 +1,5 @@
-"""A classic group in Kafka's coordinator, with requests of any version, any timeouts and any protocols.
+"""A classic group in Kafka's coordinator, under the driver and the rules of the fuzzer `classic-group`.
 
-`run` has the consumers. `spec` lets the main spec judge each change of the group, `responses` checks what members are
-told, and `deadlines` when they are removed.
+`kafka_group` is the adapter. `messages` translates the requests, `spec` finds the steps of the main spec in each event,
+and `rules` has what Kafka does otherwise than the reference.
 """

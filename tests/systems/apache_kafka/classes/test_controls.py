@@ -26,7 +26,7 @@ from logproof.systems.apache_kafka.classes.brokers import (
 from logproof.systems.apache_kafka.classes.controller_requests import rules
 from logproof.systems.apache_kafka.classes.reference_differences import collect_differences
 from logproof.systems.apache_kafka.group_coordinator import mirrored_group, stored_offsets, subject, subscriptions
-from logproof.systems.apache_kafka.group_coordinator.classic import deadlines, responses
+from logproof.systems.apache_kafka.group_coordinator.classic import rules as classic_rules
 from logproof.systems.apache_kafka.parts import list_parts
 from tests.systems.apache_kafka.classes.agent import new_violations
 
@@ -78,7 +78,7 @@ def test_a_legal_change_is_at_most_a_difference(name, agent):
 
 def test_each_property_of_a_clause_has_a_control():
     modules = properties, subject, cluster, decisions, listed_offsets, logs, producer_states, producers, runs, takeover
-    modules += deadlines, responses, rules, read_responses, schema_requests, stored_offsets, followed_replicas
+    modules += classic_rules, rules, read_responses, schema_requests, stored_offsets, followed_replicas
     modules += decision_steps, mirrored_group, subscriptions
     values = [
         *(value for module in modules for value in vars(module).values()),
