@@ -51,7 +51,7 @@ MOVED: Final[Mapping[str, str]] = {
     "checkers.fuzzers.coordinators.group_offsets": "checkers.reference.offsets.fuzzers.group_offsets",
     "checkers.fuzzers.coordinators.leader_log": "checkers.reference.leader_log",
     "checkers.fuzzers.coordinators.share_state": "checkers.reference.rebalancing.fuzzers.share_state",
-    "checkers.fuzzers.coordinators.stored_records": "checkers.reference.rebalancing.fuzzers.stored_records",
+    "checkers.fuzzers.coordinators.stored_records": "checkers.reference.rebalancing.fuzzers.reference_groups",
     "checkers.fuzzers.coordinators.transaction_coordinator": (
         "checkers.reference.transactions.fuzzers.transaction_coordinator"
     ),

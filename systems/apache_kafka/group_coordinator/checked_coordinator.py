@@ -16,6 +16,7 @@ from typing import Any, Final
 
 from logproof.checkers.oracle.single_step import Refused
 from logproof.checkers.reference.offsets.mapping.offset_states import Offset
+from logproof.checkers.reference.rebalancing.mapping.consumer_step import ConsumerStep
 from logproof.checkers.reference.rebalancing.mapping.delayed_members import ENDLESS_DELAY, DelayedMembers
 from logproof.checkers.results.time_bounds import longest_ms
 from logproof.checkers.results.violation import PropertyViolated
@@ -27,7 +28,7 @@ from logproof.specs.rebalancing.consumer_group_offsets import state
 from logproof.systems.apache_kafka.classes.build import KafkaBuild
 from logproof.systems.apache_kafka.classes.exchanges import Exchange, Received
 from logproof.systems.apache_kafka.group_coordinator.committers import Committers
-from logproof.systems.apache_kafka.group_coordinator.consumer_spec import Heartbeat, Rules
+from logproof.systems.apache_kafka.group_coordinator.consumer_spec import Rules
 from logproof.systems.apache_kafka.group_coordinator.consumers import GROUP, PARTITIONS, REBALANCE_MS, SESSION_MS, TOPIC
 from logproof.systems.apache_kafka.group_coordinator.kafka_coordinator import (
     KafkaCoordinator,
@@ -270,7 +271,7 @@ class CheckedCoordinator(KafkaCoordinator):
     def follow(
         self,
         records: Sequence[RawRecord],
-        heartbeat: Heartbeat | None = None,
+        heartbeat: ConsumerStep | None = None,
         message: str | None = None,
         *,
         is_checked: bool = True,

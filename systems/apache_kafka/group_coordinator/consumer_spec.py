@@ -15,9 +15,9 @@ from typing import Any, Final, NamedTuple
 
 from logproof.checkers.oracle.single_step import NO_LIMIT, Refused, SmallSpec
 from logproof.checkers.reference.rebalancing.mapping.consumer_states import ACCEPT_HEARTBEAT, Move
-from logproof.checkers.reference.rebalancing.mapping.consumer_step import ConsumerStep, Member, Snapshot, Translation
-from logproof.model.group.partitions import PartitionSet, partitions_of
-from logproof.model.protocol import JOINS, LEAVES_FOR_A_WHILE
+from logproof.checkers.reference.rebalancing.mapping.consumer_step import ConsumerStep, Judge, Snapshot, member_in
+from logproof.model.group.partitions import partitions_of
+from logproof.model.protocol import JOINS, LEAVES, LEAVES_FOR_A_WHILE
 from logproof.specs.language import NONE
 from logproof.specs.language.instance import FIXED
 from logproof.specs.rebalancing.consumer_group_offsets import coordinator, protocol, state
@@ -46,19 +46,6 @@ class Rules(NamedTuple):
     """Whether members subscribe to patterns. The epoch of a new member may then begin when its pattern is resolved."""
 
 
-class Heartbeat(NamedTuple):
-    """A heartbeat and its response."""
-
-    member: int
-    instance: int | None
-    epoch: int
-    owned: PartitionSet
-    response: int
-    """The kind of the response, as the spec has it."""
-    member_epoch: int = 0
-    assignment: PartitionSet = 0
-
-
 class Change(NamedTuple):
     """What the log has of a group before and after a heartbeat, or without one, a timer."""
 
@@ -66,17 +53,14 @@ class Change(NamedTuple):
     after: Snapshot
     target_epoch: int
     """The epoch of the last assignment. It is older than the group's epoch if the assignor is yet to run."""
-    heartbeat: Heartbeat | None = None
+    heartbeat: ConsumerStep | None = None
+    """It has its member as the argument, and no action."""
 
 
 @cache
 def spec_for(max_size: int, variant: str) -> SmallSpec:
     bounds = {"max_epoch": NO_LIMIT, "commits": 0, "max_size": max_size}
     return SmallSpec(protocol.SPEC, bounds, COMPARED, variant)
-
-
-def member_in(group: Snapshot, number: int) -> Member | None:
-    return next((member for member in group.members if member.number == number), None)
 
 
 def has_same_assignment(old: Any, new: Any) -> bool:
@@ -96,20 +80,14 @@ def judge(change: Change, rules: Rules) -> tuple[str, ...]:
             raise refusal from None
 
 
-class Explanation:
+class Explanation(Judge):
     """The steps of the spec for one change."""
 
     def __init__(self, change: Change, rules: Rules, variant: str) -> None:
         self.change = change
         self.rules = rules
-        self.spec = spec_for(rules.max_size, variant)
-        self.step = ConsumerStep("")
-        if heartbeat := change.heartbeat:
-            named = heartbeat.owned | heartbeat.assignment
-            self.step = ConsumerStep("", (heartbeat.member,), heartbeat.instance, heartbeat.epoch, named)
-        self.states = Translation(change.before, self.step, change.after, self.spec)
-        self.expected = self.states.state_of(change.before)
-        self.reached = self.states.state_of(change.after)
+        step = change.heartbeat or ConsumerStep(action="")
+        super().__init__(change.before, step, change.after, spec_for(rules.max_size, variant))
         self.differences: list[str] = []
 
     def explain(self) -> tuple[str, ...]:
@@ -119,17 +97,17 @@ class Explanation:
                 if member_in(self.change.after, member.number) is None:
                     self.attempt("coordinator_fence", member.number)
             self.begin_further_epochs()
-        elif heartbeat.epoch < JOINS:
+        elif heartbeat.epoch in (LEAVES, LEAVES_FOR_A_WHILE):
             self.leave(heartbeat)
         else:
             self.join_or_stay(heartbeat)
-        self.compare()
+        self.compare(self.change.after, has_assignment_epochs=self.rules.has_assignment_epochs)
         return tuple(self.differences)
 
     def attempt(self, action: str, *members: int) -> bool:
         """Take a step if the spec allows it."""
         try:
-            self.spec.take(self.states.instance, self.expected, action, *(self.states.ids[one] for one in members))
+            self.spec.take(self.instance, self.expected, action, *(self.ids[one] for one in members))
         except Refused:
             return False
         return True
@@ -137,11 +115,11 @@ class Explanation:
     def begin_further_epochs(self) -> None:
         if self.expected.epoch < self.reached.epoch:
             self.expected.epoch = self.reached.epoch - 1
-            self.states.instance.rebind(coordinator.begin_epoch)(self.expected)
+            self.instance.rebind(coordinator.begin_epoch)(self.expected)
             if self.rules.has_fixed_topics and self.change.before.members:
                 self.differences.append(EXTRA_EPOCH)
 
-    def leave(self, heartbeat: Heartbeat) -> None:
+    def leave(self, heartbeat: ConsumerStep) -> None:
         member = member_in(self.change.before, heartbeat.member)
         if member is None:
             return
@@ -154,9 +132,8 @@ class Explanation:
             self.attempt("coordinator_fence", member.number)
             self.begin_further_epochs()
 
-    def join_or_stay(self, heartbeat: Heartbeat) -> None:
-        index = self.states.ids[heartbeat.member]
-        self.states.send(self.expected, self.step._replace(owned=heartbeat.owned))
+    def join_or_stay(self, heartbeat: ConsumerStep) -> None:
+        index = self.ids[heartbeat.member]
         is_back = False
         if heartbeat.epoch == JOINS and member_in(self.change.before, heartbeat.member) is None:
             olds = (old.number for old in self.change.before.members)
@@ -169,15 +146,11 @@ class Explanation:
         if is_accepted and not (is_back and self.rules.has_fixed_topics):  # GRP-3.back: a return begins no epoch
             self.begin_further_epochs()
         self.handle(heartbeat, index)
-        right = self.expected.responses[index]
-        response = self.reached.responses[index]
-        refusals = {state.FENCED, state.REFUSED}
-        response.kind = right.kind if {right.kind, heartbeat.response} <= refusals else heartbeat.response
-        if is_accepted:
-            response.epoch = heartbeat.member_epoch
-            response.assigned = self.states.set_of(heartbeat.assignment)
+        right = self.expected.responses[index].kind
+        kind = right if {right, heartbeat.response} <= {state.FENCED, state.REFUSED} else heartbeat.response
+        self.respond(heartbeat.member, kind, heartbeat.member_epoch, heartbeat.assignment)
 
-    def handle(self, heartbeat: Heartbeat, index: int) -> None:
+    def handle(self, heartbeat: ConsumerStep, index: int) -> None:
         """Let the spec respond, with the target that the coordinator has acted on."""
         s = self.expected
         latest_epoch = s.epoch
@@ -186,7 +159,7 @@ class Explanation:
         if heartbeat.response == state.ASSIGNED:
             s.epoch = min(self.change.target_epoch, latest_epoch)
             self.forget_unsubscribed(index)
-        if heartbeat.response == state.ASSIGNED and self.states.instance.rebind(coordinator.is_accepted)(s, index):
+        if heartbeat.response == state.ASSIGNED and self.instance.rebind(coordinator.is_accepted)(s, index):
             self.note_delays(index)
             self.move_member(index)
         else:
@@ -210,7 +183,7 @@ class Explanation:
         new = self.reached.members[index]
         if old.pending_revocation & s.heartbeats[index].owned:
             return
-        rebind = self.states.instance.rebind
+        rebind = self.instance.rebind
         available = old.assigned | rebind(coordinator.free_partitions)(s, index)
         wanted = rebind(coordinator.wanted_of)(s, index, available)
         if self.is_target_current and not new.pending_revocation and new.assigned != wanted:
@@ -229,22 +202,12 @@ class Explanation:
             ends_previous_epoch=new.previous_epoch != old.previous_epoch,
         )
         try:
-            self.spec.take(self.states.instance, self.expected, ACCEPT_HEARTBEAT, index, *move)
+            self.spec.take(self.instance, self.expected, ACCEPT_HEARTBEAT, index, *move)
         except Refused:
-            rebind = self.states.instance.rebind
+            rebind = self.instance.rebind
             wanted_and_lost = rebind(coordinator.wanted_of)(self.expected, index, old.assigned & ~new.assigned)
             may_revoke = rebind(coordinator.may_revoke)(self.expected, index, move.assigned, move.revoking)
             raise Refused(WRONG_GAIN if may_revoke and not wanted_and_lost else WRONG_LOSS) from None
-
-    def compare(self) -> None:
-        for member in self.change.after.members:
-            index = self.states.ids[member.number]
-            right = self.expected.members[index]
-            for partition in range(self.states.partitions.bound):
-                is_held = ((right.assigned | right.pending_revocation) >> partition) & 1
-                if not (is_held and self.rules.has_assignment_epochs):  # then the epoch means nothing
-                    right.assignment_epochs[partition] = self.reached.members[index].assignment_epochs[partition]
-        self.spec.compare(self.states.instance, self.reached, self.expected)
 
 
 def commit_rule(variant: str) -> Any:

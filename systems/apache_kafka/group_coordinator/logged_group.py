@@ -9,7 +9,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final
 
 from logproof.checkers.oracle.single_step import Refused
-from logproof.checkers.reference.rebalancing.mapping.consumer_step import Snapshot, snapshot_of
+from logproof.checkers.reference.rebalancing.mapping.consumer_step import ConsumerStep, Snapshot, snapshot_of
 from logproof.checkers.results.excuses import excuses
 from logproof.checkers.results.violation import Property
 from logproof.model.cluster.observer import GroupObserver
@@ -34,7 +34,6 @@ from logproof.systems.apache_kafka.group_coordinator.consumer_spec import (
     NO_PROGRESS,
     OTHER_ASSIGNMENT,
     Change,
-    Heartbeat,
     Rules,
     commit_rule,
     judge,
@@ -128,7 +127,7 @@ class LoggedGroup:
                     member.topics = tuple(sorted(record.value["subscribed_topic_names"]))
                     member.rebalance_timeout_ms = record.value["rebalance_timeout_ms"]
 
-    def follow(self, records: Sequence[StoredRecord], heartbeat: Heartbeat | None = None) -> bool:
+    def follow(self, records: Sequence[StoredRecord], heartbeat: ConsumerStep | None = None) -> bool:
         """Take what a heartbeat, a timer or another request has written. Returns whether the spec could judge it."""
         self.has_put_off = False
         before = snapshot_of(self.group)
@@ -152,23 +151,25 @@ class LoggedGroup:
             return self.partitions_in(request["topicPartitions"] or ())
         return set_of(range(len(self.names.partitions) + 1))
 
-    def read_heartbeat(self, request: Data, response: Data) -> Heartbeat:
+    def read_heartbeat(self, request: Data, response: Data) -> ConsumerStep:
         """A response without partitions repeats the last one, unless all was asked for."""
         member_id = request["memberId"]
         epoch = request["memberEpoch"]
         owned = self.owned_in(request)
-        sent = self.number(member_id), self.reader.instance(request["instanceId"]), epoch, owned
+        sent = ConsumerStep("", (self.number(member_id),), self.reader.instance(request["instanceId"]), epoch, owned)
         if error := response["errorCode"]:
-            return Heartbeat(*sent, state.FENCED if error in FENCING_ERRORS else state.REFUSED)
+            return sent._replace(response=state.FENCED if error in FENCING_ERRORS else state.REFUSED)
         if epoch < JOINS:
-            return Heartbeat(*sent, state.ASSIGNED)
+            return sent._replace(response=state.ASSIGNED)
         if request["rebalanceTimeoutMs"] >= 0:
             self.reported.pop(member_id, None)
         if response.get("assignment"):
             self.reported[member_id] = self.partitions_in(response["assignment"]["topicPartitions"])
         if member_id not in self.reported:
-            return Heartbeat(*sent, state.NOTHING)
-        return Heartbeat(*sent, state.ASSIGNED, response["memberEpoch"], self.reported[member_id])
+            return sent
+        return sent._replace(
+            response=state.ASSIGNED, member_epoch=response["memberEpoch"], assignment=self.reported[member_id]
+        )
 
     def judge_commit(self, request: Data, response: Data) -> None:
         """A coordinator may refuse all partitions of a request if it can't accept one of them."""

@@ -1,30 +1,42 @@
-"""A group of KIP-848 in Apache Kafka's coordinator, whose topics change. The spec judges each request and each timer.
+"""A group of KIP-848 in Apache Kafka's coordinator, as a coordinator under test of the fuzzer `consumer-group`.
 
-Source: GroupCoordinatorShard, run by `KafkaCoordinator.java`.
+Source: GroupCoordinatorShard, run by `KafkaCoordinator.java`; KIP-848, KIP-1251.
+Left out: a deleted topic whose name is used again; the cases of `classes.assumptions`.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
-from functools import reduce
+from functools import partial, reduce
 from itertools import chain
 from operator import or_
-from typing import Any, Final, NamedTuple
+from typing import Any, Final
 
+from msgspec import structs
+
+from logproof.checkers.environment import shapes
 from logproof.checkers.oracle.single_step import Refused
-from logproof.checkers.reference.rebalancing.rules import (
-    CONSUMER_GROUPS_ARE_LOADED,
-    HEARTBEATS_GET_WHAT_IS_FREE,
-    TARGETS_ARE_COMPLETE,
-)
+from logproof.checkers.reference.harness import Harness
+from logproof.checkers.reference.rebalancing import rules
+from logproof.checkers.reference.rebalancing.checks.group_service import may_fetch
+from logproof.checkers.reference.rebalancing.fuzzers import consumer_group
+from logproof.checkers.reference.rebalancing.mapping.consumer_step import ConsumerStep
+from logproof.checkers.results.excuses import excuses
 from logproof.checkers.results.violation import Property, PropertyViolated
+from logproof.model import protocol
 from logproof.model.group.coordinator.encoding.messages import decode_record
 from logproof.model.group.coordinator.encoding.names import GroupNames, id_text
+from logproof.model.group.coordinator.reconciliation import Member
 from logproof.model.group.partitions import PartitionSet, partitions_of, set_of
-from logproof.model.protocol import JOINS, NO_MEMBER, ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse
+from logproof.model.group.settings import Protocol, Settings
+from logproof.model.protocol import JOINS, LEAVES_FOR_A_WHILE, NO_MEMBER
+from logproof.model.protocol import ConsumerGroupHeartbeatRequest as Heartbeat
+from logproof.systems.apache_kafka.classes.assumptions import NO_FAIL_OVER_IN_ABSENCE, STATIC_MEMBERS_JOIN_ONCE
 from logproof.systems.apache_kafka.classes.exchanges import Exchange
-from logproof.systems.apache_kafka.group_coordinator.consumer_spec import Heartbeat, Rules
+from logproof.systems.apache_kafka.classes.outcomes import reporting_as
+from logproof.systems.apache_kafka.classes.reference_differences import note_difference
+from logproof.systems.apache_kafka.group_coordinator.consumer_spec import Rules
 from logproof.systems.apache_kafka.group_coordinator.consumers import GROUP, PRODUCER_ID
 from logproof.systems.apache_kafka.group_coordinator.kafka_coordinator import KafkaCoordinator, RawRecord, topic_id
 from logproof.systems.apache_kafka.group_coordinator.logged_group import (
@@ -41,18 +53,19 @@ TOPIC_IDS: Final = {topic: id_text(topic_id(topic)) for topic, _ in PARTITIONS}
 MEMBER_IDS: Final = range(128)
 """The log's group has these members under their own numbers."""
 HEARTBEATS_FOLLOW_THE_SPEC: Final = Property(
-    HEARTBEATS_GET_WHAT_IS_FREE.clause, HEARTBEATS_GET_WHAT_IS_FREE.name, "the spec allows what each heartbeat does"
+    "GRP-1.owner", rules.HEARTBEATS_GET_WHAT_IS_FREE.name, "the spec allows what each heartbeat does"
 )
 """It has the name that files of expected failures and saved runs know."""
-
-
-class GroupSettings(NamedTuple):
-    """The settings of a group. A size of 0 stands for no limit."""
-
-    assignor: str
-    session_ms: int
-    max_size: int = 0
-    has_patterns: bool = False
+CONSUMER_NAMES: Final = {
+    rules.CONSUMER_TIMEOUTS_ARE_KEPT: rules.CONSUMERS_STAY_OR_GO,
+    rules.DELAYS_END: rules.TARGETS_ARE_COMPLETE,
+    rules.HEARTBEATS_GET_WHAT_IS_FREE: HEARTBEATS_FOLLOW_THE_SPEC,
+    rules.STATIC_MEMBERS_KEEP_THEIR_PLACE: HEARTBEATS_FOLLOW_THE_SPEC,
+}
+SESSION_MS: Final = 20_000
+REBALANCE_MS: Final = 12_000
+SETTLING_ROUNDS: Final = 6
+LATE_TARGET: Final = "the assignor runs at a later heartbeat"
 
 
 def indexes_by_topic(partitions: PartitionSet) -> dict[str, list[int]]:
@@ -80,50 +93,81 @@ def refusals_violate(rule: Property) -> Iterator[None]:
         raise PropertyViolated(rule.violated(str(refusal))) from None
 
 
-class MirroredGroup:
-    """Its methods raise PropertyViolated and CoordinatorCrash."""
+def run_consumer_group(harness: Harness, kafka: KafkaCoordinator) -> None:
+    """Raises PropertyViolated and CoordinatorCrash."""
+    with reporting_as(CONSUMER_NAMES):
+        consumer_group.ConsumerGroupDriver(partial(MirroredGroup, kafka), harness).run()
 
-    def __init__(
-        self, coordinator: KafkaCoordinator, settings: GroupSettings, log_step: Callable[[object], None]
-    ) -> None:
+
+class MirroredGroup(consumer_group.ConsumerCoordinator):
+    """`group` is what Kafka's records say. Where the reference has milliseconds, Kafka gets seconds."""
+
+    def __init__(self, coordinator: KafkaCoordinator, harness: Harness, *, has_patterns: bool = False) -> None:
         self.coordinator = coordinator
-        self.settings = settings
-        self.log_step = log_step
-        self.topics: dict[str, tuple[int, ...]] = {"t": (0, 1, 2)}
+        self.choices = harness.choices
+        self.log_step = harness.log_step
+        self.assignor = self.choices.pick(("uniform", "range"), "assignor")
+        max_size = len(MEMBER_IDS) if has_patterns else shapes.CONSUMER_MEMBERS.draw(self.choices)
+        self.log_step(f"sessions last {SESSION_MS // 1000} s, and a group may have {max_size} members")
+        self.settings = Settings(Protocol.CONSUMER, group_max_size=max_size, session_timeout_ms=SESSION_MS)
+        self.topics = {"t": (0, 1, 2)}
         self.deleted_topics = set[str]()
         self.ever_existing = set_of(self.topics["t"])
+        self.gone_in_revocation = set[int]()
+        """The static members that have left for a while before they had given up their partitions."""
         topic_names = {topic_id(topic): topic for topic in TOPIC_IDS}
         names = GroupNames(GROUP, topic_names, list(PARTITIONS), list(map(member_name, MEMBER_IDS)), ["i0", "i1"])
-        rules = Rules(
-            settings.max_size,
+        group_rules = Rules(
+            max_size,
             has_fixed_topics=False,
             has_assignment_epochs=has_assignment_epochs(coordinator.build),
-            has_patterns=settings.has_patterns,
+            has_patterns=has_patterns,
         )
-        self.log = LoggedGroup(names, rules)
+        self.log = LoggedGroup(names, group_rules)
+        self.group = self.log.group
         coordinator.begin(
             settings={
                 "group.consumer.assignment.interval.ms": 0,
-                "group.consumer.max.size": settings.max_size or (1 << 31) - 1,
+                "group.consumer.max.size": max_size,
                 "group.consumer.min.session.timeout.ms": 1,
-                "group.consumer.session.timeout.ms": settings.session_ms,
+                "group.consumer.session.timeout.ms": SESSION_MS,
             }
         )
 
-    @property
-    def epoch(self) -> int:
-        return self.log.group.epoch
+    def member(self, number: int) -> Member:
+        return self.group.members.get(number, Member(instance=None))
 
-    def follow(self, records: Iterable[RawRecord], heartbeat: Heartbeat | None = None) -> None:
+    def draw_ms(self, usual: int | None, what: str) -> int | None:
+        if self.choices.happens(f"any {what}", once_in=4):
+            return self.choices.between(1, 2 * SESSION_MS, what)
+        return None if usual is None else 1000 * usual
+
+    def adapt(self, request: Heartbeat) -> Heartbeat | None:
+        member = self.member(request.member_id)
+        is_in_use = member.instance is not None and member.epoch != LEAVES_FOR_A_WHILE
+        if excuses(STATIC_MEMBERS_JOIN_ONCE, request.member_epoch == JOINS and is_in_use):
+            return None
+        owned = request.owned
+        if request.member_epoch != JOINS and owned != member.assigned and self.choices.flag("it names any partitions"):
+            owned = set_of(self.choices.subset(partitions_of(self.ever_existing), "it names partition"))
+        timeout_ms = request.rebalance_timeout_ms or member.rebalance_timeout_ms or REBALANCE_MS
+        return structs.replace(request, owned=owned, topics=request.topics or ("t",), rebalance_timeout_ms=timeout_ms)
+
+    def allow_late_target(self) -> int:
+        note_difference(LATE_TARGET)
+        return SETTLING_ROUNDS
+
+    def follow(self, records: Iterable[RawRecord], heartbeat: ConsumerStep | None = None) -> None:
         with refusals_violate(HEARTBEATS_FOLLOW_THE_SPEC):
             self.log.follow([decode_record(*record) for record in records], heartbeat)
-        assigned = (member.assigned for member in self.log.group.members.values())
-        invented = reduce(or_, (*self.log.group.target.values(), *assigned), 0) & ~self.ever_existing
+        self.group = self.log.group  # Kafka may have deleted the group
+        assigned = (member.assigned for member in self.group.members.values())
+        invented = reduce(or_, (*self.group.target.values(), *assigned), 0) & ~self.ever_existing
         partitions = (self.log.names.partitions[number] for number in partitions_of(invented))
         names = [f"{topic}-{index}" for topic, index in partitions]
-        TARGETS_ARE_COMPLETE.require(not names, f"a member is to get {', '.join(names)}, which has never existed")
+        rules.TARGETS_ARE_COMPLETE.require(not names, f"a member is to get {', '.join(names)}, which has never existed")
 
-    def age_topic(self, name: str) -> None:
+    def change_topics(self, name: str = "u") -> None:
         """Create a topic, add a partition to it, or at last delete it."""
         numbers = tuple(number for number, (topic, _) in enumerate(PARTITIONS) if topic == name)
         old = self.topics.pop(name, ())
@@ -136,15 +180,20 @@ class MirroredGroup:
         self.log_step(f"the topics and their numbers of partitions are {sizes}")
         self.coordinator.change_topics(sizes)
 
-    def fail_over(self) -> None:
+    def fail_over(self) -> bool:
+        if excuses(NO_FAIL_OVER_IN_ABSENCE, not self.gone_in_revocation.isdisjoint(self.group.members)):
+            return False
         self.log_step("another coordinator loads the group")
         live = self.coordinator.state(GROUP)
         self.coordinator.fail_over()
         loaded = self.coordinator.state(GROUP)
         for name in live:
-            CONSUMER_GROUPS_ARE_LOADED.require_equal(f"the loaded group's {name}", loaded.get(name), live[name])
+            rules.CONSUMER_GROUPS_ARE_LOADED.require_equal(f"the loaded group's {name}", loaded.get(name), live[name])
+        return True
 
-    def wait(self, ms: int) -> None:
+    def check_time(self, now: int) -> None:
+        ms = now - self.now
+        self.now = now
         self.log_step(f"{ms / 1000:g} s pass")
         for batch in self.coordinator.wait(ms).written:
             self.follow(batch)
@@ -156,10 +205,12 @@ class MirroredGroup:
         self.log_step(Exchange(api, data, response, self.log.topic_names))
         return response, reply.written
 
-    def send_heartbeat(
-        self, request: ConsumerGroupHeartbeatRequest, pattern: str | None = None, group_id: str = GROUP
-    ) -> ConsumerGroupHeartbeatResponse:
+    def send(
+        self, request: Heartbeat, pattern: str | None = None, group_id: str = GROUP
+    ) -> protocol.ConsumerGroupHeartbeatResponse:
         """The request must have all fields, so that its response has the assignment."""
+        if self.member(request.member_id).pending_revocation:
+            self.gone_in_revocation.add(request.member_id)
         owned = indexes_by_topic(request.owned)
         data = {
             "groupId": group_id,
@@ -170,7 +221,7 @@ class MirroredGroup:
             "rebalanceTimeoutMs": request.rebalance_timeout_ms,
             "subscribedTopicNames": request.topics,
             "subscribedTopicRegex": pattern,
-            "serverAssignor": self.settings.assignor,
+            "serverAssignor": self.assignor,
             "topicPartitions": [{"topicId": TOPIC_IDS[topic], "partitions": owned[topic]} for topic in owned],
         }
         response, written = self.ask("ConsumerGroupHeartbeat", version=1, data=data)
@@ -179,10 +230,16 @@ class MirroredGroup:
             self.follow(chain.from_iterable(written[:1]), heartbeat)
             for batch in written[1:]:  # of a task that the heartbeat has begun
                 self.follow(batch)
-        return ConsumerGroupHeartbeatResponse(error_in(response), heartbeat.member_epoch, heartbeat.assignment)
+        self.gone_in_revocation = {one for one in self.gone_in_revocation if self.member(one).epoch < JOINS}
+        return protocol.ConsumerGroupHeartbeatResponse(error_in(response), heartbeat.member_epoch, heartbeat.assignment)
 
-    def commit(self, member: int, instance: int | None, epoch: int, partitions: PartitionSet) -> None:
-        """Commit offsets. A member also does so through a producer (KIP-447), whose transaction is aborted."""
+    def use_offsets(self, commit: protocol.OffsetCommitRequest, fetch: protocol.OffsetFetchRequest) -> None:
+        """A member also commits through a producer (KIP-447), whose transaction is aborted."""
+        member = commit.member_id
+        epoch = commit.generation
+        partitions = set_of(offset.partition for offset in commit.offsets)
+        if self.choices.happens("it commits what it has", once_in=3):
+            partitions = consumer_group.held_by(self.member(member)) or partitions
         offset = {"committedOffset": 0, "committedLeaderEpoch": 0, "committedMetadata": ""}
         topics = [
             {
@@ -192,7 +249,7 @@ class MirroredGroup:
             }
             for topic, indexes in indexes_by_topic(partitions).items()
         ]
-        identity = {"memberId": member_name(member), "groupInstanceId": instance_name(instance)}
+        identity = {"memberId": member_name(member), "groupInstanceId": instance_name(commit.instance_id)}
         data = identity | {"generationIdOrMemberEpoch": epoch, "topics": topics}
         response, _ = self.ask("OffsetCommit", version=9, data=data)
         with refusals_violate(MEMBER_EPOCHS_FENCE_OFFSETS):
@@ -203,10 +260,14 @@ class MirroredGroup:
             self.coordinator.end_transaction(PRODUCER_ID, commits=False)
             with refusals_violate(MEMBER_EPOCHS_FENCE_OFFSETS):
                 self.log.judge_commit(data, response)
+        self.check_fetch(fetch)
 
-    def may_fetch(self, member: int, epoch: int) -> bool:
-        is_admin = member == NO_MEMBER and epoch < JOINS
-        group = {"groupId": GROUP, "memberId": None if is_admin else member_name(member), "memberEpoch": epoch}
-        data = {"groups": [group | {"topics": None}], "requireStable": True}
+    def check_fetch(self, fetch: protocol.OffsetFetchRequest) -> None:
+        is_admin = fetch.member_id == NO_MEMBER and fetch.generation < JOINS
+        sender = {"memberId": None if is_admin else member_name(fetch.member_id), "memberEpoch": fetch.generation}
+        data = {"groups": [sender | {"groupId": GROUP, "topics": None}], "requireStable": True}
         response, _ = self.ask("OffsetFetch", version=9, data=data)
-        return "groups" in response and not response["groups"][0]["errorCode"]
+        fetches = "groups" in response and not response["groups"][0]["errorCode"]
+        if not self.group.is_unknown:
+            is_allowed = may_fetch(self.group, fetch)
+            MEMBER_EPOCHS_FENCE_OFFSETS.require_equal("whether it may fetch offsets", fetches, is_allowed)

@@ -19,10 +19,10 @@ from logproof.systems.apache_kafka.group_coordinator.checked_coordinator import 
 from logproof.systems.apache_kafka.group_coordinator.classic.kafka_group import run_classic_group
 from logproof.systems.apache_kafka.group_coordinator.consumers import PARTITIONS, TOPIC
 from logproof.systems.apache_kafka.group_coordinator.kafka_coordinator import CoordinatorCrash, KafkaCoordinator
+from logproof.systems.apache_kafka.group_coordinator.mirrored_group import run_consumer_group
 from logproof.systems.apache_kafka.group_coordinator.patterns import Patterns
 from logproof.systems.apache_kafka.group_coordinator.schema_requests import GroupRequests
 from logproof.systems.apache_kafka.group_coordinator.subject import THROWS_NOTHING, run_consumers
-from logproof.systems.apache_kafka.group_coordinator.subscriptions import run_consumer_group
 
 CLASSIC_RUNS: Final = 2
 

@@ -17,7 +17,7 @@ from logproof.checkers.reference.harness import Harness
 from logproof.model.group.partitions import PartitionSet, partitions_of
 from logproof.model.protocol import JOINS, LEAVES, ConsumerGroupHeartbeatRequest
 from logproof.systems.apache_kafka.group_coordinator.kafka_coordinator import KafkaCoordinator
-from logproof.systems.apache_kafka.group_coordinator.mirrored_group import GroupSettings, MirroredGroup
+from logproof.systems.apache_kafka.group_coordinator.mirrored_group import MirroredGroup
 from logproof.systems.apache_kafka.group_coordinator.subject import KEEPS_MEMBERS, SETTLES
 
 UNMATCHED: Final = "unmatched-pattern"
@@ -55,10 +55,7 @@ class Patterns:
     def __init__(self, harness: Harness, coordinator: KafkaCoordinator) -> None:
         self.choices = harness.choices
         self.log_step = harness.log_step
-        settings = GroupSettings(
-            self.choices.pick(("uniform", "range"), "assignor"), session_ms=45_000, has_patterns=True
-        )
-        self.group = MirroredGroup(coordinator, settings, harness.log_step)
+        self.mirror = MirroredGroup(coordinator, harness, has_patterns=True)
         self.member_ids = count()
         self.members = list[Subscriber]()
         self.finding: str | None = None
@@ -75,15 +72,13 @@ class Patterns:
 
     def add_member(self) -> None:
         pattern = self.choices.pick(PATTERNS, "pattern")
-        member = Subscriber(next(self.member_ids), pattern, self.group.epoch, topics=() if pattern else ("t",))
+        member = Subscriber(next(self.member_ids), pattern, self.mirror.group.epoch, topics=() if pattern else ("t",))
         self.members.append(member)
         self.send_heartbeat(member)
 
     def send_heartbeat(self, member: Subscriber) -> None:
         sent = member.epoch, member.assigned, member.topics, REBALANCE_MS
-        response = self.group.send_heartbeat(
-            ConsumerGroupHeartbeatRequest(member.member_id, None, *sent), member.pattern
-        )
+        response = self.mirror.send(ConsumerGroupHeartbeatRequest(member.member_id, None, *sent), member.pattern)
         KEEPS_MEMBERS.require(not response.error, f"the heartbeat of member m{member.member_id} is refused")
         member.epoch = response.member_epoch
         member.assigned = response.assignment
@@ -92,14 +87,14 @@ class Patterns:
         member = self.choices.pick(self.members, "member")
         pattern = self.choices.pick(PATTERNS, "pattern")
         if pattern != member.pattern:
-            member.pattern_epoch = self.group.epoch
+            member.pattern_epoch = self.mirror.group.epoch
         member.pattern = pattern
         if self.choices.flag("the topics change too"):
             member.topics = self.choices.pick(TOPIC_NAMES, "topics")
         self.send_heartbeat(member)
 
     def change_topic(self) -> None:
-        self.group.age_topic(self.choices.pick("uv", "topic"))
+        self.mirror.change_topics(self.choices.pick("uv", "topic"))
 
     def replace_member(self) -> None:
         member = self.choices.pick(self.members, "member")
@@ -112,22 +107,22 @@ class Patterns:
         self.log_step("a member of another group subscribes to all topics, and leaves")
         for epoch in JOINS, LEAVES:
             request = ConsumerGroupHeartbeatRequest(VISITOR, None, epoch, 0, ("t", "u", "v"), REBALANCE_MS)
-            self.group.send_heartbeat(request, group_id="other")
+            self.mirror.send(request, group_id="other")
 
     def fail_over(self) -> None:
-        self.group.fail_over()
+        self.mirror.fail_over()
 
     def readable_by(self, member: Subscriber) -> set[int]:
-        return {number for topic, numbers in self.group.topics.items() if member.reads(topic) for number in numbers}
+        return {number for topic, numbers in self.mirror.topics.items() if member.reads(topic) for number in numbers}
 
     def is_overlooked(self, member: Subscriber) -> bool:
         """Whether a member has taken a pattern without topics, and no epoch has begun since."""
-        has_topics = any(re.fullmatch(member.pattern, topic) for topic in self.group.topics)
-        return bool(member.pattern) and not has_topics and member.pattern_epoch == self.group.epoch
+        has_topics = any(re.fullmatch(member.pattern, topic) for topic in self.mirror.topics)
+        return bool(member.pattern) and not has_topics and member.pattern_epoch == self.mirror.group.epoch
 
     def settle(self) -> None:
         for _ in range(SETTLING_ROUNDS):
-            self.group.wait(ROUND_MS)
+            self.mirror.check_time(self.mirror.now + ROUND_MS)
             for member in self.members:
                 self.send_heartbeat(member)
         for member in self.members:

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 
 from logproof.checkers.environment import shapes
+from logproof.checkers.environment.choices import Choices
 from logproof.checkers.environment.scale import INT32, INT64
 from logproof.checkers.reference.harness import Harness
 from logproof.checkers.reference.offsets.rules import RETENTION_BEGINS_WHEN_EMPTY
@@ -16,7 +17,6 @@ from logproof.checkers.reference.rebalancing.fuzzers.classic_group import PARTIT
 from logproof.checkers.reference.rebalancing.fuzzers.classic_responses import ClassicResponses
 from logproof.checkers.reference.rebalancing.fuzzers.consumer_group import ConsumerCoordinator
 from logproof.checkers.reference.rebalancing.fuzzers.followed_coordinator import FollowedCoordinator
-from logproof.checkers.reference.rebalancing.fuzzers.stored_records import read_while_compacted
 from logproof.checkers.reference.rebalancing.fuzzers.valid_requests import ValidRequests
 from logproof.checkers.reference.rebalancing.rules import CLASSIC_GROUPS_ARE_LOADED, CONSUMER_GROUPS_ARE_LOADED
 from logproof.checkers.results.conventions import note_convention
@@ -27,10 +27,21 @@ from logproof.model.declarations.settings import within_limits
 from logproof.model.events import NEVER
 from logproof.model.group.coordinator.classic_group import ClassicGroup
 from logproof.model.group.coordinator.consumer_group import ConsumerGroup
+from logproof.model.group.coordinator.log import decode_batch, encode_batch
 from logproof.model.group.coordinator.outbox import Outbox
 from logproof.model.group.coordinator.records import Key, Kind, Record
 from logproof.model.group.settings import Protocol, Settings
 from logproof.model.protocol import Error, OffsetCommitRequest, OffsetFetchRequest, RequestId
+
+
+def read_while_compacted(records: Sequence[Record], choices: Choices) -> Sequence[Record]:
+    """The records after they were encoded. From some index on, compaction has removed those that are replaced."""
+    if not records:
+        return ()
+    last_indexes = {record.key: index for index, record in enumerate(records)}
+    intact = choices.between(0, len(records), "records that are read before the compaction")
+    survivors = [record for index, record in enumerate(records) if index < intact or last_indexes[record.key] == index]
+    return decode_batch(encode_batch("g", tuple(survivors), now=0)).records
 
 
 class ReferenceClassicGroup(ClassicCoordinator):

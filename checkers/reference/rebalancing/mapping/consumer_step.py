@@ -63,6 +63,13 @@ class ConsumerStep(NamedTuple):
     response: int = state.NOTHING
     move: Move | None = None
     """The further arguments of a step that accepts a heartbeat."""
+    member_epoch: int = 0
+    assignment: PartitionSet = 0
+    """What the response says, where it is read and not taken from the group."""
+
+    @property
+    def member(self) -> int:
+        return self.arguments[0]
 
 
 def snapshot_of(group: ConsumerGroup) -> Snapshot:
@@ -83,18 +90,26 @@ def snapshot_of(group: ConsumerGroup) -> Snapshot:
     return Snapshot(group.epoch or FIRST_EPOCH, group.target_epoch == group.epoch, members)
 
 
-class Translation:
-    """The states of the spec for one step. Raises TooLarge."""
+class Judge:
+    """Takes the spec's steps from the group before, and compares the result with the group after. Raises TooLarge.
+
+    The reference tells its steps. For Apache Kafka, a subclass searches them.
+    """
 
     def __init__(self, before: Snapshot, step: ConsumerStep, after: Snapshot, spec: SmallSpec = SPEC) -> None:
         members = (*before.members, *after.members)
-        used = step.owned
+        used = step.owned | step.assignment
         for member in members:
             used |= member.assigned | member.pending_revocation | member.target
         self.ids = Ids((*(member.number for member in members), *step.arguments))
         self.partitions = Ids(partitions_of(used))
         self.instances = Ids((*(member.instance for member in members), step.instance))
         self.instance = spec.at(max(self.ids.bound, self.instances.bound), self.partitions.bound)
+        self.spec = spec
+        self.expected = self.state_of(before)
+        self.reached = self.state_of(after)
+        if step.epoch is not None:
+            self.send(step)
 
     def set_of(self, partitions: PartitionSet) -> int:
         """Partitions as the spec has them."""
@@ -121,9 +136,10 @@ class Translation:
                 s.target[self.partitions[partition]] = self.ids[member.number]
         return s
 
-    def send(self, s: Any, step: ConsumerStep) -> None:
+    def send(self, step: ConsumerStep) -> None:
         """Let a heartbeat be on its way."""
-        index = self.ids[step.arguments[0]]
+        s = self.expected
+        index = self.ids[step.member]
         heartbeat = s.heartbeats[index]
         heartbeat.is_sent = True
         heartbeat.epoch = step.epoch
@@ -132,57 +148,66 @@ class Translation:
         if step.epoch == JOINS:  # a consumer that comes back keeps its member id; the spec would give it another one
             s.away &= ~(1 << index)
 
-    def arguments_of(self, step: ConsumerStep) -> tuple[int, ...]:
-        """The arguments of a step as the spec has them."""
-        members = tuple(self.ids[argument] for argument in step.arguments)
-        if (move := step.move) is None:
-            return members
-        return *members, *move._replace(assigned=self.set_of(move.assigned), revoking=self.set_of(move.revoking))
+    def take(self, action: str, *members: int, move: Move | None = None) -> None:
+        """Raises Refused."""
+        arguments = [self.ids[member] for member in members]
+        if move is not None:
+            arguments += move._replace(assigned=self.set_of(move.assigned), revoking=self.set_of(move.revoking))
+        take_step(self.instance, self.expected, action, *arguments)
 
-    def assign(self, s: Any, after: Snapshot) -> None:
+    def assign(self, after: Snapshot) -> None:
         """Let the assignor choose what it has chosen, after an epoch for each change of subscriptions or topics."""
+        s = self.expected
         while s.epoch < after.epoch:
-            take_step(self.instance, s, "coordinator_begin_epoch")
+            self.take("coordinator_begin_epoch")
         for partition in range(self.partitions.bound):
             s.target[partition] = NONE
         for member in after.members:
             for partition in partitions_of(member.target):
                 take_step(self.instance, s, ASSIGN, self.partitions[partition], self.ids[member.number])
 
+    def respond(self, member: int, kind: int, epoch: int, assigned: PartitionSet) -> None:
+        """Record the coordinator's response to a heartbeat."""
+        response = self.reached.responses[self.ids[member]]
+        response.kind = kind
+        if kind == state.ASSIGNED:
+            response.epoch = epoch
+            response.assigned = self.set_of(assigned)
+
+    def compare(self, after: Snapshot, *, has_assignment_epochs: bool = True) -> None:
+        """Raises Refused. The epoch of a partition that a member does not have means nothing."""
+        for remaining in after.members:
+            index = self.ids[remaining.number]
+            member = self.expected.members[index]
+            held = member.assigned | member.pending_revocation if has_assignment_epochs else 0
+            for partition in range(self.partitions.bound):
+                if not (held >> partition) & 1:
+                    member.assignment_epochs[partition] = self.reached.members[index].assignment_epochs[partition]
+        self.spec.compare(self.instance, self.reached, self.expected)
+
+
+def member_in(group: Snapshot, number: int) -> Member | None:
+    return next((member for member in group.members if member.number == number), None)
+
 
 def check_step(before: Snapshot, step: ConsumerStep, after: Snapshot) -> None:
     """Check that the spec's step leads from `before` to `after`. Raises Refused or TooLarge."""
-    states = Translation(before, step, after)
-    expected = states.state_of(before)
-    reached = states.state_of(after)
-    if step.epoch is not None:
-        states.send(expected, step)
+    judge = Judge(before, step, after)
     if step.action == ASSIGN:
-        states.assign(expected, after)
+        judge.assign(after)
     else:
-        take_step(states.instance, expected, step.action, *states.arguments_of(step))
+        judge.take(step.action, *step.arguments, move=step.move)
     if step.response != state.NOTHING:
-        index = states.ids[step.arguments[0]]
-        response = reached.responses[index]
-        member = reached.members[index]
-        response.kind = step.response
-        if step.response == state.ASSIGNED:
-            response.epoch = member.epoch
-            response.assigned = member.assigned
-    for remaining in after.members:
-        member = expected.members[states.ids[remaining.number]]
-        for partition in range(states.partitions.bound):  # the epoch of a partition that is gone means nothing
-            if not ((member.assigned | member.pending_revocation) >> partition) & 1:
-                member.assignment_epochs[partition] = 0
-    SPEC.compare(states.instance, reached, expected)
+        member = member_in(after, step.member)
+        told = (0, 0) if member is None else (max(member.epoch, 0), member.assigned)
+        judge.respond(step.member, step.response, *told)
+    judge.compare(after)
 
 
 def check_needs_capacity(group: Snapshot, step: ConsumerStep) -> None:
     """Check that the spec lets a full group refuse a consumer. Raises Refused or TooLarge."""
-    states = Translation(group, step, group)
-    s = states.state_of(group)
-    states.send(s, step)
-    if states.instance.rebind(joining.is_returning)(s, states.ids[step.arguments[0]]):
+    judge = Judge(group, step, group)
+    if judge.instance.rebind(joining.is_returning)(judge.expected, judge.ids[step.member]):
         raise Refused("a static member that returns is refused, although it has a place in the group")
 
 
@@ -190,7 +215,7 @@ def check_commit(group: Snapshot, member: int, epoch: int, partitions: Partition
     """Check that the spec allows a commit that the coordinator has accepted. Raises Refused."""
     if not partitions:
         return
-    sender = next((other for other in group.members if other.number == member), None)
+    sender = member_in(group, member)
     if sender is None:
         raise Refused("a commit is accepted from a consumer that is no member")
     since = dict(sender.since)

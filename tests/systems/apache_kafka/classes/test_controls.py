@@ -25,7 +25,7 @@ from logproof.systems.apache_kafka.classes.brokers import (
 )
 from logproof.systems.apache_kafka.classes.controller_requests import rules
 from logproof.systems.apache_kafka.classes.reference_differences import collect_differences
-from logproof.systems.apache_kafka.group_coordinator import mirrored_group, stored_offsets, subject, subscriptions
+from logproof.systems.apache_kafka.group_coordinator import mirrored_group, stored_offsets, subject
 from logproof.systems.apache_kafka.group_coordinator.classic import rules as classic_rules
 from logproof.systems.apache_kafka.parts import list_parts
 from tests.systems.apache_kafka.classes.agent import new_violations
@@ -79,7 +79,7 @@ def test_a_legal_change_is_at_most_a_difference(name, agent):
 def test_each_property_of_a_clause_has_a_control():
     modules = properties, subject, cluster, decisions, listed_offsets, logs, producer_states, producers, runs, takeover
     modules += classic_rules, rules, read_responses, schema_requests, stored_offsets, followed_replicas
-    modules += decision_steps, mirrored_group, subscriptions
+    modules += decision_steps, mirrored_group
     values = [
         *(value for module in modules for value in vars(module).values()),
         *subject.OFFSET_RULES.values(),
