@@ -8,10 +8,11 @@ from logproof.checkers.environment.choices import choices_from_seed
 from logproof.checkers.reference.fuzzers import FUZZERS
 from logproof.checkers.reference.harness import run_driver
 from logproof.checkers.results.batch_bytes import without_batch_bytes
-from logproof.checkers.results.violation import Property
+from logproof.checkers.results.violation import Property, describe_difference
 from logproof.checkers.search.report import report_failure
 from logproof.checkers.search.saved import SavedChoices
 from logproof.checkers.search.seeds import run_seeds, run_seeds_to_harm
+from logproof.checkers.search.story import number_steps
 from logproof.checkers.search.subject import Outcome, Subject
 from logproof.model.cluster.replica import Replica
 from logproof.model.log.records.batch import Batch, encode
@@ -80,7 +81,6 @@ def test_a_deletion_above_the_high_watermark_names_its_clause_in_a_story_without
     subject = FUZZERS["brokers"].with_bug()
     report = report_failure(subject, run_seeds(subject, range(60)).failure, budget=1)
     assert report.violation.clause == "LOG-7.bound"
-    assert "<batch of " in "".join(report.story)
     assert "\\x00" not in "".join(report.lines())
 
 
@@ -90,3 +90,5 @@ def test_only_the_bytes_of_batches_are_replaced():
     assert without_batch_bytes(repr(first)) != without_batch_bytes(repr(second))
     assert "and further batches" in without_batch_bytes(repr(first + second))
     assert without_batch_bytes(repr(b"k" * 100)) == repr(b"k" * 100)
+    assert "<batch of 2 records" in number_steps([f"append {first!r}"])[1]
+    assert "<batch of 2 records" in describe_difference(first, second)
