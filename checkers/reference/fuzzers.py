@@ -145,7 +145,7 @@ TABLE: Final = (
     of_cluster("wide-clusters", "any number of replicas, min.insync.replicas, timeouts and sizes",
                Seeds(0, 14, 28, 280), run_wide_cluster, control="fetch_beyond_high_watermark"),
     of_cluster("resized-scenes", "each scene with one or five replicas, two topics, or unequal subscriptions",
-               Seeds(47, 188, 188, 188), run_resized_scene, control="fetch_beyond_high_watermark"),
+               Seeds(48, 192, 192, 192), run_resized_scene, control="fetch_beyond_high_watermark"),
     of_cluster("lost-broker", "clients go on after a broker is gone for good",
                Seeds(0, 16, 16, 160), lose_a_broker, control="fetch_beyond_high_watermark"),
     of_cluster("stray-requests", "odd and wrong requests during a run",

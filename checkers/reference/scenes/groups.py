@@ -164,6 +164,22 @@ def missed_generation(protocol: GroupProtocol) -> None:
         cluster.run_for(40)
 
 
+def late_offsets(protocol: GroupProtocol) -> None:
+    """The response to an OffsetFetch arrives after a rebalance, in which its member has given up the partitions.
+
+    The member gets one of them back. It must ask again, since another member may have committed meanwhile.
+    """
+    with start_group(protocol, members=2, late_members=2, request_timeout_ms=200) as cluster:
+        first, second = cluster.members
+        with cluster.without_faults():
+            cluster.start_member(first)
+            offsets = cluster.hold("OffsetFetch", response=True)
+            cluster.start_member(second)
+            cluster.run_until(lambda: cluster.owned_by(second) and len(cluster.owned_by(first)) == 1)
+            offsets.deliver()
+        wait_for_processing(cluster)
+
+
 def fail_over(protocol: GroupProtocol) -> None:
     """The coordinator changes while a member joins. The new one loads the group, and ends the rebalance."""
     with start_group(protocol, members=2, late_members=1) as cluster:
@@ -293,6 +309,7 @@ SCENES: Final = (
     *for_protocols("static-restart", static_restart, MEMBERSHIP | {"OffsetCommit"}, ALL_PROTOCOLS),
     *for_protocols("fail-over", fail_over, MEMBERSHIP | {"OffsetCommit", "MetadataRecords"}, ALL_PROTOCOLS),
     *for_protocols("missed-generation", missed_generation, frozenset({"Heartbeat", "OffsetCommit"}), ("eager",)),
+    *for_protocols("late-offsets", late_offsets, frozenset({"OffsetFetch"}), ("eager",)),
     *for_protocols("removal", removal_of_offsets, frozenset({"OffsetDelete"}), ONE_FOR_EACH_SPEC),
     Scene("missed-tombstone", missed_tombstone, frozenset({"AlterPartition"}), GUARANTEES | {"LOG-6"}),
     *for_protocols("compacted", compacted_records, frozenset({"OffsetCommit"}), ("eager",)),

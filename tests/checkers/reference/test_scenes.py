@@ -81,6 +81,11 @@ def test_a_coordinator_of_kip_848_refuses_the_second_copy_of_a_commit():
     assert "coordinator_refuse_stale_commit" in actions_of(run_with("join-consumer", "repeat", "OffsetCommit"))
 
 
+def test_a_member_that_begins_at_offsets_from_before_a_rebalance_is_caught_without_a_fault():
+    played = SCENES["late-offsets-eager"].play((), is_judged=True, bug="answer_outlives_ownership")
+    assert played.outcome.violation.guarantee == "OFF-2"
+
+
 def test_idle_messages_are_no_points():
     def idle():
         with start_cluster() as cluster:
