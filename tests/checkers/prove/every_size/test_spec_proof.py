@@ -198,7 +198,7 @@ def blocks_of(page, language):
 def test_the_guide_leads_from_a_failed_induction_to_a_proof(tmp_path):
     spec, addition, history, _ = blocks_of("guides/proofs.md", "python")
     failure, proof = blocks_of("guides/proofs.md", "text")
-    with_history = spec + history + addition.replace("    auxiliary_", "    history_variables=HISTORY, auxiliary_")
+    with_history = spec + history + addition.replace("SPEC, auxiliary_", "SPEC, history_variables=HISTORY, auxiliary_")
     stages = (
         ("before", spec, 2, failure),
         ("after", spec + addition, 0, proof),
