@@ -10,19 +10,22 @@ from logproof.model.declarations.bugs import Facts
 from .tables import table
 
 
-def row_of(name: str, facts: Facts) -> tuple[str, ...]:
+def what_is_known(facts: Facts) -> str:
     finding = facts.get("finding")
-    known = facts["kafka_lacks"] if finding is None else f"[{finding}](../findings/{finding}.md)"
-    guard = f"`{facts['kafka_guard']}`" if "kafka_guard" in facts else "none"
-    return f"`{name}`", guard, known
+    return facts["kafka_lacks"] if finding is None else f"[{finding}](../findings/{finding}.md)"
 
 
 def index_of_lacking_guards() -> Iterator[str]:
-    lacking = {name: facts for name, facts in FACTS.items() if "finding" in facts or "kafka_lacks" in facts}
-    in_part = sum("kafka_guard" in facts for facts in lacking.values())
-    yield (
-        f"Of the {len(FACTS)} guards, Kafka has {len(FACTS) - len(lacking)}. It has {in_part} in part, and lacks "
-        f"{len(lacking) - in_part}:"
-    )
-    rows = (row_of(name, facts) for name, facts in lacking.items())
-    yield table(("bug", "Kafka's guard", "the finding, or what is known"), rows)
+    in_part = []
+    lacking = []
+    for name, facts in FACTS.items():
+        if "finding" not in facts and "kafka_lacks" not in facts:
+            continue
+        if "kafka_guard" in facts:
+            in_part.append((f"`{name}`", f"`{facts['kafka_guard']}`", what_is_known(facts)))
+        else:
+            lacking.append((f"`{name}`", what_is_known(facts)))
+    yield f"Of the {len(FACTS)} guards, Kafka has {len(FACTS) - len(in_part) - len(lacking)}. It lacks {len(lacking)}:"
+    yield table(("bug", "the finding, or what is known"), lacking)
+    yield f"It has {len(in_part)} in part:"
+    yield table(("bug", "Kafka's guard", "the finding, or what is known"), in_part)

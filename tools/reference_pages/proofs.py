@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterator, Mapping
 
 from logproof.checkers.prove.catalogue import proofs
 from logproof.checkers.prove.proof import Proof
 
-from .tables import table
+from .tables import code_list, table
 
 
 def format_sizes(bounds: Mapping[str, object]) -> str:
@@ -30,7 +31,10 @@ def describe_proofs() -> Iterator[str]:
 
 
 def index_of_proofs() -> Iterator[str]:
-    rows = [(f"`{name}`", ", ".join(sorted(proof.clauses))) for name, proof in proofs().items() if proof.clauses]
-    yield table(("proof", "clauses"), rows)
+    names_by_clauses = defaultdict(list)
+    for name, proof in proofs().items():
+        if proof.clauses:
+            names_by_clauses[", ".join(sorted(proof.clauses))].append(name)
+    yield table(("proofs", "clauses"), [(code_list(names), clauses) for clauses, names in names_by_clauses.items()])
     lemmas = (f"`{name}`" for name, proof in proofs().items() if not proof.clauses)
     yield f"These proofs are evidence for no clause: {', '.join(lemmas)}."
