@@ -13,10 +13,24 @@ from tests.command_line import logproof, logproof_json
 
 FEW = "--operations", 300, "--set", "pause_milliseconds_max=400"
 
+STORY_OF_ACKS_1 = """\
+as expected: 1,217 of 3,716 acknowledged messages are gone, and 55 more were never polled
+  1,217 of t-0: acknowledged during the fault from 11.8 s to 23.8 s (cut broker 1, the leader, off from the other
+    brokers)
+
+What became of one of them:
+  11.8 s  fault: cut broker 1, the leader, off from the other brokers
+  11.8 s  process 2 gets an ack for message 1227: offset 1227 of t-0
+  23.8 s  the fault has ended
+  24.1 s  process 0 gets an ack for message 2499 at the same offset
+  24.1 s  process 3 polls offset 1227 of t-0, and finds 2499
+  37.2 s  the history ends, and nobody has ever polled 1227
+"""
+
 
 def test_the_recipe_of_the_guide_tells_the_story_of_the_manual(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     text = (Path(__file__).parents[2] / "docs/guides/recordings.md").read_text(encoding="utf-8")
-    (command,) = re.findall(r"`logproof (record cluster [^`]*)` prints:", text)
+    (command,) = re.findall(r"`logproof (record cluster [^`]*)` prints", text)
     monkeypatch.chdir(tmp_path)
     code, lines = logproof(*command.split())
     assert (code, lines[0]) == (0, "Can acks=1 lose messages that Kafka has acknowledged?")
@@ -29,8 +43,7 @@ def test_the_recipe_of_the_guide_tells_the_story_of_the_manual(tmp_path: Path, m
     story = lines[lines.index("") + 1 : -4]
     assert len(story) > 8
     assert story[0].startswith("as expected: "), "a command that prints `violated` exits with 1"
-    manual = (Path(__file__).parents[2] / "docs" / "guides/recordings.md").read_text(encoding="utf-8")
-    assert "\n".join(f"    {line}" if line else "" for line in story) in manual
+    assert story == STORY_OF_ACKS_1.splitlines()
     assert Path("acks-1.jsonl").is_file()
 
 

@@ -26,7 +26,7 @@ def lines_of(code: str) -> str:
 def test_all_code_is_in_the_example() -> None:
     code = "\n".join(lines_of(path.read_text(encoding="utf-8")) for path in EXAMPLE.glob("*.py"))
     blocks = re.findall(r"```python\n(.*?)```", PAGE, re.DOTALL)
-    assert (len(blocks), [block for block in blocks if lines_of(block) not in code]) == (8, [])
+    assert (len(blocks), [block for block in blocks if lines_of(block) not in code]) == (7, [])
 
 
 def test_the_table_has_all_calls() -> None:

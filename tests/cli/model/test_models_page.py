@@ -1,4 +1,4 @@
-"""The tables of docs/guides/models.md are what their commands print. `pytest --rewrite-scenarios` writes them."""
+"""The commands of docs/guides/models.md print the stored tables. `pytest --rewrite-scenarios` writes them."""
 
 from __future__ import annotations
 
