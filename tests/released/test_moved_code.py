@@ -19,6 +19,12 @@ DELETED_MODULES = {
     "checkers.prove.proofs.replication",
     "specs.language.renamed_bounds",
     "specs.offsets.acknowledged_commits",
+    "systems.group_coordinator.classic.checked_group",
+    "systems.group_coordinator.classic.deadlines",
+    "systems.group_coordinator.classic.group",
+    "systems.group_coordinator.classic.responses",
+    "systems.group_coordinator.classic.run",
+    "systems.group_coordinator.subscriptions",
 }
 """Inner parts: no page of the API names them, and `logproof list` has none of them as a spec."""
 DELETED_HELPERS = {
