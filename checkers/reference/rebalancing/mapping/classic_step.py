@@ -69,6 +69,8 @@ class ClassicStep(NamedTuple):
     changes_protocol: bool = False
     has_unknown_id: bool = False
     """Whether a JoinGroup names a member id that is no member's, and that the coordinator does not expect."""
+    may_repeat: bool = False
+    """Whether the request may take the place of one that waits. The reference reports no step for that."""
 
 
 def claims_of(group: Generations, owned: int, generation: int) -> Claims:
@@ -126,10 +128,7 @@ class Translation:
         return s
 
     def send(self, s: Any, step: ClassicStep) -> None:
-        """Let the consumer of a step be one that has sent its request. A member keeps its instance id.
-
-        A repeated request takes the place of the one that waits.
-        """
+        """Let the consumer of a step be one that has sent its request. A member keeps its instance id."""
         if step.action == "coordinator_complete_join":
             return
         index = self.ids[step.arguments[0]]
@@ -137,7 +136,7 @@ class Translation:
         if step.action == "coordinator_expel":
             consumer.state = state.ABSENT
         elif step.action == "coordinator_handle_sync":
-            s.awaiting_sync &= ~(1 << index)
+            s.awaiting_sync &= ~(step.may_repeat << index)
             consumer.state = state.SYNCING
             consumer.generation = step.generation
             if index == s.group.leader and s.state == state.COMPLETING_REBALANCE:
@@ -145,7 +144,7 @@ class Translation:
                     if number in self.ids.numbers and (s.group.members >> self.ids[number]) & 1:
                         s.group.assignment[self.ids[number]] = self.assignments[assignment]
         else:
-            s.awaiting_join &= ~(1 << index)
+            s.awaiting_join &= ~(step.may_repeat << index)
             consumer.state = state.JOINING
             consumer.generation = int(step.has_unknown_id)  # in the spec, only a former member has such an id
             consumer.owned = self.claims[step.claims]

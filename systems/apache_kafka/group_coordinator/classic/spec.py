@@ -51,7 +51,8 @@ def steps_of(event: Event, *, is_replaced_sync_due: bool) -> Iterator[ClassicSte
         yield from steps_of_join(event, request)
     elif isinstance(request, SyncGroupRequest) and not event.error:
         given = tuple((request.assignments or {}).items())
-        yield ClassicStep("coordinator_handle_sync", (event.sender,), generation=request.generation, assignments=given)
+        sync = ClassicStep("coordinator_handle_sync", (event.sender,), may_repeat=True)
+        yield sync._replace(generation=request.generation, assignments=given)
     expelled = sorted(event.before.members.keys() - {*event.after.members, event.replaced})
     yield from (ClassicStep("coordinator_expel", (number,)) for number in expelled)
     was_undisturbed = event.before.state in (State.STABLE, State.COMPLETING_REBALANCE)
@@ -75,6 +76,7 @@ def steps_of_join(event: Event, request: JoinGroupRequest) -> Iterator[ClassicSt
         instance=request.instance_id,
         claims=claims_of(before, request.owned, request.generation),
         has_unknown_id=request.member_id not in (NO_MEMBER, *before.members, *before.expected),
+        may_repeat=True,
     )
     if event.replaced is not None:
         replace = join._replace(action="coordinator_replace_member", arguments=(event.sender, event.replaced))
