@@ -5,9 +5,10 @@ The implementation appends each step to a flat list of integers, the *journal*. 
 
     3, 1,  2,  40, 2, 7, 8,  90, -5
 
-The first write sets two columns from column 40 on to 7 and 8. The second has a negative length, and so clears five
-columns from column 90 on. One compiled loop replays the writes on one state, lets the spec take the action on another
-one, and compares the two. So the state may be large, and an event costs little.
+The 2 after the argument is the number of writes. The first write sets two columns from column 40 on to 7 and 8. The
+second has a negative length, and so clears five columns from column 90 on. One compiled loop replays the writes on one
+state, lets the spec take the action on another one, and compares the two. So the state may be large, and an event costs
+little.
 
 A step is right if the spec allows it in the state before it and it leads to the state after it. On request, the oracle
 also evaluates the spec's invariants and step properties after each step that changes a field which they read. States

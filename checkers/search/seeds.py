@@ -108,9 +108,9 @@ class Totals:
     def excesses(self) -> Iterator[NotExamined]:
         """Yield an omission that makes the verdict unknown, for each tolerated omission that too many runs have.
 
-        An omission with a `rule` is tolerated, and one without makes the verdict unknown. For example, it is tolerated
-        that a few runs are too long for a spec to follow them to their end. If too many are, this yields the same
-        omission again, without its rule.
+        An *omission* is something that a run has left unchecked. One whose `NotExamined.rule` gives a reason is
+        tolerated, and any other makes the verdict unknown. For example, it is tolerated that a few runs are too long
+        for a spec to follow them to their end. If too many are, this yields the same omission again, without its rule.
         """
         runs = quantity(self.runs, "run")
         for omission, share in self.tolerances.items():

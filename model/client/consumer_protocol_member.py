@@ -3,7 +3,7 @@
 It gives up partitions with the next poll, after committing its positions. When that is done, it takes the new ones, and
 tells the coordinator at once.
 
-Each flag in `settings.switches` injects a known bug, and is normally False. A set of partitions is an integer's bits.
+Each flag in `settings.switches` injects a known bug, and is normally False. Sets of partitions are bit masks.
 
 Source: AbstractMembershipManager, ConsumerMembershipManager and AbstractHeartbeatRequestManager of Apache Kafka's
 clients; KIP-848.
@@ -164,7 +164,7 @@ class ConsumerProtocolMember(GroupMember):
         self.has_left = True
 
     def end_commit(self, error: Error) -> None:
-        """Give up the partitions whose offsets were committed. If the coordinator has changed, try again."""
+        """Give up the partitions once their commit has ended, even in an error. A new coordinator gets a retry."""
         if self.revoking and error not in OTHER_COORDINATOR:
             self.end_revocation()
 

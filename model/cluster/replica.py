@@ -383,7 +383,7 @@ class Replica:
         self.delete_before(min(response.log_start_offset, self.high_watermark))
 
     def resolve_divergence(self, response: DivergingResponse) -> None:
-        """Truncate the log to where it agrees with the leader's as far as the response shows."""
+        """Cut the log where the response says that it diverges. The next fetch may show an earlier divergence."""
         if self.switches.high_watermark_before_truncation:
             self.high_watermark = max(self.high_watermark, min(response.high_watermark, self.log.end_offset))
         if self.switches.undefined_epoch_uses_high_watermark and response.epoch < response.request.last_epoch:

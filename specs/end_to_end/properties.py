@@ -30,7 +30,7 @@ def must_be_read(s: State, offset: int) -> bool:
 
 @assumed(assumptions.NO_RESET_CONCERNS_THE_RECORD)
 def no_reset_has_passed(s: State, offset: int) -> bool:
-    """Whether no seek and no reset has gone past the record. A reset counts only if the position was really gone.
+    """Whether no seek and no reset has gone past the record. A reset without a cause is no excuse.
 
     1. The group is at offset 3, and retention removes the records before 9.
     2. Its member is out of range, and goes on at 9. Nobody processes the records 3 to 8.
@@ -64,7 +64,7 @@ def is_promised(s: State, offset: int) -> bool:
 
 
 def acknowledged_records_are_processed(s: State) -> bool:
-    """END-1.processed: if members commit last, each acknowledged record below the committed offset is processed.
+    """END-1.processed: unless members commit first, each acknowledged record below their offset is processed.
 
     Harm: A record was acknowledged, and the group's offset has passed it, but nobody has processed it.
     """
@@ -77,7 +77,7 @@ def acknowledged_records_are_processed(s: State) -> bool:
 
 
 def committed_records_are_processed(s: State) -> bool:
-    """END-1.processed: if members commit last, each record of the log below the group's offset is processed.
+    """END-1.processed: unless members commit first, each record of the log below the group's offset is processed.
 
     That includes a record whose acknowledgement has not reached its producer.
     """

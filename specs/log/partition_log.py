@@ -196,7 +196,7 @@ def replica_move_log_start(s: State, replica: int, start: int) -> bool:
     if start > s.high_watermark and not RETENTION_BEYOND_HIGH_WATERMARK:
         return False
     if start < s.log_starts[replica] and not LOG_START_OF_LEADER_ADOPTED:
-        return False  # LOG-7.forward: the log has started later before
+        return False  # LOG-7.forward: the start of the log would go back
     s.log_starts[replica] = start
     return True
 

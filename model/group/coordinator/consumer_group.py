@@ -3,7 +3,7 @@
 A heartbeat does all of this at once: it lets a new member join, lets the assignor run if the group has changed, and
 gives the member its next assignment (see `reconciliation`). All that the coordinator knows is in its log.
 
-Each flag in `settings.switches` injects a known bug, and is normally False. A set of partitions is an integer's bits.
+Each flag in `settings.switches` injects a known bug, and is normally False. Sets of partitions are bit masks.
 
 Source: GroupMetadataManager.consumerGroupHeartbeat, ConsumerGroup and TargetAssignmentBuilder of Apache Kafka; KIP-848,
 KIP-1251.
@@ -40,7 +40,7 @@ from logproof.model.protocol import (
 )
 
 FIRST_EPOCH: Final = 1
-"""The first member begins the epoch after this one, as in Kafka. Until then, the log has no epoch, and `epoch` is 0."""
+"""The first member begins epoch 2, as in Kafka. Until then, the log has no epoch, and `epoch` is 0."""
 
 
 class ConsumerGroupObserver:
@@ -160,7 +160,7 @@ class ConsumerGroup:
         return self.settings.topics if member.topics is None else member.topics
 
     def epoch_error(self, request: ConsumerGroupHeartbeatRequest) -> Error | None:
-        """Why a heartbeat is refused. One of the previous epoch is not, since the last response may have been lost."""
+        """Why a heartbeat is refused. The previous epoch is accepted, since the last response may have been lost."""
         error = self.identity_error(request)
         if error is not None:
             return error

@@ -9,8 +9,8 @@ injects a bug, and is normally False.
 
 The transaction coordinator is not in this spec. The spec assumes three things of it: a transaction has one outcome,
 each of its markers has that outcome (both TXN-3), and the transactions of one producer don't overlap (TXN-5). `logproof
-prove transactions` proves them for version 2 of the protocol. No machine checks that the guards here say the same as
-that theorem.
+prove transactions` proves them for version 2 of the protocol. That the guards here say the same as that theorem is not
+checked.
 """
 
 from __future__ import annotations

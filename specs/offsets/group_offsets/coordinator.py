@@ -122,7 +122,7 @@ def coordinator_acknowledge(s: State, commit: int) -> bool:
     """A coordinator acknowledges a stored commit. From then on, its OffsetFetch responses include that commit.
 
     The member learns of it, unless it has lost or reset its position since (`is_current`). The coordinator's last
-    response (`answered`) may be older than this commit, so the properties no longer compare it.
+    response (`answered`) may be older than this commit, which is no fault, so it is cleared.
     """
     o = s.offsets
     request = o.commits[commit]

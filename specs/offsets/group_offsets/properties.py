@@ -180,7 +180,7 @@ def next_owner_goes_on(before: State, after: State) -> bool:
 
 
 def offsets_expire_when_due(before: State, after: State) -> bool:
-    """OFF-3: an offset expires only if it is old, and its group has been empty for as long or reads other topics.
+    """OFF-3: only an offset beyond its retention expires, in a group that was empty that long or is unsubscribed.
 
     Harm: A group loses its offset too early, and then repeats or skips records.
     """

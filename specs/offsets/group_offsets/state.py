@@ -181,7 +181,7 @@ def committed_offset(o: Offsets) -> int:
 
 
 def says(o: Offsets, version: int, offset: int, metadata: int) -> bool:
-    """Whether a committed version of the log has an offset."""
+    """Whether a version of the log is committed, and has just this offset and metadata."""
     return version <= o.end and o.log[version].offset == offset and o.log[version].metadata == metadata
 
 

@@ -41,7 +41,7 @@ def needs_to_join(s: State, member: int) -> bool:
 @upholds("GRP-3")
 @action(member=MEMBER, instance_id=INSTANCE)
 def consumer_become_static(s: State, member: int, instance_id: int) -> bool:
-    """A consumer is configured with an instance id before it starts. It disturbs the group if another one has it."""
+    """A consumer is configured with an instance id before it starts. A duplicate id is a disturbance."""
     c = s.consumers[member]
     is_unique = not any(s.consumers[m].instance_id == instance_id for m in range(MEMBERS))
     if c.state != state.ABSENT or c.instance_id != 0 or instance_id == 0 or not may_disturb(s, is_unique):
@@ -80,7 +80,8 @@ def consumer_join(s: State, member: int) -> bool:
 def consumer_repeat_join(s: State, member: int) -> bool:
     """A consumer has no response to its JoinGroup in time, and sends it again. The first one may still arrive.
 
-    A new consumer's first copy has no old generation to do harm with, and a copy that has arrived is not in flight.
+    That first copy claims partitions that the consumer may have lost by then. A new consumer claims none, and is left
+    out.
     """
     request = s.late_requests[member]
     if s.consumers[member].state != state.JOINING or request.is_sent or s.disturbances >= MAX_DISTURBANCES:

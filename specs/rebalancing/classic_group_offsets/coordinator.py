@@ -196,7 +196,7 @@ def coordinator_expel(s: State, member: int) -> bool:
 @upholds("GRP-4")
 @action()
 def coordinator_fail_over(s: State) -> bool:
-    """Another broker becomes coordinator, and has what is in the log. All that waited for a response waits in vain."""
+    """Another broker becomes coordinator, and has what is in the log. Waiting consumers must ask it again."""
     if s.disturbances >= MAX_DISTURBANCES:
         return False
     s.disturbances = s.disturbances + 1

@@ -86,7 +86,7 @@ def static_member_keeps_its_partitions(before: State, after: State) -> bool:
 
 
 def members_are_in_the_log(s: State) -> bool:
-    """GRP-4: a member that has its assignment of the current generation has it after a fail-over, too.
+    """GRP-4: the assignment that a member has got in the current generation survives a fail-over.
 
     Harm: A member has its assignment, but the next coordinator would not know that member.
     """

@@ -201,7 +201,7 @@ def coordinator_accept_heartbeat(  # noqa: PLR0913, PLR0917 - the parameters of 
 
 
 def is_accepted(s: State, member: int) -> bool:
-    """Whether a heartbeat of a member is under way that gets an assignment now."""
+    """Whether a member's heartbeat is in flight, and the coordinator would answer it with an assignment now."""
     request = s.heartbeats[member]
     if not request.is_sent or not contains(s.joined, member) or s.unassigned != 0:
         return False
@@ -313,7 +313,7 @@ def available_partitions(s: State, member: int) -> int:
 
 
 def is_fenced(s: State, member: int, epoch: int, owned: int) -> bool:
-    """Whether a heartbeat is refused. One of the previous epoch is not, since the last response may have been lost."""
+    """Whether a heartbeat is refused. The previous epoch is accepted, since the last response may have been lost."""
     if epoch in (0, s.members[member].epoch):
         return False
     if contains(s.away, member) or epoch != s.members[member].previous_epoch:

@@ -131,7 +131,7 @@ def leader_request_any_smaller_isr(s: State, leader: int, followers: int) -> boo
 def leader_request_isr_expand(s: State, leader: int, follower: int) -> bool:
     """The leader asks to add a follower that has fetched up to its high watermark and up to the start of its epoch.
 
-    The high watermark of a new leader may be lower than that of an earlier one, but the start of its own epoch is not.
+    A new leader's high watermark may lag, so a follower that has reached only that offset may lack committed records.
     The request includes the broker epoch with which the follower has fetched.
     """
     if (

@@ -49,7 +49,7 @@ def leader_completeness(s: State) -> bool:
 def has_kept_enough_replicas(s: State) -> bool:
     """Whether fewer than min.insync.replicas eligible replicas have crashed since the ISR last had that many members.
 
-    It is also false if a reassignment has left fewer eligible replicas than that minimum. With one such replica, a
+    It is also false if a reassignment has left fewer eligible replicas than that minimum. If only one is left, a
     single crash can lose a record.
     """
     return s.recent_lossy_restarts < MIN_INSYNC_REPLICAS and not s.has_had_too_few_replicas
@@ -269,7 +269,7 @@ def outdated_fetches_are_refused(before: State, after: State) -> bool:
 
 
 def outdated_isr_changes_are_refused(before: State, after: State) -> bool:
-    """REP-5.isr: the controller accepts a change only at its partition epoch, and at a new member's broker epoch.
+    """REP-5.isr: an accepted ISR change names the current partition epoch, and a new member's current broker epoch.
 
     Harm: A replica joins the ISR because of what it had before a restart.
     """
