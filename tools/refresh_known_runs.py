@@ -13,12 +13,12 @@ import sys
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from functools import partial
+from pathlib import Path
 from typing import Final
 
 from logproof.checkers.environment.choices import choices_from_seed
 from logproof.checkers.host.files.atomic_write import write_atomically
 from logproof.checkers.reference.bugs import SavedBugRun, all_bugs, further_runs
-from logproof.checkers.reference.moves import move_client, next_move
 from logproof.checkers.reference.quorum.checks.controllers import Controllers
 from logproof.checkers.reference.replication.checks.replicas import Replicas
 from logproof.checkers.results.violation import Violation
@@ -39,6 +39,10 @@ from logproof.model.events import Message
 from logproof.specs.log import partition_log
 from logproof.specs.offsets.group_offsets import protocol as group_offsets
 from logproof.specs.rebalancing.consumer_group_offsets import with_offsets as consumer_group
+
+sys.path.insert(0, str(Path(__file__).parents[1]))  # for `tools`
+
+from tools.moves import move_client, next_move
 
 SHRINK_BUDGET: Final = 200_000
 COMPARISONS_WITH_A_SPEC: Final = "coordinator_decides_as_the_spec", "coordinators_keep_to_the_spec"

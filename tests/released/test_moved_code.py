@@ -14,6 +14,7 @@ DELETED_MODULES = {
     "checkers.evidence.results.first_seeds",
     "checkers.fuzzers.coordinators.expected_classic_group",
     "checkers.fuzzers.coordinators.offset_rules",
+    "checkers.fuzzers.moves",
     "checkers.prove.proofs.committed_offsets",
     "checkers.prove.proofs.log_order",
     "checkers.prove.proofs.replication",
