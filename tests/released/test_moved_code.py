@@ -20,6 +20,7 @@ DELETED_MODULES = {
     "checkers.prove.proofs.replication",
     "specs.language.renamed_bounds",
     "specs.offsets.acknowledged_commits",
+    "systems.kafka_classes.assignors",
 }
 """Inner parts: no page of the API names them, and `logproof list` has none of them as a spec."""
 DELETED_HELPERS = {

@@ -13,7 +13,7 @@ from logproof.model.group.assignors.assignment import Assignment, AssignorFault,
 from logproof.model.group.assignors.catalogue import ASSIGNORS
 from logproof.model.group.assignors.java_hash_order import in_coordinator_order
 from logproof.model.group.assignors.ownership import without_void_claims
-from logproof.systems.apache_kafka.classes.assignors import KafkaAssignors
+from tests.systems.apache_kafka.classes.assignors import KafkaAssignors
 from tests.systems.apache_kafka.classes.traces import read_trace, write_trace
 
 GROUPS = 2_000

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from itertools import starmap
+from pathlib import Path
 
 import msgspec
 
 from logproof.model.group.assignors.assignment import Assignment, AssignorFault, Group, TopicPartition
 from logproof.systems.apache_kafka.classes.build import KafkaBuild
-from logproof.systems.apache_kafka.classes.jvm import SOURCES, Jvm
+from logproof.systems.apache_kafka.classes.jvm import Jvm
 
 
 class Response(msgspec.Struct):
@@ -22,7 +23,7 @@ class KafkaAssignors(Jvm):
     """A JVM with the assignors of consumers and of the group coordinator."""
 
     def __init__(self, build: KafkaBuild) -> None:
-        super().__init__(build, SOURCES / "AssignorDriver.java")
+        super().__init__(build, Path(__file__).with_name("AssignorDriver.java"))
 
     def assign(self, assignor: str, group: Group) -> Assignment:
         """Assign a group, whose members are passed in their order. Raises AssignorFault if the assignor throws."""
