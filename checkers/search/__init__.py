@@ -5,7 +5,6 @@ offers simpler cases, and that can be saved. The engine owns the rest:
 
 - `seeds`: runs seeds, in one process or in `workers`, and derives the verdict from what the runs have examined.
 - `survey`: goes on after a violation, and keeps the shortest runs for each kind of violation.
-- `hypothesis_choices`: lets Hypothesis make the choices in place of a seed.
 - `shrinking`: the loop that shrinks any case. `choice_case` is the case of a subject that has none of its own.
 - `saved` and `story`: the file of a failing run, and the text that tells it.
 - `table`: what a subject needs to give verdicts in `logproof verify`, among it a control.

@@ -10,9 +10,9 @@ from hypothesis.errors import NoSuchExample
 from logproof.checkers.reference.bugs import fuzzers_for
 from logproof.checkers.reference.fuzzers import FUZZERS, is_of_cluster
 from logproof.checkers.search.choice_case import shrink
-from logproof.checkers.search.hypothesis_choices import runs_of
 from logproof.checkers.search.seeds import run_seeds
 from logproof.checkers.simulator.bugs import PARTS
+from tests.checkers.search.hypothesis_choices import runs_of
 from tests.mutation.runner import cpu_seconds
 
 RUNS = 20

@@ -8,10 +8,10 @@ from hypothesis import strategies as st
 from hypothesis.control import current_build_context
 
 from logproof.checkers.reference.fuzzers import FUZZERS, is_of_cluster
-from logproof.checkers.search.hypothesis_choices import DrawnRun, runs_of
 from logproof.checkers.search.saved import save
 from logproof.testing.kept_files import shorten_path
 from logproof.testing.pytest_plugin import kept_file
+from tests.checkers.search.hypothesis_choices import DrawnRun, runs_of
 from tests.guarantees.cases import area_of
 from tests.guarantees.conftest import blame
 from tests.guarantees.driving import gate_settings, with_gate_seed

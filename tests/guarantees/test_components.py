@@ -8,7 +8,7 @@ import pytest
 from hypothesis import find, settings
 
 from logproof.checkers.reference.fuzzers import FUZZERS
-from logproof.checkers.search.hypothesis_choices import runs_of
+from tests.checkers.search.hypothesis_choices import runs_of
 from tests.guarantees.components import drive_components
 
 test_whatever_hypothesis_does_to_a_component = pytest.mark.gate(drive_components(examples=12))

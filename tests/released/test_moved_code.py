@@ -18,6 +18,7 @@ DELETED_MODULES = {
     "checkers.prove.proofs.committed_offsets",
     "checkers.prove.proofs.log_order",
     "checkers.prove.proofs.replication",
+    "checkers.search.hypothesis_choices",
     "specs.language.renamed_bounds",
     "specs.offsets.acknowledged_commits",
     "systems.kafka_classes.assignors",

@@ -28,7 +28,7 @@ from logproof.checkers.environment.choices import (
 )
 from logproof.checkers.environment.splitmix64 import SplitMix64
 from logproof.checkers.results.verdict import UserError
-from logproof.checkers.search.hypothesis_choices import draw_choices
+from tests.checkers.search.hypothesis_choices import draw_choices
 
 
 def walk(choices: Choices) -> str:

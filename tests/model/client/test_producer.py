@@ -9,7 +9,6 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from logproof.checkers.environment.choices import choices_from_seed, first_alternatives
-from logproof.checkers.search.hypothesis_choices import draw_choices
 from logproof.model.client.backoff import DRAWS, backoff_ms
 from logproof.model.client.partitioner import partition_of
 from logproof.model.client.producer import Producer, Sending
@@ -20,6 +19,7 @@ from logproof.model.log.records.batch import check_batch, records
 from logproof.model.log.records.record import Record
 from logproof.model.log.records.varint import INT32_MAX
 from logproof.model.protocol import Error, Leader, Produced
+from tests.checkers.search.hypothesis_choices import draw_choices
 from tests.model.client.partition import Partition
 
 pytestmark = pytest.mark.guarantees("TXN-1")

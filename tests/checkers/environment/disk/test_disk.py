@@ -22,8 +22,8 @@ from logproof.checkers.environment.choices import (
 from logproof.checkers.environment.disk.disk import Crashed, Image, SimulatedDisk
 from logproof.checkers.environment.disk.medium import Journal, Medium, NameOrder
 from logproof.checkers.environment.disk.page_cache import GARBAGE, tearing_points
-from logproof.checkers.search.hypothesis_choices import draw_choices
 from logproof.model.log.disk.disk import DiskError, DiskFull, ReadFailed
+from tests.checkers.search.hypothesis_choices import draw_choices
 
 SMALL = Medium(sector_bytes=4)
 Program = Callable[[SimulatedDisk], None]
