@@ -1,1 +1,1 @@
-"""Checks of partition assignments: whether they are valid, how balanced they are, and how far from the optimum."""
+"""Checks of partition assignments: whether they are valid, how balanced they are, and how much they move."""

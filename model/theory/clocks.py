@@ -55,27 +55,6 @@ def vector_entry(previous: int, received: int, *, is_own: bool) -> int:
     return max(previous, received) + (1 if is_own else 0)
 
 
-def lamport_times(run: Run) -> list[int]:
-    """The Lamport time of each event."""
-    times = list[int]()
-    latest = dict[int, int]()
-    for event in run:
-        received = 0 if event.received_from is None else times[event.received_from]
-        latest[event.process] = lamport_time(latest.get(event.process, 0), received)
-        times.append(latest[event.process])
-    return times
-
-
-def vector_times(run: Run, processes: int, entry: Entry = vector_entry) -> list[Vector]:
-    """The vector time of each event, where processes are numbered from 0."""
-    times = list[Vector]()
-    latest = [(0,) * processes] * processes
-    for event in run:
-        latest[event.process] = vector_time(event, times, latest[event.process], entry)
-        times.append(latest[event.process])
-    return times
-
-
 def vector_table(run: Run, processes: int) -> NDArray[np.int32]:
     """The vector time of each event as a row. For long runs, this is faster than `vector_times`."""
     table = np.zeros((len(run) + 1, processes), np.int32)  # the last row is the clock before any event

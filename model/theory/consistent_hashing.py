@@ -57,11 +57,6 @@ def with_node(ring: Sequence[Point], node: int, positions: Sequence[int]) -> lis
     return points
 
 
-def without_node(ring: Sequence[Point], node: int) -> list[Point]:
-    """The ring without the points of a node."""
-    return [point for point in ring if point[1] != node]
-
-
 def owner_on_ring(ring: Sequence[Point], position: int) -> int:
     """The node of the first point at or after a key's position, around the ring. Takes a binary search."""
     return ring[first_point(ring, position) % len(ring)][1]

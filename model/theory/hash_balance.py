@@ -127,8 +127,3 @@ def balance_of(scheme: str, keys: int, nodes: int, owners: Owners | None = None)
     to_new = targets.count(nodes)  # Nodes count from 0, so the new one has this number.
     p_value = chi_square_p_value(counts)
     return Balance(scheme, nodes, counts, p_value, moved_to_new=to_new, moved_between_old=len(targets) - to_new)
-
-
-def balance_by_nodes(scheme: str, keys: int, nodes: Sequence[int]) -> list[Balance]:
-    """Measure the balance of a scheme for several numbers of nodes."""
-    return [balance_of(scheme, keys, n) for n in nodes]

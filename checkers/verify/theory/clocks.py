@@ -117,20 +117,6 @@ def received_clock_replaces_own() -> PropertyTestResult:
     return try_runs(entry)
 
 
-def smallest_false_order() -> tuple[RunSoFar, tuple[int, int]]:
-    """The smallest run in which Lamport clocks order two events that know nothing of each other, and these events."""
-    return next((run, pair) for run in every_run(EVENTS) if (pair := smaller_but_independent(run)))
-
-
-def smaller_but_independent(run: RunSoFar) -> tuple[int, int] | None:
-    """Two events of which one has a lower Lamport clock, although it did not happen before the other."""
-    for later, causes in enumerate(run.causes):
-        for position in range(len(run.events)):
-            if run.lamport[position] < run.lamport[later] and position not in causes:
-                return position, later
-    return None
-
-
 def checks() -> Iterator[GuaranteeCheck]:
     """The checks of this module."""
     yield from property_test_checks("S", "clocks", clocks_tell_what_happened_before, received_clock_replaces_own)

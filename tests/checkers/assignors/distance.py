@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import dataclass
 
-from logproof.checkers.assignors.optimum import Optimum, optimum
 from logproof.checkers.assignors.quality import loads, moves
 from logproof.model.group.assignors.assignment import Assignment, Group
 from logproof.model.group.assignors.catalogue import Assignor
+from tests.checkers.assignors.optimum import Optimum, optimum
 
 
 def sum_of_squares(loads_: tuple[int, ...]) -> int:

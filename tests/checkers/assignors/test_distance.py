@@ -9,12 +9,13 @@ import pytest
 
 from logproof.checkers.assignors.exhaustive import format_assignment, format_group
 from logproof.checkers.assignors.groups import Sizes, every_group
-from logproof.checkers.assignors.optimum import Optimum, least_moves_of_equal_subscriptions, optimum
+from logproof.checkers.assignors.optimum import least_moves_of_equal_subscriptions
 from logproof.checkers.assignors.quality import has_equal_subscriptions, loads, moves
 from logproof.model.group.assignors.assignment import Assignment, Group, Member, Topic
 from logproof.model.group.assignors.catalogue import ASSIGNORS
 from tests.checkers.assignors.distance import Distance, distance, sum_of_squares
 from tests.checkers.assignors.more_groups import random_group
+from tests.checkers.assignors.optimum import Optimum, optimum
 
 WORLD = Sizes(members=6, topics=3, partitions=18)
 

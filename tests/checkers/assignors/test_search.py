@@ -13,7 +13,6 @@ from logproof.checkers.assignors.groups import (
     small_groups,
     typical_groups,
 )
-from logproof.checkers.assignors.optimum import optimum
 from logproof.checkers.assignors.plain_function import PlainFunction
 from logproof.checkers.assignors.plain_group import from_plain, to_plain
 from logproof.checkers.assignors.promises import ALWAYS, Rebalance, balanced_overall, rules_for, sticky, valid
@@ -24,6 +23,7 @@ from logproof.checkers.environment.choices import choices_from_seed
 from logproof.model.group.assignors.assignment import Assignment, Group, Member, Topic, TopicPartition
 from logproof.model.group.assignors.catalogue import ASSIGNORS
 from tests.checkers.assignors import functions
+from tests.checkers.assignors.optimum import optimum
 
 EVEN = "balanced-overall balanced-if-equal"
 

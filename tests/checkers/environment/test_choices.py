@@ -17,17 +17,14 @@ from logproof.checkers.environment.choices import (
     Choices,
     ChoicesDiffer,
     EveryPath,
-    PathsResult,
-    check_every_path,
     choices_from_record,
     choices_from_seed,
     first_alternatives,
     format_record,
-    parse_record,
-    replay,
 )
 from logproof.checkers.environment.splitmix64 import SplitMix64
 from logproof.checkers.results.verdict import UserError
+from tests.checkers.environment.recordings import PathsResult, check_every_path, parse_record, replay
 from tests.checkers.search.hypothesis_choices import draw_choices
 
 

@@ -6,9 +6,40 @@ import networkx as nx
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from logproof.model.theory.clocks import Event, is_earlier, lamport_times, vector_table, vector_times
+from logproof.model.theory.clocks import (
+    Entry,
+    Event,
+    Run,
+    Vector,
+    is_earlier,
+    lamport_time,
+    vector_entry,
+    vector_table,
+    vector_time,
+)
 
 PROCESSES = 6
+
+
+def lamport_times(run: Run) -> list[int]:
+    """The Lamport time of each event."""
+    times = list[int]()
+    latest = dict[int, int]()
+    for event in run:
+        received = 0 if event.received_from is None else times[event.received_from]
+        latest[event.process] = lamport_time(latest.get(event.process, 0), received)
+        times.append(latest[event.process])
+    return times
+
+
+def vector_times(run: Run, processes: int, entry: Entry = vector_entry) -> list[Vector]:
+    """The vector time of each event, where processes are numbered from 0."""
+    times = list[Vector]()
+    latest = [(0,) * processes] * processes
+    for event in run:
+        latest[event.process] = vector_time(event, times, latest[event.process], entry)
+        times.append(latest[event.process])
+    return times
 
 
 @st.composite

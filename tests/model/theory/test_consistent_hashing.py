@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from itertools import islice, pairwise, permutations, product
 
 import pytest
@@ -9,6 +10,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from logproof.model.theory.consistent_hashing import (
+    Point,
     assign_with_bounded_loads,
     capacity_of,
     jump,
@@ -18,11 +20,15 @@ from logproof.model.theory.consistent_hashing import (
     probes,
     rendezvous,
     with_node,
-    without_node,
 )
 
 HASHES = st.integers(0, 9)
 """Few, so that some are equal."""
+
+
+def without_node(ring: Sequence[Point], node: int) -> list[Point]:
+    """The ring without the points of a node."""
+    return [point for point in ring if point[1] != node]
 
 
 @given(st.lists(HASHES, min_size=2, max_size=6))

@@ -9,7 +9,6 @@ from logproof.model.theory.hash_balance import (
     PERCENT_OVER,
     SCHEMES,
     Balance,
-    balance_by_nodes,
     balance_of,
     chi_square_p_value,
     hash_of,
@@ -55,7 +54,7 @@ def test_bounded_loads_are_bounded_though_keys_move_between_old_nodes(balances: 
 def test_figures_are_the_same_on_every_run() -> None:
     # SplitMix64's first output from seed 0; jump's figures for three sizes.
     assert hash_of(0) == 0xE220A8397B1DCDAF
-    assert [b.moved_to_new for b in balance_by_nodes("jump", 100, (1, 2, 3))] == [47, 43, 22]
+    assert [balance_of("jump", 100, nodes).moved_to_new for nodes in (1, 2, 3)] == [47, 43, 22]
 
 
 def test_the_p_value_is_that_of_the_tables() -> None:

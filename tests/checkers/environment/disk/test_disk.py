@@ -9,20 +9,12 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from logproof.checkers.environment.choices import (
-    Choices,
-    EveryPath,
-    PathsResult,
-    check_every_path,
-    choices_from_seed,
-    format_record,
-    parse_record,
-    replay,
-)
+from logproof.checkers.environment.choices import Choices, EveryPath, choices_from_seed, format_record
 from logproof.checkers.environment.disk.disk import Crashed, Image, SimulatedDisk
 from logproof.checkers.environment.disk.medium import Journal, Medium, NameOrder
 from logproof.checkers.environment.disk.page_cache import GARBAGE, tearing_points
 from logproof.model.log.disk.disk import DiskError, DiskFull, ReadFailed
+from tests.checkers.environment.recordings import PathsResult, check_every_path, parse_record, replay
 from tests.checkers.search.hypothesis_choices import draw_choices
 
 SMALL = Medium(sector_bytes=4)

@@ -5,7 +5,21 @@ from __future__ import annotations
 import pytest
 
 from logproof.checkers.prove.proofs.theory.logical_clocks import PROOFS
-from logproof.checkers.verify.theory.clocks import every_run, received_clock_replaces_own, smallest_false_order
+from logproof.checkers.verify.theory.clocks import EVENTS, RunSoFar, every_run, received_clock_replaces_own
+
+
+def smallest_false_order() -> tuple[RunSoFar, tuple[int, int]]:
+    """The smallest run in which Lamport clocks order two events that know nothing of each other, and these events."""
+    return next((run, pair) for run in every_run(EVENTS) if (pair := smaller_but_independent(run)))
+
+
+def smaller_but_independent(run: RunSoFar) -> tuple[int, int] | None:
+    """Two events of which one has a lower Lamport clock, although it did not happen before the other."""
+    for later, causes in enumerate(run.causes):
+        for position in range(len(run.events)):
+            if run.lamport[position] < run.lamport[later] and position not in causes:
+                return position, later
+    return None
 
 
 def test_every_small_run_agrees_with_the_definition() -> None:
