@@ -39,20 +39,6 @@ class Cover:
         return iter(np.split(self.edges, self.ends[:-1]))
 
 
-def restrict(graph: Graph, allowed: Array) -> Graph:
-    """The part of a graph that can be reached by some edges alone. The nodes keep their numbers."""
-    sources = np.repeat(np.arange(graph.nodes), np.diff(graph.indptr))
-    part = select_edges(graph, sources, allowed)
-    is_reached = part.depths.distance >= 0
-    return select_edges(graph, sources, allowed & is_reached[sources])
-
-
-def select_edges(graph: Graph, sources: Array, is_kept: Array) -> Graph:
-    """A graph with only some of its edges. `sources` has the node at which each edge starts."""
-    indptr = np.concatenate([[0], np.cumsum(np.bincount(sources[is_kept], minlength=graph.nodes))])
-    return Graph(indptr, graph.targets[is_kept], graph.labels[is_kept], graph.initial, graph.label_count)
-
-
 def shortest_cover(graph: Graph) -> Cover:
     """Find walks that take every edge with the fewest steps. Every edge must be reachable.
 

@@ -65,11 +65,6 @@ def claim_term(value: object) -> z3.BoolRef:
     return bool_term(value)
 
 
-def negation(value: object) -> SymbolicBool:
-    """The negation of a bool."""
-    return SymbolicBool(z3.Not(claim_term(value)))
-
-
 def all_of(values: Iterable[object]) -> SymbolicBool:
     """Whether all values are true, as one term, so that the code does not branch."""
     return SymbolicBool(z3.And(*(claim_term(value) for value in values)))

@@ -23,16 +23,6 @@ Elements = Sequence[tuple[z3.BoolRef, Any]]
 """The operands of `sum`, `min` and `max`: values, each with the condition that it is present."""
 
 
-def all_of(values: Any) -> SymbolicBool:
-    """Whether all values are true. Unlike Python's `all`, it evaluates every value."""
-    return SymbolicBool(simplify(and_(*(bool_term(value) for value in values))))
-
-
-def any_of(values: Any) -> SymbolicBool:
-    """Whether any value is true. Unlike Python's `any`, it evaluates every value."""
-    return SymbolicBool(simplify(or_(*(bool_term(value) for value in values))))
-
-
 def total(elements: Elements) -> Any:
     """The sum of the present elements."""
     result: Any = 0

@@ -39,11 +39,6 @@ class Coverage:
         """The actions of the spec that did not occur."""
         return sorted(action for action, count in self.steps.items() if not count)
 
-    @property
-    def events_without_steps(self) -> list[str]:
-        """The events that never led to a step of the spec."""
-        return sorted(event for event in self.events if not self.changes[event])
-
 
 def coverage_of_run(
     spec_checkers: Sequence[SpecChecker], events: Sequence[TimedEvent], states: Iterable[RareState]

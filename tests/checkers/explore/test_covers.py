@@ -7,7 +7,7 @@ from heapq import heappop, heappush
 import numpy as np
 import pytest
 
-from logproof.checkers.explore.covers import Cover, restrict, shortest_cover
+from logproof.checkers.explore.covers import Cover, shortest_cover
 from logproof.checkers.explore.liveness.fair_components import Graph
 from logproof.checkers.explore.liveness.state_graph import search_for_graph, state_graph
 from logproof.checkers.explore.options import SearchOptions
@@ -101,10 +101,3 @@ def test_all_steps_of_a_spec_are_covered(instance: Instance, edges: int, steps: 
     assert len(walks(graph, cover)) == starts
     assert np.array_equal(np.unique(cover.edges), np.arange(edges))
     assert (graph.edges, len(cover)) == (edges, steps)
-
-
-def test_a_restricted_graph_keeps_what_is_reachable() -> None:
-    graph = graph_of([(0, 1), (0, 2), (1, 3), (2, 3), (3, 0)])
-    part = restrict(graph, graph.labels != 1)
-    assert part.labels.tolist() == [0, 2, 4]
-    assert walks(part, shortest_cover(part)) == [[0, 2, 4]]

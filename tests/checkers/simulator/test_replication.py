@@ -135,7 +135,7 @@ def test_the_coverage_names_steps_that_never_occur_and_events_that_lead_to_none(
     coverage = one.result.coverage
     assert coverage.steps["controller_elect_leader"] == 1
     assert len(coverage.steps_never_taken) == len(one.spec_checkers[0].oracle.expected) - 1
-    assert coverage.events_without_steps == ["send_heartbeat"]
+    assert [event for event in coverage.events if not coverage.changes[event]] == ["send_heartbeat"]
 
 
 def test_a_write_that_is_forgotten_is_found_by_the_full_map() -> None:
