@@ -17,7 +17,7 @@ from pathlib import Path
 
 import pytest
 
-from logproof.checkers.verify.results.costs import seconds_of_fixed_work
+from tools.fixed_work import seconds_of_fixed_work
 
 ROOT = Path(__file__).parents[1]
 TIMES = Path(__file__).with_name("times.json")

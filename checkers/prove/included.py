@@ -12,7 +12,6 @@ from typing import Any, Final, NamedTuple
 from logproof.checkers.host.clock import now
 from logproof.checkers.prove.every_size.clause_controls import BrokenTheorem, Control, StoredTrace
 from logproof.checkers.prove.every_size.dropped_effects import DroppedEffect
-from logproof.checkers.prove.every_size.hypotheses_file import write_table
 from logproof.checkers.prove.every_size.obligations import Obligations, Theorem
 from logproof.checkers.prove.every_size.prover import Outcome, Prover
 from logproof.checkers.prove.every_size.small_sizes import small_proofs
@@ -114,7 +113,7 @@ class ProtocolProof:
         proved = {action.__name__ for action in theorem.instance.spec.actions}
         return tuple(action for action in actions if action not in proved)
 
-    def _theorem_of(self, variant: str) -> Theorem:
+    def theorem_of(self, variant: str) -> Theorem:
         """The theorem in a variant of the spec, or without an effect. A dropped effect may break what is given."""
         effect = next((effect for effect in self.effects.values() if effect.control.variant == variant), None)
         if effect is None:
@@ -142,7 +141,7 @@ class ProtocolProof:
                 obligations.system, theorem.state_predicates, theorem.step_predicates, COMPARED_STATES, seed
             )
         stored = read_table(self.file)
-        prover = replace(self._prover(theorem, seed), hints=None if deep else Hints(read_table(self.cores_file)))
+        prover = replace(self.prover(theorem, seed), hints=None if deep else Hints(read_table(self.cores_file)))
         every = list(obligations.all())
         outcomes = [prover.check(obligation, stored.get(obligation.key)) for obligation in share.of(every)]
         weakened = weakened_properties(theorem.instance.spec.name) if share.number == 0 else []
@@ -158,14 +157,14 @@ class ProtocolProof:
             divided=keys,
         )
 
-    def _prover(self, theorem: Theorem, seed: int = 0) -> Prover:
+    def prover(self, theorem: Theorem, seed: int = 0) -> Prover:
         return Prover(list(small_proofs(theorem, self.sizes)), seed, EFFORT)
 
-    def _controls(self, *, deep: bool) -> dict[str, Control]:
+    def controls(self, *, deep: bool) -> dict[str, Control]:
         of_clauses = (control for _, control in self._clause_controls())
         return {control.key: control for control in (*of_clauses, *(self.deep_controls if deep else ()))}
 
-    def _trace_of(self, control: Control, broken: BrokenTheorem) -> StoredTrace | None:
+    def trace_of(self, control: Control, broken: BrokenTheorem) -> StoredTrace | None:
         stored = read_table(CONTROLS / self.file.name).get(control.key)
         return StoredTrace(*stored) if stored and broken.is_shown_by(StoredTrace(*stored)) else broken.search()
 
@@ -174,16 +173,16 @@ class ProtocolProof:
         for control in self.clauses.values():
             theorem = self.theorem(control.variant)
             changed = replace(theorem, instance=change(theorem.instance))
-            if self._trace_of(control, BrokenTheorem(changed, control)) is None:
+            if self.trace_of(control, BrokenTheorem(changed, control)) is None:
                 return True
         return False
 
     def traced_controls(self, *, deep: bool, share: Share = WHOLE) -> Iterator[NegativeControl]:
         """A bug counts if a real trace violates its property, and Z3 does not prove the first false obligation."""
         is_proved = cache(self._is_proved)
-        for control in share.of_controls(self._controls(deep=deep).values()):
-            broken = BrokenTheorem(self._theorem_of(control.variant), control)
-            trace = self._trace_of(control, broken)
+        for control in share.of_controls(self.controls(deep=deep).values()):
+            broken = BrokenTheorem(self.theorem_of(control.variant), control)
+            trace = self.trace_of(control, broken)
             clauses = tuple(clause for clause, own in self._clause_controls() if own == control)
             if trace is None or not all(map(broken.states_clause, clauses)):
                 detail = f"{control.violates} is not violated, or does not state {', '.join(clauses)}"
@@ -195,21 +194,11 @@ class ProtocolProof:
 
     def _is_proved(self, variant: str, section: str, goal: str) -> bool:
         hypotheses = read_table(self.file).get(f"{section}: {goal}", ())
-        theorem = self._theorem_of(variant).reduced_to((goal, *hypotheses))
+        theorem = self.theorem_of(variant).reduced_to((goal, *hypotheses))
         broken = (one for one in Obligations(theorem).of_section(section) if one.name == goal)
         return all(
             Prover().follows_pointwise(one, hypotheses) or Prover().follows(one, hypotheses, GLANCE) for one in broken
         )
-
-    def update_traces(self) -> list[str]:
-        """Search again for the traces that no longer fit, and store all. Returns the controls that have none."""
-        traces = {
-            key: self._trace_of(control, BrokenTheorem(self._theorem_of(control.variant), control))
-            for key, control in self._controls(deep=True).items()
-        }
-        if traces:
-            write_table(CONTROLS / self.file.name, traces)
-        return [key for key, trace in traces.items() if trace is None]
 
     def control(self, variant: str) -> NegativeControl:
         """An injected bug counts if Z3 does not prove its obligation, and plain Python confirms a counterexample."""
@@ -219,28 +208,6 @@ class ProtocolProof:
         (small,) = small_proofs(theorem, [bounds])
         has_failed = not is_proved and small.counterexample(section, goal) is not None
         return NegativeControl(variant, has_failed, f"{section}: {goal}")
-
-    def update_hypotheses(self) -> list[Outcome]:
-        """Search again for the hypotheses that no longer suffice, and store all. Returns the open obligations."""
-        theorem = self.theorem(FIXED)
-        stored = read_table(self.file)
-        prover = self._prover(theorem)
-        outcomes = [
-            prover.check(obligation, stored[obligation.key]) if obligation.key in stored else prover.search(obligation)
-            for obligation in Obligations(theorem).all()
-        ]
-        write_table(self.file, {outcome.obligation.key: outcome.hypotheses for outcome in outcomes})
-        return [outcome for outcome in outcomes if outcome.hypotheses is None]
-
-    def update_cores(self) -> None:
-        """Prove all obligations from their stored hypotheses, and store the clauses that each query has needed."""
-        theorem = self.theorem(FIXED)
-        stored = read_table(self.file)
-        hints = Hints(read_table(self.cores_file), learns=True)
-        prover = replace(self._prover(theorem), hints=hints)
-        for obligation in Obligations(theorem).all():
-            prover.check(obligation, stored.get(obligation.key))
-        write_table(self.cores_file, hints.used())
 
 
 def read_table(file: Path) -> dict[str, Any]:

@@ -14,12 +14,13 @@ import json
 from collections.abc import Iterator, Sequence
 
 from logproof.checkers.verify.catalogue import all_checks
-from logproof.checkers.verify.results.costs import COSTS, TENTHS_PER_SECOND, seconds_of_fixed_work, stored_costs
+from logproof.checkers.verify.results.costs import COSTS, TENTHS_PER_SECOND, stored_costs
 from logproof.checkers.verify.results.kept_results import KeptResults
 from logproof.checkers.verify.results.runner import run_checks
 from logproof.cli.verify import results_folder
 from logproof.cli.verify_selection import select_checks
 from tools.derived import DerivedFiles
+from tools.fixed_work import seconds_of_fixed_work
 
 
 def checks_with_a_budget() -> list[str]:

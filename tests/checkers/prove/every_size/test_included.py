@@ -21,6 +21,7 @@ from logproof.specs.language.instance import FIXED, Instance, at
 from logproof.specs.log import log_order
 from logproof.specs.replication.small import messages as protocol
 from logproof.specs.replication.whole_replication import spec as whole_protocol
+from tools.derived.hints import update_hypotheses
 
 PROOFS = {name: proof.run for name, proof in proofs().items() if isinstance(proof.run, ProtocolProof)}
 
@@ -101,7 +102,7 @@ def test_hypotheses_that_no_longer_suffice_are_searched_again(monkeypatch, tmp_p
     stored = json.loads(proof.file.read_text())
     monkeypatch.setattr(included, "HYPOTHESES", tmp_path)
     proof.file.write_text(json.dumps({key: [] for key in stored}))
-    assert proof.update_hypotheses() == []
+    assert update_hypotheses(proof) == []
     assert json.loads(proof.file.read_text()).keys() == stored.keys()
 
 
