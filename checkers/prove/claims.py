@@ -16,7 +16,7 @@ import z3
 from logproof.checkers.host.clock import now
 from logproof.checkers.prove.proof import NegativeControl, ProofResult
 from logproof.checkers.prove.symbolic.paths import Paths, TooManyPaths
-from logproof.checkers.prove.symbolic.solver import solver
+from logproof.checkers.prove.symbolic.solver import integer_solver
 from logproof.checkers.prove.symbolic.values import SymbolicBool, SymbolicInt, bool_term
 from logproof.checkers.results.verdict import VerdictName, worst
 from logproof.specs.language import SpecError
@@ -112,7 +112,7 @@ def check_claim(claim: Claim) -> ClaimResult:
 
 def solver_with(formulas: Iterable[z3.BoolRef]) -> z3.Solver:
     """A solver that assumes the given formulas."""
-    query = solver(RLIMIT)
+    query = integer_solver(RLIMIT)
     query.add(*formulas)
     return query
 

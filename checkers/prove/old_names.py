@@ -29,6 +29,11 @@ COVERED_BY: Final = {
     "round_robin_any_subscriptions": "round_robin_any_group",
     "sticky_moves": "sticky_any_group",
     "partition_owners": "consumer_group_offsets",
+    "partition_owners_small": "consumer_group_offsets",
+    "controller_quorum_small": "controller_quorum",
+    "controller_quorum_of_five": "controller_quorum",
+    "cooperative_rebalance_small": "cooperative_rebalance",
+    "idempotent_producer_small": "idempotent_producer",
 }
 SMALL_SPECS: Final = {
     "log_order": "log_order",

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from functools import partial
 
-from logproof.checkers.prove.induction.parallel import in_this_process
 from logproof.checkers.prove.proof import WHOLE, Proof, ProofResult, Share, carry_out_share, join_shares, shares_for
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.verify.check import CheckOutcome, Division
@@ -19,9 +18,8 @@ def division_of(proof: Proof, part: Share, *, is_deep: bool) -> Division:
 
 
 def run_proof(proof: Proof, part: Share = WHOLE, *, is_deep: bool = False) -> CheckOutcome:
-    """Prove the obligations, run the negative controls, or both. The other processors have other checks."""
-    with in_this_process():
-        result = carry_out_share(proof, part, deep=is_deep)
+    """Prove the obligations, run the negative controls, or both."""
+    result = carry_out_share(proof, part, deep=is_deep)
     return outcome_of(proof, part, [result], is_deep=is_deep)
 
 

@@ -177,8 +177,6 @@ CONJUNCTS = (
     later_logs_hold_commits,
 )
 """The inductive invariant, together with the declared ranges of the fields."""
-UNBOUNDED = ("max_epoch",)
-"""The bounds for which the proof allows any value."""
 
 SPEC = replace(
     atomic_steps.SPEC,

@@ -15,6 +15,7 @@ DELETED_MODULES = {
     "checkers.fuzzers.coordinators.expected_classic_group",
     "checkers.fuzzers.coordinators.offset_rules",
     "checkers.fuzzers.moves",
+    "checkers.prove.induction.parallel",
     "checkers.prove.proofs.committed_offsets",
     "checkers.prove.proofs.log_order",
     "checkers.prove.proofs.replication",

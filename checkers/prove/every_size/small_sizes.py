@@ -24,8 +24,6 @@ from logproof.specs.language.instance import Instance
 from logproof.specs.language.schema import Scalar, Shape, Vector
 
 RLIMIT = 30_000_000
-NUMBERS: Final = "bit-vectors"
-"""With integers, a loop up to a field of the state would give a quantifier."""
 SLOTS_MAX: Final = 6
 """Beyond this many slots in a sequence, a bag or a set of records, each action takes this back end many seconds."""
 
@@ -36,7 +34,7 @@ class SmallProof:
     def __init__(self, theorem: Theorem, instance: Instance) -> None:
         self.instance = instance
         conjuncts = *theorem.given, *theorem.conjuncts
-        self._invariant = Invariant(instance, conjuncts, theorem.consequences, theorem.step_predicates, numbers=NUMBERS)
+        self._invariant = Invariant(instance, conjuncts, theorem.consequences, theorem.step_predicates)
         self._sections: dict[str, list[small.Obligation]] = {}
 
     @cached_property
@@ -71,7 +69,7 @@ class SmallProof:
     def first_counterexample(self) -> CounterexampleToInduction | None:
         """A counterexample to any obligation but those about the capacity of containers."""
         try:
-            failures = [one for name in self._invariant.sections for one in self._induction.section(name).failures]
+            failures = [one for name in self._invariant.sections for one in self._induction.failures(name)]
         except SpecError:
             return None
         found = (failure.counterexample for failure in failures if failure.counterexample is not None)
@@ -91,7 +89,7 @@ class SmallProof:
         if section != SAFETY:
             lemmas |= {one.name: one.goal for one in self._section(SAFETY)}
         formulas = {key: formula for key, formula in (lemmas | conjuncts).items() if key in allowed}
-        query = solver(RLIMIT, NUMBERS)
+        query = solver(RLIMIT)
         query.add(z3.Or(*(z3.And(*one.assumptions, z3.Not(one.goal)) for one in obligations)))
         if name in formulas:
             query.add(formulas.pop(name))

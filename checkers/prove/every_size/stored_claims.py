@@ -26,7 +26,6 @@ from logproof.specs.language import Spec
 from logproof.specs.language.instance import FIXED, Instance, variants
 
 RLIMIT: Final = 50_000_000
-NUMBERS: Final = "bit-vectors"
 SHOWN_MAX: Final = 16
 """How many values an example shows. A step has two for each field."""
 UNCHECKED_CONDITIONS: Final = 16
@@ -48,7 +47,7 @@ class Claims:
         self.spec = spec
         self.bounds = {bound.name: bounds.get(bound.name, bound.default) for bound in spec.bounds}
         instance = Instance(spec, self.bounds, variants(spec)[FIXED])
-        self.symbolic = SymbolicInstance(instance, numbers=NUMBERS, unchecked_conditions=UNCHECKED_CONDITIONS)
+        self.symbolic = SymbolicInstance(instance, unchecked_conditions=UNCHECKED_CONDITIONS)
         self.before = self.symbolic.state()
         self.after = self.symbolic.state("'")
         self.fields = [cell.path for cell in self.before.cells]
@@ -111,7 +110,7 @@ class Claims:
         return all(self._query(difference).check() == z3.unsat for difference in differences)
 
     def _query(self, formula: z3.BoolRef) -> z3.Solver:
-        query = solver(RLIMIT, NUMBERS)
+        query = solver(RLIMIT)
         add(query, (*self.before.in_range, *self.after.in_range, formula))
         return query
 

@@ -7,7 +7,6 @@ fewer than k steps leads to such a state, every reachable state is good.
 
 Source: Biere et al., Symbolic Model Checking without BDDs (1999); Sheeran, Singh and Stalmarck, Checking Safety
 Properties Using Induction and a SAT-Solver (2000).
-Left out: instances with unbounded bounds, whose states are not a finite list of scalars.
 """
 
 from __future__ import annotations
@@ -22,7 +21,6 @@ import z3
 from logproof.checkers.counterexample.faults import verdict_on_fault
 from logproof.checkers.prove.induction.counterexample import Disagreement
 from logproof.checkers.prove.induction.induction import replacements
-from logproof.checkers.prove.symbolic.arithmetic import Numbers
 from logproof.checkers.prove.symbolic.decode import plain_state
 from logproof.checkers.prove.symbolic.instance import SymbolicInstance
 from logproof.checkers.prove.symbolic.merging import matching_terms
@@ -88,7 +86,6 @@ def k_induction(
     instance: Instance,
     properties: SafetyProperties,
     steps_max: int,
-    numbers: Numbers = "bit-vectors",
     progress: Callable[[int], None] = lambda _: None,
 ) -> BoundedResult:
     """Search all traces of up to `steps_max` steps, and try to prove the properties for longer ones.
@@ -97,7 +94,7 @@ def k_induction(
     Raises SpecError for a spec without initial states, and for code that can't be run on symbolic values.
     """
     try:
-        unrolling = Unrolling(instance, properties, numbers)
+        unrolling = Unrolling(instance, properties)
         fault = unrolling.initial_fault()
     except TooManyPaths as error:
         return BoundedResult(Unknown(str(error)), steps=-1, k=None, paths=0)
@@ -110,8 +107,8 @@ def k_induction(
 
 def search(unrolling: Unrolling, steps_max: int, progress: Callable[[int], None]) -> BoundedResult:
     """Search all traces, shortest first, and ask after each length whether the induction holds."""
-    from_initial = unrolling.solver(RLIMIT)
-    from_any_state = unrolling.solver(RLIMIT_INDUCTION)
+    from_initial = solver(RLIMIT)
+    from_any_state = solver(RLIMIT_INDUCTION)
     from_initial.add(*unrolling.initial())
     from_any_state.add(*unrolling.state_after(0).in_range)
     for length in range(steps_max + 1):
@@ -141,7 +138,7 @@ def search(unrolling: Unrolling, steps_max: int, progress: Callable[[int], None]
 def vacuity(unrolling: Unrolling, steps_max: int) -> str | None:
     """Which actions never fire, and which predicates that must be reachable are not met, in so few steps."""
     missing = unrolling.possibilities()
-    query = unrolling.solver(RLIMIT)
+    query = solver(RLIMIT)
     query.add(*unrolling.initial())
     for length in range(steps_max + 1):
         if length > 0:
@@ -155,11 +152,11 @@ def vacuity(unrolling: Unrolling, steps_max: int) -> str | None:
 class Unrolling:
     """The traces of an instance as terms, one step at a time."""
 
-    def __init__(self, instance: Instance, properties: SafetyProperties, numbers: Numbers) -> None:
+    def __init__(self, instance: Instance, properties: SafetyProperties) -> None:
         """Runs the properties and the actions once, on an unknown state."""
         self.instance = instance
         self.properties = properties
-        self.symbolic = SymbolicInstance(instance, (), numbers)
+        self.symbolic = SymbolicInstance(instance)
         self.state = self.symbolic.state()
         self.steps = [self.symbolic.step(action, self.state) for action in instance.actions]
         self.states: list[SymbolicState] = []
@@ -191,7 +188,7 @@ class Unrolling:
     def initial_fault(self) -> str | None:
         """The fault that an initial state may meet, or None. A value out of range counts as a fault."""
         start = self.symbolic.initial(self.state)
-        query = self.solver(RLIMIT)
+        query = solver(RLIMIT)
         query.add(*start.in_range)
         for fault in start.faults:
             if query.check(z3.Not(fault.denial)) != z3.unsat:
@@ -256,10 +253,6 @@ class Unrolling:
         """The condition that two states are different."""
         cells = zip(self.state_after(one).cells, self.state_after(other).cells, strict=True)
         return z3.Or(*(old != new for a, b in cells for old, new in matching_terms(a.value, b.value)))
-
-    def solver(self, rlimit: int) -> z3.Solver:
-        """A solver for the terms of this instance."""
-        return solver(rlimit, self.symbolic.numbers)
 
     @property
     def paths(self) -> int:

@@ -1,8 +1,6 @@
 """Counterexamples to induction: a state in which the invariant holds, and a step after which it does not.
 
-Proofs have no bounds, but counterexamples are searched within small ones. There, a hypothesis about all epochs can be
-written out for each of them. So a counterexample is a state in which all conjuncts really hold, not one for which Z3
-has given up. It is also repeated in plain Python.
+Z3 finds it at the bounds of an instance, and it is then repeated in plain Python.
 
 Source: mypyvy, whose counterexamples an independent interpreter replays.
 """
@@ -10,23 +8,20 @@ Source: mypyvy, whose counterexamples an independent interpreter replays.
 from __future__ import annotations
 
 import itertools
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from typing import Any
 
 import z3
 
 from logproof.checkers.counterexample.faults import FAULT_ERRORS, message_of
-from logproof.checkers.prove.symbolic.decode import plain_instance, plain_parameters, plain_state
-from logproof.checkers.prove.symbolic.instance import SymbolicInstance
-from logproof.checkers.prove.symbolic.solver import find_model, ground, instances, skolemize
+from logproof.checkers.prove.symbolic.decode import plain_parameters, plain_state
+from logproof.checkers.prove.symbolic.solver import find_model
 from logproof.checkers.prove.symbolic.steps import SymbolicState, SymbolicStep
 from logproof.specs.language import Predicate, Record
 from logproof.specs.language.instance import Instance, Step
 from logproof.specs.language.schema import show_path, value_at
 
-SIZES = (2, 4, 8)
-"""The search tries these maximum values of the unbounded bounds, in this order."""
 RLIMIT = 60_000_000
 """The resource limit of Z3 for one query. Unlike a timeout, it does not depend on the machine."""
 INITIAL_MAX = 1000
@@ -92,31 +87,21 @@ class CounterexampleToInduction:
 
 
 def find_counterexample(
-    symbolic: SymbolicInstance, state: SymbolicState, conjuncts: Mapping[Predicate, z3.BoolRef], obligation: Obligation
+    instance: Instance, state: SymbolicState, conjuncts: Mapping[Predicate, z3.BoolRef], obligation: Obligation
 ) -> CounterexampleToInduction | None:
-    """A counterexample with the smallest bounds that have one, or None. Raises Disagreement."""
-    constants: list[z3.ArithRef] = []
-    goal = skolemize(obligation.goal, constants)
-    hypotheses = (*obligation.assumptions, *conjuncts.values())
-    sizes = SIZES if symbolic.unknown_bounds else SIZES[:1]  # without unbounded bounds, one query is enough
-    for size in sizes:
-        values = [*constants, *(z3.IntVal(value) for value in range(size + 2))]
-        query = [*ground(hypotheses), *instances(hypotheses, values), z3.Not(goal)]
-        query += (bound.term <= size for bound in symbolic.unknown_bounds)
-        if (model := find_model(query, RLIMIT, symbolic.numbers)) is not None:
-            return replay_model(model, symbolic, state, tuple(conjuncts), obligation)
-    return None
+    """A counterexample, or None if Z3 finds none. Raises Disagreement."""
+    model = find_model((*obligation.assumptions, *conjuncts.values(), z3.Not(obligation.goal)), RLIMIT)
+    return None if model is None else replay_model(model, instance, state, tuple(conjuncts), obligation)
 
 
 def replay_model(
     model: z3.ModelRef,
-    symbolic: SymbolicInstance,
+    instance: Instance,
     state: SymbolicState,
     conjuncts: tuple[Predicate, ...],
     obligation: Obligation,
 ) -> CounterexampleToInduction:
     """The counterexample of a model, after plain Python has confirmed it."""
-    instance = plain_instance(model, symbolic)
     before = plain_state(model, state, instance)
     instance.encode(before)  # which checks the ranges
     for conjunct in conjuncts:
@@ -153,15 +138,6 @@ def is_broken(instance: Instance, obligation: Obligation, before: Record, after:
     return obligation.predicate is not None and not is_met(instance, obligation.predicate, after)
 
 
-def initial_counterexample(symbolic: SymbolicInstance, obligation: Obligation) -> CounterexampleToInduction | None:
-    """An initial state that violates the goal, at the instance's bounds or at small ones, or None."""
-    for instance in (symbolic.instance, *instances_of(symbolic, obligation)):
-        broken = first_broken_initial_state(instance, obligation)
-        if broken is not None:
-            return broken
-    return None
-
-
 def first_broken_initial_state(instance: Instance, obligation: Obligation) -> CounterexampleToInduction | None:
     """The first initial state that violates the goal, computed in plain Python, among the first INITIAL_MAX.
 
@@ -182,14 +158,3 @@ def first_broken_initial_state(instance: Instance, obligation: Obligation) -> Co
         if obligation.predicate is not None and not is_met(instance, obligation.predicate, state):
             return CounterexampleToInduction(instance, obligation.name, state)
     return None
-
-
-def instances_of(symbolic: SymbolicInstance, obligation: Obligation) -> Iterator[Instance]:
-    """Instances with small values of the unbounded bounds for which Z3 finds that the goal does not hold."""
-    if not symbolic.unknown_bounds:
-        return
-    for size in SIZES:
-        query = [*ground(obligation.assumptions), z3.Not(skolemize(obligation.goal, constants=[]))]
-        query += (bound.term <= size for bound in symbolic.unknown_bounds)
-        if (model := find_model(query, RLIMIT)) is not None:
-            yield plain_instance(model, symbolic)

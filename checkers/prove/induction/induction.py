@@ -13,7 +13,7 @@ Left out: liveness; finding the conjuncts.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import cached_property
 from typing import Any, Literal
@@ -26,9 +26,7 @@ from logproof.checkers.prove.induction.counterexample import (
     Obligation,
     find_counterexample,
     first_broken_initial_state,
-    initial_counterexample,
 )
-from logproof.checkers.prove.symbolic.arithmetic import Numbers
 from logproof.checkers.prove.symbolic.instance import SymbolicInstance
 from logproof.checkers.prove.symbolic.merging import matching_terms
 from logproof.checkers.prove.symbolic.paths import TooManyPaths
@@ -51,16 +49,12 @@ RANGES = "ranges"
 
 @dataclass(frozen=True, slots=True)
 class Invariant:
-    """An invariant to prove. The bounds in `unbounded` may have any value."""
+    """An invariant to prove."""
 
     instance: Instance
     conjuncts: tuple[Predicate, ...]
     safety: tuple[Predicate, ...] = ()
     step_properties: tuple[Callable[[Any, Any], bool], ...] = ()
-    unbounded: Collection[str] = ()
-    numbers: Numbers = "integers"
-    """The sort of numbers in Z3. Bit-vectors have the width that the declared ranges need, so they can't be
-    unbounded."""
 
     def __post_init__(self) -> None:
         """Raises SpecError if two actions have the same name, or one is named like another section."""
@@ -92,16 +86,6 @@ class Failure:
         return f"{self.section}: {self.goal}: {self.verdict}{reason}{shown}"
 
 
-@dataclass(frozen=True, slots=True)
-class SectionResult:
-    """The result of one section."""
-
-    name: str
-    obligations: int
-    paths: int
-    failures: tuple[Failure, ...]
-
-
 class Induction:
     """Proves an invariant, one section at a time."""
 
@@ -109,7 +93,7 @@ class Induction:
         """Runs each conjunct once, on an unknown state."""
         self.invariant = invariant
         self.rlimit = rlimit
-        self.symbolic = SymbolicInstance(invariant.instance, invariant.unbounded, invariant.numbers)
+        self.symbolic = SymbolicInstance(invariant.instance)
         self.state = self.symbolic.state()
 
         self.conjuncts: dict[Predicate, z3.BoolRef] = {}
@@ -136,27 +120,14 @@ class Induction:
             self.symbolic.holds(step_property, self.state, after) for step_property in self.invariant.step_properties
         ]
 
-    def section(self, name: str, goals: Collection[str] = (), *, until_failure: bool = False) -> SectionResult:
-        """Check the obligations of a section, or only those in `goals`.
-
-        With `until_failure`, stop at the first that is not met.
-        """
+    def failures(self, section: str) -> list[Failure]:
+        """Check the obligations of a section."""
         failures: list[Failure] = []
-        obligation_count = 0
-        paths_before = self.symbolic.paths_run
         try:
-            for obligation in self.obligations(name):
-                if goals and obligation.name not in goals:
-                    continue
-                obligation_count += 1
-                failure = self.discharge(obligation)
-                if failure is not None:
-                    failures.append(failure)
-                    if until_failure:
-                        break
+            failures.extend(filter(None, map(self.discharge, self.obligations(section))))
         except TooManyPaths as error:
-            failures.append(Failure(name, error.function, "unknown", reason=str(error)))
-        return SectionResult(name, obligation_count, self.symbolic.paths_run - paths_before, tuple(failures))
+            failures.append(Failure(section, error.function, "unknown", reason=str(error)))
+        return failures
 
     # ------------------------------------------------------------------------------------------------ queries
 
@@ -176,10 +147,9 @@ class Induction:
     def initial_obligations(self) -> Iterator[Obligation]:
         """The obligations for the initial states: no faults, the ranges, and every conjunct."""
         initial = self.symbolic.initial(self.state)
-        assumptions = (*self.symbolic.bounds_in_range, *initial.in_range)
         for fault in initial.faults:
-            yield Obligation(INITIAL, fault.message, assumptions, fault.denial)
-        assumptions = (*assumptions, initial.accepted)
+            yield Obligation(INITIAL, fault.message, initial.in_range, fault.denial)
+        assumptions = (*initial.in_range, initial.accepted)
         yield Obligation(INITIAL, RANGES, assumptions, self.symbolic.ranges(self.state, initial.values))
         to_initial_state = replacements(self.state, initial.values)
         for predicate in self.invariant.conjuncts:
@@ -222,12 +192,12 @@ class Induction:
             self.check_in_python(obligation)
             return None
         if obligation.section == INITIAL:
-            counterexample = initial_counterexample(self.symbolic, obligation)
+            counterexample = first_broken_initial_state(self.invariant.instance, obligation)
         else:
-            counterexample = find_counterexample(self.symbolic, self.state, self.conjuncts, obligation)
+            counterexample = find_counterexample(self.invariant.instance, self.state, self.conjuncts, obligation)
         if counterexample is not None:
             return Failure(obligation.section, obligation.name, "violated", counterexample)
-        return Failure(obligation.section, obligation.name, "unknown", reason=reason or "found no small counterexample")
+        return Failure(obligation.section, obligation.name, "unknown", reason=reason or "found no counterexample")
 
     def check_in_python(self, obligation: Obligation) -> None:
         """Evaluate a conjunct that is proved for the initial states in plain Python too. Raises Disagreement."""
@@ -240,13 +210,12 @@ class Induction:
 
     def run_solver(self, obligation: Obligation) -> tuple[z3.CheckSatResult, str]:
         """Ask Z3 whether the goal follows. The string says why if it has given up."""
-        numbers = self.invariant.numbers
         if obligation.section == INITIAL:
-            return check_entailment(obligation.assumptions, obligation.goal, self.rlimit, numbers)
+            return check_entailment(obligation.assumptions, obligation.goal, self.rlimit)
         if self._hypotheses is None or self._last_assumptions is not obligation.assumptions:
             short = (term for predicate, term in self.conjuncts.items() if predicate in self.short_conjuncts)
             rlimit = min(RLIMIT_FEW_HYPOTHESES, self.rlimit)
-            self._hypotheses = Hypotheses((*obligation.assumptions, *short), rlimit, numbers)
+            self._hypotheses = Hypotheses((*obligation.assumptions, *short), rlimit)
             self._last_assumptions = obligation.assumptions
         own_conjunct = (
             conjunct
@@ -256,7 +225,7 @@ class Induction:
         if self._hypotheses.entail(obligation.goal, *own_conjunct):
             return z3.unsat, ""
         all_hypotheses = (*obligation.assumptions, *self.conjuncts.values())
-        return check_entailment(all_hypotheses, obligation.goal, self.rlimit, numbers)
+        return check_entailment(all_hypotheses, obligation.goal, self.rlimit)
 
 
 def replacements(state: SymbolicState, values: Sequence[Any]) -> list[tuple[Any, Any]]:
@@ -275,5 +244,5 @@ def is_short(formula: z3.BoolRef) -> bool:
         term = todo.pop()
         if term.get_id() not in seen:
             seen.add(term.get_id())
-            todo += term.children() if not z3.is_quantifier(term) else [term.body()]
+            todo += term.children()
     return len(seen) <= SHORT_SUBTERMS_MAX

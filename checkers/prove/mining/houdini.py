@@ -15,7 +15,7 @@ from typing import Final, NamedTuple
 import z3
 
 from logproof.checkers.prove.every_size.obligations import Theorem
-from logproof.checkers.prove.every_size.small_sizes import NUMBERS, RLIMIT, is_overflow
+from logproof.checkers.prove.every_size.small_sizes import RLIMIT, is_overflow
 from logproof.checkers.prove.induction.induction import replacements
 from logproof.checkers.prove.mining.clauses import Clause, Clauses
 from logproof.checkers.prove.symbolic.decode import plain_state
@@ -42,10 +42,10 @@ class Houdini:
         """Those that have not been dropped."""
         self._clauses = clauses
         self._instance = theorem.instance
-        self._symbolic = SymbolicInstance(theorem.instance, (), NUMBERS)
+        self._symbolic = SymbolicInstance(theorem.instance)
         self._state = self._symbolic.state()
         self._after = self._symbolic.state("'")
-        self._solver = solver(RLIMIT, NUMBERS)
+        self._solver = solver(RLIMIT)
         self._switches: dict[Clause, Switches] = {}
         self._is_step = z3.Bool("a step is taken")
         self._theorem_is_broken = z3.Bool("the theorem is broken")

@@ -7,19 +7,13 @@ says where, so that a negative control checks only one obligation.
 
 from __future__ import annotations
 
-from functools import partial
-
-from logproof.checkers.host.clock import now
 from logproof.checkers.prove.every_size.clause_controls import Control
 from logproof.checkers.prove.every_size.dropped_effects import DroppedEffect
 from logproof.checkers.prove.every_size.obligations import Theorem
 from logproof.checkers.prove.included import Break, ProtocolProof
-from logproof.checkers.prove.induction.induction import Invariant
-from logproof.checkers.prove.induction.parallel import Task, prove_sections
-from logproof.checkers.prove.proof import Proof, ProofResult
 from logproof.checkers.prove.proofs.declared_controls import declared_controls
 from logproof.specs.language.calls import Function
-from logproof.specs.language.instance import FIXED, at, variants
+from logproof.specs.language.instance import at, variants
 from logproof.specs.offsets.group_offsets.properties import commits_come_in_turn
 from logproof.specs.offsets.group_offsets.protocol import SPEC as OFFSETS
 from logproof.specs.rebalancing import committed_offsets, handover_invariant
@@ -36,11 +30,10 @@ from logproof.specs.rebalancing.consumer_group_offsets import (
     static_members,
 )
 from logproof.specs.rebalancing.consumer_group_offsets import spec as consumer_group_offsets
-from logproof.specs.rebalancing.consumer_group_offsets.inductive_invariant import CONJUNCTS, SAFETY, UNBOUNDED
+from logproof.specs.rebalancing.consumer_group_offsets.inductive_invariant import CONJUNCTS, SAFETY
 from logproof.specs.rebalancing.consumer_group_offsets.state import State
 
 MEMBERS = 3
-PARTITIONS = 3
 BREAKS = {
     "untaken_partitions_not_named": ("consumer_send_heartbeat", "heartbeats_name_what_consumers_have"),
     "old_assignment_applied": ("consumer_handle_response", "joining_consumers_have_nothing"),
@@ -49,25 +42,6 @@ BREAKS = {
     "owned_partition_released": ("coordinator_accept_heartbeat", "consumers_have_what_is_assigned"),
 }
 """The section and the obligation that each injected bug breaks, with two members and one partition."""
-
-
-def ownership_invariant(variant: str, members: int, partitions: int) -> Invariant:
-    """One owner per partition, for any number of epochs."""
-    instance = at(protocol.SPEC, variant, members=members, partitions=partitions, commits=0)
-    return Invariant(instance, CONJUNCTS, SAFETY, (properties.fenced_heartbeats_change_nothing,), UNBOUNDED)
-
-
-def prove_owners(*, deep: bool) -> ProofResult:
-    """All sections, and all injected bugs in `BREAKS` if `deep`, otherwise two of them."""
-    started = now()
-    build = partial(ownership_invariant, FIXED, MEMBERS, PARTITIONS)
-    tasks = [Task(build, section) for section in build().sections]
-    ablations = [*BREAKS] if deep else ["untaken_partitions_not_named", "old_assignment_applied"]
-    controls = {}
-    for ablation in ablations:
-        section, goal = BREAKS[ablation]
-        controls[ablation] = Task(partial(ownership_invariant, ablation, members=2, partitions=1), section, (goal,))
-    return prove_sections(tasks, controls, started)
 
 
 def ownership_theorem(variant: str) -> Theorem:
@@ -171,7 +145,6 @@ EVERY_SIZE = ProtocolProof(
         ),
     ),
 )
-GUARANTEES = ("GRP-1",)
 PROOFS = (
     EVERY_SIZE.as_proof(
         "In a consumer group of KIP-848, a partition has one owner and one member that may commit it, and fenced "
@@ -181,13 +154,5 @@ PROOFS = (
         "come in turn. Members give up only what moves, and a static member keeps its partitions until its "
         "session ends. No step of the group breaks the theorem of `group_offsets`.",
         supports=("END-1", "OFF-2", "TXN-4"),
-    ),
-    Proof(
-        "partition_owners_small",
-        GUARANTEES,
-        "The statement of `consumer_group_offsets` without commit requests, by the back end for given sizes.",
-        {"members": MEMBERS, "partitions": PARTITIONS, "epochs": "any"},
-        prove_owners,
-        deep_only=True,
     ),
 )

@@ -6,22 +6,14 @@ break the proof.
 
 from __future__ import annotations
 
-from functools import partial
-
-from logproof.checkers.host.clock import now
 from logproof.checkers.prove.every_size.clause_controls import Control
 from logproof.checkers.prove.every_size.dropped_effects import DroppedEffect
 from logproof.checkers.prove.every_size.obligations import Theorem
 from logproof.checkers.prove.included import Break, ProtocolProof
-from logproof.checkers.prove.induction.induction import Invariant
-from logproof.checkers.prove.induction.parallel import Task, prove_sections
-from logproof.checkers.prove.proof import Proof, ProofResult
-from logproof.specs.language.instance import FIXED, at
+from logproof.specs.language.instance import at
 from logproof.specs.transactions.sequence_window import MAX_RECORDS, SPEC, State, handle_produce
 
 REPLICAS = 3
-REPLICAS_DEEP = 5
-UNBOUNDED = ("max_records", "window", "max_epoch")
 BREAKS = {
     "one_batch_remembered": ("handle_produce", "sequences_are_offsets"),
     "one_more_in_flight": ("send", "logs_end_within_the_window"),
@@ -29,24 +21,6 @@ BREAKS = {
     "acknowledged_before_replication": ("acknowledge", "logs_end_within_the_window"),
 }
 """The section and the obligation that each injected bug breaks."""
-
-
-def producer_invariant(variant: str, replicas: int) -> Invariant:
-    """All properties. With an injected bug all bounds stay, since Z3 finds no counterexample under quantifiers."""
-    unbounded = UNBOUNDED if variant == FIXED else ()
-    return Invariant(at(SPEC, variant, replicas=replicas), SPEC.invariants, unbounded=unbounded)
-
-
-def prove_idempotent_producer(*, deep: bool) -> ProofResult:
-    """Three replicas, or five in a deep run."""
-    started = now()
-    build = partial(producer_invariant, FIXED, REPLICAS_DEEP if deep else REPLICAS)
-    tasks = [Task(build, section) for section in build().sections]
-    controls = {
-        ablation: Task(partial(producer_invariant, ablation, REPLICAS), section, (goal,))
-        for ablation, (section, goal) in BREAKS.items()
-    }
-    return prove_sections(tasks, controls, started)
 
 
 def producer_theorem(variant: str) -> Theorem:
@@ -69,19 +43,9 @@ EVERY_SIZE = ProtocolProof(
     },
     effects={"TXN-1.once": FORGOTTEN_SEQUENCE, "TXN-1.order": FORGOTTEN_SEQUENCE},
 )
-GUARANTEES = ("TXN-1",)
 PROOFS = (
     EVERY_SIZE.as_proof(
         "Each record is appended once and in order, through retries and elections, if a replica remembers as many "
         "batches as can be in flight."
-    ),
-    Proof(
-        "idempotent_producer_small",
-        GUARANTEES,
-        "The statement of `idempotent_producer`, by the back end for given sizes.",
-        {"replicas": REPLICAS, **dict.fromkeys(UNBOUNDED, "any"), "steps": "any"},
-        prove_idempotent_producer,
-        deep_only=True,
-        bounds_deep={"replicas": REPLICAS_DEEP},
     ),
 )

@@ -12,7 +12,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar
-from typing import Any, Literal
+from typing import Any
 
 import z3
 
@@ -20,26 +20,20 @@ from logproof.checkers.prove.symbolic.forks import decide
 from logproof.checkers.prove.symbolic.terms import identity, ite, number, width_of
 from logproof.specs.language import SpecError
 
-Numbers = Literal["integers", "bit-vectors"]
 Term = Any
 """A z3.ArithRef or a z3.BitVecRef."""
 
-_numbers: ContextVar[Numbers] = ContextVar("numbers", default="integers")
+_are_bits = ContextVar("are bits", default=False)
 
 
 @contextmanager
-def using_sort(numbers: Numbers) -> Iterator[None]:
-    """Within the block, let new terms be integers or bit-vectors."""
-    token = _numbers.set(numbers)
+def using_bit_vectors() -> Iterator[None]:
+    """Within the block, let new terms be bit-vectors, as those of specs are. Elsewhere they are integers."""
+    token = _are_bits.set(True)
     try:
         yield
     finally:
-        _numbers.reset(token)
-
-
-def are_bits() -> bool:
-    """Whether new terms are bit-vectors."""
-    return _numbers.get() == "bit-vectors"
+        _are_bits.reset(token)
 
 
 def bits_for(*values: int) -> int:
@@ -48,13 +42,13 @@ def bits_for(*values: int) -> int:
 
 
 def unknown(name: str, low: int, high: int) -> Term:
-    """An unknown number. As a bit-vector, it can hold at least the numbers from `low` to `high`, inclusive."""
-    return z3.BitVec(name, bits_for(low, high)) if are_bits() else z3.Int(name)
+    """An unknown bit-vector, which can hold at least the numbers from `low` to `high`, inclusive."""
+    return z3.BitVec(name, bits_for(low, high))
 
 
 def constant(value: int) -> Term:
     """The term of a known number."""
-    return z3.BitVecVal(value, bits_for(value)) if are_bits() else number(value)
+    return z3.BitVecVal(value, bits_for(value)) if _are_bits.get() else number(value)
 
 
 def constant_like(term: Term, value: int) -> Term:
@@ -157,9 +151,7 @@ def if_term(condition: z3.BoolRef, then: Term, otherwise: Term) -> Term:
 
 
 def count_true(truths: Sequence[z3.BoolRef]) -> Term:
-    """The number of conditions that are true."""
-    if not are_bits():
-        return z3.Sum(*(z3.If(truth, 1, 0) for truth in truths))
+    """The number of conditions that are true, as a bit-vector."""
     one, zero = with_common_width(constant(1), z3.BitVecVal(0, bits_for(len(truths))))
     return z3.Sum(*(z3.If(truth, one, zero) for truth in truths))
 

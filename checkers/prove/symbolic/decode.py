@@ -10,8 +10,7 @@ from typing import Any
 
 import z3
 
-from logproof.checkers.prove.symbolic.cells import Cell, Table
-from logproof.checkers.prove.symbolic.instance import SymbolicInstance
+from logproof.checkers.prove.symbolic.cells import Cell
 from logproof.checkers.prove.symbolic.state import SymbolicArray, SymbolicRecord
 from logproof.checkers.prove.symbolic.steps import SymbolicState
 from logproof.checkers.prove.symbolic.values import SymbolicBool, SymbolicInt, SymbolicSet
@@ -34,14 +33,8 @@ def plain_value(model: z3.ModelRef, value: Any) -> int:
     return int(value)
 
 
-def plain_instance(model: z3.ModelRef, symbolic: SymbolicInstance) -> Instance:
-    """The instance with the bounds that a model gives to the unknown ones."""
-    bounds = {name: plain_value(model, value) for name, value in symbolic.bounds.items()}
-    return Instance(symbolic.instance.spec, bounds, symbolic.instance.variant)
-
-
 def plain_state(model: z3.ModelRef, state: SymbolicState, instance: Instance) -> Record:
-    """The state that a model describes. `instance` must have the model's bounds."""
+    """The state that a model describes."""
     plain = instance.struct.default()
     for path, value in plain_cells(model, state.record, plain):
         holder, key = path
@@ -56,10 +49,6 @@ def plain_cells(model: z3.ModelRef, node: Any, plain: Any) -> list[tuple[tuple[A
         holder = plain.values
         if isinstance(inner, Cell):
             pairs.append(((holder, key), plain_value(model, inner.value)))
-        elif isinstance(inner, Table):
-            for index, row in enumerate(holder[key].values):
-                for name, cell in inner.columns.items():
-                    pairs.append(((row.values, name), plain_value(model, cell.value.at(z3.IntVal(index)))))
         else:
             pairs += plain_cells(model, inner, holder[key])
     return pairs

@@ -19,9 +19,6 @@ class Forks(Protocol):
     def decide(self, condition: z3.BoolRef) -> bool:
         """The outcome of a condition on the current path."""
 
-    def assume_ranges(self, *facts: z3.BoolRef) -> None:
-        """Assume facts that hold for every state in range."""
-
 
 _forks: ContextVar[Forks] = ContextVar("forks")
 
@@ -39,8 +36,3 @@ def using_forks(forks: Forks) -> Iterator[None]:
 def decide(condition: z3.BoolRef) -> bool:
     """The outcome of a condition on the current path."""
     return _forks.get().decide(condition)
-
-
-def assume_ranges(*facts: z3.BoolRef) -> None:
-    """Assume facts on the current paths that hold for every state in range."""
-    _forks.get().assume_ranges(*facts)

@@ -2,17 +2,16 @@
 
 The functions are rebound as `Instance` does it, with three differences. Every function that they call is run on all its
 paths, which are merged when it returns. `all`, `any`, `min` and `max` build terms and decide nothing. The set
-operations of the spec language work on symbolic sets. Bounds may be unknown: an array whose length depends on one has a
-column for each field, and `all` over a range with an unknown end becomes a quantifier.
+operations of the spec language work on symbolic sets. Numbers are bit-vectors, and no term has a quantifier.
 
-Left out: quantifiers for `for` statements; over a range with an unknown end, they fork for each number of rounds.
+Left out: unknown bounds, for which there is the back end for every size.
 """
 
 from __future__ import annotations
 
 import inspect
 import itertools
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import cached_property, partial, wraps
 from types import BuiltinFunctionType, FunctionType, ModuleType
 from typing import Any, cast
@@ -20,11 +19,10 @@ from typing import Any, cast
 import z3
 
 from logproof.checkers.compiler.translation.translate import Translator
-from logproof.checkers.prove.symbolic import arithmetic, merging
+from logproof.checkers.prove.symbolic import arithmetic
 from logproof.checkers.prove.symbolic import operators as operations
 from logproof.checkers.prove.symbolic.bags import canonical_conditions, canonical_values
-from logproof.checkers.prove.symbolic.cells import Cell, Row, Table, as_declared
-from logproof.checkers.prove.symbolic.merging import Column
+from logproof.checkers.prove.symbolic.cells import Cell, as_declared
 from logproof.checkers.prove.symbolic.paths import PathResult, Paths
 from logproof.checkers.prove.symbolic.quantifiers import (
     SymbolicIterator,
@@ -33,7 +31,7 @@ from logproof.checkers.prove.symbolic.quantifiers import (
     quantify,
     with_positions,
 )
-from logproof.checkers.prove.symbolic.ranges import array_length, limits, lowest, refuse_open_domains, refuse_open_sizes
+from logproof.checkers.prove.symbolic.ranges import limits, lowest
 from logproof.checkers.prove.symbolic.solver import solver
 from logproof.checkers.prove.symbolic.state import (
     Aggregate,
@@ -52,7 +50,6 @@ from logproof.checkers.prove.symbolic.steps import InitialStates, SymbolicState,
 from logproof.checkers.prove.symbolic.terms import and_, or_, simplify
 from logproof.checkers.prove.symbolic.values import SymbolicBool, SymbolicInt, SymbolicSet, bool_term
 from logproof.specs import language
-from logproof.specs.language import SpecError
 from logproof.specs.language.array_parameters import by_numbers
 from logproof.specs.language.elements import by_positions
 from logproof.specs.language.indexes import counts_from_end
@@ -92,39 +89,10 @@ def is_checked_with_its_caller(function: FunctionType) -> bool:
 class SymbolicInstance:
     """A spec instance whose functions run on symbolic values."""
 
-    def __init__(
-        self,
-        instance: Instance,
-        unbounded: Collection[str] = (),
-        numbers: arithmetic.Numbers = "integers",
-        unchecked_conditions: int = 0,
-    ) -> None:
-        """The bounds in `unbounded` may have any value from their lowest up. See `Paths` for `unchecked_conditions`.
-
-        Raises SpecError for unbounded bounds with bit-vectors, because a bit-vector has a largest value.
-        """
+    def __init__(self, instance: Instance, unchecked_conditions: int = 0) -> None:
+        """See `Paths` for `unchecked_conditions`."""
         self.instance = instance
-        self.numbers = numbers
         self.unchecked_conditions = unchecked_conditions
-        declared = {bound.name: bound for bound in instance.spec.bounds}
-        for name in unbounded:
-            if name not in declared:
-                raise SpecError(f"{instance.spec.name} has no bound {name!r}; it has {', '.join(declared) or 'none'}")
-            for premise in declared[name].premises:
-                file, line = premise.place
-                raise SpecError(f"{file}:{line}: this line tests {name}, so a proof can't cover all its values")
-        if unbounded and numbers == "bit-vectors":
-            raise SpecError(
-                f"{instance.spec.name}: {', '.join(unbounded)} may have any value, which needs unbounded integers; "
-                "bit-vectors have a largest one"
-            )
-        unknown_bounds = {name: SymbolicInt(z3.Int(f"bound!{name}")) for name in unbounded}
-        self.bounds: dict[str, Any] = instance.bounds | unknown_bounds
-        self.unknown_bounds = tuple(unknown_bounds.values())
-        """The symbolic values of the unbounded bounds."""
-        refuse_open_sizes(instance.spec.state.fields.items(), self.bounds)
-        self.bounds_in_range = tuple(bool_term(value >= declared[name].low) for name, value in unknown_bounds.items())
-        """The conditions that the unbounded bounds are not below their lowest values."""
         self._translator = Translator.of(instance)
         self._translator.accepting.add(cast("FunctionType", instance.spec.initial))
         self._bags = instance.packing.bags
@@ -143,34 +111,29 @@ class SymbolicInstance:
         if scalar.kind == "set":
             members = tuple(z3.Bool(f"{name}.{member}") for member in range(scalar.high.bit_length()))
             return SymbolicSet(members, z3.Bool(f"{name}.none") if scalar.optional else None)
-        with arithmetic.using_sort(self.numbers):
-            return SymbolicInt(arithmetic.unknown(name, scalar.low, scalar.high))
+        return SymbolicInt(arithmetic.unknown(name, scalar.low, scalar.high))
 
     def state(self, suffix: str = "") -> SymbolicState:
         """An unknown state. Its constants have the paths of its fields as names."""
-        record = SymbolicRecord(self.instance.struct, UnknownValues(self, suffix))
+        record = SymbolicRecord(self.instance.struct, lambda path, scalar: self.value(path + suffix, scalar))
         cells = tuple(cells_of(record))
-        limits = (limit for cell in cells for limit in self.limits(cell.declared, cell.scalar, cell.value))
-        return SymbolicState(record, cells, (*self.bounds_in_range, *limits, *canonical_conditions(record, self._bags)))
-
-    def limits(self, declared: Any, scalar: Scalar, value: Any) -> Iterator[z3.BoolRef]:
-        """The conditions that a value is in the range of its type."""
-        return limits(declared, scalar, value, self.bounds)
+        in_range = (limit for cell in cells for limit in limits(cell.scalar, cell.value))
+        return SymbolicState(record, cells, (*in_range, *canonical_conditions(record, self._bags)))
 
     def ranges(self, state: SymbolicState, values: Sequence[Any]) -> z3.BoolRef:
         """The condition that new values for the cells of a state are in their declared ranges."""
         cells = zip(state.cells, values, strict=True)
-        return and_(*(limit for cell, value in cells for limit in self.limits(cell.declared, cell.scalar, value)))
+        return and_(*(limit for cell, value in cells for limit in limits(cell.scalar, value)))
 
     # ----------------------------------------------------------------------------------------------- running
 
     def step(self, action: BoundAction, state: SymbolicState, *assumptions: z3.BoolRef) -> SymbolicStep:
         """Run an action from a state, for all values of its parameters at once. The state is not changed."""
-        parameters, limits = self.parameters(action)
+        parameters, in_range = self.parameters(action)
         arguments = [value for _, value in parameters]
-        paths = Paths(state.cells, (*quantifier_free(state.in_range), *limits, *assumptions))
+        paths = Paths(state.cells, (*state.in_range, *in_range, *assumptions))
         function = by_positions(self.rebind(by_numbers(action.source, self.instance.bounds)), self._copy_of)
-        with arithmetic.using_sort(self.numbers):
+        with arithmetic.using_bit_vectors():
             outcomes = self._run(paths, function, state.record, *arguments)
 
             # The action is enabled on the paths that return True. Together, they write the next state.
@@ -181,28 +144,20 @@ class SymbolicInstance:
             else:
                 after = tuple(cell.value for cell in state.cells)
         self.paths_run += paths.paths_run
-        return SymbolicStep(action, parameters, limits, enabled, after, tuple(paths.faults), paths.paths_run)
+        return SymbolicStep(action, parameters, in_range, enabled, after, tuple(paths.faults))
 
     def parameters(self, action: BoundAction) -> tuple[tuple[tuple[str, Any], ...], tuple[z3.BoolRef, ...]]:
         """An unknown value for each parameter of an action, and the conditions that these are in their domains."""
         scalars = dict(action.parameters)
-        refuse_open_sizes(getattr(action.source, "domains", {}).items(), self.bounds)
-        of_numbers = getattr(by_numbers(action.source, self.instance.bounds), "domains", {})
-        domains = dict(zip(scalars, of_numbers.values(), strict=True))
         named = tuple((name, self.value(f"param!{action.name}.{name}", scalar)) for name, scalar in scalars.items())
-        return named, tuple(
-            limit for name, value in named for limit in self.limits(domains[name], scalars[name], value)
-        )
+        return named, tuple(limit for name, value in named for limit in limits(scalars[name], value))
 
     def array_parameters(self, action: BoundAction) -> tuple[tuple[tuple[str, Any], ...], tuple[z3.BoolRef, ...]]:
         """Unknown values for the parameters of an `initial` that takes an array, and the conditions on them."""
-        domains = getattr(action.source, "domains", {})
-        unknown = UnknownValues(self, "")
-        refuse_open_sizes(domains.items(), self.bounds)
-        nodes = {name: build(shape, domains[name], unknown, f"param!initial.{name}") for name, shape in action.arrays}
+        nodes = {name: build(shape, self.value, f"param!initial.{name}") for name, shape in action.arrays}
         cells = [cell for node in nodes.values() for cell in cells_of(node)]
-        limits = tuple(term for cell in cells for term in self.limits(cell.declared, cell.scalar, cell.value))
-        return tuple((name, read(node)) for name, node in nodes.items()), limits
+        in_range = tuple(term for cell in cells for term in limits(cell.scalar, cell.value))
+        return tuple((name, read(node)) for name, node in nodes.items()), in_range
 
     def initial(self, state: SymbolicState) -> InitialStates:
         """All initial states at once. Raises SpecError if there is none."""
@@ -212,10 +167,10 @@ class SymbolicInstance:
         before = [cell.value for cell in state.cells]
         for cell in state.cells:
             cell.value = self.default(cell)
-        parameters, limits = self.array_parameters(action) if action.arrays else self.parameters(action)
+        parameters, in_range = self.array_parameters(action) if action.arrays else self.parameters(action)
         arguments = [value for _, value in parameters]
-        paths = Paths(state.cells, (*self.bounds_in_range, *limits))
-        with arithmetic.using_sort(self.numbers):
+        paths = Paths(state.cells, in_range)
+        with arithmetic.using_bit_vectors():
             try:
                 outcomes = self._run(paths, self.rebind(action.source), state.record, *arguments)
             finally:
@@ -226,27 +181,21 @@ class SymbolicInstance:
             accepting = [path for outcome in outcomes for path in paths_that_accept(outcome)]
             accepted = any_path_of(accepting)
             if not paths.faults:
-                self.refuse_without_initial_state(*self.bounds_in_range, *limits, accepted)
+                self.refuse_without_initial_state(*in_range, accepted)
 
             values = Paths.merge(accepting).written if accepting else tuple(self.default(cell) for cell in state.cells)
             written = canonical_values(state, values, self._bags)
         self.paths_run += paths.paths_run
-        return InitialStates(limits, accepted, written, tuple(paths.faults))
+        return InitialStates(in_range, accepted, written, tuple(paths.faults))
 
     def refuse_without_initial_state(self, *conditions: z3.BoolRef) -> None:
         """Raise SpecError if there is no initial state, because every property would hold then."""
-        if solver(INITIAL_RLIMIT, self.numbers).check(*conditions) == z3.unsat:
+        if solver(INITIAL_RLIMIT).check(*conditions) == z3.unsat:
             raise self.instance.without_initial_state()
 
     def default(self, cell: Cell) -> Any:
         """The value of a cell before the initial state is written."""
-        value = lowest(cell.declared, cell.scalar, self.bounds)
-        if not isinstance(cell.value, Column):
-            return value
-        return Column(
-            cell.value.sample,
-            tuple(z3.K(z3.IntSort(), term) for _, term in merging.matching_terms(cell.value.sample, value)),
-        )
+        return lowest(cell.scalar)
 
     def holds(self, predicate: Callable[..., Any], *states: SymbolicState) -> z3.BoolRef:
         """A predicate of a state or a step as a term. It is false where the predicate has a fault.
@@ -254,7 +203,6 @@ class SymbolicInstance:
         The term is correct only for states in range. A predicate that is declared for several values must hold for
         each.
         """
-        refuse_open_domains(predicate, self.bounds)
         members = self.instance.predicate(predicate).members
         return simplify(and_(*(self.member_holds(member, *states) for member in members)))
 
@@ -262,8 +210,8 @@ class SymbolicInstance:
         """A predicate as a term, for one of the values for which it is declared."""
         cells = tuple(cell for state in states for cell in state.cells)
         states_in_range = (term for state in states for term in state.in_range)
-        paths = Paths(cells, (*self.bounds_in_range, *quantifier_free(states_in_range)), self.unchecked_conditions)
-        with arithmetic.using_sort(self.numbers):
+        paths = Paths(cells, states_in_range, self.unchecked_conditions)
+        with arithmetic.using_bit_vectors():
             outcomes = self._run(
                 paths, self.rebind(member.source), *(state.record for state in states), *member.binding
             )
@@ -315,16 +263,15 @@ class SymbolicInstance:
         if isinstance(value, ModuleType):
             return rebind_module(value, self._replace_value)
         if isinstance(value, language.Expression):
-            return language.evaluate(value, self.bounds)
+            return language.evaluate(value, self.instance.bounds)
         if is_table(value):
-            return symbolic_table(table_of(cast("tuple[Any, ...]", value), self.bounds))
+            return symbolic_table(table_of(cast("tuple[Any, ...]", value), self.instance.bounds))
         return partial(self._new_record, value) if is_record(value) else self.instance.value_of(value)
 
     def _new_record(self, record: Any, /, **fields: Any) -> Any:
         """Replaces a record class in spec code."""
         if record not in self._blanks:
-            refuse_open_sizes(record.fields.items(), self.bounds)
-            blank = clone(SymbolicRecord(self.instance.shape_of(record), UnknownValues(self, "")))
+            blank = SymbolicRecord(self.instance.shape_of(record), self.value)
             for cell in cells_of(blank):
                 default = as_declared(cell.scalar, self.default(cell))
                 cell.value = cell.value.of_mask(default) if isinstance(cell.value, SymbolicSet) else default
@@ -342,7 +289,7 @@ class SymbolicInstance:
             paths.add_cells(cells_of(copy))
             return copy
 
-        copy = paths.once(allocate) if isinstance(original, Aggregate | Table | Row) else original
+        copy = paths.once(allocate) if isinstance(original, Aggregate) else original
         for name, value in changes.items():
             setattr(copy, name, value)
         return copy
@@ -358,7 +305,6 @@ class SymbolicInstance:
     def _enabled(self, action: Callable[..., Any], state: Any, *parameters: Any) -> SymbolicBool:
         """Whether an action is enabled for some values of its other parameters. The state does not change."""
         assert self._paths is not None
-        refuse_open_domains(action, self.bounds, given=len(parameters))
         free_parameters = action_parameters(action, self.instance.bounds, self.instance.spec.name)[len(parameters) :]
         free_bindings = itertools.product(*(scalar.values for _, scalar in free_parameters))
         take_step = by_positions(action, self._copy_of)
@@ -394,40 +340,6 @@ class SymbolicInstance:
         """The operands of a call such as `min(iterable)` or `min(a, b)`."""
         assert self._paths is not None
         return elements(self._paths, values[0] if len(values) == 1 else values)
-
-
-class UnknownValues:
-    """Creates the constants of an unknown state."""
-
-    def __init__(self, symbolic: SymbolicInstance, suffix: str) -> None:
-        self.symbolic = symbolic
-        self.suffix = suffix
-
-    def value(self, path: str, scalar: Scalar) -> Any:
-        """A constant, named after its path."""
-        return self.symbolic.value(path + self.suffix, scalar)
-
-    def column(self, path: str, scalar: Scalar) -> Column:
-        """One Z3 array for each term of the values, named after the path."""
-        sample = self.symbolic.value(path + self.suffix, scalar)
-        arrays = tuple(z3.Array(str(term), z3.IntSort(), term.sort()) for term in merging.terms_of(sample))
-        return Column(sample, arrays)
-
-    def limits(self, declared: Any, scalar: Scalar, value: Any) -> Iterator[z3.BoolRef]:
-        """The conditions that a value is in the range of its type."""
-        return self.symbolic.limits(declared, scalar, value)
-
-    def length(self, declared: Any) -> Any:
-        """The length of an array. It is a term if it depends on an unbounded bound."""
-        return array_length(declared, self.symbolic.bounds)
-
-
-def quantifier_free(conditions: Iterable[z3.BoolRef]) -> Iterator[z3.BoolRef]:
-    """The conditions without quantifiers.
-
-    They are enough to decide which paths are possible: an omitted condition can only keep more paths.
-    """
-    return (condition for condition in conditions if not z3.is_quantifier(condition))
 
 
 def paths_that_return(outcome: PathResult) -> Iterator[PathResult]:

@@ -1,4 +1,4 @@
-"""If-then-else for symbolic values, and columns, which have a value for every index.
+"""If-then-else for symbolic values.
 
 Left out: choices between values of different types, such as a number and a set.
 """
@@ -15,32 +15,8 @@ from logproof.checkers.prove.symbolic.terms import identity, ite, simplify
 from logproof.checkers.prove.symbolic.values import SymbolicBool, SymbolicInt, SymbolicSet, bool_term
 
 
-class Column:
-    """A value for every index: one Z3 array for each term of a value."""
-
-    __slots__ = ("arrays", "sample")
-
-    def __init__(self, sample: Any, arrays: tuple[z3.ArrayRef, ...]) -> None:
-        """`sample` is any value of the column's type."""
-        self.sample = sample
-        self.arrays = arrays
-
-    def at(self, index: z3.ArithRef) -> Any:
-        """The value at an index."""
-        return value_from_terms(self.sample, tuple(z3.simplify(array[index]) for array in self.arrays))
-
-    def with_at(self, index: z3.ArithRef, value: Any) -> Column:
-        """The column with another value at one index."""
-        terms = (new for _, new in matching_terms(self.sample, value))
-        return Column(
-            self.sample, tuple(z3.Store(array, index, term) for array, term in zip(self.arrays, terms, strict=True))
-        )
-
-
 def terms_of(value: Any) -> tuple[Any, ...]:
     """The terms of which a value consists."""
-    if isinstance(value, Column):
-        return value.arrays
     if isinstance(value, SymbolicSet):
         return value.terms if value.none_term is None else (*value.terms, value.none_term)
     return (value.term,) if isinstance(value, SymbolicInt | SymbolicBool) else ()
@@ -52,9 +28,7 @@ def matching_terms(place: Any, value: Any) -> Iterator[tuple[Any, Any]]:
     A number that is too large for the place loses its upper bits, so the caller must check the range of the value
     itself.
     """
-    if isinstance(place, Column):
-        converted = value
-    elif isinstance(place, SymbolicBool):
+    if isinstance(place, SymbolicBool):
         converted = SymbolicBool(bool_term(value))
     elif isinstance(place, SymbolicSet):
         converted = place.convert(as_set(place, value) if isinstance(value, SymbolicInt) else value)
@@ -65,24 +39,12 @@ def matching_terms(place: Any, value: Any) -> Iterator[tuple[Any, Any]]:
     return zip(terms_of(place), terms_of(converted), strict=True)
 
 
-def value_from_terms(sample: Any, terms: tuple[Any, ...]) -> Any:
-    """A value of the same type as `sample`, with other terms."""
-    if isinstance(sample, Column):
-        return Column(sample.sample, terms)
-    if isinstance(sample, SymbolicSet):
-        return SymbolicSet(terms) if sample.none_term is None else SymbolicSet(terms[:-1], terms[-1])
-    return type(sample)(*terms)
-
-
 def if_then_else(condition: z3.BoolRef, then: Any, otherwise: Any) -> Any:
     """One of two values, which must have the same type."""
     if then is otherwise:
         return then
     if type(then) is int and type(otherwise) is int and then == otherwise:
         return then
-    if isinstance(then, Column):
-        pairs = zip(then.arrays, otherwise.arrays, strict=True)
-        return Column(then.sample, tuple(a if a.eq(b) else z3.If(condition, a, b) for a, b in pairs))
     if isinstance(then, SymbolicSet) or isinstance(otherwise, SymbolicSet):
         return if_then_else_set(condition, then, otherwise)
     if is_bool(then) and is_bool(otherwise):

@@ -51,14 +51,11 @@ class CodeError:
 
     condition: z3.BoolRef
     message: str
-    bound: tuple[z3.ArithRef, ...] = ()
-    """The variables of loops over unknown ranges. The fault occurs if the condition holds for any of their values."""
 
     @property
     def denial(self) -> z3.BoolRef:
         """The condition that the fault does not occur."""
-        none = not_(self.condition)
-        return z3.ForAll(list(self.bound), none) if self.bound else none
+        return not_(self.condition)
 
 
 class Fork:
@@ -120,13 +117,12 @@ class Paths:
         self._forks: dict[int, Fork] = {}
         """The conditions that were decided, by their identity."""
         self._script: list[Any] = []
-        """What this path has met so far: decisions, new unknown numbers, and what `once` has computed."""
+        """What this path has met so far: decisions, and what `once` has computed."""
         self._position = 0
         self._pending: list[list[Any]] = []
         self._path_count = 0
         """The number of paths of the current function that were queued."""
         self._function_name = ""
-        self._fresh_count = 0
 
     # -------------------------------------------------------------------------------------------------- forks
 
@@ -195,17 +191,6 @@ class Paths:
     def _next_entry(self) -> Any:
         self._position += 1
         return self._script[self._position - 1]
-
-    def assume_ranges(self, *facts: z3.BoolRef) -> None:
-        """Assume facts that hold for every state in range, so that impossible paths are left out."""
-        add(self._solver, facts)
-
-    def fresh(self) -> z3.ArithRef:
-        """A new, unknown number."""
-        if self._position == len(self._script):
-            self._fresh_count += 1
-            self._script.append(z3.Int(f"any!{self._fresh_count}"))
-        return self._next_entry()
 
     def _choose_branch(self, fork: Fork) -> bool:
         if len(self._path_condition) >= CONDITIONS_MAX:

@@ -4,23 +4,22 @@ A generator expression is run once for each element that it may yield. In such a
 and the conditions guard only that element. Then all elements are combined. So the work grows with the number of
 elements; ordinary loops would multiply the paths through all their conditions.
 
-A loop up to an unknown number has a single run, for any value: this gives a quantifier. With bit-vectors, it has a run
-for each possible value.
+A loop up to an unknown number has a run for each value that the bit-vector of that number can hold.
 """
 
 from __future__ import annotations
 
 import dis
 import sys
-from collections.abc import Callable, Iterator
-from dataclasses import dataclass, field
+from collections.abc import Callable
+from dataclasses import dataclass
 from functools import lru_cache
 from types import CellType, CodeType, FunctionType, GeneratorType
-from typing import Any, NamedTuple
+from typing import Any
 
 import z3
 
-from logproof.checkers.prove.symbolic.arithmetic import are_bits, highest_of, lowest_of
+from logproof.checkers.prove.symbolic.arithmetic import highest_of, lowest_of
 from logproof.checkers.prove.symbolic.paths import CodeError, PathResult, Paths
 from logproof.checkers.prove.symbolic.terms import and_, not_, or_, simplify, truth
 from logproof.checkers.prove.symbolic.values import INDEX_MAX, SymbolicBool, SymbolicInt, bool_term
@@ -32,34 +31,14 @@ ROUND_NUMBER, YIELDED = range(2)
 """The indexes in the result of `GeneratorExpression.one_round`."""
 
 
-class LoopEntry(NamedTuple):
-    """A loop that a run has entered."""
-
-    position: Any
-    """A number that grows with the rounds of the loop."""
-    faults_before: int
-
-
 @dataclass
 class QuantifierRound:
-    """The current run of a generator expression, and the variables over which its loops quantify."""
+    """The current run of a generator expression."""
 
     paths: Paths
     code: CodeType
     first_fault: int
     """The number of faults before this run."""
-    bound: list[z3.ArithRef] = field(default_factory=list)
-    loops: list[LoopEntry] = field(default_factory=list)
-
-    def precedes(self, condition: z3.BoolRef, place: list[Any]) -> z3.BoolRef:
-        """The formula that an element of this run meets a condition, before the loops reach the values in `place`."""
-        fresh = [(variable, z3.FreshInt("any")) for variable in self.bound]
-        is_before: Any = truth(value=False)
-        # A lexicographic comparison, built from the innermost loop outwards.
-        for loop, other in reversed(list(zip(self.loops, place, strict=False))):
-            own = z3.substitute(loop.position, *fresh) if z3.is_expr(loop.position) else loop.position
-            is_before = z3.Or(own < other, z3.And(own == other, is_before))
-        return exists([variable for _, variable in fresh], and_(z3.substitute(condition, *fresh), is_before))
 
 
 _rounds: list[QuantifierRound] = []
@@ -172,14 +151,9 @@ class SymbolicIterator:
     def any_element(self, current: QuantifierRound) -> Any:
         """One element. Other paths take the other elements."""
         if self.values is not None:
-            index = current.paths.choose(len(self.values))
-            current.loops.append(LoopEntry(index, len(current.paths.faults)))
-            return self.values[index]
+            return self.values[current.paths.choose(len(self.values))]
         assert self.span is not None
-        value = self.span.choose_element(current.paths) if are_bits() else SymbolicInt(current.paths.fresh())
-        if not are_bits():
-            current.bound.append(value.term)
-            current.loops.append(LoopEntry(value.term, len(current.paths.faults)))
+        value = self.span.choose_element(current.paths)
         inside = SymbolicBool(and_(bool_term(value >= self.span.start), bool_term(value < self.span.end)))
         if not inside:
             raise StopIteration
@@ -215,29 +189,18 @@ def quantify(paths: Paths, values: Any, *, every: bool) -> SymbolicBool:
         for value in outcome.returned[YIELDED]
     ]
     paths.faults[faults_before:] = expression.faults(deciding)
-    decides = [exists(expression.rounds[number].bound, condition) for number, condition in deciding]
-    return SymbolicBool(simplify(and_(*map(negate, decides)) if every else or_(*decides)))
+    decides = [condition for _, condition in deciding]
+    return SymbolicBool(simplify(and_(*map(not_, decides)) if every else or_(*decides)))
 
 
 def elements(paths: Paths, values: Any) -> list[tuple[z3.BoolRef, Any]]:
-    """The elements that a generator expression may yield, each with the condition that it does.
-
-    If a loop goes up to an unknown number, the expression is run as an ordinary loop, on a path for each number of
-    rounds.
-    """
+    """The elements that a generator expression may yield, each with the condition that it does."""
     if isinstance(values, tuple):
         return [(truth(value=True), value) for value in values]
     if not isinstance(values, GeneratorType):
         values = (value for value in values)
-    expression = GeneratorExpression(paths, values)
-    faults_before = len(paths.faults)
-    guarded = [
-        (and_(*outcome.condition), value) for outcome in expression.outcomes() for value in outcome.returned[YIELDED]
-    ]
-    if not any(iteration.bound for iteration in expression.rounds):
-        return guarded
-    del paths.faults[faults_before:]
-    return [(truth(value=True), value) for value in values]
+    outcomes = GeneratorExpression(paths, values).outcomes()
+    return [(and_(*outcome.condition), value) for outcome in outcomes for value in outcome.returned[YIELDED]]
 
 
 class GeneratorExpression:
@@ -288,37 +251,7 @@ class GeneratorExpression:
         for number, run in enumerate(self.rounds):
             is_last = number + 1 == len(self.rounds)
             end = len(faults) if is_last else self.rounds[number + 1].first_fault
-            for index in range(run.first_fault, end):
-                fault = faults[index]
-                place = [loop.position for loop in run.loops if loop.faults_before <= index]
-                condition = simplify(and_(fault.condition, *self.undecided_before(number, place, deciding)))
-                reachable_faults.append(CodeError(condition, fault.message, (*run.bound, *fault.bound)))
+            for fault in faults[run.first_fault : end]:
+                undecided = (not_(decides) for other, decides in deciding if other < number)
+                reachable_faults.append(CodeError(simplify(and_(fault.condition, *undecided)), fault.message))
         return reachable_faults
-
-    def undecided_before(
-        self, number: int, place: list[Any], deciding: list[tuple[int, z3.BoolRef]]
-    ) -> Iterator[z3.BoolRef]:
-        """The conditions that no element is decisive before a run has its loops at the positions in `place`.
-
-        Runs without a quantifier are in the order of their elements. For the others, the loops' values tell the order.
-        """
-        for other_number, decides in deciding:
-            other = self.rounds[other_number]
-            if other.bound:
-                yield negate(other.precedes(decides, place))
-            elif other_number < number:
-                yield negate(decides)
-
-
-def exists(bound: list[z3.ArithRef], condition: z3.BoolRef) -> z3.BoolRef:
-    """The condition that another condition holds for some value of the variables."""
-    return z3.Exists(bound, condition) if bound else condition
-
-
-def negate(condition: z3.BoolRef) -> z3.BoolRef:
-    """The negation of a condition. That of an existential quantifier is a universal one."""
-    if z3.is_quantifier(condition) and condition.is_exists():
-        names = [z3.FreshInt("any") for _ in range(condition.num_vars())]
-        # Z3 numbers the bound variables from the last to the first.
-        return z3.ForAll(names, not_(z3.substitute_vars(condition.body(), *reversed(names))))
-    return not_(condition)

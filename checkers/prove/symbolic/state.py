@@ -13,11 +13,8 @@ import z3
 
 from logproof.checkers.prove.symbolic.cells import (
     Cell,
-    Row,
-    Table,
     ValueFactory,
     as_declared,
-    declared_fields,
     refuse_unknown_field,
 )
 from logproof.checkers.prove.symbolic.merging import if_then_else, integer
@@ -68,11 +65,10 @@ class SymbolicRecord(Aggregate):
 
     __slots__ = ("_struct", "values")
 
-    def __init__(self, struct: Struct, factory: ValueFactory, path: str = "", declared: Any = None) -> None:
+    def __init__(self, struct: Struct, factory: ValueFactory, path: str = "") -> None:
         object.__setattr__(self, "_struct", struct)
-        types = declared_fields(struct, declared)
         prefix = f"{path}." if path else ""
-        inner = {name: build(shape, types.get(name), factory, prefix + name) for name, shape in struct.fields}
+        inner = {name: build(shape, factory, prefix + name) for name, shape in struct.fields}
         object.__setattr__(self, "values", inner)
 
     def __getattr__(self, name: str) -> Any:
@@ -83,12 +79,12 @@ class SymbolicRecord(Aggregate):
 
 
 class SymbolicArray(Aggregate):
-    """An array of known length."""
+    """An array."""
 
     __slots__ = ("elements",)
 
-    def __init__(self, vector: Vector, element: Any, factory: ValueFactory, path: str) -> None:
-        self.elements = [build(vector.element, element, factory, f"{path}[{i}]") for i in range(vector.length)]
+    def __init__(self, vector: Vector, factory: ValueFactory, path: str) -> None:
+        self.elements = [build(vector.element, factory, f"{path}[{i}]") for i in range(vector.length)]
 
     def __len__(self) -> int:
         return len(self.elements)
@@ -235,8 +231,6 @@ class View(Aggregate):
 def length_of(items: Any) -> Any:
     """Replaces `len` in spec code. The length of a sequence may be unknown."""
     sample = sample_of(items)
-    if isinstance(sample, Table):
-        return sample.length
     return items.count if isinstance(sample, SymbolicSequence) else len(sample)
 
 
@@ -251,13 +245,7 @@ def sample_of(value: Any) -> Any:
 def clone(node: Any) -> Any:
     """A record or an array of the same type and with the same values, in new cells."""
     if isinstance(node, Cell):
-        return Cell(node.path, node.scalar, node.declared, node.value)
-    if isinstance(node, Table):
-        raise SpecError("an array of unbounded length can't be copied")
-    if isinstance(node, Row):
-        record = SymbolicRecord(node._table.struct, node._table.factory)
-        write(record, node)
-        return record
+        return Cell(node.path, node.scalar, node.value)
     copy = object.__new__(type(node))
     if isinstance(node, SymbolicArray):
         copy.elements = [clone(element) for element in node.elements]
@@ -276,9 +264,6 @@ def equal(left: Any, right: Any) -> z3.BoolRef:
     if isinstance(left, SymbolicMaybe) != isinstance(right, SymbolicMaybe):
         optional, other = (left, right) if isinstance(left, SymbolicMaybe) else (right, left)
         return stands_for(optional, other)
-    if isinstance(left, Row) or isinstance(right, Row):
-        left = clone(left)
-        right = clone(right)
     if type(left) is not type(right):
         raise SpecError(
             f"{describe_refused(left)} can't be compared with {describe_refused(right)}, which has a different type"
@@ -311,7 +296,7 @@ def equal_contents(left: Any, right: Any) -> z3.BoolRef:
 def stands_for(optional: SymbolicMaybe, other: Any) -> z3.BoolRef:
     """The condition that a `Maybe` equals a record, or a number."""
     ((is_present, record),) = optional.present()
-    if isinstance(other, Aggregate | Row):
+    if isinstance(other, Aggregate):
         return and_(is_present, equal(record, other))
     return and_(not_(is_present), bool_term(other == NONE))
 
@@ -324,18 +309,15 @@ def flatten_alternatives(condition: z3.BoolRef, alternative: Any) -> Iterator[tu
         yield condition, alternative
 
 
-def build(shape: Shape, declared: Any, factory: ValueFactory, path: str) -> Any:
-    """Create the symbolic form of a shape. `declared` is its field type or record class."""
+def build(shape: Shape, factory: ValueFactory, path: str) -> Any:
+    """Create the symbolic form of a shape."""
     if isinstance(shape, Scalar):
-        return Cell(path, shape, declared, factory.value(path, shape))
+        return Cell(path, shape, factory(path, shape))
     if isinstance(shape, Struct):
         plain_kind = SymbolicSequence if shape.is_counted else SymbolicRecord
         kind = SymbolicMaybe if shape.is_optional else plain_kind
-        return kind(shape, factory, path, declared)
-    length = factory.length(declared)
-    if isinstance(length, SymbolicInt):
-        return Table(shape, length, factory, path)
-    return SymbolicArray(shape, getattr(declared, "element", None), factory, path)
+        return kind(shape, factory, path)
+    return SymbolicArray(shape, factory, path)
 
 
 def cells_of(node: Any) -> Iterator[Cell]:
@@ -345,8 +327,6 @@ def cells_of(node: Any) -> Iterator[Cell]:
     elif isinstance(node, SymbolicRecord):
         for inner in node.values.values():
             yield from cells_of(inner)
-    elif isinstance(node, Table):
-        yield from node.columns.values()
     else:
         for element in node.elements:
             yield from cells_of(element)
@@ -390,8 +370,6 @@ def copy_value(value: Any) -> Any:
     if isinstance(value, SymbolicRecord | SymbolicArray):
         container = MaybeValues if isinstance(value, SymbolicMaybe) else list
         return container(cell.value for cell in cells_of(value))
-    if isinstance(value, Row):
-        return [getattr(value, name) for name in value._table.columns]
     if isinstance(value, View):
         lists = [(condition, copy_value(record)) for condition, record in value._alternatives]
         _, first = lists[0]

@@ -46,4 +46,3 @@ class SymbolicStep:
     enabled: z3.BoolRef
     after: tuple[Any, ...]
     faults: tuple[CodeError, ...]
-    paths: int

@@ -226,8 +226,6 @@ CONJUNCTS = (
 )
 """The inductive invariant. The properties in `SAFETY` follow from it."""
 SAFETY = (properties.coordinator_serves_the_committed_offset, properties.nothing_is_skipped)
-UNBOUNDED = ("max_records", "max_generation", "max_coordinator_epoch", "max_time", "retention")
-"""The bounds for which the proof allows any value."""
 
 SPEC = replace(offsets.SPEC, invariants=(*SAFETY, *CONJUNCTS))
 """The spec with every conjunct as an invariant."""

@@ -114,8 +114,6 @@ CONJUNCTS = (
     members_are_in_an_epoch,
 )
 """The inductive invariant. The properties in `SAFETY` follow from it."""
-UNBOUNDED = ("max_epoch", "max_disturbances")
-"""The bounds for which the proof allows any value."""
 
 SPEC = replace(protocol.SPEC, invariants=(*SAFETY, *CONJUNCTS), liveness=(), variants=())
 """The spec with every conjunct as an invariant."""

@@ -37,5 +37,4 @@ def test_the_prover_agrees_with_plain_python(tmp_path, seed):
     expected, spec = shortest_violations(instance), instance.spec
     requested = {"holds": SafetyProperties(spec.invariants), "steps": SafetyProperties((), spec.step_properties)}
     for name, properties in requested.items():
-        numbers = ("integers", "bit-vectors")[seed % 2]
-        assert depth_of(k_induction(instance, properties, STEPS, numbers=numbers).verdict) == expected[name], name
+        assert depth_of(k_induction(instance, properties, STEPS).verdict) == expected[name], name

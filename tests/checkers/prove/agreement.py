@@ -10,8 +10,7 @@ Left out: which of several faults is met.
 
 from __future__ import annotations
 
-import itertools
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
@@ -19,13 +18,12 @@ import z3
 
 from logproof.checkers.counterexample.faults import FAULT_ERRORS
 from logproof.checkers.prove.induction.counterexample import is_met
-from logproof.checkers.prove.symbolic.arithmetic import Numbers
-from logproof.checkers.prove.symbolic.cells import Cell, Table, as_declared
+from logproof.checkers.prove.symbolic.cells import Cell, as_declared
 from logproof.checkers.prove.symbolic.instance import SymbolicInstance
-from logproof.checkers.prove.symbolic.merging import Column, matching_terms
+from logproof.checkers.prove.symbolic.merging import matching_terms
 from logproof.checkers.prove.symbolic.state import SymbolicRecord
 from logproof.checkers.prove.symbolic.steps import SymbolicStep
-from logproof.specs.language import Items, Record
+from logproof.specs.language import Record
 from logproof.specs.language.instance import BoundAction, Instance
 
 Pairs = list[tuple[Any, Any]]
@@ -45,11 +43,9 @@ class Agreement:
     difference: str | None = None
 
 
-def agreement(
-    instance: Instance, states: Sequence[Record], unbounded: Collection[str] = (), numbers: Numbers = "integers"
-) -> Agreement:
-    """Compare in the given states of an instance; its terms are made with the bounds in `unbounded` left open."""
-    comparison = _Comparison(SymbolicInstance(instance, unbounded, numbers), unbounded)
+def agreement(instance: Instance, states: Sequence[Record]) -> Agreement:
+    """Compare in the given states of an instance."""
+    comparison = _Comparison(SymbolicInstance(instance))
     found = Agreement(len(states))
     for state in states:
         for outcome in comparison.of_state(state):
@@ -81,7 +77,7 @@ def counted(found: Agreement, outcome: Outcome) -> Agreement:
 
 
 class _Comparison:
-    def __init__(self, symbolic: SymbolicInstance, unbounded: Collection[str]) -> None:
+    def __init__(self, symbolic: SymbolicInstance) -> None:
         self.symbolic = symbolic
         self.instance = instance = symbolic.instance
         self.state = self.symbolic.state()
@@ -91,10 +87,6 @@ class _Comparison:
         spec = instance.spec
         self.invariants = packed([self.symbolic.holds(p, self.state) for p in spec.invariants])
         self.relations = packed([self.symbolic.holds(p, self.state, self.after) for p in spec.step_properties])
-        highs = (scalar.high for _, scalar in instance.struct.leaves() if scalar.kind != "set")
-        self.rows = max(*instance.bounds.values(), *highs, 0) + 2
-        """More indexes than any table has, and more numbers than a loop takes."""
-        self.opened: Pairs = [(self.symbolic.bounds[b].term, z3.IntVal(instance.bounds[b])) for b in unbounded]
 
     def result(self, step: SymbolicStep) -> list[z3.ExprRef]:
         """Whether a step is enabled, stays in range, meets each fault; then the terms of every cell after it."""
@@ -105,7 +97,7 @@ class _Comparison:
 
     def of_state(self, state: Record) -> Iterator[Outcome]:
         """What is compared in one state."""
-        pairs = [*self.opened, *pairs_of(self.state.record, state)]
+        pairs = pairs_of(self.state.record, state)
         yield self.compared(self.instance.spec.invariants, valued(self.invariants, pairs), state)
         relations = packed(valued(self.relations, pairs))
         for step, result in zip(self.steps, self.results, strict=True):
@@ -120,7 +112,7 @@ class _Comparison:
     def compared(self, predicates: Sequence[Any], terms: Sequence[z3.ExprRef], *states: Record) -> Outcome:
         """How predicates of the given states differ from their terms, with values put in."""
         for predicate, term in zip(predicates, terms, strict=True):
-            if z3.is_true(self.written_out(term)) != is_met(self.instance, predicate, *states):
+            if z3.is_true(term) != is_met(self.instance, predicate, *states):
                 shown = " then ".join(map(str, states))
                 return Outcome(None, 0, f"{predicate.__name__}: {term} symbolically in {shown}")
         return Outcome(None, len(predicates))
@@ -132,7 +124,7 @@ class _Comparison:
         scalars = dict(step.action.parameters)
         values = zip(step.parameters, binding, strict=True)
         pairs = [p for (name, place), value in values for p in matching_terms(place, as_declared(scalars[name], value))]
-        enabled, ranges, fault, *mine = map(self.written_out, valued(terms, pairs))
+        enabled, ranges, fault, *mine = valued(terms, pairs)
         leaves = z3.is_true(enabled) and not z3.is_true(ranges)
         symbolic = "fault" if leaves or z3.is_true(fault) else "fires" if z3.is_true(enabled) else "disabled"
         outcome, after = fired_plainly(self.instance, step.action, state, binding)
@@ -142,37 +134,12 @@ class _Comparison:
         if after is None:
             return Outcome(outcome), None
         wanted = [new for _, new in pairs_of(self.state.record, after)]
-        different = [(a, b) for a, b in zip(mine, wanted, strict=True) if not same(a, b, self.rows)]
+        different = [(a, b) for a, b in zip(mine, wanted, strict=True) if not a.eq(z3.simplify(b))]
         if different:
             return Outcome(
                 outcome, 0, f"{shown}: symbolically and in plain Python there are {different} after it"
             ), None
         return Outcome(outcome), after
-
-    def written_out(self, term: z3.ExprRef) -> z3.ExprRef:
-        """A closed term with each quantifier written out over the numbers that there are."""
-        return z3.simplify(self._written_out(term)) if has_quantifier(term) else term
-
-    def _written_out(self, term: z3.ExprRef) -> z3.ExprRef:
-        if z3.is_quantifier(term):
-            numbers = itertools.product(range(self.rows), repeat=term.num_vars())
-            each = [self.written_out(z3.substitute_vars(term.body(), *map(z3.IntVal, n))) for n in numbers]
-            return z3.And(*each) if term.is_forall() else z3.Or(*each)
-        return term.decl()(*map(self._written_out, term.children())) if term.children() else term
-
-
-def has_quantifier(term: z3.ExprRef) -> bool:
-    """Whether there is one in a term."""
-    seen: set[int] = set()
-    todo = [term]
-    while todo:
-        one = todo.pop()
-        if z3.is_quantifier(one):
-            return True
-        if one.get_id() not in seen:
-            seen.add(one.get_id())
-            todo += one.children()
-    return False
 
 
 def fired_plainly(
@@ -201,13 +168,6 @@ def valued(pack: z3.ExprRef, pairs: Pairs) -> list[z3.ExprRef]:
     return list(z3.simplify(z3.substitute(pack, *pairs)).children())
 
 
-def same(mine: z3.ExprRef, wanted: z3.ExprRef, rows: int) -> bool:
-    """Whether two values, or two columns over so many rows, are equal."""
-    if isinstance(mine, z3.ArrayRef):
-        return all(z3.simplify(mine[row]).eq(z3.simplify(wanted[row])) for row in range(rows))
-    return bool(mine.eq(z3.simplify(wanted)))
-
-
 def plain_cells(node: Any, plain: Any) -> Iterator[tuple[Cell, Any]]:
     """Each cell, in order of declaration, with the value that a plain state has there."""
     if isinstance(node, Cell):
@@ -215,18 +175,6 @@ def plain_cells(node: Any, plain: Any) -> Iterator[tuple[Cell, Any]]:
     elif isinstance(node, SymbolicRecord):
         for name, inner in node.values.items():
             yield from plain_cells(inner, plain.values[name])
-    elif isinstance(node, Table):
-        for name, cell in node.columns.items():
-            yield cell, column_of(cell, name, plain)
     else:
         for element, one in zip(node.elements, plain.values, strict=True):
             yield from plain_cells(element, one)
-
-
-def column_of(cell: Cell, name: str, rows: Items[Any]) -> Column:
-    """The column that holds a field of the rows of a plain array, and the field's default beyond them."""
-    first = [new for _, new in matching_terms(cell.value.sample, as_declared(cell.scalar, cell.scalar.default()))]
-    column = Column(cell.value.sample, tuple(z3.K(z3.IntSort(), term) for term in first))
-    for index, row in enumerate(rows.values):
-        column = column.with_at(z3.IntVal(index), as_declared(cell.scalar, row.values[name]))
-    return column

@@ -9,7 +9,6 @@ from logproof.specs.language import (
     Array,
     Bag,
     Bool,
-    Domain,
     Int,
     Maybe,
     Nested,
@@ -61,11 +60,6 @@ def x_is_one(s: Counter) -> bool:
     return s.x == 1
 
 
-def x_is_small(s: Counter) -> bool:
-    """False once the bound is larger than it is by default."""
-    return s.x <= 3
-
-
 def never(s: Counter) -> bool:
     """Holds of no state, so anything follows."""
     return s.x == 0 and s.x != 0
@@ -84,28 +78,6 @@ def bound_is_small(s: Counter) -> bool:  # noqa: ARG001 - a predicate
 def largest_is_first(s: Counter) -> bool:  # noqa: ARG001 - a predicate
     """Hands a range to what asks for all of it, in a loop over another; false."""
     return all(max(i for i in range(3)) == 0 for _ in range(2))
-
-
-class Named(Record):
-    """A field named as the bound is."""
-
-    top = Int(0, 9)
-
-
-@action()
-def rise(s: Named) -> bool:
-    """It grows, but for where it is what the bound is."""
-    if s.top == 9:
-        return False
-    if s.top == TOP:
-        return False
-    s.top = s.top + 1
-    return True
-
-
-def top_is_zero(s: Named) -> bool:
-    """False after one step, whatever the bound."""
-    return s.top == 0
 
 
 class Inner(Record):
@@ -132,18 +104,6 @@ def put(s: Outer, v: int) -> bool:
 def nothing_put(s: Outer) -> bool:
     """False after one step."""
     return s.put.v == 0
-
-
-def setting(domain: Domain) -> Callable[..., bool]:
-    """An action that sets x to anything in a domain."""
-
-    @action(v=domain)
-    def choose(s: Counter, v: int) -> bool:
-        """Any value is chosen."""
-        s.x = v
-        return True
-
-    return choose
 
 
 class Message(Record):
@@ -284,23 +244,6 @@ def safety(s: Counter) -> bool:
     """An action with the name of a section."""
     s.x = 1
     return True
-
-
-def setting_top(domain: Domain) -> Callable[..., bool]:
-    """An action that sets top to anything in a domain."""
-
-    @action(v=domain)
-    def choose(s: Named, v: int) -> bool:
-        """Any value is chosen."""
-        s.top = v
-        return True
-
-    return choose
-
-
-def top_is_zero_or_three_up(s: Named) -> bool:
-    """False where the lower end of the domain is below 3."""
-    return s.top == 0 or s.top >= 3
 
 
 def blank_last(s: Network) -> bool:
@@ -538,28 +481,6 @@ def size_as_number(s: Choice) -> bool:
 def distance_is_absolute(s: Choice) -> bool:
     """True: the language has `abs`."""
     return abs(s.x - 3) == 3 - s.x and abs(s.n) <= 2
-
-
-def counted(s: Counter) -> bool:  # noqa: ARG001 - a predicate
-    """A loop to a bound, which has no end where the bound is open."""
-    total = 0
-    for _ in range(TOP):
-        total += 1
-    return total == TOP
-
-
-@action()
-def count_to_top(s: Counter) -> bool:
-    """The same in an action."""
-    for k in range(TOP):
-        s.x = k
-    return True
-
-
-def outside_at_large_bounds(s: Counter) -> None:
-    """Out of range once the bound is larger than it is by default."""
-    if TOP > 3:
-        s.x = TOP + 1
 
 
 @action()

@@ -131,10 +131,8 @@ def test_a_name_that_is_no_proof_is_refused_with_those_there_are() -> None:
 def test_deep_proofs_are_left_out_unless_they_are_asked_for() -> None:
     default, deep = (catalogue.find_proofs([], deep=deep) for deep in (False, True))
     assert default == [proof for proof in deep if not proof.deep_only]
-    assert {"controller_quorum_of_five", "controller_quorum_small"} <= {proof.name for proof in deep if proof.deep_only}
-    assert ["controller_quorum_small"] == [
-        p.name for p in catalogue.find_proofs(["controller_quorum_small"], deep=False)
-    ]
+    assert "replication_settings" in {proof.name for proof in deep if proof.deep_only}
+    assert ["replication_settings"] == [p.name for p in catalogue.find_proofs(["replication_settings"], deep=False)]
 
 
 @pytest.mark.parametrize(

@@ -57,7 +57,7 @@ def some_states(instance):
 def test_the_prover_and_symmetry_agree_with_plain_python(tmp_path, seed):
     instance = spec_of(random_actions(seed), tmp_path / f"fields_{seed}.py")
     states = some_states(instance)
-    assert agreement(instance, states, numbers=("integers", "bit-vectors")[seed // 2 % 2]).difference is None
+    assert agreement(instance, states).difference is None
     assert compiled_differences(instance, states) == []
 
 

@@ -53,7 +53,7 @@ def test_compiled_code_and_the_oracle_agree_with_plain_python(tmp_path, seed):
 @pytest.mark.parametrize("seed", seeds(24, 0))
 def test_z3_agrees_with_plain_python(tmp_path, seed):
     instance = random_record_spec(seed, tmp_path)
-    found = agreement(instance, random_states(instance, 5), numbers=("integers", "bit-vectors")[seed % 2])
+    found = agreement(instance, random_states(instance, 5))
     assert (found.difference, found.fired > 0) == (None, True)
 
 

@@ -204,7 +204,7 @@ def test_a_mapping_makes_records_with_the_bounds_of_the_upper_spec(ballot, room,
     assert (list(instance.bounds), found.verdict.verdict, found.symmetric) == (["room"], verdict, True)
 
 
-UNBOUNDED = """
+WITH_ROOM = """
 class Row(Record):
     term = Int(0, 1)
 class Rows(Record):
@@ -220,9 +220,9 @@ SPEC = Spec("rows", "", Rows, start, (shift,), (has_blank,))
 """
 
 
-def test_records_are_values_in_an_array_of_unbounded_length(ballot):
-    instance = ballot(more=UNBOUNDED, room=2)
-    found = agreement(instance, [instance.packing.decode((bits,)) for bits in range(4)], ("room",))
+def test_records_are_values_in_an_array_whose_length_is_a_bound(ballot):
+    instance = ballot(more=WITH_ROOM, room=2)
+    found = agreement(instance, [instance.packing.decode((bits,)) for bits in range(4)])
     assert (found.difference, found.fired) == (None, 3)
 
 

@@ -76,8 +76,6 @@ CONJUNCTS = (
     decided_partitions_are_free,
 )
 """The inductive invariant, including the properties of the spec."""
-UNBOUNDED = ("max_generation",)
-"""The bounds for which the proof allows any value."""
 
 SPEC = replace(cooperative_rebalance.SPEC, invariants=CONJUNCTS)
 """The spec with every conjunct as an invariant."""

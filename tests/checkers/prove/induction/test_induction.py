@@ -5,8 +5,6 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import replace
 
-import pytest
-
 from logproof.checkers.prove.induction.induction import Failure, Induction, Invariant
 from logproof.specs.language import Predicate, Spec
 from logproof.specs.language.instance import at
@@ -15,22 +13,19 @@ from tests.checkers.prove import injected
 CONJUNCTS = (injected.served_in_order, injected.given_have_owners, injected.used_were_served)
 
 
-def failures(
-    spec: Spec = injected.TICKETS, conjuncts: tuple[Predicate, ...] = CONJUNCTS, unbounded: tuple[str, ...] = ("limit",)
-) -> list[Failure]:
+def failures(spec: Spec = injected.TICKETS, conjuncts: tuple[Predicate, ...] = CONJUNCTS) -> list[Failure]:
     instance = at(spec)
-    invariant = Invariant(instance, conjuncts, (injected.used_have_owners,), (injected.served_grows,), unbounded)
+    invariant = Invariant(instance, conjuncts, (injected.used_have_owners,), (injected.served_grows,))
     induction = Induction(invariant)
-    return [failure for name in invariant.sections for failure in induction.section(name).failures]
+    return [failure for name in invariant.sections for failure in induction.failures(name)]
 
 
 def with_action(old: Callable[..., bool], new: Callable[..., bool]) -> Spec:
     return replace(injected.TICKETS, actions=tuple(new if a is old else a for a in injected.TICKETS.actions))
 
 
-@pytest.mark.parametrize("unbounded", [(), ("limit",)])
-def test_an_inductive_invariant_is_proved_with_and_without_bounds(unbounded: tuple[str, ...]) -> None:
-    assert [] == failures(unbounded=unbounded)
+def test_an_inductive_invariant_is_proved() -> None:
+    assert [] == failures()
 
 
 def test_a_missing_conjunct_is_named_with_a_counterexample_that_plain_python_walks() -> None:
@@ -66,5 +61,5 @@ def test_a_conjunct_that_does_not_hold_at_first_is_a_failure() -> None:
 
 def test_a_result_that_z3_does_not_find_is_unknown() -> None:
     instance = at(injected.TICKETS)
-    induction = Induction(Invariant(instance, CONJUNCTS, (injected.used_have_owners,), (), ("limit",)), rlimit=1)
-    assert {"unknown"} <= {f.verdict for name in ("take", "safety") for f in induction.section(name).failures}
+    induction = Induction(Invariant(instance, CONJUNCTS, (injected.used_have_owners,)), rlimit=1)
+    assert {"unknown"} <= {f.verdict for name in ("take", "safety") for f in induction.failures(name)}

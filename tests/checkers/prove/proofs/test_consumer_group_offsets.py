@@ -2,27 +2,30 @@
 
 from __future__ import annotations
 
-from functools import partial
-
 import pytest
 
 from logproof.checkers.explore.explore import explore
-from logproof.checkers.prove.induction.induction import Induction
-from logproof.checkers.prove.induction.parallel import Task, run_section
-from logproof.checkers.prove.proofs.consumer_group_offsets import BREAKS, ownership_invariant
+from logproof.checkers.prove.induction.induction import Induction, Invariant
+from logproof.checkers.prove.proofs.consumer_group_offsets import BREAKS
 from logproof.checkers.results.verdict import Holds
 from logproof.specs.language.instance import FIXED, at
-from logproof.specs.rebalancing.consumer_group_offsets import inductive_invariant, protocol
+from logproof.specs.rebalancing.consumer_group_offsets import inductive_invariant, properties, protocol
 
 SLOW = "coordinator_handle_heartbeat"
 SECTIONS = ("consumer_handle_response", "coordinator_replace_member", "safety")
 """What is proved by default. `logproof prove consumer_group_offsets` proves all, for more members and partitions."""
 
 
+def induction_of(variant: str) -> Induction:
+    instance = at(protocol.SPEC, variant, members=2, partitions=1, commits=0)
+    steps = (properties.fenced_heartbeats_change_nothing,)
+    return Induction(Invariant(instance, inductive_invariant.CONJUNCTS, inductive_invariant.SAFETY, steps))
+
+
 @pytest.mark.parametrize("section", SECTIONS)
 @pytest.mark.one_by_default("safety")
 def test_one_owner_is_inductive(section: str) -> None:
-    assert () == Induction(ownership_invariant(FIXED, 2, 1)).section(section).failures
+    assert [] == induction_of(FIXED).failures(section)
 
 
 @pytest.mark.parametrize(
@@ -31,8 +34,7 @@ def test_one_owner_is_inductive(section: str) -> None:
 @pytest.mark.one_by_default
 def test_an_ablation_breaks_the_proof(ablation: str) -> None:
     section, goal = BREAKS[ablation]
-    (failure,) = run_section(Task(partial(ownership_invariant, ablation, 2, 1), section, (goal,))).failures
-    assert (goal, "violated") == failure[:2]
+    assert (goal, "violated") in [(one.goal, one.verdict) for one in induction_of(ablation).failures(section)]
 
 
 @pytest.mark.deep

@@ -2,39 +2,26 @@
 
 from __future__ import annotations
 
-from functools import partial
-
 import pytest
 
 from logproof.checkers.explore.explore import explore
-from logproof.checkers.prove.induction.induction import Induction
-from logproof.checkers.prove.induction.parallel import Task, run_section
-from logproof.checkers.prove.proofs.controller_quorum import BREAKS, VOTERS, quorum_invariant
+from logproof.checkers.prove.proofs.controller_quorum import BREAKS, EVERY_SIZE, quorum_theorem
 from logproof.checkers.results.verdict import Holds
 from logproof.specs.language.instance import FIXED, at, variants
 from logproof.specs.quorum import inductive_invariant
+from tests.checkers.prove.proofs.given_sizes import failures_of
 
 
 @pytest.mark.deep
-def test_elections_with_logs_of_one_record_are_inductive() -> None:
-    section = Induction(quorum_invariant(FIXED, VOTERS, 1)).section("elect_leader")
-    assert (12, ()) == (section.obligations, section.failures)
-
-
-@pytest.mark.deep
-def test_every_step_is_inductive() -> None:
-    induction = Induction(quorum_invariant(FIXED, VOTERS, 2))
-    sections = [induction.section(name) for name in induction.invariant.sections]
-    assert [()] * 6 == [section.failures for section in sections]
-    assert [10, 12, 12, 12, 12, 2] == [section.obligations for section in sections]
+@pytest.mark.parametrize(("voters", "log_size"), [(3, 3), (5, 1)])
+def test_every_step_is_inductive(voters: int, log_size: int) -> None:
+    assert failures_of(quorum_theorem(FIXED), voters=voters, log_size=log_size) == []
 
 
 @pytest.mark.deep
 @pytest.mark.parametrize("ablation", BREAKS)
 def test_every_ablation_breaks_the_proof(ablation: str) -> None:
-    section, goal = BREAKS[ablation]
-    (failure,) = run_section(Task(partial(quorum_invariant, ablation, VOTERS, 2), section, (goal,))).failures
-    assert (goal, "violated") == failure[:2]
+    assert EVERY_SIZE.control(ablation).failed
 
 
 def test_no_ablation_is_left_out() -> None:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
 from typing import Any
 
 import pytest
@@ -16,9 +15,6 @@ from logproof.checkers.prove.symbolic.values import SymbolicBool, SymbolicInt, S
 from logproof.specs.catalogue import NAMES, find_spec
 from logproof.specs.language import Record, Spec
 from logproof.specs.language.instance import Instance, at, variants
-from logproof.specs.offsets.small import inductive_invariant as offsets_induction
-from logproof.specs.rebalancing.small.cooperative import inductive_invariant as cooperative_rebalance_induction
-from logproof.specs.replication.small.isr import inductive_invariant as replication_induction
 from tests.checkers.prove import deceptive, injected
 from tests.checkers.prove.agreement import Agreement, agreement
 from tests.checkers.prove.deceptive import spec as spec_of
@@ -53,24 +49,6 @@ NOT_PROVED = (
 COMPARED = [name for name in NAMES if name not in NOT_PROVED]
 
 
-@dataclass(frozen=True)
-class Form:
-    """A spec as it is proved: with bounds left open, so with tables and quantifiers."""
-
-    spec: Spec
-    unbounded: tuple[str, ...]
-    bounds: Mapping[str, int] = field(default_factory=dict)
-
-
-FORMS = {
-    "replication": Form(replication_induction.SPEC, ("max_records", "max_leader_epoch"), SMALL),
-    "offsets": Form(offsets_induction.SPEC, tuple(offsets_induction.UNBOUNDED)),
-    "cooperative_rebalance": Form(
-        cooperative_rebalance_induction.SPEC, tuple(cooperative_rebalance_induction.UNBOUNDED)
-    ),
-}
-
-
 def states_of(instance: Instance, count: int) -> list[Record]:
     """So many states of a walk, and as many of any in range."""
     walks = -(-count // 50)  # rounded up
@@ -90,21 +68,6 @@ def states_of(instance: Instance, count: int) -> list[Record]:
 @pytest.mark.one_by_default("counter")
 def test_small_specs_run_alike_on_symbolic_and_plain_values(spec: Spec, wanted: Agreement) -> None:
     assert wanted == agreement(at(spec), states_of(at(spec), 16))
-
-
-@pytest.mark.parametrize(
-    ("name", "wanted"),
-    [
-        ("replication", Agreement(states=4, steps=104, fired=14, faults=0, predicates=110)),
-        ("offsets", Agreement(states=4, steps=132, fired=18, faults=12, predicates=130)),
-        ("cooperative_rebalance", Agreement(states=4, steps=72, fired=16, faults=0, predicates=56)),
-    ],
-)
-@pytest.mark.one_by_default("cooperative_rebalance")
-def test_what_is_proved_runs_alike_with_open_bounds(name: str, wanted: Agreement) -> None:
-    form = FORMS[name]
-    instance = at(form.spec, **form.bounds)
-    assert wanted == agreement(instance, states_of(instance, 2), form.unbounded)
 
 
 def test_faults_are_met_on_both_sides_and_end_no_walk() -> None:
@@ -134,24 +97,6 @@ def test_every_spec_runs_alike_on_hundreds_of_states(name: str) -> None:
     found = agreement(instance, states_of(instance, 100))
     assert (found.difference, found.fired > 0) == (None, True)
     assert DEEP.get(name, found) == found
-
-
-@pytest.mark.deep
-@pytest.mark.parametrize("name", sorted(FORMS))
-def test_what_is_proved_runs_alike_on_hundreds_of_states(name: str) -> None:
-    form = FORMS[name]
-    instance = at(form.spec, **form.bounds)
-    assert DEEP_FORMS[name] == agreement(instance, states_of(instance, 150), form.unbounded)
-
-
-@pytest.mark.deep
-@pytest.mark.parametrize("name", COMPARED)
-def test_every_spec_runs_alike_in_bit_vectors(name: str) -> None:
-    instance = at(find_spec(name), **SIZES.get(name, {}))
-    states = states_of(instance, 6)
-    integers, bits = (agreement(instance, states, (), numbers) for numbers in ("integers", "bit-vectors"))
-    assert integers.difference is None
-    assert integers == bits
 
 
 @pytest.mark.deep
@@ -212,11 +157,6 @@ DEEP: Mapping[str, Agreement] = {
     "processed_once": Agreement(states=105, steps=315, fired=170, faults=50, predicates=105),
 }
 """How much is compared."""
-DEEP_FORMS: Mapping[str, Agreement] = {
-    "replication": Agreement(states=172, steps=4472, fired=420, faults=0, predicates=4548),
-    "offsets": Agreement(states=200, steps=6600, fired=769, faults=309, predicates=6107),
-    "cooperative_rebalance": Agreement(states=238, steps=4284, fired=1053, faults=0, predicates=3433),
-}
 DEEP_VARIANTS: Mapping[str, tuple[int, ...]] = {
     "replication": (160, 4200),
     "replication_history": (120, 6120),

@@ -1,4 +1,4 @@
-"""Numbers as bit-vectors: the same as in plain Python, whatever their size, and the same verdicts as with integers."""
+"""Numbers as bit-vectors: the same as in plain Python, whatever their size."""
 
 from __future__ import annotations
 
@@ -11,9 +11,8 @@ import pytest
 import z3
 
 from logproof.checkers.prove.induction.bounded import SafetyProperties, k_induction
-from logproof.checkers.prove.induction.induction import Induction, Invariant, SectionResult
-from logproof.checkers.prove.proofs.cooperative_rebalance import handover_invariant
-from logproof.checkers.prove.symbolic.arithmetic import Numbers, using_sort
+from logproof.checkers.prove.induction.induction import Induction, Invariant
+from logproof.checkers.prove.symbolic.arithmetic import using_bit_vectors
 from logproof.checkers.prove.symbolic.instance import SymbolicInstance
 from logproof.checkers.prove.symbolic.merging import if_then_else
 from logproof.checkers.prove.symbolic.operators import size
@@ -22,7 +21,7 @@ from logproof.checkers.prove.symbolic.values import SymbolicBool, SymbolicInt, S
 from logproof.checkers.results.verdict import Unknown, Violated
 from logproof.specs.catalogue import find_spec
 from logproof.specs.language import Int, OutOfRange, Spec, SpecError
-from logproof.specs.language.instance import FIXED, at
+from logproof.specs.language.instance import at
 from logproof.specs.rebalancing.small.cooperative import protocol as cooperative_rebalance
 from logproof.specs.replication.small.isr import inductive_invariant
 from logproof.specs.replication.small.isr.properties import strong_isr
@@ -31,8 +30,6 @@ from tests.checkers.prove.agreement import agreement
 from tests.checkers.prove.deceptive import spec
 from tests.checkers.prove.sampling import sampled_states, states_in_range
 
-BITS: Numbers = "bit-vectors"
-NUMBERS: tuple[Numbers, ...] = ("integers", BITS)
 A, B = SymbolicInt(z3.BitVec("a", 4)), SymbolicInt(z3.BitVec("b", 3))
 OPERATIONS: tuple[Callable[[Any, Any], Any], ...] = (
     operator.add, operator.sub, operator.mul, operator.floordiv, operator.mod, operator.eq, operator.ne, operator.lt,
@@ -56,7 +53,7 @@ def test_arithmetic_on_bit_vectors_is_that_of_plain_python(number: int, monkeypa
 def test_known_numbers_become_bit_vectors_that_hold_them() -> None:
     condition = z3.Bool("c")
     members = SymbolicSet((z3.Bool("m0"), z3.Bool("m1"), z3.Bool("m2")), z3.Bool("none"))
-    with using_sort(BITS):
+    with using_bit_vectors():
         either = if_then_else(condition, if_then_else(condition, 1000, -1), 7)
         counted = size(members)
         truths = if_then_else(condition, SymbolicBool(condition), 2)
@@ -68,8 +65,8 @@ def test_known_numbers_become_bit_vectors_that_hold_them() -> None:
 
 
 def test_a_sum_of_bit_vectors_does_not_wrap() -> None:
-    assert z3.unsat == check_entailment([], (A + 1 > A).term, 10**6, BITS)[0]
-    assert z3.sat == check_entailment([], (A + 1 < 8).term, 10**6, BITS)[0]
+    assert z3.unsat == check_entailment([], (A + 1 > A).term, 10**6)[0]
+    assert z3.sat == check_entailment([], (A + 1 < 8).term, 10**6)[0]
 
 
 def test_integers_and_bit_vectors_are_never_taken_together() -> None:
@@ -77,14 +74,9 @@ def test_integers_and_bit_vectors_are_never_taken_together() -> None:
         operator.add(A, SymbolicInt(z3.Int("x")))
 
 
-def test_what_is_unbounded_is_refused_as_bit_vectors() -> None:
-    with pytest.raises(SpecError, match="deceptive: top may have any value, which needs unbounded integers"):
-        SymbolicInstance(at(spec(deceptive.Counter)), ("top",), BITS)
-
-
 def test_a_loop_of_too_many_rounds_over_bit_vectors_is_refused() -> None:
     wide = type("Wide", (deceptive.Counter,), {"x": Int(0, 1 << 12)})
-    symbolic = SymbolicInstance(at(spec(wide)), (), BITS)
+    symbolic = SymbolicInstance(at(spec(wide)))
     with pytest.raises(SpecError, match="has more than 1024 rounds"):
         symbolic.holds(deceptive.x_is_reached, symbolic.state())
 
@@ -99,15 +91,15 @@ def test_a_loop_of_too_many_rounds_over_bit_vectors_is_refused() -> None:
     ],
 )
 def test_a_step_out_of_range_does_not_wrap_into_it(of: Spec, failing: tuple[str, str]) -> None:
-    invariant = Invariant(at(of), (deceptive.x_is_zero,), numbers=BITS)
+    invariant = Invariant(at(of), (deceptive.x_is_zero,))
     induction = Induction(invariant)
-    found = [f for name in invariant.sections for f in induction.section(name).failures]
+    found = [f for name in invariant.sections for f in induction.failures(name)]
     assert (*failing, "violated") == (found[0].section, found[0].goal, found[0].verdict)
 
 
 def test_a_step_out_of_the_range_is_a_violation_and_not_wrapped_into_it() -> None:
     found = k_induction(
-        at(spec(deceptive.Counter, deceptive.leave_range_by_far)), SafetyProperties((deceptive.x_is_zero,)), 2, BITS
+        at(spec(deceptive.Counter, deceptive.leave_range_by_far)), SafetyProperties((deceptive.x_is_zero,)), 2
     )
     assert isinstance(found.verdict, Violated)
     assert ("range", 1) == (found.verdict.broken, found.steps)
@@ -118,72 +110,39 @@ def test_a_step_out_of_the_range_is_a_violation_and_not_wrapped_into_it() -> Non
 def test_small_specs_run_alike_in_bit_vectors(of: Spec) -> None:
     instance = at(of)
     states = [*sampled_states(instance, 1, 1, 5), *states_in_range(instance, 1, 9)]
-    found = [agreement(instance, states, (), numbers) for numbers in NUMBERS]
-    assert found[0] == found[1]
-    assert found[0].difference is None
+    assert agreement(instance, states).difference is None
 
 
 @pytest.mark.deep
 def test_a_spec_of_sets_runs_alike_in_bit_vectors() -> None:
     instance = at(find_spec("alter_partition"))
     states = [*sampled_states(instance, 1, 1, 3), *states_in_range(instance, 1, 3)]
-    found = agreement(instance, states, (), BITS)
+    found = agreement(instance, states)
     assert (None, 144) == (found.difference, found.steps)
 
 
-def sections(invariant: Invariant) -> list[SectionResult]:
-    induction = Induction(invariant)
-    return [induction.section(name) for name in invariant.sections]
-
-
-def in_numbers(invariant: Invariant, numbers: Numbers) -> Invariant:
-    """All bounds at their values."""
-    return Invariant(
-        invariant.instance, invariant.conjuncts, invariant.safety, invariant.step_properties, numbers=numbers
-    )
-
-
-@pytest.mark.deep
-def test_a_proof_has_the_same_obligations_paths_and_failures_in_bit_vectors() -> None:
-    proved = [sections(in_numbers(handover_invariant(FIXED, 2, 1), numbers)) for numbers in NUMBERS]
-    assert proved[0] == proved[1]
-    assert [] == [failure for section in proved[1] for failure in section.failures]
-    broken = Induction(in_numbers(handover_invariant("assigned_at_once", 2, 1), BITS)).section(
-        "leader_assign", ["assigned_partitions_are_free"]
-    )
-    assert ["violated"] == [failure.verdict for failure in broken.failures]
-
-
-@pytest.mark.parametrize("numbers", NUMBERS)
-@pytest.mark.one_by_default
-def test_the_shortest_counterexample_is_as_short_in_bit_vectors(numbers: Numbers) -> None:
+def test_the_shortest_counterexample_is_as_short_in_bit_vectors() -> None:
     instance = at(cooperative_rebalance.SPEC, "expelled_keeps_partitions", members=2, partitions=1)
-    found = k_induction(instance, SafetyProperties((cooperative_rebalance.SPEC.invariants[0],)), 9, numbers)
+    found = k_induction(instance, SafetyProperties((cooperative_rebalance.SPEC.invariants[0],)), 9)
     assert (Violated, 8) == (type(found.verdict), found.steps)
 
 
-@pytest.mark.parametrize("numbers", NUMBERS)
-def test_k_induction_is_the_same_in_bit_vectors(numbers: Numbers) -> None:
-    found = k_induction(at(injected.PAIR_APART), SafetyProperties((injected.first_is_not_four,)), 3, numbers)
+def test_k_induction_is_the_same_in_bit_vectors() -> None:
+    found = k_induction(at(injected.PAIR_APART), SafetyProperties((injected.first_is_not_four,)), 3)
     assert ("holds", 3) == (found.verdict.verdict, found.k)
 
 
 @pytest.mark.deep
 def test_replication_is_proved_in_bit_vectors_too() -> None:
     instance = at(inductive_invariant.SPEC, replicas=2, log_size=1)
-    invariant = Invariant(
-        instance, inductive_invariant.CONJUNCTS, (strong_isr,), (), ("max_records", "max_leader_epoch")
-    )
-    found = [sections(in_numbers(invariant, numbers)) for numbers in NUMBERS]
-    assert found[0] == found[1]
-    assert [] == [failure for section in found[1] for failure in section.failures]
+    induction = Induction(Invariant(instance, inductive_invariant.CONJUNCTS, (strong_isr,)))
+    assert [] == [failure for name in induction.invariant.sections for failure in induction.failures(name)]
 
 
 @pytest.mark.deep
-@pytest.mark.parametrize("numbers", [BITS, "integers"])
-def test_no_run_of_eight_steps_of_replication_loses_what_is_committed(numbers: Numbers) -> None:
+def test_no_run_of_eight_steps_of_replication_loses_what_is_committed() -> None:
     small = at(find_spec("replication"), replicas=2, log_size=1, max_records=2, max_leader_epoch=1)
-    found = k_induction(small, SafetyProperties((strong_isr,)), 8, numbers)
+    found = k_induction(small, SafetyProperties((strong_isr,)), 8)
     assert (Unknown, 8) == (type(found.verdict), found.steps)
 
 

@@ -34,7 +34,7 @@ def test_terms_are_those_of_the_python_interface():
 
 
 def test_later_paths_get_the_value_the_writes_and_the_assumptions_of_a_call_without_repeating_it():
-    x, cell, calls = SymbolicInt(z3.Int("x")), Cell("n", None, None, 0), []
+    x, cell, calls = SymbolicInt(z3.Int("x")), Cell("n", None, 0), []
     paths = Paths([cell])
 
     def callee():

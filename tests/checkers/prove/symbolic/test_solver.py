@@ -8,7 +8,7 @@ from logproof.checkers.prove.symbolic.solver import find_model
 def factors(names_in_order, rlimit=10_000_000):
     variables = {name: z3.BitVec(name, 16) for name in names_in_order}
     x, y = (variables[name] for name in sorted(variables))
-    model = find_model([x * y == 12_345, x > 5, y > 5], rlimit, "bit-vectors")
+    model = find_model([x * y == 12_345, x > 5, y > 5], rlimit)
     return None if model is None else (model[x].as_long(), model[y].as_long())
 
 

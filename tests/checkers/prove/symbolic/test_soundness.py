@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Any
 
 import pytest
 import z3
@@ -19,103 +18,30 @@ from logproof.checkers.prove.symbolic.instance import SymbolicInstance
 from logproof.checkers.prove.symbolic.values import SymbolicBool, SymbolicInt
 from logproof.checkers.results.verdict import Unknown, Violated
 from logproof.specs.language import (
-    Array,
-    Bag,
-    Id,
-    Int,
     Predicate,
-    Seq,
-    SetOf,
     Spec,
     SpecError,
-    action,
     contains,
-    enabled,
 )
 from logproof.specs.language.instance import at
 from tests.checkers.prove import deceptive
 from tests.checkers.prove.agreement import agreement
-from tests.checkers.prove.deceptive import TOP, spec
+from tests.checkers.prove.deceptive import spec
 from tests.checkers.prove.sampling import sampled_states
 
 COUNTER = spec(deceptive.Counter, deceptive.grow)
 X = SymbolicInt(z3.Int("x"))
 
 
-def failed(
-    of: Spec, safety: Predicate, conjuncts: tuple[Predicate, ...] = (), unbounded: tuple[str, ...] = ()
-) -> list[tuple[str, str]]:
-    invariant = Invariant(at(of), conjuncts or (safety,), (safety,), (), unbounded)
+def failed(of: Spec, safety: Predicate, conjuncts: tuple[Predicate, ...] = ()) -> list[tuple[str, str]]:
+    invariant = Invariant(at(of), conjuncts or (safety,), (safety,))
     induction = Induction(invariant)
-    return [(f.section, f.goal) for name in invariant.sections for f in induction.section(name).failures]
+    return [(f.section, f.goal) for name in invariant.sections for f in induction.failures(name)]
 
 
 @pytest.mark.parametrize("conjunct", [deceptive.never, deceptive.none_of_none])
 def test_a_conjunct_that_holds_of_no_state_does_not_hold_at_first(conjunct: Predicate) -> None:
     assert ("initial", conjunct.__name__) in failed(COUNTER, deceptive.x_is_zero, (conjunct,))
-
-
-def test_a_conjunct_about_an_open_bound_alone_is_asked_for() -> None:
-    found = failed(COUNTER, deceptive.x_is_small, (deceptive.bound_is_small,), ("top",))
-    assert ("initial", "bound_is_small") in found
-
-
-@pytest.mark.parametrize("domain", [Id("node", TOP + 1), Int(0, TOP)])
-def test_a_domain_is_as_large_as_the_open_bound(domain: Any) -> None:
-    of = spec(deceptive.Counter, deceptive.setting(domain))
-    assert [("choose", "x_is_small")] == failed(of, deceptive.x_is_small, (), ("top",))
-
-
-@action(value=Int(0, TOP))
-def take_a_large_value(_s, value):
-    return value > 100
-
-
-def no_large_value(s):
-    return not enabled(take_a_large_value, s)
-
-
-def zero_is_not_large(s):
-    return not enabled(take_a_large_value, s, 0)
-
-
-def test_enabled_does_not_try_only_some_values_of_an_open_domain() -> None:
-    of = spec(deceptive.Counter, deceptive.grow, take_a_large_value)
-    assert failed(of, zero_is_not_large, (), ("top",)) == []
-    with pytest.raises(SpecError, match="take_a_large_value: the number of values of value can't depend on"):
-        failed(of, no_large_value, (), ("top",))
-
-
-def test_a_domain_begins_where_the_open_bound_says() -> None:
-    of = spec(deceptive.Named, deceptive.setting_top(Int(TOP, 9)))
-    assert [("choose", "top_is_zero_or_three_up")] == failed(of, deceptive.top_is_zero_or_three_up, (), ("top",))
-
-
-@pytest.mark.parametrize("field", [SetOf(Int(0, TOP)), Bag(deceptive.Message, TOP), Seq(Int(0, 1), TOP)])
-def test_a_set_or_bag_whose_size_is_open_is_refused(field: Any) -> None:
-    of = spec(type("Sized", (deceptive.Counter,), {"sized": field}), deceptive.grow)
-    with pytest.raises(SpecError, match="sized: the size can't depend on an unbounded bound"):
-        SymbolicInstance(at(of), ("top",))
-    SymbolicInstance(at(of))
-
-
-@pytest.mark.parametrize("element", [Int(0, 1), type("Row", (deceptive.Counter,), {"cells": Array(Int(0, 1), 2)})])
-def test_an_array_whose_length_is_open_holds_records_of_scalars(element: Any) -> None:
-    of = spec(type("Sized", (deceptive.Counter,), {"sized": Array(element, TOP)}), deceptive.grow)
-    with pytest.raises(
-        SpecError, match="sized: an array of unbounded length must contain records of numbers, bools and sets only"
-    ):
-        SymbolicInstance(at(of), ("top",)).state()
-
-
-def test_an_unknown_bound_can_not_be_open() -> None:
-    with pytest.raises(SpecError, match="no bound 'nosuch'"):
-        SymbolicInstance(at(COUNTER), ("nosuch",))
-
-
-def test_an_open_bound_is_not_the_field_of_its_name() -> None:
-    of = spec(deceptive.Named, deceptive.rise)
-    assert [("rise", "top_is_zero")] == failed(of, deceptive.top_is_zero, (), ("top",))
 
 
 def test_a_parameter_is_not_the_field_of_its_name() -> None:
@@ -285,18 +211,15 @@ def test_a_step_that_meets_a_fault_is_a_counterexample(action: Callable[..., boo
 
 
 @pytest.mark.parametrize(
-    ("initial", "unbounded", "fault"),
+    ("initial", "fault"),
     [
-        (deceptive.assert_at_first, (), "an assertion of the spec"),
-        (deceptive.start_outside, (), "x = 9 leaves its range 0..3"),
-        (deceptive.outside_at_large_bounds, ("top",), "x = 5 leaves its range 0..4"),
+        (deceptive.assert_at_first, "an assertion of the spec"),
+        (deceptive.start_outside, "x = 9 leaves its range 0..3"),
     ],
 )
-def test_an_initial_state_that_is_a_fault_is_shown(
-    initial: Callable[..., None], unbounded: tuple[str, ...], fault: str
-) -> None:
+def test_an_initial_state_that_is_a_fault_is_shown(initial: Callable[..., None], fault: str) -> None:
     of = spec(deceptive.Counter, deceptive.grow, initial=initial)
-    found = Induction(Invariant(at(of), (deceptive.bound_is_small,), (), (), unbounded)).section("initial").failures[0]
+    found = Induction(Invariant(at(of), (deceptive.bound_is_small,))).failures("initial")[0]
     assert found.counterexample is not None
     assert ("violated", fault) == (found.verdict, found.counterexample.fault)
 
@@ -317,13 +240,8 @@ def test_a_conjunct_that_is_proved_at_first_is_held_against_plain_python(monkeyp
 
 def test_a_loop_without_an_end_is_unknown_and_names_its_function(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(paths, "PENDING_MAX", 20)
-    of = spec(deceptive.Counter, deceptive.count_to_top)
-    reason = "has too many paths"
-    for conjunct, function in ((deceptive.counted, "counted"), (deceptive.x_is_zero, "count_to_top")):
-        section = Induction(Invariant(at(of), (conjunct,), (), (), ("top",))).section("count_to_top")
-        assert f"count_to_top: {function}: unknown ({function} {reason})" == str(section.failures[0])
     claim = check_claim(Claim("ends", up_to_x))
-    assert ("unknown", f"up_to_x {reason}") == (claim.verdict, claim.detail)
+    assert ("unknown", "up_to_x has too many paths") == (claim.verdict, claim.detail)
 
 
 def test_many_paths_are_unknown(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -332,6 +250,9 @@ def test_many_paths_are_unknown(monkeypatch: pytest.MonkeyPatch) -> None:
         at(spec(deceptive.Choice, deceptive.three_ways)), SafetyProperties((deceptive.x_of_choice_is_zero,)), 1
     ).verdict
     assert Unknown("three_ways has too many paths") == verdict
+    invariant = Invariant(at(spec(deceptive.Choice, deceptive.three_ways)), (deceptive.x_of_choice_is_zero,))
+    (failure,) = Induction(invariant).failures("three_ways")
+    assert str(failure) == "three_ways: three_ways: unknown (three_ways has too many paths)"
 
 
 def up_to_x() -> bool:
