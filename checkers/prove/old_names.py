@@ -32,6 +32,7 @@ COVERED_BY: Final = {
     "partition_owners_small": "consumer_group_offsets",
     "controller_quorum_small": "controller_quorum",
     "controller_quorum_of_five": "controller_quorum",
+    "vote_once_election": "controller_quorum",
     "cooperative_rebalance_small": "cooperative_rebalance",
     "idempotent_producer_small": "idempotent_producer",
 }

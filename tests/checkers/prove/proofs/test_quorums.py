@@ -13,10 +13,7 @@ from logproof.checkers.prove.proofs.quorums import (
     PROOFS,
     SECOND,
     VOTERS,
-    Election,
-    election_queries,
     is_majority,
-    quorums_by_count,
     run_solver,
     share_a_voter,
 )
@@ -28,13 +25,6 @@ def test_it_holds_for_any_number_of_voters_and_fails_where_it_must(proof: Proof)
     assert "holds" == proved.verdict
     assert proved.is_sound
     assert all(control.detail for control in proved.controls)
-
-
-def test_one_question_leads_from_counting_to_what_the_election_assumes() -> None:
-    names = [name for name, _ in election_queries(is_majority, Election())]
-    assert ["counted at first", "counted with one voter more", "any two quorums share a voter"] == names[:3]
-    (assumed,) = Election().axioms()
-    assert quorums_by_count(is_majority).arg(1).eq(assumed)
 
 
 def test_counting_must_lead_to_voters() -> None:
