@@ -17,11 +17,13 @@ DELETED_MODULES = {
     "checkers.fuzzers.moves",
     "checkers.prove.induction.parallel",
     "checkers.prove.proofs.committed_offsets",
+    "checkers.prove.proofs.coordinator_fail_over",
     "checkers.prove.proofs.log_order",
     "checkers.prove.proofs.replication",
     "checkers.search.hypothesis_choices",
     "specs.language.renamed_bounds",
     "specs.offsets.acknowledged_commits",
+    "specs.offsets.fail_over_invariants",
     "systems.kafka_classes.assignors",
 }
 """Inner parts: no page of the API names them, and `logproof list` has none of them as a spec."""
