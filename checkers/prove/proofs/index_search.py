@@ -19,16 +19,14 @@ from dataclasses import dataclass
 
 import z3
 
-from logproof.checkers.host.clock import now
-from logproof.checkers.prove.proof import NegativeControl, Proof, ProofResult
+from logproof.checkers.prove.claims import Claim, prove_claims
+from logproof.checkers.prove.proof import Proof, ProofResult
+from logproof.checkers.prove.symbolic.values import SymbolicBool
 from logproof.model.log.indexes import binary_search
 
 LENGTH_MAX = 2**31
 INT32_MIN = -(2**31)
 INT32_MAX = 2**31 - 1
-RLIMIT = 20_000_000
-"""The resource limit of Z3 for one query. Unlike a timeout, it does not depend on the machine."""
-SEED = 0
 
 Slots = tuple["SearchNumber", "SearchNumber"]
 
@@ -40,31 +38,6 @@ class Steps:
     middle: Callable[..., object] = binary_search.upper_middle
     from_middle: Callable[..., object] = binary_search.upper_half
     below_middle: Callable[..., object] = binary_search.lower_half
-
-
-@dataclass(frozen=True, slots=True)
-class Obligation:
-    """A claim, and values for which it is false. `counterexample` is empty if the claim was proved."""
-
-    claim: str
-    counterexample: str
-
-    @property
-    def is_proved(self) -> bool:
-        """Whether the claim holds for all values."""
-        return not self.counterexample
-
-
-@dataclass(frozen=True, slots=True)
-class SearchProof:
-    """The claims about a search, in order."""
-
-    obligations: tuple[Obligation, ...]
-
-    @property
-    def is_proved(self) -> bool:
-        """Whether all claims hold."""
-        return all(obligation.is_proved for obligation in self.obligations)
 
 
 class SearchNumber:
@@ -96,10 +69,6 @@ def value_of(number: SearchNumber | int) -> z3.ArithRef:
     return number.value if isinstance(number, SearchNumber) else z3.IntVal(number)
 
 
-class Unproved(Exception):
-    """Z3 has found neither a proof nor a counterexample within its limit."""
-
-
 @dataclass(frozen=True, slots=True)
 class _Search:
     """The unknown values: an index, a target, the two slots between which the search continues, and any other slot."""
@@ -129,26 +98,30 @@ class _Search:
         return z3.And(self.key(low) <= self.target, past)
 
 
-def prove_search(steps: Steps | None = None) -> SearchProof:
-    """Prove the search with the given steps. Raises Unproved if Z3 gives up."""
+def claims_about(steps: Steps) -> dict[str, Claim]:
+    """The claims about a search with the given steps, by their names."""
     low, high, slot, length, target = z3.Ints("low high slot length target")
     key = z3.Function("key", z3.IntSort(), z3.IntSort())
     search = _Search(length, target, low, high, slot, key)
-    return SearchProof((*_outside_of_loop(search), *_step(search, steps or Steps())))
+    return {claim.name: claim for claim in (*_outside_of_loop(search), *_step(search, steps))}
 
 
-def _outside_of_loop(search: _Search) -> Iterable[Obligation]:
+def _claim(name: str, given: Iterable[z3.BoolRef], wanted: z3.BoolRef) -> Claim:
+    return Claim(name, lambda: SymbolicBool(wanted), tuple(given))
+
+
+def _outside_of_loop(search: _Search) -> Iterable[Claim]:
     """The claims for the time before the first step and after the last one."""
     zero = z3.IntVal(0)
     index = [*search.index(), *search.rises(zero, search.slot)]
     last = search.length - 1
-    yield prove(
+    yield _claim(
         "no slot is right if the first key is past the target",
         [*index, search.key(0) > search.target],
         search.key(search.slot) > search.target,
     )
     first_invariant = z3.And(search.bounds(zero, last), search.keys(zero, last))
-    yield prove("the invariant holds at first", [*index, search.key(0) <= search.target], first_invariant)
+    yield _claim("the invariant holds at first", [*index, search.key(0) <= search.target], first_invariant)
     after_loop = [
         *search.index(),
         search.bounds(search.low, search.low),
@@ -156,10 +129,10 @@ def _outside_of_loop(search: _Search) -> Iterable[Obligation]:
         *search.rises(search.low, search.slot),
     ]
     is_correct = (search.key(search.slot) <= search.target) == (search.slot <= search.low)
-    yield prove("the slot at the end is the last one that is not past the target", after_loop, is_correct)
+    yield _claim("the slot at the end is the last one that is not past the target", after_loop, is_correct)
 
 
-def _step(search: _Search, steps: Steps) -> Iterable[Obligation]:
+def _step(search: _Search, steps: Steps) -> Iterable[Claim]:
     """The claims for each step."""
     results = list[z3.ArithRef]()  # of all calculations that the steps make
     low = SearchNumber(search.low, results)
@@ -174,7 +147,7 @@ def _step(search: _Search, steps: Steps) -> Iterable[Obligation]:
         search.low < search.high,
     ]
     middle_is_inside = z3.And(middle.value > search.low, middle.value <= search.high)
-    yield prove("the middle is from low + 1 to high", before_step, middle_is_inside)
+    yield _claim("the middle is from low + 1 to high", before_step, middle_is_inside)
 
     # The key in the middle decides in which half the search goes on.
     branches = (
@@ -185,12 +158,12 @@ def _step(search: _Search, steps: Steps) -> Iterable[Obligation]:
         assumptions = [*before_step, middle_is_inside, condition, *search.rises(search.low, middle.value, search.slot)]
         where = f"if the key in the middle is {name}"
         invariant = z3.And(search.bounds(new_low.value, new_high.value), search.keys(new_low.value, new_high.value))
-        yield prove(f"{where}, the invariant is kept", assumptions, invariant)
+        yield _claim(f"{where}, the invariant is kept", assumptions, invariant)
         is_halved = 2 * (new_high.value - new_low.value) <= search.high - search.low
-        yield prove(f"{where}, the distance is halved", assumptions, is_halved)
+        yield _claim(f"{where}, the distance is halved", assumptions, is_halved)
 
     results_fit = z3.And(*(z3.And(result >= INT32_MIN, result <= INT32_MAX) for result in results))
-    yield prove("no result leaves 32 bits", before_step, results_fit)
+    yield _claim("no result leaves 32 bits", before_step, results_fit)
 
 
 def _term(result: object) -> SearchNumber:
@@ -204,23 +177,6 @@ def _slots(result: object) -> Slots:
     assert isinstance(result, tuple), result
     low, high = result
     return _term(low), _term(high)
-
-
-def prove(claim: str, given: Iterable[z3.BoolRef], wanted: z3.BoolRef) -> Obligation:
-    """Prove that `wanted` holds whenever all of `given` hold. Raises Unproved."""
-    solver = z3.Solver()
-    solver.set(ctrl_c=False)
-    solver.set("random_seed", SEED)
-    solver.set("rlimit", RLIMIT)
-    solver.add(*given, z3.Not(wanted))
-    result = solver.check()
-    if result == z3.unknown:
-        raise Unproved(f"{claim}: {solver.reason_unknown()}")
-    if result == z3.unsat:
-        return Obligation(claim, "")
-    model = solver.model()
-    values = sorted(f"{symbol} = {model[symbol]}" for symbol in model if symbol.arity() == 0)
-    return Obligation(claim, ", ".join(values) or "any values")
 
 
 # ----------------------------------------------------------------------------------------------------------- the proof
@@ -238,26 +194,8 @@ BROKEN = {
 def prove_index_search(*, deep: bool) -> ProofResult:
     """Prove the search. A deep run does the same."""
     del deep
-    started = now()
-    try:
-        obligations = prove_search().obligations
-        controls = []
-        for name, (steps, claim) in BROKEN.items():
-            refuted = [obligation.claim for obligation in prove_search(steps).obligations if not obligation.is_proved]
-            controls.append(NegativeControl(name, claim in refuted, claim))
-    except Unproved as error:
-        return ProofResult("unknown", obligations=0, paths=0, seconds=now() - started, detail=str(error))
-    failures = [
-        f"{obligation.claim}: {obligation.counterexample}" for obligation in obligations if not obligation.is_proved
-    ]
-    return ProofResult(
-        "violated" if failures else "holds",
-        len(obligations),
-        paths=1,
-        seconds=now() - started,
-        controls=tuple(controls),
-        detail="\n".join(failures),
-    )
+    broken = [(name, claims_about(steps)[claim]) for name, (steps, claim) in BROKEN.items()]
+    return prove_claims(list(claims_about(Steps()).values()), broken)
 
 
 PROOFS = (

@@ -2,18 +2,17 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable
 
 import pytest
-import z3
 
-from logproof.checkers.prove.proofs import index_search
-from logproof.checkers.prove.proofs.index_search import Steps, Unproved, prove, prove_search
+from logproof.checkers.prove import claims
+from logproof.checkers.prove.proofs.index_search import Steps, claims_about, prove_index_search
 
 
 def test_the_search_is_right_for_every_index_of_up_to_two_to_the_31_slots() -> None:
-    proof = prove_search()
-    assert proof.is_proved
+    assert prove_index_search(deep=False).is_sound
     assert [
         "no slot is right if the first key is past the target",
         "the invariant holds at first",
@@ -24,7 +23,7 @@ def test_the_search_is_right_for_every_index_of_up_to_two_to_the_31_slots() -> N
         "if the key in the middle is past the target, the invariant is kept",
         "if the key in the middle is past the target, the distance is halved",
         "no result leaves 32 bits",
-    ] == [obligation.claim for obligation in proof.obligations]
+    ] == list(claims_about(Steps()))
 
 
 HALVED = "the distance is halved"
@@ -58,25 +57,22 @@ INJECTED_BUGS: dict[str, tuple[Steps, list[str]]] = {
 @pytest.mark.one_by_default("the wrong")
 def test_a_search_that_is_wrong_is_not_proved(name: str) -> None:
     steps, false = INJECTED_BUGS[name]
-    proof = prove_search(steps)
-    assert not proof.is_proved
-    assert false == [obligation.claim for obligation in proof.obligations if not obligation.is_proved]
+    results = map(claims.check_claim, claims_about(steps).values())
+    assert false == [result.name for result in results if result.verdict == "violated"]
 
 
 def test_a_counterexample_says_where_the_sum_overflows() -> None:
-    overflow = prove_search(INJECTED_BUGS["a sum that overflows"][0]).obligations[-1]
-    values = dict(part.split(" = ") for part in overflow.counterexample.split(", "))
+    overflow = claims.check_claim(claims_about(INJECTED_BUGS["a sum that overflows"][0])["no result leaves 32 bits"])
+    values = dict(re.findall(r"(\w+) = (\d+)", overflow.detail))
     assert int(values["low"]) + int(values["high"]) + 1 > 2**31 - 1
 
 
 def test_a_step_may_not_branch() -> None:
     branching: Callable[..., object] = lambda low, high: high if low else low  # noqa: E731 - a mutant
     with pytest.raises(TypeError, match="does not branch"):
-        prove_search(Steps(middle=branching))
+        claims_about(Steps(middle=branching))
 
 
 def test_what_the_solver_does_not_decide_is_not_a_pass(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(index_search, "RLIMIT", 1)
-    x, y = z3.Ints("x y")
-    with pytest.raises(Unproved):
-        prove("a theorem", [x > 1, y > 1], x * x * x != y * y * y + y)
+    monkeypatch.setattr(claims, "RLIMIT", 1)
+    assert prove_index_search(deep=False).verdict == "unknown"
