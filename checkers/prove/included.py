@@ -38,14 +38,6 @@ COMPARED_STATES: Final = 20
 """In how many states a deep run compares the formulas with plain Python."""
 
 
-class Break(NamedTuple):
-    """The obligation that an injected bug breaks, and small bounds at which it has a counterexample."""
-
-    section: str
-    goal: str
-    bounds: Mapping[str, int] = {}
-
-
 class Outline(NamedTuple):
     """The names of a spec and of its actions. Unlike a spec, they can be sent to another process."""
 
@@ -64,9 +56,6 @@ class ProtocolProof:
     name: str
     theorem: Callable[[str], Theorem]
     """Gives the theorem for a variant of the spec. It must be a function of a module."""
-    breaks: Mapping[str, Break] = field(default_factory=dict)
-    """The controls that a counterexample to induction confirms, by their variants. They are for a deep run, but a
-    proof without clauses always runs the first."""
     sizes: Sequence[Mapping[str, int]] = field(default=({},))
     """The bounds at which hypotheses are chosen, if they differ from those of the theorem's instance."""
     clauses: Mapping[str, Control] = field(default_factory=dict)
@@ -127,9 +116,7 @@ class ProtocolProof:
     def __call__(self, *, deep: bool, seed: int = 0, share: Share = WHOLE) -> ProofResult:
         started = now()
         result = self._prove(share, seed, deep=deep) if share.has_obligations else ProofResult("holds", 0, 0, 0)
-        usual_variants = [] if self.clauses else list(self.breaks)[:1]
-        variants = list(self.breaks) if deep else usual_variants
-        controls = (*self.traced_controls(deep=deep, share=share), *map(self.control, share.of_controls(variants)))
+        controls = tuple(self.traced_controls(deep=deep, share=share))
         return replace(result, controls=controls, seconds=now() - started)
 
     def _prove(self, share: Share, seed: int, *, deep: bool) -> ProofResult:
@@ -199,15 +186,6 @@ class ProtocolProof:
         return all(
             Prover().follows_pointwise(one, hypotheses) or Prover().follows(one, hypotheses, GLANCE) for one in broken
         )
-
-    def control(self, variant: str) -> NegativeControl:
-        """An injected bug counts if Z3 does not prove its obligation, and plain Python confirms a counterexample."""
-        section, goal, bounds = self.breaks[variant]
-        theorem = self.theorem(variant)
-        is_proved = self._is_proved(variant, section, goal)
-        (small,) = small_proofs(theorem, [bounds])
-        has_failed = not is_proved and small.counterexample(section, goal) is not None
-        return NegativeControl(variant, has_failed, f"{section}: {goal}")
 
 
 def read_table(file: Path) -> dict[str, Any]:

@@ -1,8 +1,7 @@
 """The proof of `consumer_group_offsets`: a partition has one owner in KIP-848, and fenced members change nothing.
 
 The invariant is that of `inductive_invariant` and `commit_invariant` in `consumer_group_offsets`, with the
-conjuncts of `specs.rebalancing.handover_invariant`. Each injected bug in `BREAKS` must break the proof. The table
-says where, so that a negative control checks only one obligation.
+conjuncts of `specs.rebalancing.handover_invariant`.
 """
 
 from __future__ import annotations
@@ -10,7 +9,7 @@ from __future__ import annotations
 from logproof.checkers.prove.every_size.clause_controls import Control
 from logproof.checkers.prove.every_size.dropped_effects import DroppedEffect
 from logproof.checkers.prove.every_size.obligations import Theorem
-from logproof.checkers.prove.included import Break, ProtocolProof
+from logproof.checkers.prove.included import ProtocolProof
 from logproof.checkers.prove.proofs.declared_controls import declared_controls
 from logproof.specs.language.calls import Function
 from logproof.specs.language.instance import at, variants
@@ -34,14 +33,6 @@ from logproof.specs.rebalancing.consumer_group_offsets.inductive_invariant impor
 from logproof.specs.rebalancing.consumer_group_offsets.state import State
 
 MEMBERS = 3
-BREAKS = {
-    "untaken_partitions_not_named": ("consumer_send_heartbeat", "heartbeats_name_what_consumers_have"),
-    "old_assignment_applied": ("consumer_handle_response", "joining_consumers_have_nothing"),
-    "partition_epoch_lost": ("coordinator_handle_heartbeat", "one_assignee"),
-    "fenced_heartbeat_counts": ("coordinator_handle_heartbeat", "fenced_heartbeats_change_nothing"),
-    "owned_partition_released": ("coordinator_accept_heartbeat", "consumers_have_what_is_assigned"),
-}
-"""The section and the obligation that each injected bug breaks, with two members and one partition."""
 
 
 def ownership_theorem(variant: str) -> Theorem:
@@ -107,7 +98,6 @@ HEARTBEAT = coordinator.coordinator_handle_heartbeat
 EVERY_SIZE = ProtocolProof(
     "consumer_group_offsets",
     ownership_theorem,
-    {variant: Break(*obligation) for variant, obligation in BREAKS.items()},
     sizes=({"partitions": 2}, {"members": MEMBERS, "partitions": 2}),
     clauses=declared_controls(
         consumer_group_offsets.SPEC,
@@ -136,6 +126,9 @@ EVERY_SIZE = ProtocolProof(
         ),
     },
     deep_controls=(
+        control_of("old_assignment_applied", "owner_may_commit"),
+        control_of("partition_epoch_lost", "one_owner"),
+        control_of("owned_partition_released", "one_owner"),
         Control("revocation_not_logged", "group_is_in_the_log"),
         Control("static_member_expelled_early", "stopped_static_members_stay"),
         Control(

@@ -1,7 +1,6 @@
 """The proof of cooperative rebalances: no member gets a partition before the other has revoked it.
 
-The invariant is that of `specs.rebalancing.small.cooperative.inductive_invariant`. Each injected bug in `BREAKS` must
-break the proof. The table says where, so that a negative control checks only one obligation.
+The invariant is that of `specs.rebalancing.small.cooperative.inductive_invariant`.
 """
 
 from __future__ import annotations
@@ -9,20 +8,13 @@ from __future__ import annotations
 from logproof.checkers.prove.every_size.clause_controls import Control
 from logproof.checkers.prove.every_size.dropped_effects import DroppedEffect
 from logproof.checkers.prove.every_size.obligations import Theorem
-from logproof.checkers.prove.included import Break, ProtocolProof
+from logproof.checkers.prove.included import ProtocolProof
 from logproof.specs.language.instance import at
 from logproof.specs.rebalancing.small.cooperative import protocol as cooperative_rebalance
 from logproof.specs.rebalancing.small.cooperative.inductive_invariant import CONJUNCTS
 
 MEMBERS = 3
 PARTITIONS = 2
-BREAKS = {
-    "assigned_at_once": ("leader_assign", "assigned_partitions_are_free"),
-    "stale_assignment_taken": ("join", "joined_members_await_no_assignment"),
-    "claims_what_was_assigned": ("join", "claims_are_true"),
-    "expelled_keeps_partitions": ("join", "one_owner"),
-}
-"""The section and the obligation that each injected bug breaks, with two members and one partition."""
 
 
 def handover_theorem(variant: str) -> Theorem:
@@ -37,12 +29,16 @@ def claim_is_not_sent(before: cooperative_rebalance.State, s: cooperative_rebala
 EVERY_SIZE = ProtocolProof(
     "cooperative_rebalance",
     handover_theorem,
-    {variant: Break(*obligation) for variant, obligation in BREAKS.items()},
     sizes=({"members": MEMBERS, "partitions": PARTITIONS},),
     clauses={"ASSIGN-5.protocol": Control("assigned_at_once", "no_handover_while_owned")},
     effects={
         "ASSIGN-5.protocol": DroppedEffect(cooperative_rebalance.join, claim_is_not_sent, "no_handover_while_owned")
     },
+    deep_controls=(
+        Control("stale_assignment_taken", "one_owner"),
+        Control("claims_what_was_assigned", "one_owner"),
+        Control("expelled_keeps_partitions", "one_owner"),
+    ),
 )
 PROOFS = (
     EVERY_SIZE.as_proof(

@@ -1,7 +1,6 @@
 """The proof of the idempotent producer: each record is appended once and in order.
 
-The invariants of `specs.transactions.sequence_window` are inductive as they are. Each injected bug in `BREAKS` must
-break the proof.
+The invariants of `specs.transactions.sequence_window` are inductive as they are.
 """
 
 from __future__ import annotations
@@ -9,18 +8,11 @@ from __future__ import annotations
 from logproof.checkers.prove.every_size.clause_controls import Control
 from logproof.checkers.prove.every_size.dropped_effects import DroppedEffect
 from logproof.checkers.prove.every_size.obligations import Theorem
-from logproof.checkers.prove.included import Break, ProtocolProof
+from logproof.checkers.prove.included import ProtocolProof
 from logproof.specs.language.instance import at
 from logproof.specs.transactions.sequence_window import MAX_RECORDS, SPEC, State, handle_produce
 
 REPLICAS = 3
-BREAKS = {
-    "one_batch_remembered": ("handle_produce", "sequences_are_offsets"),
-    "one_more_in_flight": ("send", "logs_end_within_the_window"),
-    "any_first_sequence": ("handle_produce", "written_once_and_in_order"),
-    "acknowledged_before_replication": ("acknowledge", "logs_end_within_the_window"),
-}
-"""The section and the obligation that each injected bug breaks."""
 
 
 def producer_theorem(variant: str) -> Theorem:
@@ -36,12 +28,15 @@ FORGOTTEN_SEQUENCE = DroppedEffect(handle_produce, sequence_is_not_stored, "writ
 EVERY_SIZE = ProtocolProof(
     "idempotent_producer",
     producer_theorem,
-    {variant: Break(*obligation) for variant, obligation in BREAKS.items()},
     clauses={
         "TXN-1.once": Control("one_batch_remembered", "written_once_and_in_order"),
         "TXN-1.order": Control("any_first_sequence", "written_once_and_in_order"),
     },
     effects={"TXN-1.once": FORGOTTEN_SEQUENCE, "TXN-1.order": FORGOTTEN_SEQUENCE},
+    deep_controls=(
+        Control("one_more_in_flight", "written_once_and_in_order"),
+        Control("acknowledged_before_replication", "written_once_and_in_order"),
+    ),
 )
 PROOFS = (
     EVERY_SIZE.as_proof(

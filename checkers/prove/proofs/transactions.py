@@ -1,6 +1,6 @@
 """The proof of transactions of version 2: atomicity, fencing, and no hanging transaction.
 
-The invariant is that of `specs.transactions.inductive_invariant`. `BREAKS` says which obligation each bug breaks.
+The invariant is that of `specs.transactions.inductive_invariant`.
 """
 
 from __future__ import annotations
@@ -10,20 +10,11 @@ from functools import partial
 from logproof.checkers.prove.every_size.clause_controls import Control
 from logproof.checkers.prove.every_size.dropped_effects import DroppedEffect
 from logproof.checkers.prove.every_size.obligations import Theorem
-from logproof.checkers.prove.included import Break, ProtocolProof
+from logproof.checkers.prove.included import ProtocolProof
 from logproof.specs.language.instance import at
 from logproof.specs.transactions import protocol
 from logproof.specs.transactions.inductive_invariant import CONJUNCTS, SAFETY, SPEC
 from logproof.specs.transactions.state import DATA, State
-
-BREAKS = {
-    "unverified_transaction": Break("handle_produce", "records_without_replicated_marker_are_unfinished"),
-    "version_1": Break("handle_end_transaction", "coordinator_knows_its_transaction"),
-    "marker_of_same_epoch": Break("handle_marker", "records_are_followed_by_their_own"),
-    "old_epoch_ends_transaction": Break("handle_end_transaction", "commits_are_asked_for"),
-    "expired_right_after_marker": Break("expire_producer", "former_coordinator_is_harmless"),
-    "open_transaction_expires": Break("expire_producer", "records_are_followed_by_their_own"),
-}
 
 
 def transactions_theorem(variant: str) -> Theorem:
@@ -44,7 +35,6 @@ ONLY_CONFIRMED = partial(DroppedEffect, protocol.replicate, marker_is_not_replic
 EVERY_SIZE = ProtocolProof(
     "transactions",
     transactions_theorem,
-    BREAKS,
     sizes=({"producers": 2}, {"producers": 2, "partitions": 2, "max_transactions": 3, "log_size": 4}),
     clauses={
         "TXN-2.log": Control("zombie_after_expiry", "fenced_producers_change_nothing"),
@@ -59,6 +49,11 @@ EVERY_SIZE = ProtocolProof(
         "TXN-5.known": ONLY_CONFIRMED("nothing_hangs"),
         "TXN-5.apart": ONLY_CONFIRMED("readers_see_the_outcome"),
     },
+    deep_controls=(
+        Control("version_1", "nothing_hangs"),
+        Control("old_epoch_ends_transaction", "fenced_producers_change_nothing"),
+        Control("expired_right_after_marker", "nothing_hangs"),
+    ),
 )
 PROOFS = (
     EVERY_SIZE.as_proof(

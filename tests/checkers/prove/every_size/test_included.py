@@ -68,14 +68,8 @@ def test_the_stored_hypotheses_name_parts_of_the_theorem(name):
 @pytest.mark.parametrize("seed", range(1, 6))
 @pytest.mark.parametrize("name", PROOFS)
 def test_a_proof_passes_with_any_seed(name, seed):
-    result = replace(PROOFS[name], clauses={}, breaks={})(deep=False, seed=seed)
+    result = replace(PROOFS[name], clauses={})(deep=False, seed=seed)
     assert (result.verdict, result.detail) == ("holds", "")
-
-
-@pytest.mark.deep
-@pytest.mark.parametrize(("name", "bug"), [(name, bug) for name, proof in PROOFS.items() for bug in proof.breaks])
-def test_each_injected_bug_breaks_its_proof(name, bug):
-    assert PROOFS[name].control(bug).failed
 
 
 @pytest.mark.deep
@@ -98,7 +92,7 @@ def test_each_action_fires_in_the_formulas_of_a_proof(name):
 
 
 def test_hypotheses_that_no_longer_suffice_are_searched_again(monkeypatch, tmp_path):
-    proof = replace(PROOFS["idempotent_producer"], clauses={}, breaks={})
+    proof = replace(PROOFS["idempotent_producer"], clauses={})
     stored = json.loads(proof.file.read_text())
     monkeypatch.setattr(included, "HYPOTHESES", tmp_path)
     proof.file.write_text(json.dumps({key: [] for key in stored}))

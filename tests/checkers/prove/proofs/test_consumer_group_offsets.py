@@ -6,11 +6,18 @@ import pytest
 
 from logproof.checkers.explore.explore import explore
 from logproof.checkers.prove.induction.induction import Induction, Invariant
-from logproof.checkers.prove.proofs.consumer_group_offsets import BREAKS
 from logproof.checkers.results.verdict import Holds
 from logproof.specs.language.instance import FIXED, at
 from logproof.specs.rebalancing.consumer_group_offsets import inductive_invariant, properties, protocol
 
+BREAKS = {
+    "untaken_partitions_not_named": ("consumer_send_heartbeat", "heartbeats_name_what_consumers_have"),
+    "old_assignment_applied": ("consumer_handle_response", "joining_consumers_have_nothing"),
+    "partition_epoch_lost": ("coordinator_handle_heartbeat", "one_assignee"),
+    "fenced_heartbeat_counts": ("coordinator_handle_heartbeat", "fenced_heartbeats_change_nothing"),
+    "owned_partition_released": ("coordinator_accept_heartbeat", "consumers_have_what_is_assigned"),
+}
+"""The section and the obligation that each injected bug breaks, with two members and one partition."""
 SLOW = "coordinator_handle_heartbeat"
 SECTIONS = ("consumer_handle_response", "coordinator_replace_member", "safety")
 """What is proved by default. `logproof prove consumer_group_offsets` proves all, for more members and partitions."""

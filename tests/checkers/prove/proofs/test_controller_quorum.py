@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from logproof.checkers.explore.explore import explore
-from logproof.checkers.prove.proofs.controller_quorum import BREAKS, EVERY_SIZE, quorum_theorem
+from logproof.checkers.prove.proofs.controller_quorum import EVERY_SIZE, quorum_theorem
 from logproof.checkers.results.verdict import Holds
 from logproof.specs.language.instance import FIXED, at, variants
 from logproof.specs.quorum import inductive_invariant
@@ -18,14 +18,11 @@ def test_every_step_is_inductive(voters: int, log_size: int) -> None:
     assert failures_of(quorum_theorem(FIXED), voters=voters, log_size=log_size) == []
 
 
-@pytest.mark.deep
-@pytest.mark.parametrize("ablation", BREAKS)
-def test_every_ablation_breaks_the_proof(ablation: str) -> None:
-    assert EVERY_SIZE.control(ablation).failed
-
-
 def test_no_ablation_is_left_out() -> None:
-    assert {FIXED, *BREAKS} == set(variants(inductive_invariant.SPEC))
+    assert set(variants(inductive_invariant.SPEC)) <= {
+        FIXED,
+        *(control.variant for control in EVERY_SIZE.controls(deep=True).values()),
+    }
 
 
 @pytest.mark.deep

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from logproof.checkers.explore.explore import explore
-from logproof.checkers.prove.proofs.cooperative_rebalance import BREAKS, EVERY_SIZE, handover_theorem
+from logproof.checkers.prove.proofs.cooperative_rebalance import EVERY_SIZE, handover_theorem
 from logproof.checkers.results.verdict import Holds
 from logproof.specs.language.instance import FIXED, at, variants
 from logproof.specs.rebalancing.small.cooperative import inductive_invariant as cooperative_rebalance_induction
@@ -17,14 +17,11 @@ def test_handovers_are_inductive() -> None:
     assert failures_of(handover_theorem(FIXED)) == []
 
 
-@pytest.mark.parametrize("ablation", BREAKS)
-@pytest.mark.one_by_default("claims_what_was_assigned")
-def test_every_ablation_breaks_the_proof(ablation: str) -> None:
-    assert EVERY_SIZE.control(ablation).failed
-
-
 def test_no_ablation_is_left_out() -> None:
-    assert {FIXED, *BREAKS} == set(variants(cooperative_rebalance.SPEC))
+    assert set(variants(cooperative_rebalance.SPEC)) <= {
+        FIXED,
+        *(control.variant for control in EVERY_SIZE.controls(deep=True).values()),
+    }
 
 
 @pytest.mark.deep
