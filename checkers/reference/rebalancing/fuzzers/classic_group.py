@@ -11,6 +11,7 @@ from typing import Final
 
 from msgspec import structs
 
+from logproof.checkers.environment import shapes
 from logproof.checkers.environment.scale import INT32, INT64
 from logproof.checkers.reference.harness import Harness
 from logproof.checkers.reference.offsets.rules import (
@@ -27,6 +28,7 @@ from logproof.checkers.reference.rebalancing.rules import (
 from logproof.checkers.simulator.bugs import bugs_of
 from logproof.checkers.simulator.story.stages import GroupStage
 from logproof.model import protocol
+from logproof.model.declarations.settings import within_limits
 from logproof.model.events import NEVER
 from logproof.model.group.coordinator.classic_group import ClassicGroup
 from logproof.model.group.coordinator.generations import State
@@ -64,12 +66,14 @@ class ClassicGroupDriver:
         self.partitions = range(self.first_partition, self.first_partition + PARTITIONS)
         self.settings = Settings(
             self.choices.pick((Protocol.EAGER, Protocol.COOPERATIVE), "protocol"),
-            group_max_size=self.crowd + domains.pick((9, 3, 2), "group.max.size", high=64),
+            group_max_size=self.crowd
+            + domains.number(shapes.CLASSIC_MEMBERS.draw(self.choices), "group.max.size", high=64),
             session_timeout_ms=domains.number(20, "session timeout in ms"),
             max_poll_interval_ms=domains.number(12, "rebalance timeout in ms"),
             group_initial_rebalance_delay_ms=domains.pick((0, 4), "initial delay", low=0),
             switches=bugs_of(harness.bug).group,
         )
+        self.settings = within_limits(self.settings)
         self.spec = FollowedCoordinator(is_crowded=bool(self.crowd))
         self.records: list[Record] = []
         self.replicating: list[tuple[int, Callable[[int], None]]] = []
@@ -91,7 +95,7 @@ class ClassicGroupDriver:
             self.group.replay(record)
         self.group.start(self.now)
         self.replicating.clear()
-        self.before = copy_group(self.group)
+        self.before = copy_group(self.group, earlier={})
         self.deadlines = ClassicDeadlines(self.group, self.now)
         self.responses = ClassicResponses(self.group, self.deadlines.promised_ids)
 
@@ -126,7 +130,7 @@ class ClassicGroupDriver:
         if group.outbox.continuation is not None:
             self.replicating.append((group.generation, group.outbox.continuation))
         group.outbox = Outbox()
-        self.before = copy_group(group)
+        self.before = copy_group(group, self.before.members)
 
     def send(self, request: MemberRequest) -> None:
         self.log_step(request)
@@ -160,7 +164,7 @@ class ClassicGroupDriver:
             owned=self.domains.bit_set(one_of(0, 0, 1) << self.first_partition, self.partitions, "owned partitions"),
             user_data=protocol.UserData(generation, one_of(0, 1)),
             timeouts_ms=self.vary_timeouts(one_of(None, None, (30, 6), (8, 16))),
-            topics=one_of(None, ("u",)),
+            topics=shapes.CLASSIC_SUBSCRIPTION.draw(self.choices),
             changes_protocol=self.choices.happens("another assignor", once_in=4),
         )
 
