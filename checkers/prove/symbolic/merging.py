@@ -28,6 +28,7 @@ def matching_terms(place: Any, value: Any) -> Iterator[tuple[Any, Any]]:
     A number that is too large for the place loses its upper bits, so the caller must check the range of the value
     itself.
     """
+    converted: SymbolicBool | SymbolicSet | SymbolicInt
     if isinstance(place, SymbolicBool):
         converted = SymbolicBool(bool_term(value))
     elif isinstance(place, SymbolicSet):
