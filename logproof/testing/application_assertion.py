@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import json
 import os
 from collections.abc import Callable, Iterable, Mapping, Sequence
@@ -12,6 +11,7 @@ from pathlib import Path
 from shlex import split
 from typing import TYPE_CHECKING
 
+from logproof.checkers.host.awaiting import is_loop_running
 from logproof.checkers.results.verdict import UserError
 from logproof.systems.applications.application import Application, Task
 from logproof.systems.applications.records import with_input
@@ -77,7 +77,7 @@ def require_holds(application: Application, task: Task, options: SearchOptions) 
     from logproof.systems.applications.search import search_application  # noqa: PLC0415
 
     __tracebackhide__ = True
-    if is_on_event_loop():
+    if is_loop_running():  # the search has an event loop of its own
         with ThreadPoolExecutor(1) as thread:
             search = thread.submit(search_application, application, task, options).result()
     else:
@@ -104,12 +104,3 @@ def _payload_of(record: object) -> bytes:
         return record
     text = record if isinstance(record, str) else json.dumps(record)
     return text.encode()
-
-
-def is_on_event_loop() -> bool:
-    """Whether the caller is a coroutine. The search has an event loop of its own."""
-    try:
-        asyncio.get_running_loop()
-    except RuntimeError:
-        return False
-    return True

@@ -11,10 +11,10 @@ from logproof.checkers.assignors.plain_group import from_plain
 from logproof.checkers.assignors.promises import parse_promises
 from logproof.checkers.assignors.result import AssignorResult
 from logproof.checkers.assignors.search import check_assignor, check_groups
+from logproof.checkers.host.awaiting import is_loop_running
 from logproof.reports.assignor import AssignorReport
 from logproof.systems.assignors.command import Consumer
 from logproof.systems.assignors.subjects import effort_for, open_subject
-from logproof.testing.application_assertion import is_on_event_loop
 
 
 def assert_assignor_holds(  # noqa: PLR0913 - those of the command
@@ -51,7 +51,7 @@ def assert_assignor_holds(  # noqa: PLR0913 - those of the command
             subject = assuming(opened, assumptions)
             return check_groups(subject, promises, groups) if groups else check_assignor(subject, promises, effort)
 
-    if is_on_event_loop():  # the check may start a loop of its own, and a thread can run only one
+    if is_loop_running():  # the check may start a loop of its own, and a thread can run only one
         with ThreadPoolExecutor(1) as thread:
             result = thread.submit(check).result()
     else:
