@@ -21,7 +21,7 @@ def solver(rlimit: int, context: z3.Context | None = None) -> z3.Solver:
 
 
 def integer_solver(rlimit: int) -> z3.Solver:
-    """The same for unbounded integers."""
+    """A solver for unbounded integers that returns "unknown" if it exceeds the resource limit."""
     new_solver = z3.Solver()
     new_solver.set(auto_config=False)
     new_solver.set(mbqi=False)
