@@ -228,7 +228,7 @@ def the_other(_condition: object, _then: object, otherwise: object) -> object:
 
 
 def at_most(self: SymbolicInt, other: object) -> SymbolicBool:
-    return SymbolicBool(self.term <= self.operand(other))
+    return self <= other
 
 
 ENGINE_MUTANTS = {
