@@ -21,6 +21,8 @@ COVERED_BY: Final = {
     "replication_log_of_3": "replication_messages",
     "committed_offsets": "group_offsets",
     "committed_offsets_small": "group_offsets",
+    "new_coordinator": "offset_coordinators",
+    "old_coordinator": "offset_coordinators",
     "range_any_size": "range_any_group",
     "range_any_subscriptions": "range_any_group",
     "assignor_server_range": "range_any_group",
@@ -29,6 +31,12 @@ COVERED_BY: Final = {
     "round_robin_any_subscriptions": "round_robin_any_group",
     "sticky_moves": "sticky_any_group",
     "partition_owners": "consumer_group_offsets",
+    "partition_owners_small": "consumer_group_offsets",
+    "controller_quorum_small": "controller_quorum",
+    "controller_quorum_of_five": "controller_quorum",
+    "vote_once_election": "controller_quorum",
+    "cooperative_rebalance_small": "cooperative_rebalance",
+    "idempotent_producer_small": "idempotent_producer",
 }
 SMALL_SPECS: Final = {
     "log_order": "log_order",
@@ -38,9 +46,11 @@ SMALL_SPECS: Final = {
     "replication_log_of_3": "replication",
     "committed_offsets": "offsets",
     "committed_offsets_small": "offsets",
+    "new_coordinator": "coordinator_high_watermark",
+    "old_coordinator": "replaced_group_coordinator",
 }
-"""These names were about a small spec, and the new proof is about a main spec. A name must still fail if its small spec
-is wrong, so that spec is searched at its default bounds."""
+"""These names were about a small spec, and the new proof is about a larger one. A name must still fail if its small
+spec is wrong, so that spec is searched at its default bounds."""
 
 
 def under_old_name(proof: Proof, name: str) -> Proof:

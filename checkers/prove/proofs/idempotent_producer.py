@@ -1,52 +1,18 @@
 """The proof of the idempotent producer: each record is appended once and in order.
 
-The invariants of `specs.transactions.sequence_window` are inductive as they are. Each injected bug in `BREAKS` must
-break the proof.
+The invariants of `specs.transactions.sequence_window` are inductive as they are.
 """
 
 from __future__ import annotations
 
-from functools import partial
-
-from logproof.checkers.host.clock import now
 from logproof.checkers.prove.every_size.clause_controls import Control
 from logproof.checkers.prove.every_size.dropped_effects import DroppedEffect
 from logproof.checkers.prove.every_size.obligations import Theorem
-from logproof.checkers.prove.included import Break, ProtocolProof
-from logproof.checkers.prove.induction.induction import Invariant
-from logproof.checkers.prove.induction.parallel import Task, prove_sections
-from logproof.checkers.prove.proof import Proof, ProofResult
-from logproof.specs.language.instance import FIXED, at
+from logproof.checkers.prove.included import ProtocolProof
+from logproof.specs.language.instance import at
 from logproof.specs.transactions.sequence_window import MAX_RECORDS, SPEC, State, handle_produce
 
 REPLICAS = 3
-REPLICAS_DEEP = 5
-UNBOUNDED = ("max_records", "window", "max_epoch")
-BREAKS = {
-    "one_batch_remembered": ("handle_produce", "sequences_are_offsets"),
-    "one_more_in_flight": ("send", "logs_end_within_the_window"),
-    "any_first_sequence": ("handle_produce", "written_once_and_in_order"),
-    "acknowledged_before_replication": ("acknowledge", "logs_end_within_the_window"),
-}
-"""The section and the obligation that each injected bug breaks."""
-
-
-def producer_invariant(variant: str, replicas: int) -> Invariant:
-    """All properties. With an injected bug all bounds stay, since Z3 finds no counterexample under quantifiers."""
-    unbounded = UNBOUNDED if variant == FIXED else ()
-    return Invariant(at(SPEC, variant, replicas=replicas), SPEC.invariants, unbounded=unbounded)
-
-
-def prove_idempotent_producer(*, deep: bool) -> ProofResult:
-    """Three replicas, or five in a deep run."""
-    started = now()
-    build = partial(producer_invariant, FIXED, REPLICAS_DEEP if deep else REPLICAS)
-    tasks = [Task(build, section) for section in build().sections]
-    controls = {
-        ablation: Task(partial(producer_invariant, ablation, REPLICAS), section, (goal,))
-        for ablation, (section, goal) in BREAKS.items()
-    }
-    return prove_sections(tasks, controls, started)
 
 
 def producer_theorem(variant: str) -> Theorem:
@@ -62,26 +28,19 @@ FORGOTTEN_SEQUENCE = DroppedEffect(handle_produce, sequence_is_not_stored, "writ
 EVERY_SIZE = ProtocolProof(
     "idempotent_producer",
     producer_theorem,
-    {variant: Break(*obligation) for variant, obligation in BREAKS.items()},
     clauses={
         "TXN-1.once": Control("one_batch_remembered", "written_once_and_in_order"),
         "TXN-1.order": Control("any_first_sequence", "written_once_and_in_order"),
     },
     effects={"TXN-1.once": FORGOTTEN_SEQUENCE, "TXN-1.order": FORGOTTEN_SEQUENCE},
+    deep_controls=(
+        Control("one_more_in_flight", "written_once_and_in_order"),
+        Control("acknowledged_before_replication", "written_once_and_in_order"),
+    ),
 )
-GUARANTEES = ("TXN-1",)
 PROOFS = (
     EVERY_SIZE.as_proof(
         "Each record is appended once and in order, through retries and elections, if a replica remembers as many "
         "batches as can be in flight."
-    ),
-    Proof(
-        "idempotent_producer_small",
-        GUARANTEES,
-        "The statement of `idempotent_producer`, by the back end for given sizes.",
-        {"replicas": REPLICAS, **dict.fromkeys(UNBOUNDED, "any"), "steps": "any"},
-        prove_idempotent_producer,
-        deep_only=True,
-        bounds_deep={"replicas": REPLICAS_DEEP},
     ),
 )
