@@ -67,9 +67,6 @@ class ModelForks:
     def decide(self, condition: z3.BoolRef) -> bool:
         return bool(z3.is_true(self._model.eval(condition, model_completion=True)))
 
-    def assume_ranges(self, *facts: z3.BoolRef) -> None:
-        """A model needs no assumptions."""
-
     def number(self, value: Any) -> int:
         """The value of a number, known or not."""
         if isinstance(value, SymbolicInt):

@@ -112,7 +112,8 @@ def test_a_proof_without_a_conjunct_is_violated_by_a_counterexample():
 def test_the_proof_of_replication_has_all_properties_and_all_bugs_of_its_spec():
     proof = PROOFS["replication_messages"]
     theorem = proof.theorem(FIXED)
-    proved = {inspect.unwrap(one) for one in (*theorem.state_predicates, *theorem.step_predicates)}
+    predicates = *theorem.state_predicates, *theorem.step_predicates
+    proved = {*predicates, *map(inspect.unwrap, predicates)}
     assert {*whole_protocol.INVARIANTS, *whole_protocol.STEP_PROPERTIES} < proved
     assert tuple(map(without_update, theorem.instance.spec.actions)) == whole_protocol.SPEC.actions
     assert theorem.fixed == ()
