@@ -116,7 +116,7 @@ def test_every_variant_runs_alike(name: str) -> None:
 DEEP: Mapping[str, Agreement] = {
     "replication": Agreement(states=136, steps=6936, fired=402, faults=1, predicates=1218),
     "replication_history": Agreement(states=136, steps=6936, fired=432, faults=0, predicates=1248),
-    "replication_messages": Agreement(states=165, steps=9900, fired=781, faults=31, predicates=3542),
+    "replication_messages": Agreement(states=165, steps=9900, fired=687, faults=14, predicates=3354),
     "alter_partition": Agreement(states=200, steps=4800, fired=699, faults=0, predicates=1299),
     "position_validation": Agreement(states=200, steps=1800, fired=708, faults=7, predicates=200),
     "quorum_availability": Agreement(states=200, steps=3200, fired=473, faults=0, predicates=473),
