@@ -16,7 +16,7 @@ import z3
 from logproof.checkers.host.clock import now
 from logproof.checkers.prove.proof import NegativeControl, ProofResult
 from logproof.checkers.prove.symbolic.paths import Paths, TooManyPaths
-from logproof.checkers.prove.symbolic.solver import solver
+from logproof.checkers.prove.symbolic.solver import integer_solver
 from logproof.checkers.prove.symbolic.values import SymbolicBool, SymbolicInt, bool_term
 from logproof.checkers.results.verdict import VerdictName, worst
 from logproof.specs.language import SpecError
@@ -63,11 +63,6 @@ def claim_term(value: object) -> z3.BoolRef:
     if not isinstance(value, bool | SymbolicBool):
         raise SpecError(f"a claim must return a bool, but returned {describe_refused(value)}")
     return bool_term(value)
-
-
-def negation(value: object) -> SymbolicBool:
-    """The negation of a bool."""
-    return SymbolicBool(z3.Not(claim_term(value)))
 
 
 def all_of(values: Iterable[object]) -> SymbolicBool:
@@ -117,7 +112,7 @@ def check_claim(claim: Claim) -> ClaimResult:
 
 def solver_with(formulas: Iterable[z3.BoolRef]) -> z3.Solver:
     """A solver that assumes the given formulas."""
-    query = solver(RLIMIT)
+    query = integer_solver(RLIMIT)
     query.add(*formulas)
     return query
 

@@ -14,9 +14,13 @@ DELETED_MODULES = {
     "checkers.evidence.results.first_seeds",
     "checkers.fuzzers.coordinators.expected_classic_group",
     "checkers.fuzzers.coordinators.offset_rules",
+    "checkers.fuzzers.moves",
+    "checkers.prove.induction.parallel",
     "checkers.prove.proofs.committed_offsets",
+    "checkers.prove.proofs.coordinator_fail_over",
     "checkers.prove.proofs.log_order",
     "checkers.prove.proofs.replication",
+    "checkers.search.hypothesis_choices",
     "specs.language.renamed_bounds",
     "specs.offsets.acknowledged_commits",
     "systems.group_coordinator.classic.checked_group",
@@ -25,6 +29,8 @@ DELETED_MODULES = {
     "systems.group_coordinator.classic.responses",
     "systems.group_coordinator.classic.run",
     "systems.group_coordinator.subscriptions",
+    "specs.offsets.fail_over_invariants",
+    "systems.kafka_classes.assignors",
 }
 """Inner parts: no page of the API names them, and `logproof list` has none of them as a spec."""
 DELETED_HELPERS = {

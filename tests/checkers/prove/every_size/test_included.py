@@ -21,6 +21,7 @@ from logproof.specs.language.instance import FIXED, Instance, at
 from logproof.specs.log import log_order
 from logproof.specs.replication.small import messages as protocol
 from logproof.specs.replication.whole_replication import spec as whole_protocol
+from tools.derived.hints import update_hypotheses
 
 PROOFS = {name: proof.run for name, proof in proofs().items() if isinstance(proof.run, ProtocolProof)}
 
@@ -67,14 +68,8 @@ def test_the_stored_hypotheses_name_parts_of_the_theorem(name):
 @pytest.mark.parametrize("seed", range(1, 6))
 @pytest.mark.parametrize("name", PROOFS)
 def test_a_proof_passes_with_any_seed(name, seed):
-    result = replace(PROOFS[name], clauses={}, breaks={})(deep=False, seed=seed)
+    result = replace(PROOFS[name], clauses={})(deep=False, seed=seed)
     assert (result.verdict, result.detail) == ("holds", "")
-
-
-@pytest.mark.deep
-@pytest.mark.parametrize(("name", "bug"), [(name, bug) for name, proof in PROOFS.items() for bug in proof.breaks])
-def test_each_injected_bug_breaks_its_proof(name, bug):
-    assert PROOFS[name].control(bug).failed
 
 
 @pytest.mark.deep
@@ -97,11 +92,11 @@ def test_each_action_fires_in_the_formulas_of_a_proof(name):
 
 
 def test_hypotheses_that_no_longer_suffice_are_searched_again(monkeypatch, tmp_path):
-    proof = replace(PROOFS["idempotent_producer"], clauses={}, breaks={})
+    proof = replace(PROOFS["idempotent_producer"], clauses={})
     stored = json.loads(proof.file.read_text())
     monkeypatch.setattr(included, "HYPOTHESES", tmp_path)
     proof.file.write_text(json.dumps({key: [] for key in stored}))
-    assert proof.update_hypotheses() == []
+    assert update_hypotheses(proof) == []
     assert json.loads(proof.file.read_text()).keys() == stored.keys()
 
 
@@ -117,7 +112,8 @@ def test_a_proof_without_a_conjunct_is_violated_by_a_counterexample():
 def test_the_proof_of_replication_has_all_properties_and_all_bugs_of_its_spec():
     proof = PROOFS["replication_messages"]
     theorem = proof.theorem(FIXED)
-    proved = {inspect.unwrap(one) for one in (*theorem.state_predicates, *theorem.step_predicates)}
+    predicates = *theorem.state_predicates, *theorem.step_predicates
+    proved = {*predicates, *map(inspect.unwrap, predicates)}
     assert {*whole_protocol.INVARIANTS, *whole_protocol.STEP_PROPERTIES} < proved
     assert tuple(map(without_update, theorem.instance.spec.actions)) == whole_protocol.SPEC.actions
     assert theorem.fixed == ()
@@ -160,18 +156,22 @@ def test_the_stored_traces_violate_their_properties(name):
 
 @pytest.mark.parametrize(
     ("clause", "variant", "counts"),
-    [("OFF-1.last", "answers_at_once", True), ("OFF-3", "answers_at_once", False), ("OFF-1.last", FIXED, False)],
+    [
+        ("ASSIGN-5.protocol", "assigned_at_once", True),
+        ("OFF-3", "assigned_at_once", False),
+        ("ASSIGN-5.protocol", FIXED, False),
+    ],
 )
 def test_a_control_counts_only_for_a_clause_that_it_violates(clause, variant, counts, monkeypatch, tmp_path):
     monkeypatch.setattr(included, "CONTROLS", tmp_path)
     proof = replace(
-        PROOFS["new_coordinator"],
-        clauses={clause: Control(variant, "answers_have_acknowledged_commits", {})},
+        PROOFS["cooperative_rebalance"],
+        clauses={clause: Control(variant, "no_handover_while_owned", {})},
         effects={},
     )
     assert [control.failed for control in proof.traced_controls(deep=False)] == [counts]
 
 
 def test_a_clause_without_a_control_makes_its_proof_unknown():
-    result = carry_out(replace(proofs()["new_coordinator"], clauses=("OFF-1.last", "OFF-3")), deep=False)
+    result = carry_out(replace(proofs()["cooperative_rebalance"], clauses=("ASSIGN-5.protocol", "OFF-3")), deep=False)
     assert (result.verdict, result.detail) == ("unknown", "no negative control violates OFF-3")
