@@ -23,13 +23,13 @@ DELETED_MODULES = {
     "checkers.search.hypothesis_choices",
     "specs.language.renamed_bounds",
     "specs.offsets.acknowledged_commits",
+    "specs.offsets.fail_over_invariants",
     "systems.group_coordinator.classic.checked_group",
     "systems.group_coordinator.classic.deadlines",
     "systems.group_coordinator.classic.group",
     "systems.group_coordinator.classic.responses",
     "systems.group_coordinator.classic.run",
     "systems.group_coordinator.subscriptions",
-    "specs.offsets.fail_over_invariants",
     "systems.kafka_classes.assignors",
 }
 """Inner parts: no page of the API names them, and `logproof list` has none of them as a spec."""

@@ -106,7 +106,9 @@ class Patterns:
     def visit(self) -> None:
         self.log_step("a member of another group subscribes to all topics, and leaves")
         for epoch in JOINS, LEAVES:
-            request = ConsumerGroupHeartbeatRequest(VISITOR, None, epoch, 0, ("t", "u", "v"), REBALANCE_MS)
+            request = ConsumerGroupHeartbeatRequest(
+                VISITOR, None, epoch, 0, topics=("t", "u", "v"), rebalance_timeout_ms=REBALANCE_MS
+            )
             self.mirror.send(request, group_id="other")
 
     def fail_over(self) -> None:

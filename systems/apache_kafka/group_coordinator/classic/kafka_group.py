@@ -121,7 +121,7 @@ class KafkaClassicGroup(ClassicCoordinator):
         response = dict(reply.responses).get(sender)
         self.log_step(Exchange(f"{drawn.api} v{drawn.version}", drawn.data, response, self.messages.short_names))
         described = self.kafka.classic_group(GROUP)
-        event = Event(copy(self.group), self.group, self.now, None, error_in(response or {}), request_id)
+        event = Event(copy(self.group), self.group, self.now, error=error_in(response or {}), request_id=request_id)
         if self.is_refused_for_its_protocols(drawn, event.error):
             reply.responses.remove((sender, response or {}))
         else:
