@@ -12,6 +12,7 @@ from logproof.checkers.environment.choices import choices_from_seed
 from logproof.checkers.search.shrinking import shrink_case
 from logproof.systems.apache_kafka.group_coordinator.checked_coordinator import CheckedCoordinator
 from logproof.systems.apache_kafka.group_coordinator.compaction import Compaction, compactions, load, problem
+from logproof.systems.apache_kafka.group_coordinator.consumer_spec import WRONG_LOSS
 from logproof.systems.apache_kafka.group_coordinator.consumers import (
     GROUP,
     OUTDATED_COMMITS,
@@ -211,7 +212,7 @@ STEPS_TO_A_LATE_COMMIT = (
         (
             STEPS_TO_A_FENCED_EPOCH,
             {"ConsumerGroupHeartbeat": owns_nothing},
-            ["KIP-848 is violated: members[0].epoch is 3, where 2 would be right"],
+            [f"KIP-848 is violated: {WRONG_LOSS}"],
         ),
         (STEPS_TO_A_LATE_COMMIT, {}, []),
         (STEPS_TO_A_LATE_COMMIT, {"OffsetCommit": any_commit}, [UNFENCED_COMMIT]),
