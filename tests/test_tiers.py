@@ -54,6 +54,7 @@ CASES = "import pytest\n@pytest.mark.parametrize('n', [1, 2])\ndef test_it(n): a
 def selected_by(pytester, monkeypatch):
     """A project with one file of each tier. The second case of each has been slow."""
     monkeypatch.setenv("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1")
+    shutil.copytree(ROOT / "tools", pytester.path / "tools")
     pytester.makeini(f"[pytest]\ntestpaths = tests\nmarkers = slow\naddopts = -m '{tiers.USUAL_MARKERS}'")
     pytester.makepyfile(**{"tests/model/test_a": CASES, "tests/other/test_b": CASES, "tests/conftest": CONFTEST})
     shutil.copy(tiers.__file__, pytester.path / "tests")

@@ -53,7 +53,7 @@ def test_without_harm_the_report_only_says_that_the_code_departs_from_the_spec(t
         ("group-offsets", "unstable_offset_fetched", "consumer -> coordinator: OffsetFetch("),
         ("replicas", "divergence_never_checked", "of epoch 1]"),
         ("clients", "wake_forgotten", "leads in epoch 0"),
-        ("elections", "reassignment_keeps_old_lists", "controller, metadata of t-0: replicas ["),
+        ("elections", "reassignment_keeps_old_lists", "controller, metadata of t-1: replicas ["),
     ],
 )
 def test_a_component_tells_what_is_sent_and_what_changes(tmp_path, fuzzer, bug, told):
