@@ -262,7 +262,7 @@ class KafkaClassicGroup(ClassicCoordinator):
     def wait_until(self, end_ms: int) -> None:
         self.now, reply = self.kafka.wait_for_timer(min(end_ms, self.deadlines.latest_ms()) - self.now)
         described = self.kafka.classic_group(GROUP)
-        names = ", ".join(map(self.messages.short_names.get, described.get("members", ()))) or "no members"
+        names = ", ".join(self.messages.short_names[member] for member in described.get("members", ())) or "no members"
         self.log_step(f"at {self.now} ms, the group is {described.get('state', 'unknown')}, with {names}")
         if described or self.group.members:
             self.follow(Event(copy(self.group), self.group, self.now), described, reply)

@@ -134,16 +134,19 @@ class Messages:
         data = request.data
         number = self.number(data["memberId"])
         if request.api == "JoinGroup":
+            session_ms: int = data["sessionTimeoutMs"]
+            rebalance_ms: int = data.get("rebalanceTimeoutMs", session_ms)
             return JoinGroupRequest(
                 number,
                 spare=self.number(new_member_id) if new_member_id else len(self.member_ids),
                 instance_id=instance_in(data),
                 generation=NO_GENERATION,
                 owned=number_of(self.protocol_lists, data["protocols"]),
-                timeouts_ms=(data["sessionTimeoutMs"], data.get("rebalanceTimeoutMs", data["sessionTimeoutMs"])),
+                timeouts_ms=(session_ms, rebalance_ms),
                 topics=topics_in(data["protocols"][0]),
             )
-        identity = number, instance_in(data), data.get("generationId", data.get("generationIdOrMemberEpoch"))
+        generation: int = data["generationId" if "generationId" in data else "generationIdOrMemberEpoch"]
+        identity = number, instance_in(data), generation
         if request.api == "SyncGroup":
             assignments = {self.number(one["memberId"]): assignment_in(one) for one in data["assignments"]}
             return SyncGroupRequest(*identity, assignments)
