@@ -26,7 +26,8 @@ def test_a_run_that_a_spec_refuses_fails_with_its_story_although_the_test_assert
             cluster.apply(Pause(2))
             cluster.send()
 
-    with pytest.raises(AssertionError, match=r"(?s)^violated: REP-3 .*producer 200 -> broker 0: Produce"):
+    report = r"(?s)^violated: the code departs from the spec .*affected: REP-3 .*producer 200 -> broker 0: Produce"
+    with pytest.raises(AssertionError, match=report):
         script()
 
 

@@ -53,7 +53,7 @@ def run(command):
 
 def record(command):
     """Run `record`. If a bug blocks the clients, the recording would otherwise go on for millions of events."""
-    from logproof.checkers.simulator import recording  # noqa: PLC0415 - only these cases need the cluster
+    from logproof.checkers.simulator.scenarios import recording  # noqa: PLC0415 - only these cases need the cluster
 
     recording.EVENTS_MAX = recording.HEALING_EVENTS_MAX = RECORDED_EVENTS_MAX
     return run(command)
