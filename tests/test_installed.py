@@ -264,6 +264,7 @@ def test_an_editor_finds_every_module_that_the_tree_imports(tmp_path: Path) -> N
         "logproof/testing/own_implementation",
         "logproof/testing/own_scenarios",
         "tests/cli/field_inputs",
+        "tests/released/comparison/inside",  # it also runs in earlier releases, and so uses their names
         "/files/",
     )
     paths = (it for it in files_of_the_tree() if it.suffix == ".py" and not any(map(str(it).count, others)))
