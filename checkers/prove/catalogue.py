@@ -22,6 +22,7 @@ MODULES = (
     "logproof.checkers.prove.proofs.classic_group_offsets",
     "logproof.checkers.prove.proofs.replication_messages",
     "logproof.checkers.prove.proofs.replication_refines_log",
+    "logproof.checkers.prove.proofs.coordinator_fail_over",
     "logproof.checkers.prove.proofs.idempotent_producer",
     "logproof.checkers.prove.proofs.transactions",
     "logproof.checkers.prove.proofs.transaction_loading",

@@ -21,8 +21,6 @@ COVERED_BY: Final = {
     "replication_log_of_3": "replication_messages",
     "committed_offsets": "group_offsets",
     "committed_offsets_small": "group_offsets",
-    "new_coordinator": "offset_coordinators",
-    "old_coordinator": "offset_coordinators",
     "range_any_size": "range_any_group",
     "range_any_subscriptions": "range_any_group",
     "assignor_server_range": "range_any_group",
@@ -46,11 +44,9 @@ SMALL_SPECS: Final = {
     "replication_log_of_3": "replication",
     "committed_offsets": "offsets",
     "committed_offsets_small": "offsets",
-    "new_coordinator": "coordinator_high_watermark",
-    "old_coordinator": "replaced_group_coordinator",
 }
-"""These names were about a small spec, and the new proof is about a larger one. A name must still fail if its small
-spec is wrong, so that spec is searched at its default bounds."""
+"""These names were about a small spec, and the new proof is about a main spec. A name must still fail if its small spec
+is wrong, so that spec is searched at its default bounds."""
 
 
 def under_old_name(proof: Proof, name: str) -> Proof:

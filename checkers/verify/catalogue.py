@@ -35,7 +35,7 @@ SLOW: Final = frozenset({
     "durability-chain_agrees_with_weaker_settings",
     "proof-sticky_any_group", "proof-transaction_loading",
     "proof-range_any_group", "proof-round_robin_any_group", "proof-bounded_loads",
-    "proof-placement", "proof-placement_striped",
+    "proof-old_coordinator", "proof-new_coordinator", "proof-placement", "proof-placement_striped",
     "isr_contract", "majority_contract", "log_contract", "quorum", "replication_messages", "replication_history",
     "replication_with_clients", "offset_coordinators", "proof-offset_coordinators",
     "transactions_version_1-liveness", "exactly_once-liveness", "protocol_upgrade-liveness",

@@ -242,6 +242,7 @@ MOVED: Final[Mapping[str, str]] = {
     "specs.offsets.ablations": "specs.offsets.small.ablations",
     "specs.offsets.coordinator_high_watermark": "specs.offsets.findings.coordinator_high_watermark",
     "specs.offsets.deleted_topic_offsets": "specs.offsets.findings.deleted_topic_offsets",
+    "specs.offsets.fail_over_invariants": "specs.offsets.small.fail_over_invariants",
     "specs.offsets.group": "specs.offsets.group_offsets",
     "specs.offsets.inductive_invariant": "specs.offsets.small.inductive_invariant",
     "specs.offsets.position_validation": "specs.offsets.findings.position_validation",

@@ -184,6 +184,8 @@ CONDITIONS: Final[Mapping[str, Condition]] = {
     "for OFF-1.last, elections in the log of offsets are clean": Condition(
         ("OFF-1.last",), Basis((assumptions.CLEAN_ELECTIONS,))
     ),
+    # The small specs of offsets.
+    "all replicas of the coordinator's log are in sync": Condition(("OFF-1.last",)),
     # Transactions.
     "transactions have version 2 (KIP-890)": Condition(
         ("TXN-2.log", "TXN-3.all", "TXN-3.none", "TXN-5.known", "TXN-5.apart"), fixed=("version",)

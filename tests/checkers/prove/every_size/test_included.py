@@ -156,22 +156,18 @@ def test_the_stored_traces_violate_their_properties(name):
 
 @pytest.mark.parametrize(
     ("clause", "variant", "counts"),
-    [
-        ("ASSIGN-5.protocol", "assigned_at_once", True),
-        ("OFF-3", "assigned_at_once", False),
-        ("ASSIGN-5.protocol", FIXED, False),
-    ],
+    [("OFF-1.last", "answers_at_once", True), ("OFF-3", "answers_at_once", False), ("OFF-1.last", FIXED, False)],
 )
 def test_a_control_counts_only_for_a_clause_that_it_violates(clause, variant, counts, monkeypatch, tmp_path):
     monkeypatch.setattr(included, "CONTROLS", tmp_path)
     proof = replace(
-        PROOFS["cooperative_rebalance"],
-        clauses={clause: Control(variant, "no_handover_while_owned", {})},
+        PROOFS["new_coordinator"],
+        clauses={clause: Control(variant, "answers_have_acknowledged_commits", {})},
         effects={},
     )
     assert [control.failed for control in proof.traced_controls(deep=False)] == [counts]
 
 
 def test_a_clause_without_a_control_makes_its_proof_unknown():
-    result = carry_out(replace(proofs()["cooperative_rebalance"], clauses=("ASSIGN-5.protocol", "OFF-3")), deep=False)
+    result = carry_out(replace(proofs()["new_coordinator"], clauses=("OFF-1.last", "OFF-3")), deep=False)
     assert (result.verdict, result.detail) == ("unknown", "no negative control violates OFF-3")
