@@ -16,6 +16,7 @@ from logproof.checkers.reference.replication.fuzzers.brokers.reactions import Re
 from logproof.checkers.reference.replication.fuzzers.followed_partitions import FollowedPartitions
 from logproof.checkers.reference.replication.rules import FAILED_DISKS_STOP_THEIR_BROKERS, RESPONSES_LEAVE_WHEN_DUE
 from logproof.checkers.reference.transactions.rules import PRODUCER_IDS_ARE_UNIQUE
+from logproof.checkers.results.time_bounds import longest_ms
 from logproof.checkers.simulator.bugs import bugs_of
 from logproof.checkers.simulator.faults.disks import KILLED, storage_of
 from logproof.checkers.simulator.story.stages import Arrival, ClusterStage
@@ -35,6 +36,8 @@ DURATION_MS_MAX: Final = 500
 """With longer ones, a run would end before its timers."""
 RECORDS_MAX: Final = 16
 """Such a batch fits into a segment."""
+LAG_BY_SEED: Final = 0, 0, 0, 1, 0, 0, 0
+"""Whether a run ends with lagging followers. The cuts of the network in its rounds are too short for that."""
 
 
 class BrokersDriver:
@@ -116,6 +119,8 @@ class BrokersDriver:
                 self.duties.check_broker(broker)
                 if broker.number in self.sound_disks:
                     check_files(broker)
+        if self.choices.in_turn(LAG_BY_SEED, "followers lag at the end"):
+            self.let_followers_lag()
         self.specs.check(is_last=True)
 
     def perform(self, event: Event) -> None:
@@ -309,11 +314,31 @@ class BrokersDriver:
         if self.agenda.cut is None:
             brokers = self.domains.subset([self.choices.pick(self.brokers, "broker")], self.brokers, "brokers")
             peers = self.choices.one_of("brokers", "controller")
-            self.agenda.cut = brokers, peers
-            self.log_step(f"the brokers {list(brokers)} are cut off from the {peers}")
+            self.cut_off(brokers, peers)
         else:
             self.agenda.cut = None
             self.log_step("the network heals")
+
+    def cut_off(self, brokers: tuple[int, ...], peers: str) -> None:
+        self.agenda.cut = brokers, peers
+        self.log_step(f"the brokers {list(brokers)} are cut off from the {peers}")
+
+    def let_followers_lag(self) -> None:
+        """Give a leader a record that its followers can't fetch, and wait until it must have shrunk its ISR."""
+        metadata = self.cluster.metadata
+        if self.topic.name not in metadata.topics:
+            return
+        partition = metadata.topics[self.topic.name][0]
+        leader = metadata.partitions[partition].leader
+        if leader is None:
+            return
+        self.cut_off((leader,), "brokers")
+        batch = encode(Batch(0, [Record(0, self.agenda.now, b"a", b"")]))
+        self.send(leader, protocol.ProduceRequest(1, TIMEOUTS_MS[0], ((partition, batch),)))
+        lag_ms = self.settings.replica_lag_time_max_ms
+        end_ms = self.agenda.now + longest_ms(lag_ms) + lag_ms
+        while self.agenda.now <= end_ms:
+            self.perform(self.agenda.take_next())
 
     def inject_fault(self) -> None:
         partition, _ = self.choose_replica(self.choose_topic().name)
