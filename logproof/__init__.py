@@ -27,7 +27,7 @@ from typing import TYPE_CHECKING
 
 from logproof import old_names
 
-__version__ = "0.10.0"
+__version__ = "0.11.0"
 
 old_names.install()
 _FOLDER = Path(__file__).resolve().parent
