@@ -8,6 +8,7 @@ import pytest
 
 from logproof.checkers.reference import bugs
 from logproof.checkers.reference.bugs import SavedBugRun, all_bugs
+from logproof.checkers.reference.cluster.fuzzers import aimed_faults, fault_table
 from logproof.checkers.reference.cluster.fuzzers.outcome import TOLERANCES, UNFOLLOWED
 from logproof.checkers.reference.fuzzers import FUZZERS, LOG_BUGS
 from logproof.checkers.reference.replication.rules import NODES_RAISE_NO_EXCEPTION
@@ -195,6 +196,15 @@ def test_a_missed_pair_of_the_fault_table_gets_a_run_of_its_own():
     outcome = fuzzing.reach_goals({"aimed-faults": ["a crash after a request DeleteRecords"]}, reached_count=0)
     assert outcome.verdict == "holds"
     assert outcome.figures["runs"] <= 5
+
+
+def test_a_fault_at_a_message_that_can_no_longer_arrive_reaches_no_goal(monkeypatch):
+    def reached_pairs():
+        return run_seeds(FUZZERS["aimed-faults"].with_bug(), [1]).reached & set(fault_table.GOALS)
+
+    assert reached_pairs()
+    monkeypatch.setattr(aimed_faults, "packet_of", lambda _run, _event: None)
+    assert not reached_pairs()
 
 
 def test_only_fuzzers_that_can_inject_a_bug_look_for_it():

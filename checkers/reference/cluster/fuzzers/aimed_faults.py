@@ -39,7 +39,7 @@ from logproof.checkers.simulator.profiles import draw_scenario
 from logproof.checkers.simulator.profiles.systems import draw_quorum
 from logproof.checkers.simulator.run import Role, Run
 from logproof.checkers.simulator.scenario import Scenario
-from logproof.checkers.simulator.scripted.packets import METADATA_RECORDS, Arrival
+from logproof.checkers.simulator.scripted.packets import METADATA_RECORDS, Arrival, packet_of
 from logproof.checkers.simulator.simulation import Simulation
 from logproof.model.client.events import GiveUp, ReceiveResponse
 from logproof.model.cluster import events
@@ -193,6 +193,7 @@ class FaultInjector:
         self.waiting = {kind: [fault for fault, target in pairs if target == kind] for kind in FAULTS_OF}
         """The faults that have yet to strike each kind of message."""
         self.struck = set[tuple[MessageFault, MessageKind]]()
+        """The goals that are reached. As in a scene, a message counts only if it could still have arrived."""
         self.to_lose = set[MessageKind]()
         """The kinds of which the next request is lost."""
         self.injections: Mapping[MessageFault, Callable[[Arrival], bool]] = {
@@ -218,7 +219,8 @@ class FaultInjector:
         arrival = Arrival(self.run, event, node, loss)
         if kind in self.to_lose:
             self.to_lose.remove(kind)
-            self.struck.add((MessageFault.HELD_ACROSS_EPOCHS, MessageKind(kind.api, is_response=True)))
+            if packet_of(self.run, event) is not None:
+                self.struck.add((MessageFault.HELD_ACROSS_EPOCHS, MessageKind(kind.api, is_response=True)))
             return self.lose(arrival)
         if not self.waiting[kind] or not self.choices.happens(f"a fault at {kind}", once_in=ONCE_IN.get(kind.api, 1)):
             return False
@@ -229,11 +231,12 @@ class FaultInjector:
             MessageFault.CRASH_AFTER,
         ) and not self.can_spare(node):
             return False
+        can_arrive = packet_of(self.run, event) is not None
         if self.injections[fault](arrival):
             self.waiting[kind].remove(fault)
             if fault is MessageFault.HELD_ACROSS_EPOCHS:  # it counts only once the next request is lost, above
                 self.to_lose.add(MessageKind(kind.api))
-            else:
+            elif can_arrive:
                 self.struck.add((fault, kind))
         return True
 
