@@ -212,7 +212,6 @@ class Writes(Check):
         partition = self.run.cluster.partitions[0]
         log_tracker = self.run.log_tracker
         if partition.id in log_tracker.trimmed:
-            self.run.gaps.append(history_with_deleted_records("the history of single writes"))
             return
         if partition.state.leader is not None and not LOG_IS_LINEARIZABLE.is_excused(
             log_tracker.broken_in(partition.id)
@@ -228,9 +227,12 @@ class Writes(Check):
             yield recorder
 
     def finish(self, *, is_drained: bool) -> Iterator[Violation]:
-        if is_drained:
-            for recorder in self.recorders():
-                yield from find_recorded_anomalies(recorder, HistorySettings(), gaps=self.run.gaps)
+        if not is_drained:
+            return
+        if self.run.cluster.partitions[0].id in self.run.log_tracker.trimmed:
+            self.run.gaps.append(history_with_deleted_records("the history of single writes"))
+        for recorder in self.recorders():
+            yield from find_recorded_anomalies(recorder, HistorySettings(), gaps=self.run.gaps)
 
 
 # ------------------------------------------------------------------------------------------------------ from end to end

@@ -55,7 +55,7 @@ from logproof.model.cluster.partition import Partition
 from logproof.model.log.producers.state import decode_end_of_transaction
 from logproof.model.log.records.control import ControlType
 from logproof.model.log.records.encoded_batch import EncodedBatch
-from logproof.model.protocol import NO_PRODUCER_ID, OUTPUT_TOPIC, TRANSACTIONS_TOPIC, Error
+from logproof.model.protocol import NO_PRODUCER_ID, OUTPUT_TOPIC, TRANSACTIONS_TOPIC, Error, Topic
 from logproof.model.transactions.coordinator import decode_records
 from logproof.model.transactions.metadata import DEAD, State, TransactionMetadata
 from logproof.model.transactions.observer import Change
@@ -396,25 +396,39 @@ class Transactions(Check):
             else self.rules.pending()
         )
 
-    def recorders(self) -> Iterator[Recorder]:
-        """The history of producers, processors and their reader, if no input can be lost or repeated."""
+    @property
+    def inputs(self) -> dict[int, str]:
+        """The history's key for each partition that the processors read."""
         log_tracker = self.run.log_tracker
-        settings = self.rules.settings
-        inputs = {
+        return {
             partition: key
             for partition, key in log_tracker.keys.items()
-            if log_tracker.topics[partition].name in settings.group.topics
+            if log_tracker.topics[partition].name in self.rules.settings.group.topics
         }
-        topics = settings.output_topic, *(log_tracker.topics[partition] for partition in inputs)
-        broken = log_tracker.broken_anywhere() | broken_by_producers(self.run)
-        is_excused = are_excused(OF_TRANSACTIONS.with_assumptions(), broken)
+
+    @property
+    def topics(self) -> tuple[Topic, ...]:
+        """The topics that the processors write or read."""
+        input_topics = (self.run.log_tracker.topics[partition] for partition in self.inputs)
+        return self.rules.settings.output_topic, *input_topics
+
+    def has_deleted_records(self) -> bool:
+        log_tracker = self.run.log_tracker
         trimmed_topics = {log_tracker.topics[partition].name for partition in log_tracker.trimmed}
-        if any(topic.name in trimmed_topics for topic in topics):
-            self.run.gaps.append(history_with_deleted_records("the history of transactions"))
-        elif not is_excused and not any(topic.removes_records for topic in topics):
-            yield Recorder(transaction_entries(self.run.deployment, log_tracker, inputs))
+        return any(topic.name in trimmed_topics for topic in self.topics)
+
+    def recorders(self) -> Iterator[Recorder]:
+        """The history of producers, processors and their reader, if no input can be lost or repeated."""
+        if self.has_deleted_records() or any(topic.removes_records for topic in self.topics):
+            return
+        log_tracker = self.run.log_tracker
+        broken = log_tracker.broken_anywhere() | broken_by_producers(self.run)
+        if not are_excused(OF_TRANSACTIONS.with_assumptions(), broken):
+            yield Recorder(transaction_entries(self.run.deployment, log_tracker, self.inputs))
 
     def finish(self, *, is_drained: bool) -> Iterator[Violation]:
+        if self.has_deleted_records():
+            self.run.gaps.append(history_with_deleted_records("the history of transactions"))
         for recorder in self.recorders():
             settings = HistorySettings(drained=is_drained, subscribed=True)
             yield from find_anomalies(recorder.build(), settings, Context(OF_TRANSACTIONS), self.run.gaps)
