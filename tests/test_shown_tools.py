@@ -142,7 +142,7 @@ def test_the_commands_of_the_mutation_score_find_injected_bugs(monkeypatch):
 def test_regenerate_takes_the_shown_arguments():
     """tests/test_regenerate.py lets it write files."""
     for words in arguments_of("python tools/regenerate.py"):
-        assert set(regenerate.parse(words).kinds) <= set(regenerate.KINDS)
+        assert set(regenerate.parse(words).kinds) <= regenerate.derived_files(allows_weaker=False).keys()
 
 
 def test_the_saved_run_of_a_bug_is_refreshed(tmp_path, monkeypatch):

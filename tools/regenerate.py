@@ -12,17 +12,14 @@ import sys
 from argparse import ArgumentParser, Namespace, RawDescriptionHelpFormatter
 from collections.abc import Sequence
 from pathlib import Path
-from typing import Final
 
 sys.path.insert(0, str(Path(__file__).parents[1]))  # for `tools` and `tests`
 
 from tools.derived import DerivedFiles, by_tests, claims, costs, cover, gallery, hints
 
-KINDS: Final = "claims", "hints", "gallery", "cover", "pages", "costs", "times"
-"""In the order in which they are written. The last two are measured, and need all others."""
-
 
 def derived_files(*, allows_weaker: bool) -> dict[str, DerivedFiles]:
+    """The kinds, in the order in which they are written. The last two are measured, and need all others."""
     return {
         "claims": claims.claims(allows_weaker=allows_weaker),
         "hints": hints.HINTS,
@@ -35,8 +32,9 @@ def derived_files(*, allows_weaker: bool) -> dict[str, DerivedFiles]:
 
 
 def parse(arguments: Sequence[str]) -> Namespace:
+    kinds = derived_files(allows_weaker=False)
     parser = ArgumentParser(description=__doc__, formatter_class=RawDescriptionHelpFormatter)
-    parser.add_argument("kinds", nargs="*", metavar="KIND", help=f"{', '.join(KINDS)} (default: all)")
+    parser.add_argument("kinds", nargs="*", metavar="KIND", help=f"{', '.join(kinds)} (default: all)")
     selection = parser.add_mutually_exclusive_group()
     selection.add_argument("--check", action="store_true", help="write nothing, and name what is out of date")
     selection.add_argument("--all", action="store_true", help="write each part, even if it is up to date")
@@ -44,12 +42,12 @@ def parse(arguments: Sequence[str]) -> Namespace:
     parser.add_argument("--allow-weaker", action="store_true", help="store the claims of a spec even if some are lost")
     options = parser.parse_args(arguments)
     for kind in options.kinds:
-        if kind not in KINDS:
-            parser.error(f"{kind!r} is no kind of derived files; choose from {', '.join(KINDS)}")
+        if kind not in kinds:
+            parser.error(f"{kind!r} is no kind of derived files; choose from {', '.join(kinds)}")
     if options.only and len(options.kinds) != 1:
         parser.error("--only needs one KIND before it, as in: hints --only end_to_end")
     if options.only:
-        parts = list(derived_files(allows_weaker=False)[options.kinds[0]].parts())
+        parts = list(kinds[options.kinds[0]].parts())
         for part in set(options.only).difference(parts):
             parser.error(f"{part!r} is no part of {options.kinds[0]}; its parts are like {', '.join(parts[:3])}")
     return options
