@@ -242,7 +242,7 @@ def project(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """A copy of the project."""
     copy = tmp_path_factory.mktemp("mutants") / "project"
     copy.mkdir()
-    for name in ("logproof", "checkers", "specs", "model", "reports", "systems", "tests"):
+    for name in ("logproof", "checkers", "specs", "model", "reports", "systems", "tests", "tools"):
         shutil.copytree(ROOT / name, copy / name, symlinks=True, ignore=shutil.ignore_patterns("__pycache__"))
     shutil.copy(ROOT / "pyproject.toml", copy)
     return copy
