@@ -261,7 +261,9 @@ class Switches:
     )
     """A coordinator keeps the committed offsets of a topic that was deleted."""
     answer_outlives_ownership: bool = bug(
-        kafka_guard="ConsumerCoordinator.fetchCommittedOffsets", violates="member_begin"
+        kafka_guard="ConsumerCoordinator.fetchCommittedOffsets",
+        violates="member_begin",
+        missed_by_histories="a repeat, but only after another owner has committed meanwhile, which these runs lack",
     )
     """A member that gets a partition back begins at the offset that it has asked for while it last had that one."""
     revoked_without_commit: bool = bug(

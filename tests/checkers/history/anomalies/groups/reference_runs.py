@@ -12,6 +12,7 @@ from logproof.checkers.simulator.reproduce import Replay
 from logproof.checkers.simulator.saved.file import known_run
 from logproof.checkers.simulator.scenario import Scenario
 from logproof.checkers.simulator.simulation import Simulation
+from logproof.model.events import NEVER
 
 DECLARATION = {
     "process": "recorder",
@@ -45,6 +46,15 @@ def saved_run(bug):
 def random_run(bug, seed, *, has_bug=True):
     scenario = draw_scenario(seed, RunOptions(profile_of(bug), bugs_of(bug if has_bug else None)))
     return Simulation(replace(scenario, checks=checks_for(bug)), seed).run()
+
+
+def run_without_expiry(seed):
+    """A run without a bug. No client sees that offsets expire, so `check` assumes that they don't."""
+    scenario = draw_scenario(seed, RunOptions("groups"))
+    cluster = scenario.system.cluster
+    groups = tuple(replace(group, offsets_retention_ms=NEVER) for group in cluster.groups)
+    system = replace(scenario.system, cluster=replace(cluster, groups=groups))
+    return Simulation(replace(scenario, system=system, checks=(RecordedGroup,)), seed).run()
 
 
 def events_of(simulation):

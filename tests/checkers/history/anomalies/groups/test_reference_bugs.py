@@ -4,7 +4,12 @@ import pytest
 
 from logproof.checkers.reference.bugs import all_bugs
 from logproof.checkers.simulator.bugs import HARMLESS, OF_FUZZERS, PARTS, bugs_with
-from tests.checkers.history.anomalies.groups.reference_runs import findings_in, random_run, saved_run
+from tests.checkers.history.anomalies.groups.reference_runs import (
+    findings_in,
+    random_run,
+    run_without_expiry,
+    saved_run,
+)
 
 OF_GUARANTEES = {bug.name for bug in all_bugs() if bug.guarantee.startswith(("OFF", "GRP")) and bug.name in PARTS}
 OF_CLUSTERS = {name: part for name, part in PARTS.items() if name not in OF_FUZZERS}
@@ -45,7 +50,7 @@ def test_check_alone_finds_a_bug(bug):
 
 @pytest.mark.parametrize("seeds", [range(4), pytest.param(range(4, 100), marks=pytest.mark.deep)], ids=["few", "many"])
 def test_a_group_without_a_bug_has_no_finding(seeds):
-    findings = {seed: names for seed in seeds if (names := findings_in(random_run(None, seed))) is not None}
+    findings = {seed: names for seed in seeds if (names := findings_in(run_without_expiry(seed))) is not None}
     assert findings
     assert findings == {seed: [] for seed in findings}
 
