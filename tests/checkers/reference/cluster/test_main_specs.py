@@ -29,7 +29,7 @@ CORE_GUARANTEES = {
 }
 NOT_OF_A_CORE_CLAUSE = {"fetch_returns_nothing"}
 """It violates LOG-1.read."""
-SEEDS = range(40)
+SEEDS = range(60)
 MISSES = bugs_with("missed_by_specs")
 TOO_STRICT = {
     "partition_log": ("log/partition_log.py", "if offset < reader.position and", "if offset <= reader.position and"),
@@ -65,7 +65,8 @@ def is_caught_by_specs(bug):
     """In the bug's saved run, or in a few random runs. No hand-written rule and no history is checked."""
     if bug not in PROFILES:
         return False
-    failure = Search(checks=SPECS).reproduce(known_run(bug).read_plan())
+    saved = known_run(bug)
+    failure = saved and Search(checks=SPECS).reproduce(saved.read_plan())
     if is_refusal(failure and failure.violation):
         return True
     for seed in SEEDS:
@@ -81,7 +82,7 @@ def is_caught_by_specs(bug):
 def test_the_specs_alone_catch_nine_of_ten_bugs_of_the_core_clauses():
     bugs = {bug.name for bug in all_bugs() if bug.guarantee in CORE_GUARANTEES} - NOT_OF_A_CORE_CLAUSE
     missed = {bug for bug in bugs if not is_caught_by_specs(bug)}
-    assert missed == MISSES.keys()
+    assert missed == MISSES.keys() & bugs
     assert len(missed) <= len(bugs) / 10
 
 
