@@ -192,6 +192,7 @@ def test_the_quick_core_takes_each_action_of_the_main_specs_that_the_reference_c
     checks = [check for check in all_checks() if is_in_quick_core(check) and check.may_examine]
     counts = count_main_spec_runs([Result(check, check.run()) for check in checks])
     assert "member_pass" not in counts.pop("end_to_end").actions_not_taken  # most others are those of its parts
+    assert "transaction_end" not in counts.pop("exactly_once_processing").actions_not_taken  # of none of the areas
     assert {action for runs in counts.values() for action in runs.actions_not_taken} == {
         *(action.__name__ for action in OTHER_CHOICES if action is not controller_refuse_isr_change),
         "consumer_stall",
