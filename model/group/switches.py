@@ -263,18 +263,21 @@ class Switches:
     answer_outlives_ownership: bool = bug(
         kafka_guard="ConsumerCoordinator.fetchCommittedOffsets",
         violates="member_begin",
+        missed_by_contracts=misses.NEEDLESS_WORK,
         missed_by_histories="a repeat, but only after another owner has committed meanwhile, which these runs lack",
     )
     """A member that gets a partition back begins at the offset that it has asked for while it last had that one."""
     revoked_without_commit: bool = bug(
-        finding="uncommitted-handover", violates="member_hand_over", missed_by_histories=misses.UNCOMMITTED_REPEAT
+        finding="uncommitted-handover",
+        violates="member_hand_over",
+        missed_by_contracts=misses.NEEDLESS_WORK,
+        missed_by_histories=misses.UNCOMMITTED_REPEAT,
     )
     """A cooperative member gives up partitions without a last commit (Apache Kafka 4.4)."""
     poll_leaves_timer_running: bool = bug(
         finding="uncounted-poll",
         violates="members_send_heartbeats_or_leave",
         missed_by_specs="the specs have no time, so a member may leave at any step",
-        missed_by_contracts=misses.NEEDLESS_WORK,
         missed_by_histories=misses.AS_AFTER_A_FAULT,
     )
     """With records in the buffer, only every second poll of KIP-848 counts as a poll in time (Apache Kafka 4.4)."""
