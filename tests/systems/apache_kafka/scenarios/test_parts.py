@@ -135,7 +135,7 @@ def test_each_scenario_of_the_core_passes_or_has_its_reason(on_kafka, tmp_path):
     results = {entry["clause"]: entry["result"] for entry in report["scenarios"]}
     assert (code, report["new"]) == (1, [])
     assert {clause for clause, result in results.items() if result != "passes"} == {*KNOWN_OUTCOMES, "OFF-3"}
-    assert Counter(results.values()) == {"passes": 36, "fails": 5, "differs": 3, "skipped": 1}
+    assert Counter(results.values()) == {"passes": 38, "fails": 5, "differs": 3, "skipped": 1}
     (handover,) = (entry for entry in report["scenarios"] if entry["clause"] == "OFF-2.next")
     failing = {kind for kind, one in handover["groups"].items() if one["result"] != "passes"}
     assert failing == {"cooperative", "static-cooperative"}
